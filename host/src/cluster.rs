@@ -209,7 +209,7 @@ impl Cluster {
     /// Returns a search over these seeds.
     pub fn search(&self, seeds: Range<u64>) -> Search<'_> {
         // The library prints its results in the style of `raftbox hunt`.
-        Search::new(self.built().map(|built| built.subject(Tool::Hunt)), seeds)
+        Search::new(self.built().map(|built| built.searchable(Tool::Hunt)), seeds)
     }
 
     /// Runs one seed.
@@ -275,8 +275,8 @@ impl Cluster {
     pub fn page(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         self.with_seed(seed, |built| {
             let header = built.header(seed);
-            let page = site::html::Page::find(file.as_ref(), &self.environment)?;
-            page.write(&built.nodes, &header, &header.bytes(), None)
+            let page = site::html::HtmlWriter::prepare(file.as_ref(), &self.environment)?;
+            page.write_run(&built.nodes, &header, &header.bytes(), None)
         })
     }
 
@@ -290,7 +290,7 @@ impl Cluster {
     pub fn replay(file: impl AsRef<Path>) -> Result<Outcome, Error> {
         bug::catch_in(None, || {
             let run = files::read_run(file.as_ref())?;
-            let nodes = Nodes::recorded(file.as_ref(), &run, None, &Environment::of_library())?;
+            let nodes = Nodes::from_run_file(file.as_ref(), &run, None, &Environment::of_library())?;
             let record = nodes.replay(&run, Keep::Nothing)?;
             let mut outcome = hunt::Outcome::of(&run.header(), &record, None);
 

@@ -137,7 +137,7 @@ impl Packed {
         let modules = scenario.guests().into_iter().map(module).collect::<Option<Vec<_>>>();
         let modules =
             modules.ok_or_else(|| wrong(format!("{}: this pack lacks a guest for these nodes", file.display())))?;
-        Nodes::of_guests(Guests::of(modules, &file), scenario, environment)
+        Nodes::compile_guests(Guests::from_pack(modules, &file), scenario, environment)
     }
 }
 

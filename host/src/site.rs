@@ -62,8 +62,7 @@ fn unpack_embedded_site(_: &Environment) -> Result<Option<UnpackedSite>, Error> 
 }
 
 /// Returns the folder of the page. If the page needs a build first, a message to `out` says so.
-// RENAME: find_or_build_page
-pub(crate) fn page(environment: &Environment, out: &mut dyn Write) -> Result<PathBuf, Error> {
+pub(crate) fn find_or_build_page(environment: &Environment, out: &mut dyn Write) -> Result<PathBuf, Error> {
     if let Some(site) = unpack_embedded_site(environment)? {
         // The caller can read the folder at any later time, so the lock must last until this process ends.
         std::mem::forget(site.cache_lock);
@@ -157,8 +156,7 @@ fn read_recursively(
 }
 
 /// Returns the modules of these broken nodes, by name.
-// RENAME: load_broken_nodes
-pub(crate) fn broken(names: &[&str], environment: &Environment) -> Result<BTreeMap<String, Vec<u8>>, Error> {
+pub(crate) fn load_broken_nodes(names: &[&str], environment: &Environment) -> Result<BTreeMap<String, Vec<u8>>, Error> {
     if let Some(site) = unpack_embedded_site(environment)? {
         let mut modules = BTreeMap::new();
         for &name in names {

@@ -40,11 +40,11 @@ mod search;
 mod shrink;
 
 pub(crate) use build::{Binary, Language};
-pub(crate) use course::Fewest;
-pub(crate) use lab::Steps;
-pub(crate) use needs::Need;
-pub(crate) use runner::{Compiled, Runner, Scheduling, See};
-pub(crate) use shrink::Reduced;
+pub(crate) use course::ShrunkFaults;
+pub(crate) use lab::FaultSteps;
+pub(crate) use needs::FailureCondition;
+pub(crate) use runner::{Compiled, RunObserver, Runner, Scheduling};
+pub(crate) use shrink::ShrunkFailure;
 
 use crate::environment::{Environment, quoted, spaced};
 use crate::tool::Tool;
@@ -89,7 +89,7 @@ struct BuiltBinaries {
 }
 
 /// Ignores the single runs of a seed. Only the command needs more than the outcome.
-const IGNORE_RUNS: See<'static> = &|_, _| ();
+const IGNORE_RUNS: RunObserver<'static> = &|_, _| ();
 
 impl Test {
     fn new(language: Language, path: &Path) -> Result<Self, Error> {
@@ -137,7 +137,7 @@ impl Test {
     /// Returns a search over these seeds.
     pub fn search(&self, seeds: Range<u64>) -> Search<'_> {
         // The search keeps an error of the build, and reports it when it runs.
-        let searchable = self.runners().map(|runners| Runner::subject(runners, Tool::Test, IGNORE_RUNS));
+        let searchable = self.runners().map(|runners| Runner::searchable(runners, Tool::Test, IGNORE_RUNS));
         Search::new(searchable, seeds)
     }
 
@@ -263,13 +263,13 @@ impl Test {
             Language::Rust => {
                 let manifest = quoted(&self.path.join("Cargo.toml").to_string_lossy());
                 Ok(BuiltBinaries {
-                    binaries: build::cargo_tests(&self.path, &self.flags, environment, warnings)?,
+                    binaries: build::build_cargo_tests(&self.path, &self.flags, environment, warnings)?,
                     command_before_seed: format!("cargo test --manifest-path {manifest}"),
                     command_after_seed: flags,
                 })
             }
             Language::Wasi => Ok(BuiltBinaries {
-                binaries: build::command(&self.path, &self.flags, &[], Path::new("."))?,
+                binaries: build::read_command_or_pack(&self.path, &self.flags, &[], Path::new("."))?,
                 command_before_seed: format!("test {}", quoted(&path)),
                 // The program's own arguments follow a separate `--`.
                 command_after_seed: if flags.is_empty() { String::new() } else { format!(" --{flags}") },

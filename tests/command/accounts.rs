@@ -300,8 +300,8 @@ fn the_commonest_violation_comes_first() {
     let failures =
         [("short", Some(1)), ("common", Some(9)), ("common", Some(8))].into_iter().chain([("undecided", None); 3]);
     let seeds = (0..).zip(failures.map(|(property, event)| vec![Failure::new(property, event, property.to_owned())]));
-    let summary = Summary::of(About::default(), 6, seeds);
-    assert_eq!(Vec::from_iter(summary.by_cause().iter().map(|cause| cause.seed)), [2, 0, 3]);
+    let summary = Summary::from_failures(About::default(), 6, seeds);
+    assert_eq!(Vec::from_iter(summary.causes_by_frequency().iter().map(|cause| cause.seed)), [2, 0, 3]);
 }
 
 #[test]

@@ -41,10 +41,10 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
         inputs: None,
         forecast: None,
         about: Default::default(),
-        run: "planted".into(),
-        before: Box::new(|_| Ok(Default::default())),
-        worker: Box::new(move |_| Ok(Box::new(run))),
-        story: Box::new(|_| Ok(String::new())),
+        run_name: "planted".into(),
+        read_earlier_results: Box::new(|_| Ok(Default::default())),
+        create_worker: Box::new(move |_| Ok(Box::new(run))),
+        describe_run: Box::new(|_| Ok(String::new())),
     };
     Search::new(Ok(subject), 0..9).jobs(1).ledger(ledger).run()
 }

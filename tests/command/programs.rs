@@ -19,7 +19,7 @@ fn settings() -> Settings {
 
 /// Runs a program with both compilers, which must give the same run.
 fn run(body: &str, seed: u64) -> Outcome {
-    let run = |compiler| compiled(body, compiler).run(&settings(), seed, Schedule::of(seed)).unwrap();
+    let run = |compiler| compiled(body, compiler).run(&settings(), seed, Schedule::for_test(seed)).unwrap();
     let outcome = run(Compiler::Optimizing);
     assert_eq!(outcome, run(Compiler::Baseline));
     outcome

@@ -177,7 +177,7 @@ fn the_steps_of_a_walk_in_a_file_give_the_same_effects() {
             }
         };
         while simulation.step(&mut see).unwrap() {}
-        (notes, simulation.walked().to_vec())
+        (notes, simulation.walked_steps().to_vec())
     };
     let mut verbs = std::collections::BTreeSet::new();
     for seed in (0..12).chain([3431]) {
@@ -199,7 +199,7 @@ fn interruptions(without: &str) -> [bool; 2] {
     for seed in 0..24 {
         let mut simulation = Simulation::start(wasmtime(), &header(scenario.clone(), seed), Keep::Nothing).unwrap();
         simulation.run().unwrap();
-        let steps = Vec::from_iter(simulation.walked().iter().filter_map(|step| match &step.act {
+        let steps = Vec::from_iter(simulation.walked_steps().iter().filter_map(|step| match &step.act {
             Act::Large(large) => Some(large),
             _ => None,
         }));

@@ -22,7 +22,9 @@ pub(super) struct AckMatchesLeader {
 impl AckMatchesLeader {
     #[inline]
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        let (Transition::Acknowledges { term, index } | Transition::Accepts { term, index }) = step.transition else {
+        let (Transition::Acknowledges { term, index } | Transition::DecidesToAcknowledge { term, index }) =
+            step.transition
+        else {
             return;
         };
         let Some(leadership) = model.leadership(term) else { return };
@@ -30,22 +32,22 @@ impl AckMatchesLeader {
         let leader = model.node(leadership.node);
 
         // In a later term, either log can have changed since the follower decided on its reply.
-        let are_in_term = follower.term == term && leader.leads() == Some(term);
+        let are_in_term = follower.term == term && leader.leader_term() == Some(term);
         // The entries up to the base are from before the run.
-        let are_entries_known = follower.known && leader.known && index > model.tree.base();
+        let are_entries_known = follower.is_log_known && leader.is_log_known && index > model.tree.base();
         if !are_in_term || !are_entries_known {
             return;
         }
         self.finding.examined += 1;
 
         // The ID of an entry stands for the whole log up to it.
-        let follower_entry = follower.at(index);
-        let leader_entry = leader.at(index);
+        let follower_entry = follower.entry_at(index);
+        let leader_entry = leader.entry_at(index);
         if follower_entry.is_some() && follower_entry == leader_entry {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let describe = |entry| match entry {
                 Some(entry) => model.tree.entry_name(entry),
                 None => "no entry".to_owned(),
@@ -58,7 +60,7 @@ impl AckMatchesLeader {
                 describe(leader_entry)
             );
             let clues = [Clue::Entry(step.node, index), Clue::Entry(leadership.node, index)];
-            step.breach(NAME, sentence).with([leadership.node]).entry(index).clues(&clues).section("5.3")
+            step.breach(NAME, sentence).involving([leadership.node]).entry(index).clues(&clues).section("5.3")
         });
     }
 

@@ -184,11 +184,13 @@ impl AcknowledgedWrites {
         }
 
         let tracked = match Request::decode(body).map(|request| request.operation) {
-            Some(Operation::Append(key, value)) if family(key) == Some(APPEND_KEY) => self.track_append(key, value),
-            Some(Operation::Increment(key, amount)) if family(key) == Some(COUNTER_KEY) => {
+            Some(Operation::Append(key, value)) if audited_key_kind(key) == Some(APPEND_KEY) => {
+                self.track_append(key, value)
+            }
+            Some(Operation::Increment(key, amount)) if audited_key_kind(key) == Some(COUNTER_KEY) => {
                 self.track_increment(key, amount)
             }
-            Some(Operation::Get(key)) if client == self.auditor && family(key).is_some() => {
+            Some(Operation::Get(key)) if client == self.auditor && audited_key_kind(key).is_some() => {
                 TrackedRequest::Read { key: self.intern_key(key), requested: event }
             }
             Some(
@@ -197,7 +199,7 @@ impl AcknowledgedWrites {
                 | Operation::CompareAndSet(key, ..)
                 | Operation::Append(key, _)
                 | Operation::Increment(key, _),
-            ) if family(key).is_some() => self.track_misuse(key, "was also written by other operations"),
+            ) if audited_key_kind(key).is_some() => self.track_misuse(key, "was also written by other operations"),
             _ => TrackedRequest::Other,
         };
         self.clients[client_index].requests.insert(insert_index, (operation, tracked));
@@ -393,8 +395,7 @@ fn severity_order(status: &Status) -> (u8, EventNumber) {
 
 /// The kind of a key that the auditor reads: `a` for `a0`, `a1` and so on, `c` for `c0`, `c1` and so on.
 /// Other keys that begin with these letters, such as `account`, are of no kind.
-// RENAME: audited_key_kind
-pub fn family(key: &[u8]) -> Option<u8> {
+pub fn audited_key_kind(key: &[u8]) -> Option<u8> {
     let (first, number) = key.split_first()?;
     let is_numbered = !number.is_empty() && number.iter().all(u8::is_ascii_digit);
     (is_numbered && matches!(*first, APPEND_KEY | COUNTER_KEY)).then_some(*first)

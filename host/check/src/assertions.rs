@@ -52,8 +52,7 @@ pub fn start(line: &str) -> Option<usize> {
 }
 
 /// Reads each assertion in a line. An unreadable one is `None`.
-// RENAME: parse_all
-pub(crate) fn all_in(line: &str) -> impl Iterator<Item = Option<Assertion>> {
+pub(crate) fn parse_all(line: &str) -> impl Iterator<Item = Option<Assertion>> {
     line.match_indices(ASSERTION_KEY).map(|(key_offset, _)| {
         let object_offset = line[..key_offset].rfind('{')?;
         Assertion::from_json(&line[object_offset..])
@@ -81,7 +80,7 @@ pub fn take(output: &mut Vec<u8>, counts: &mut Counts) -> Option<String> {
     let mut first_violation = None;
     let raw_output = std::mem::take(output);
     for line in raw_output.split_inclusive(|byte| *byte == b'\n') {
-        for assertion in all_in(&String::from_utf8_lossy(line)) {
+        for assertion in parse_all(&String::from_utf8_lossy(line)) {
             // An unreadable report could hide a violation, so it counts as one.
             let Some(assertion) = assertion else {
                 first_violation.get_or_insert_with(|| UNREADABLE.to_owned());
@@ -122,7 +121,7 @@ impl Assertion {
     /// Reads the first assertion in a line.
     #[must_use]
     pub fn of(line: &str) -> Option<Self> {
-        all_in(line).next()?
+        parse_all(line).next()?
     }
 
     /// Reads the JSON object at the start of a text. Returns `None` if a needed field is missing or invalid.

@@ -193,7 +193,7 @@ impl Assumptions {
     /// Describes how an input makes a disk lose confirmed data, if it does.
     fn describe_data_loss(&self, cause: &Cause, model: &Model) -> Option<String> {
         // Only a node that is down can boot, or get another disk.
-        let is_down = |node: NodeId| model.find(node).is_none_or(|node| !node.up);
+        let is_down = |node: NodeId| model.find_node(node).is_none_or(|node| !node.is_up);
         match *cause {
             // `survivors` says which writes have outlived the crash.
             Cause::Boot { node, ref survivors } if is_down(node) => {
@@ -244,7 +244,8 @@ impl Assumptions {
     fn record_data_loss(&mut self, observed: &Observed<'_>, cause: &Cause, description: String, model: &Model) {
         // Raft allows a new disk for a node that is no member. That matters only if a quorum later depends on the node.
         if let Cause::Disk { node, fault: DiskFault::Wiped | DiskFault::Restored { .. } } = *cause {
-            let may_be_member = model.members().is_none_or(|members| members.has(node)) || model.is_joining(node);
+            let may_be_member =
+                model.committed_members().is_none_or(|members| members.contains(node)) || model.is_joining(node);
             if !may_be_member {
                 self.reused_numbers.record_new_disk(node, description, model);
                 return;
@@ -298,7 +299,7 @@ impl Assumptions {
 
     /// Whether disks are damaged, and the others are no quorum of the members.
     fn has_damage_cost_quorum(&self, model: &Model) -> bool {
-        let Some(members) = model.members() else { return false };
+        let Some(members) = model.committed_members() else { return false };
         !self.damaged_disks.is_empty() && !members.is_quorum(|node| !self.has_damaged_disk(node))
     }
 }

@@ -133,8 +133,7 @@ impl Breach {
     }
 
     /// Adds nodes that it concerns.
-    // RENAME: involving
-    pub(crate) fn with(mut self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
+    pub(crate) fn involving(mut self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         for node in nodes {
             self.add_machines(&[Endpoint::Node(node)]);
         }
@@ -142,8 +141,7 @@ impl Breach {
     }
 
     /// Adds a node or a client that it concerns.
-    // RENAME: involving_machine
-    pub(crate) fn with_machine(mut self, machine: Endpoint) -> Self {
+    pub(crate) fn involving_machine(mut self, machine: Endpoint) -> Self {
         self.add_machines(&[machine]);
         self
     }
@@ -185,8 +183,7 @@ impl Breach {
     }
 
     /// Adds the machines, the entry and the term that a message of a guest or a program mentions.
-    // RENAME: with_mentions_in
-    pub(crate) fn quoting(mut self, message: &str) -> Self {
+    pub(crate) fn with_mentions_in(mut self, message: &str) -> Self {
         let Mentions { machines, entry, term } = Mentions::find_in(message);
         self.add_machines(&machines);
         Self { entry: self.entry.or(entry), term: self.term.or(term), ..self }
@@ -197,7 +194,7 @@ impl Breach {
         let caveat = Caveat::TrapReason(reason.to_owned());
         match self.kind {
             // The reason has the message of the guest's panic.
-            BreachKind::Trap => *self = self.clone().quoting(reason).caveat(Some(caveat)),
+            BreachKind::Trap => *self = self.clone().with_mentions_in(reason).caveat(Some(caveat)),
             _ => self.caveats.insert(0, caveat),
         }
     }
@@ -210,8 +207,7 @@ impl Breach {
 
     /// Whether it was found in *facts*: the lines in which a program reports its steps of Raft.
     #[must_use]
-    // RENAME: is_from_facts
-    pub fn is_of_facts(&self) -> bool {
+    pub fn is_from_facts(&self) -> bool {
         matches!(self.clues.first(), Some(Clue::Fact(..)))
     }
 

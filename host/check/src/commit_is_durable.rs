@@ -13,7 +13,7 @@
 
 use super::finding::Finding;
 use super::model::{CommitConflict, Model, NodeStep, Transition};
-use super::tree::Id;
+use super::tree::EntryId;
 use super::{Missing, Sight, Status};
 use crate::Clue;
 
@@ -48,7 +48,7 @@ impl CommitIsDurable {
 
     /// Reports that two nodes have committed different entries at one index.
     fn report_conflict(&mut self, step: &NodeStep, model: &Model, CommitConflict { entry, earlier }: CommitConflict) {
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let id = step.node;
             let other = earlier.committer;
             let index = model.tree.index(entry);
@@ -58,7 +58,7 @@ impl CommitIsDurable {
             let sentence =
                 format!("S{id} committed {name}, but S{other} had committed {other_name}{difference} at that index");
             step.breach(NAME, sentence)
-                .with([other])
+                .involving([other])
                 .entry(index)
                 .clues(&[Clue::Entry(id, index), Clue::Entry(other, index), Clue::Commit(other, index)])
                 .clues(&model.differing_members_clues(id, other))
@@ -67,7 +67,7 @@ impl CommitIsDurable {
     }
 
     /// Checks that a quorum has a newly committed entry on its disks.
-    fn check_copies(&mut self, step: &NodeStep, model: &Model, index: u64, entry: Id) {
+    fn check_copies(&mut self, step: &NodeStep, model: &Model, index: u64, entry: EntryId) {
         let committer = step.node;
         let members = &model.node(committer).configuration;
         if !members.is_known() {
@@ -77,7 +77,7 @@ impl CommitIsDurable {
         }
 
         // If a log is unknown, so are its copies.
-        let has_copy = |voter| model.find(voter).is_some_and(|node| node.has_durable(index, entry));
+        let has_copy = |voter| model.find_node(voter).is_some_and(|node| node.has_durable(index, entry));
         if members.is_quorum(has_copy) || model.unknown_log.is_some() {
             return;
         }
@@ -92,14 +92,14 @@ impl CommitIsDurable {
             let are_replies_judged = model.sight.covers(Sight::SENDS);
             step.breach(NAME, sentence)
                 .wrong_step(are_replies_judged)
-                .with(members.voters())
+                .involving(members.voters())
                 .entry(index)
                 .clues(&[Clue::Copies(index, model.tree.entry(entry).term), Clue::Commit(committer, index)])
                 .section("5.3")
         };
         // Until the first note of a durable entry, the nodes may just not write such notes.
         if self.has_durable_notes {
-            self.finding.violated(breach);
+            self.finding.record_violation(breach);
         } else {
             self.finding.record_provisional(breach);
         }

@@ -39,7 +39,7 @@ impl CommitMonotonic {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let sentence = format!("S{} lowered its commit index from {before} to {after} within a boot", step.node);
             step.breach(NAME, sentence).wrong_step(true).clues(&[Clue::Commit(step.node, before)]).section("figure 2")
         });
@@ -51,7 +51,7 @@ impl CommitMonotonic {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let id = step.node;
             let sentence = format!("S{id} removed the entries from index {from} on, but its commit index was {commit}");
             step.breach(NAME, sentence)

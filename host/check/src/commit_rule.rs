@@ -19,7 +19,7 @@
 use super::finding::{Finding, missing_commit};
 use super::model::{Leadership, Model, NodeStep, Transition};
 use super::quorum::Configuration;
-use super::tree::Id;
+use super::tree::EntryId;
 use super::{Clue, Status};
 use raftbox_event::NodeId;
 
@@ -42,7 +42,7 @@ impl CommitRule {
         }
         self.finding.examined += 1;
 
-        let leader_of_term = node.leads().and_then(|term| model.leadership(term));
+        let leader_of_term = node.leader_term().and_then(|term| model.leadership(term));
         let committing_leader = leader_of_term.filter(|leader| leader.node == step.node);
         if !is_justified(model, committing_leader, &node.configuration, entry) {
             self.report(step, model, committing_leader, entry);
@@ -50,11 +50,11 @@ impl CommitRule {
     }
 
     #[cold]
-    fn report(&mut self, step: &NodeStep, model: &Model, committing_leader: Option<&Leadership>, entry: Id) {
-        self.finding.violated(|| {
+    fn report(&mut self, step: &NodeStep, model: &Model, committing_leader: Option<&Leadership>, entry: EntryId) {
+        self.finding.record_violation(|| {
             let id = step.node;
             let name = model.tree.entry_name(entry);
-            let (index, entry_term) = model.tree.end(entry);
+            let (index, entry_term) = model.tree.index_and_term(entry);
             let members = &model.node(id).configuration;
             let breach_for = |reason: &str| step.breach(NAME, format!("S{id} committed {name}{reason}"));
 
@@ -64,9 +64,9 @@ impl CommitRule {
                     breach_for(&reason).term(term).clues(&[Clue::Election(id, term)]).section("5.4.2, figure 8")
                 }
                 Some(leader) => {
-                    let senders = members.voter_names(|voter| counts(model, leader, voter, index));
+                    let senders = members.voter_names(|voter| has_acknowledged(model, leader, voter, index));
                     let reason = format!(" with acknowledgements only from {senders}, not a quorum of {members}");
-                    breach_for(&reason).with(members.voters()).section("5.3")
+                    breach_for(&reason).involving(members.voters()).section("5.3")
                 }
                 None => breach_for(", but no quorum had acknowledged it to a leader").section("5.3"),
             };
@@ -81,7 +81,12 @@ impl CommitRule {
 
 /// Whether the first commit of an entry can be correct. `committing_leader` is the node that notes it, if that leads.
 #[inline]
-fn is_justified(model: &Model, committing_leader: Option<&Leadership>, members: &Configuration, entry: Id) -> bool {
+fn is_justified(
+    model: &Model,
+    committing_leader: Option<&Leadership>,
+    members: &Configuration,
+    entry: EntryId,
+) -> bool {
     let entry_term = model.tree.entry(entry).term;
 
     // A leader that notes no acknowledgements is judged by durable copies. For an entry of its own term,
@@ -104,34 +109,33 @@ fn is_justified(model: &Model, committing_leader: Option<&Leadership>, members: 
         }
         // This leader has noted no acknowledgements, so it gets the benefit of the doubt. The exception is S5 of
         // figure 8, the leader in between, which gets no reply. It lacks the entry, so it has not committed it.
-        committing_leader.is_none() || leader.term == entry_term || model.tree.holds(leader.latest_log, entry)
+        committing_leader.is_none() || leader.term == entry_term || model.tree.starts_with(leader.latest_log, entry)
     })
 }
 
 /// Whether a leader has the acknowledgements to commit an entry.
-fn may_commit(model: &Model, leader: &Leadership, members: &Configuration, entry: Id) -> bool {
-    if !model.tree.holds(leader.latest_log, entry) {
+fn may_commit(model: &Model, leader: &Leadership, members: &Configuration, entry: EntryId) -> bool {
+    if !model.tree.starts_with(leader.latest_log, entry) {
         return false;
     }
-    let (index, entry_term) = model.tree.end(entry);
+    let (index, entry_term) = model.tree.index_and_term(entry);
 
     // An entry of an earlier term is committed only with the first entry of the leader's own term (5.4.2). A leader can
     // note that entry before its role, so its log may end with it at the election already.
-    let (last_index, last_term) = model.tree.end(leader.log_at_election);
+    let (last_index, last_term) = model.tree.index_and_term(leader.log_at_election);
     let first_index_of_term = if last_term < leader.term { last_index + 1 } else { last_index };
     let required_index = if entry_term == leader.term { index } else { first_index_of_term };
     let has_required_entry = required_index <= model.tree.index(leader.latest_log);
-    if has_required_entry && members.is_quorum(|voter| counts(model, leader, voter, required_index)) {
+    if has_required_entry && members.is_quorum(|voter| has_acknowledged(model, leader, voter, required_index)) {
         return true;
     }
 
     // An entry on all voters is safe too.
-    members.voters().all(|voter| counts(model, leader, voter, index))
+    members.voters().all(|voter| has_acknowledged(model, leader, voter, index))
 }
 
 /// Whether a leader can know that a voter has had the leader's log up to an index.
-// RENAME: has_acknowledged
-pub(super) fn counts(model: &Model, leader: &Leadership, voter: NodeId, index: u64) -> bool {
+pub(super) fn has_acknowledged(model: &Model, leader: &Leadership, voter: NodeId, index: u64) -> bool {
     if voter == leader.node {
         return true;
     }
@@ -139,6 +143,6 @@ pub(super) fn counts(model: &Model, leader: &Leadership, voter: NodeId, index: u
         return acknowledged.get(&voter).is_some_and(|match_index| *match_index >= index);
     }
 
-    let entry = model.tree.up_to(leader.latest_log, index);
-    model.find(voter).is_some_and(|node| node.has_had_durable(&model.tree, entry))
+    let entry = model.tree.prefix_up_to(leader.latest_log, index);
+    model.find_node(voter).is_some_and(|node| node.has_had_durable(&model.tree, entry))
 }

@@ -42,12 +42,11 @@ impl ConfigurationSafety {
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
-        self.decide(step, index, configuration);
+        self.check_configuration(step, index, configuration);
     }
 
     /// Records that a configuration commits entries from an index on, and compares it with its neighbours.
-    // RENAME: check_configuration
-    pub(super) fn decide(&mut self, step: &NodeStep, index: u64, configuration: &Configuration) {
+    pub(super) fn check_configuration(&mut self, step: &NodeStep, index: u64, configuration: &Configuration) {
         let position = self.configurations.partition_point(|(first_index, _)| *first_index <= index);
         let previous = self.configurations[..position].last();
         let next = self.configurations.get(position);
@@ -57,15 +56,15 @@ impl ConfigurationSafety {
 
         for (neighbour_index, neighbour) in previous.into_iter().chain(next) {
             let Some((neighbour_quorum, quorum)) = neighbour.disjoint_quorums(configuration) else { continue };
-            self.finding.violated(|| {
+            self.finding.record_violation(|| {
                 let sentence = format!(
                     "S{} committed index {index} in the configuration {configuration}, and index {neighbour_index} was \
                      committed in {neighbour}: their quorums {quorum}, and {neighbour_quorum}, share no node",
                     step.node
                 );
                 step.breach(NAME, sentence)
-                    .with(configuration.voters())
-                    .with(neighbour.voters())
+                    .involving(configuration.voters())
+                    .involving(neighbour.voters())
                     .entry(index)
                     .clues(&[Clue::Members(step.node)])
                     .section("thesis, 4.1")

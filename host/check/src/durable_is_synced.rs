@@ -18,7 +18,7 @@
 
 use super::finding::{Finding, missing_unless};
 use super::model::{Model, NodeStep, Transition};
-use super::tree::{Id, ROOT};
+use super::tree::{EntryId, ROOT};
 use super::{Breach, Status};
 use crate::Clue;
 use raftbox_event::{Cause, Effect, Event, NodeId};
@@ -45,7 +45,7 @@ pub(super) struct DurableIsSynced {
 struct ProvenDisk {
     pending_syncs: VecDeque<RequestedSync>,
     /// The last entry of the log that the last successful sync covered, or that the node has recovered since.
-    synced_log: Id,
+    synced_log: EntryId,
     /// The turn in which that sync was requested.
     sync_request_turn: u64,
     /// Whether a sync has succeeded since the node recovered its state.
@@ -75,7 +75,7 @@ impl Default for ProvenDisk {
 struct RequestedSync {
     number: u64,
     /// The last entry of the log that it covers.
-    log: Id,
+    log: EntryId,
     turn: u64,
 }
 
@@ -90,7 +90,7 @@ impl DurableIsSynced {
                 self.next_turn();
                 // The result of a sync from before a crash never reaches the node.
                 if let Cause::Synced { node, boot, sync, status } = *cause
-                    && model.find(node).is_some_and(|state| state.up && state.boots == boot)
+                    && model.find_node(node).is_some_and(|state| state.is_up && state.boots == boot)
                 {
                     self.on_sync_end(node, sync, status);
                 }
@@ -104,8 +104,8 @@ impl DurableIsSynced {
             }
             Event::Effect(Effect::Sync { node, sync, .. }) => {
                 self.on_disk_operation();
-                let Some(state) = model.find(node) else { return };
-                let request = RequestedSync { number: sync, log: state.end(), turn: self.turn };
+                let Some(state) = model.find_node(node) else { return };
+                let request = RequestedSync { number: sync, log: state.last_entry(), turn: self.turn };
                 self.disk_mut(node).pending_syncs.push_back(request);
                 self.syncing_node = Some(node);
             }
@@ -161,7 +161,7 @@ impl DurableIsSynced {
             // The recovered state was read from the disk, so it needs no sync.
             Transition::Recovered { .. } => {
                 let disk = self.disk_mut(id);
-                disk.synced_log = node.end();
+                disk.synced_log = node.last_entry();
                 disk.has_synced = false;
                 disk.term = node.term;
                 disk.term_turn = turn;
@@ -171,12 +171,12 @@ impl DurableIsSynced {
                 if self.syncing_node == Some(id) =>
             {
                 if let Some(sync) = self.disk_mut(id).pending_syncs.back_mut() {
-                    sync.log = node.end();
+                    sync.log = node.last_entry();
                 }
             }
             Transition::Durable | Transition::Snapshot { .. } => self.check_durable_log(step, model),
-            Transition::HardState { change } if change.now != change.before => {
-                self.check_hard_state(step, change.now.term);
+            Transition::HardState { change } if change.after != change.before => {
+                self.check_hard_state(step, change.after.term);
             }
             _ => {}
         }
@@ -195,8 +195,8 @@ impl DurableIsSynced {
         let id = step.node;
         let node = model.node(id);
         let synced_log = self.disk_mut(id).synced_log;
-        let Some(claimed_log) = node.at(node.durable) else { return };
-        if !node.known || model.tree.holds(synced_log, claimed_log) {
+        let Some(claimed_log) = node.entry_at(node.durable) else { return };
+        if !node.is_log_known || model.tree.starts_with(synced_log, claimed_log) {
             return;
         }
 
@@ -244,7 +244,7 @@ impl DurableIsSynced {
     /// Records a violation. It counts only once the run shows any disk operation, because not every source sees disks.
     fn report(&mut self, breach: impl FnOnce() -> Breach) {
         if self.has_disk_operations {
-            self.finding.violated(breach);
+            self.finding.record_violation(breach);
         } else {
             self.finding.record_provisional(breach);
         }

@@ -14,7 +14,7 @@
 use super::Status;
 use super::finding::{Finding, missing_unless};
 use super::model::{HardState, HardStateChange, Model, NO_VOTE, NodeStep, Transition};
-use super::tree::Id;
+use super::tree::EntryId;
 use crate::Clue;
 
 pub(super) const NAME: &str = "durable-state-monotonic";
@@ -44,7 +44,7 @@ impl DurableStateMonotonic {
     /// Checks that the term has not fallen, and that a vote has not changed within its term.
     fn check_hard_state(&mut self, step: &NodeStep, change: HardStateChange) {
         let before = change.before;
-        let after = change.now;
+        let after = change.after;
         self.has_durable_terms = true;
         if before.term > 0 {
             self.finding.examined += 1;
@@ -56,23 +56,23 @@ impl DurableStateMonotonic {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let is_recovery = matches!(step.transition, Transition::Recovered { .. });
             let verb = if is_recovery { "recovered" } else { "stored" };
             let sentence = format!("S{} {verb} {}, but {} was durable", step.node, describe(after), describe(before));
             let candidates = [after.vote, before.vote].into_iter().filter(|vote| *vote != NO_VOTE);
             step.breach(NAME, sentence)
                 .wrong_step(has_changed_vote && !is_recovery)
-                .with(candidates)
+                .involving(candidates)
                 .term(after.term)
                 .clues(&[Clue::Vote(step.node)])
                 .section("figure 2")
         });
     }
 
-    fn report_lost_entry(&mut self, step: &NodeStep, model: &Model, lost: Id) {
-        self.finding.violated(|| {
-            let log = model.tree.log_name(model.node(step.node).end());
+    fn report_lost_entry(&mut self, step: &NodeStep, model: &Model, lost: EntryId) {
+        self.finding.record_violation(|| {
+            let log = model.tree.log_name(model.node(step.node).last_entry());
             let name = model.tree.entry_name(lost);
             let index = model.tree.index(lost);
             step.breach(NAME, format!("S{} recovered {log}, without {name}, which was durable", step.node))
@@ -83,9 +83,8 @@ impl DurableStateMonotonic {
     }
 
     /// Reports a server that starts with a `log` which does not continue its `snapshot`. `facts` detects this.
-    // RENAME: report_returned_entries
-    pub(super) fn report_returned(&mut self, step: &NodeStep, model: &Model, log: Id, snapshot: Id) {
-        self.finding.violated(|| {
+    pub(super) fn report_returned_entries(&mut self, step: &NodeStep, model: &Model, log: EntryId, snapshot: EntryId) {
+        self.finding.record_violation(|| {
             let sentence = format!(
                 "S{} recovered {}, but it had removed those entries: they conflict with its snapshot up to {}",
                 step.node,

@@ -83,7 +83,7 @@ impl ElectionEnds {
     #[inline]
     pub(super) fn on_alarm(&mut self, at: Micros, node: NodeId, local_deadline: u64, model: &Model) {
         if self.leaderless_since.is_some() && local_deadline != NO_ALARM {
-            let local_time = model.find(node).map_or(0, |node| node.clock.local(at));
+            let local_time = model.find_node(node).map_or(0, |node| node.clock.local(at));
             self.longest_alarm = self.longest_alarm.max(local_deadline.saturating_sub(local_time));
         }
     }
@@ -117,7 +117,7 @@ impl ElectionEnds {
     /// Reports an election that has lasted since `start`, unless the nodes have a reason to fail.
     #[cold]
     fn judge_overdue_election(&mut self, observed: &Observed<'_>, start: Micros, model: &Model, calm: &Calm) {
-        let Some(members) = model.members() else { return };
+        let Some(members) = model.committed_members() else { return };
         let is_up = |node: NodeId| calm.is_up(node);
         if calm.has_active_fault(observed.at) || !members.is_quorum(is_up) {
             return;
@@ -128,12 +128,15 @@ impl ElectionEnds {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let duration = seconds(observed.at - start);
             let names = members.voter_names(is_up);
             let sentence = format!("no leader was elected for {duration}, without any fault and with {names} up");
             let running = members.voters().filter(|node| is_up(*node));
-            Breach::new(NAME, observed.moment(), sentence).kind(BreachKind::Standstill).with(running).section("5.2")
+            Breach::new(NAME, observed.moment(), sentence)
+                .kind(BreachKind::Standstill)
+                .involving(running)
+                .section("5.2")
         });
     }
 

@@ -39,7 +39,7 @@ impl LogEnd {
     }
 
     fn for_node(model: &Model, id: NodeId) -> Self {
-        Self::new(model.tree.end(model.node(id).end()))
+        Self::new(model.tree.index_and_term(model.node(id).last_entry()))
     }
 }
 
@@ -62,7 +62,7 @@ impl ElectionRestriction {
 
         // All other cases read the node's log from the model, so that must be exact.
         let node = model.node(step.node);
-        if !node.known || !model.sight.covers(Sight::EXACT_LOGS) {
+        if !node.is_log_known || !model.sight.covers(Sight::EXACT_LOGS) {
             return;
         }
 
@@ -76,13 +76,13 @@ impl ElectionRestriction {
                 self.check_request(step, model, term, LogEnd::new(last));
             }
             // If the voter has an entry of that term, the term has a leader. So the voter only repeats an earlier vote.
-            Transition::Chooses { candidate, term } if LogEnd::for_node(model, step.node).term < term => {
+            Transition::DecidesToVote { candidate, term } if LogEnd::for_node(model, step.node).term < term => {
                 self.check_vote(step, model, term, candidate);
             }
-            Transition::HardState { change } if change.now != change.before => {
-                let has_leader = model.leaderships_since(change.now.term).next().is_some();
+            Transition::HardState { change } if change.after != change.before => {
+                let has_leader = model.leaderships_since(change.after.term).next().is_some();
                 if !has_leader {
-                    self.check_vote(step, model, change.now.term, change.now.vote);
+                    self.check_vote(step, model, change.after.term, change.after.vote);
                 }
             }
             _ => {}
@@ -96,9 +96,9 @@ impl ElectionRestriction {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let claimed = model.tree.wording.entry_name(claimed.index, claimed.term);
-            let log = model.tree.log_name(model.node(id).end());
+            let log = model.tree.log_name(model.node(id).last_entry());
             let sentence =
                 format!("S{id} asked for votes in term {term} with the last entry {claimed}, but it has {log}");
             step.breach(NAME, sentence).term(term).section(SECTION)
@@ -116,8 +116,8 @@ impl ElectionRestriction {
         let ballot = Ballot {
             term,
             candidate,
-            theirs: (candidate_log.index, candidate_log.term),
-            own: (voter_log.index, voter_log.term),
+            candidate_last: (candidate_log.index, candidate_log.term),
+            voter_last: (voter_log.index, voter_log.term),
         };
         self.check_ballot(step, model, ballot);
     }
@@ -130,13 +130,13 @@ impl ElectionRestriction {
             self.finding.examined += 1;
         }
 
-        let candidate_log = LogEnd::new(ballot.theirs);
-        let voter_log = LogEnd::new(ballot.own);
+        let candidate_log = LogEnd::new(ballot.candidate_last);
+        let voter_log = LogEnd::new(ballot.voter_last);
         if candidate_log >= voter_log {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let wording = model.tree.wording;
             let log = match candidate_log.index {
                 0 => "is empty".to_owned(),
@@ -147,7 +147,7 @@ impl ElectionRestriction {
             let sentence =
                 format!("S{voter} voted in term {term} for S{candidate}, whose log {log}, but S{voter} {verb} {entry}");
             let clues = [Clue::Entry(voter, voter_log.index), Clue::Campaign(candidate, term)];
-            step.breach(NAME, sentence).with([candidate]).term(term).clues(&clues).section(SECTION)
+            step.breach(NAME, sentence).involving([candidate]).term(term).clues(&clues).section(SECTION)
         });
     }
 

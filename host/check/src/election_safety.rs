@@ -37,9 +37,9 @@ impl ElectionSafety {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             step.breach(NAME, format!("S{first_leader} and S{new_leader} both led term {term}"))
-                .with([first_leader])
+                .involving([first_leader])
                 .term(term)
                 .clues(&[Clue::Election(first_leader, term), Clue::Election(new_leader, term)])
                 .clues(&model.differing_members_clues(new_leader, first_leader))

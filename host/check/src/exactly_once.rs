@@ -228,10 +228,10 @@ impl ExactlyOnce {
             return;
         };
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let results = format!("{first_result} at index {}, and {result} at index {index}", first.index);
             Breach::new(NAME, step.moment(), format!("{command} was executed twice: it returned {results}"))
-                .with_machine(Endpoint::Client(command.client))
+                .involving_machine(Endpoint::Client(command.client))
                 .entry(first.index)
                 .clues(&[Clue::Applied(step.node, first.index), Clue::State(step.node, index)])
                 .section("thesis, 6.3")
@@ -239,8 +239,7 @@ impl ExactlyOnce {
     }
 
     /// Records the command in a request that a client sends.
-    // RENAME: on_request
-    pub(super) fn request(&mut self, client: ClientId, operation: u64, body: &[u8]) {
+    pub(super) fn on_request(&mut self, client: ClientId, operation: u64, body: &[u8]) {
         // Without a session, a node cannot recognise a repeated command.
         let Some(request) = Request::decode(body).filter(|request| request.session > 0) else { return };
         let Some((kind, abridged)) = classify_and_abridge(request.operation) else { return };
@@ -268,8 +267,7 @@ impl ExactlyOnce {
     }
 
     /// Checks an answer that a node sends to a client. `attempt` is a packed [`Attempt`].
-    // RENAME: on_answer
-    pub(super) fn answer(
+    pub(super) fn on_answer(
         &mut self,
         observed: &Observed<'_>,
         node: NodeId,
@@ -292,11 +290,11 @@ impl ExactlyOnce {
         };
 
         if first.result != result && !self.finding.is_violated() {
-            self.finding.violated(|| {
+            self.finding.record_violation(|| {
                 let answers = format!("S{} answered {}, and then S{node} answered {result}", first.node, first.result);
                 Breach::new(NAME, observed.moment(), format!("{command} was executed twice: {answers}"))
-                    .with_machine(Endpoint::Client(client))
-                    .with([first.node, node])
+                    .involving_machine(Endpoint::Client(client))
+                    .involving([first.node, node])
                     .clues(&[Clue::State(first.node, LATEST_INDEX), Clue::State(node, LATEST_INDEX)])
                     .section("thesis, 6.3")
             });

@@ -19,14 +19,12 @@ pub struct Excuse {
     /// The event that showed the failure.
     pub event: EventNumber,
     /// The kind of failure, and its explanation.
-    // RENAME: reason
-    pub ground: Ground,
+    pub reason: ExcuseReason,
 }
 
 /// The reason for an excuse. Its text is a fixed phrase, by which a search counts the excuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ExcuseReason
-pub enum Ground {
+pub enum ExcuseReason {
     /// A program ended on purpose because of its disk.
     Exit(DiskTrouble),
     /// An assertion of a program failed because of its disk.
@@ -38,8 +36,7 @@ pub enum Ground {
     /// A server chose an exit code other than 0 after SIGTERM.
     Signal,
     /// A server exited with code 0 while clients used the cluster, as a removed member does.
-    // RENAME: EarlyExit
-    Retirement,
+    EarlyExit,
     /// A guest halted after a fault of its disk.
     DiskHalt,
     /// A guest halted for another reason.
@@ -61,7 +58,7 @@ pub enum DiskTrouble {
     Foreign,
 }
 
-impl fmt::Display for Ground {
+impl fmt::Display for ExcuseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Exit(trouble) => write!(f, "exit {trouble}"),
@@ -69,7 +66,7 @@ impl fmt::Display for Ground {
             Self::Lag(trouble) => write!(f, "lag {trouble}"),
             Self::Restart => f.write_str("exit of a server with `restart`"),
             Self::Signal => f.write_str("exit with an error after SIGTERM"),
-            Self::Retirement => f.write_str("early exit of a server without an error"),
+            Self::EarlyExit => f.write_str("early exit of a server without an error"),
             Self::DiskHalt => f.write_str("halt after a disk fault"),
             Self::Halt => f.write_str("halt without a disk fault"),
             Self::Clocks => f.write_str("wrong lease after a clock fault"),
@@ -103,13 +100,13 @@ impl Excuses {
         property: &'static str,
         node: NodeId,
         event: EventNumber,
-        reason: Option<Ground>,
+        reason: Option<ExcuseReason>,
     ) -> bool {
         if self.are_off {
             return false;
         }
         let Some(reason) = reason else { return false };
-        self.granted.push(Excuse { property, node, event, ground: reason });
+        self.granted.push(Excuse { property, node, event, reason });
         true
     }
 }

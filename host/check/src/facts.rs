@@ -107,8 +107,7 @@ pub struct JudgedFacts {
     /// The ruling on each rule that was on.
     pub rulings: Vec<Ruling>,
     /// The rules that were off, each with the thing that switches it on.
-    // RENAME: disabled_rules
-    pub off: Vec<(&'static str, String)>,
+    pub disabled_rules: Vec<(&'static str, String)>,
     /// The length of the longest log from before the run. No rule has judged an index up to there.
     pub old_entries: u64,
     /// Whether each group had a leader in each quiet time.
@@ -134,8 +133,7 @@ impl RaftFacts {
     }
 
     /// Adds the next fact of a test. Each of its processes counts as a boot.
-    // RENAME: add_test_fact
-    pub fn add(&mut self, at: u64, process: u32, text: &str) {
+    pub fn add_test_fact(&mut self, at: u64, process: u32, text: &str) {
         // A test has no events. Its facts get the numbers 2, 4, 6 and so on, so that the departure of a reply fits
         // between two of them.
         let moment = EventRef { event: 2 * self.lines.len() as u64 + 2, at };

@@ -54,8 +54,7 @@ impl Finding {
 
     /// Records a violation. Only the first one counts.
     #[cold]
-    // RENAME: record_violation
-    pub(super) fn violated(&mut self, breach: impl FnOnce() -> Breach) {
+    pub(super) fn record_violation(&mut self, breach: impl FnOnce() -> Breach) {
         if self.violation.is_none() {
             self.violation = Some(Box::new(breach().into()));
         }
@@ -64,7 +63,7 @@ impl Finding {
     /// Records a violation, which is excused if there is a `clock_fault`.
     #[cold]
     pub(super) fn record_unless_excused(&mut self, clock_fault: Option<String>, breach: impl FnOnce() -> Breach) {
-        let Some(clock_fault) = clock_fault else { return self.violated(breach) };
+        let Some(clock_fault) = clock_fault else { return self.record_violation(breach) };
         if self.excused.is_none() {
             self.excused = Some(Box::new(Excused { violation: breach().into(), clock_fault }));
         }
@@ -125,7 +124,7 @@ pub(super) fn missing_unless(was_observed: bool, noun: &str) -> Option<Missing> 
 
 /// Without any noted commit, properties of committed entries are inconclusive.
 pub(super) fn missing_commit(model: &Model) -> Option<Missing> {
-    missing_unless(model.committed_to() > 0, "commit")
+    missing_unless(model.highest_commit() > 0, "commit")
 }
 
 /// Without any election, properties of leaders are inconclusive.

@@ -10,7 +10,7 @@
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
 use super::{Breach, BreachKind, Status};
-use crate::excuse::{Excuses, Ground};
+use crate::excuse::{ExcuseReason, Excuses};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
@@ -32,7 +32,7 @@ impl GuestTrap {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
             Transition::Booted => self.finding.examined += 1,
-            Transition::Trapped => self.finding.violated(|| {
+            Transition::Trapped => self.finding.record_violation(|| {
                 let node = step.node;
                 let boot = model.node(node).boots;
                 let build = self.builds.beside(node, boot);
@@ -60,11 +60,11 @@ impl GuestTrap {
 
             Event::Effect(Effect::Halted { node, code, .. }) => {
                 let had_disk_fault = self.nodes_with_disk_faults.contains(&node);
-                let reason = if had_disk_fault { Ground::DiskHalt } else { Ground::Halt };
+                let reason = if had_disk_fault { ExcuseReason::DiskHalt } else { ExcuseReason::Halt };
                 let is_excused = excuses.grant(NAME, node, observed.number(), Some(reason));
                 if !is_excused {
                     let sentence = format!("S{node} halted with code {code}");
-                    self.finding.violated(|| Breach::new(NAME, observed.moment(), sentence).by(node));
+                    self.finding.record_violation(|| Breach::new(NAME, observed.moment(), sentence).by(node));
                 }
             }
             _ => {}
@@ -83,13 +83,13 @@ mod tests {
 
     #[test]
     fn a_halt_is_counted_or_with_excuses_off_a_violation() {
-        for (are_on, grounds) in [(true, &[Ground::DiskHalt, Ground::Halt][..]), (false, &[])] {
+        for (are_on, grounds) in [(true, &[ExcuseReason::DiskHalt, ExcuseReason::Halt][..]), (false, &[])] {
             let mut checkers = Checkers::new(2, 1).with_excuses(are_on);
             let halt = |node| Event::Effect(Effect::Halted { node, code: 1, reason: b"" });
             for event in &[Event::Cause(Cause::Synced { node: 1, boot: 1, sync: 0, status: -1 }), halt(1), halt(2)] {
                 checkers.observe(&Observed { index: 0, at: 0, event, note: None });
             }
-            assert_eq!(Vec::from_iter(checkers.excuses().iter().map(|excuse| excuse.ground)), grounds);
+            assert_eq!(Vec::from_iter(checkers.excuses().iter().map(|excuse| excuse.reason)), grounds);
             assert_eq!(checkers.first_breach().is_none(), are_on);
         }
     }

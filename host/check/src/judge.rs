@@ -173,7 +173,7 @@ impl RaftJudge {
     pub fn new(nodes: NodeId, sight: Sight, wording: Wording) -> Self {
         let mut judge = Self::for_guests(Model::new(nodes));
         judge.model.tree.wording = wording;
-        judge.promise(sight);
+        judge.set_sight(sight);
         judge
     }
 
@@ -183,8 +183,7 @@ impl RaftJudge {
     }
 
     /// Sets the kinds of notes that the source promises.
-    // RENAME: set_sight
-    pub fn promise(&mut self, sight: Sight) {
+    pub fn set_sight(&mut self, sight: Sight) {
         self.model.sight = sight;
         self.model.learns_sight = false;
     }
@@ -206,8 +205,7 @@ impl RaftJudge {
     }
 
     /// Processes information about a node for which there is no note.
-    // RENAME: observe_sighting
-    pub fn sighted(&mut self, now: EventRef, node: NodeId, sighting: Sighting) {
+    pub fn observe_sighting(&mut self, now: EventRef, node: NodeId, sighting: Sighting) {
         if let Some(step) = self.model.observe_sighting(now, node, sighting) {
             self.apply_rules(&step);
         }

@@ -11,7 +11,7 @@
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, RemovedEntries, Transition};
-use super::tree::Id;
+use super::tree::EntryId;
 use super::{Clue, Status};
 
 pub(super) const NAME: &str = "keeps-matching-entries";
@@ -22,7 +22,7 @@ pub(super) const CLAIM: &str = "A server removes only entries that conflict with
 pub(super) struct KeepsMatchingEntries {
     pub(super) finding: Finding,
     /// The first removal of durable entries in this turn, and the durable log before it.
-    removal: Option<(NodeStep, Id)>,
+    removal: Option<(NodeStep, EntryId)>,
 }
 
 impl KeepsMatchingEntries {
@@ -41,7 +41,7 @@ impl KeepsMatchingEntries {
         }
     }
 
-    fn check_removal(&mut self, step: &NodeStep, old_durable_log: Id, model: &Model) {
+    fn check_removal(&mut self, step: &NodeStep, old_durable_log: EntryId, model: &Model) {
         let id = step.node;
         let node = model.node(id);
         let tree = &model.tree;
@@ -49,24 +49,25 @@ impl KeepsMatchingEntries {
 
         // Only a proper prefix of the old log can be wrong. Otherwise the node has all entries again, or conflicting
         // ones have replaced them.
-        let is_proper_prefix = node.end() != old_durable_log && tree.holds(old_durable_log, node.end());
+        let is_proper_prefix =
+            node.last_entry() != old_durable_log && tree.starts_with(old_durable_log, node.last_entry());
         if !is_proper_prefix || model.unknown_log.is_some() {
             return;
         }
 
         // A leader that lacks the first lost entry lacks the later ones too, and justifies the whole removal.
-        let first_lost = tree.up_to(old_durable_log, node.last() + 1);
-        if model.leaderships_since(node.term).any(|leader| !tree.holds(leader.latest_log, first_lost)) {
+        let first_lost = tree.prefix_up_to(old_durable_log, node.last_index() + 1);
+        if model.leaderships_since(node.term).any(|leader| !tree.starts_with(leader.latest_log, first_lost)) {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let (action, section) = match step.transition {
                 Transition::Installed { .. } => ("installed a snapshot", "figure 13, step 6"),
                 _ => ("truncated its log", "figure 2, AppendEntries, step 3"),
             };
             let name = tree.entry_name(first_lost);
-            let (index, term) = tree.end(first_lost);
+            let (index, term) = tree.index_and_term(first_lost);
             let sentence =
                 format!("S{id} {action} and lost the durable entry {name}, which conflicts with no leader's log");
             step.breach(NAME, sentence).entry(index).clues(&[Clue::Origin(index, term)]).section(section)

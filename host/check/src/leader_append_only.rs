@@ -36,7 +36,7 @@ impl LeaderAppendOnly {
 
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         let id = step.node;
-        let leader_term = model.node(id).leads();
+        let leader_term = model.node(id).leader_term();
         let is_append = matches!(step.transition, Transition::Appended { .. });
 
         // This step can decide on an earlier removal.
@@ -78,7 +78,7 @@ impl LeaderAppendOnly {
         };
         // An overwrite both removes and appends, so it confirms itself.
         if is_append {
-            self.finding.violated(breach);
+            self.finding.record_violation(breach);
         } else {
             self.suspect = Some((id, term));
             self.finding.record_provisional(breach);

@@ -58,27 +58,27 @@ impl LeaderCompleteness {
     /// Checks that the new leader of a term has the committed log up to `required_index`.
     fn check_election(&mut self, step: &NodeStep, model: &Model, term: u64, required_index: u64) {
         let leader = model.node(step.node);
-        if !leader.known {
+        if !leader.is_log_known {
             return;
         }
         if required_index > 0 {
             self.finding.examined += 1;
         }
-        if leader.at(required_index) == model.committed_at(required_index) {
+        if leader.entry_at(required_index) == model.committed_at(required_index) {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let FirstCommit { entry, committer } = first_missing_commit(model, leader);
-            let (index, entry_term) = model.tree.end(entry);
+            let (index, entry_term) = model.tree.index_and_term(entry);
             let sentence = format!(
                 "S{} was elected leader of term {term} with {}, without {}, which S{committer} had committed",
                 step.node,
-                model.tree.log_name(leader.end()),
+                model.tree.log_name(leader.last_entry()),
                 model.tree.entry_name(entry)
             );
             step.breach(NAME, sentence)
-                .with([committer])
+                .involving([committer])
                 .entry(index)
                 .clues(&[
                     Clue::Copies(index, entry_term),
@@ -101,12 +101,12 @@ impl LeaderCompleteness {
         // Of several leaders without the entry, report the one with the lowest term.
         let entry = model.committed_at(index).expect("it was just committed");
         let later_leaders = model.leaderships.iter().rev().take_while(|leader| leader.term > term);
-        let Some(leader) = later_leaders.filter(|leader| !model.tree.holds(leader.log_at_election, entry)).last()
+        let Some(leader) = later_leaders.filter(|leader| !model.tree.starts_with(leader.log_at_election, entry)).last()
         else {
             return;
         };
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let name = model.tree.entry_name(entry);
             let log = model.tree.log_name(leader.log_at_election);
             // A student in a course's lab sees no numbers of events.
@@ -118,7 +118,7 @@ impl LeaderCompleteness {
                 step.node, leader.node, leader.term
             );
             step.breach(NAME, sentence)
-                .with([leader.node])
+                .involving([leader.node])
                 .entry(index)
                 .term(term)
                 .clues(&[

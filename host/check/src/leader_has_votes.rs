@@ -44,13 +44,13 @@ impl LeaderHasVotes {
         // The leader's own vote needs no message.
         let received_votes = model.node(leader).received_votes.as_ref();
         let has_arrived = |voter| voter == leader || received_votes.is_none_or(|votes| votes.contains(&(term, voter)));
-        let is_durable = |voter| model.find(voter).is_some_and(|node| node.voted(term) == Some(leader));
+        let is_durable = |voter| model.find_node(voter).is_some_and(|node| node.voted_for(term) == Some(leader));
         let vote_counts = |voter| is_durable(voter) && has_arrived(voter);
         if members.is_quorum(vote_counts) {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let votes = if members.is_quorum(is_durable) {
                 format!("received votes from {}", members.voter_names(vote_counts))
             } else {
@@ -61,7 +61,7 @@ impl LeaderHasVotes {
             let are_replies_judged = model.sight.covers(Sight::SENDS);
             step.breach(NAME, format!("S{leader} led term {term} with {votes}, not a quorum of {members}"))
                 .wrong_step(are_replies_judged)
-                .with(members.voters())
+                .involving(members.voters())
                 .term(term)
                 .clues(&[Clue::Election(leader, term), Clue::MissingVotes(leader, term)])
                 .section("5.2")

@@ -53,7 +53,7 @@ impl LeaseSafety {
             }
             // A node that leads no more does not use its lease.
             let holder_time = model.node(*holder).clock.local(step.at);
-            if model.node(*holder).leads() != Some(lease.term) || holder_time >= lease.until {
+            if model.node(*holder).leader_term() != Some(lease.term) || holder_time >= lease.until {
                 continue;
             }
 
@@ -65,7 +65,7 @@ impl LeaseSafety {
                     lease.term
                 );
                 step.breach(NAME, sentence)
-                    .with([*holder])
+                    .involving([*holder])
                     .term(term)
                     .clues(&[Clue::Lease(*holder), Clue::Election(new_leader, term)])
                     .section("thesis, 6.4.1")
@@ -85,7 +85,7 @@ impl LeaseSafety {
             };
             // Until the first note of a lease, the nodes may just not write such notes.
             if self.has_lease_notes {
-                self.finding.violated(breach);
+                self.finding.record_violation(breach);
             } else {
                 self.finding.record_provisional(breach);
             }
@@ -94,7 +94,7 @@ impl LeaseSafety {
 
         let local_time = model.node(id).clock.local(step.at);
         if local_time >= lease.until {
-            self.finding.violated(|| {
+            self.finding.record_violation(|| {
                 let overdue = local_time - lease.until;
                 let sentence =
                     format!("S{id} answered a read by a lease that expired {overdue} us ago by its own clock");

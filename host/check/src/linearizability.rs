@@ -17,7 +17,7 @@
 use super::{Breach, BreachKind, Missing, Ruling, Status};
 use crate::history::History;
 use crate::history::contrast::Contrast;
-use crate::history::judgement::{Doubt, missing};
+use crate::history::judgement::{InconclusiveReason, missing};
 use crate::history::linearizability::{self, Counterexample, Options, check, explain, in_one_line};
 use crate::history::recorder::Recorder;
 use raftbox_event::EventNumber;
@@ -82,19 +82,18 @@ impl Recorder {
 /// The verdict on a history.
 pub(super) fn ruling(recorder: &Recorder) -> Ruling {
     let history = recorder.history();
-    Ruling::new(NAME, status(recorder, &history)).after_examining(answers(&history))
+    Ruling::new(NAME, status(recorder, &history)).after_examining(count_answers(&history))
 }
 
 /// Counts the operations that have an answer.
-// RENAME: count_answers
-pub(super) fn answers(history: &History) -> usize {
+pub(super) fn count_answers(history: &History) -> usize {
     history.operations.iter().filter(|operation| operation.answered.is_some()).count()
 }
 
 fn status(recorder: &Recorder, history: &History) -> Status {
     // A history in which no answer shows a value proves nothing.
     match missing(history, None) {
-        Some(Doubt::NoAnswer) => return Status::Unobserved(Missing::any("answer to a client")),
+        Some(InconclusiveReason::NoAnswer) => return Status::Unobserved(Missing::any("answer to a client")),
         Some(_) => return Status::Unobserved(Missing::any("answer that shows a value")),
         None => {}
     }
@@ -109,14 +108,13 @@ fn status(recorder: &Recorder, history: &History) -> Status {
             // The violation shows when the wrong answer reaches its client.
             let event = history.operations[counterexample.culprit].answered.as_ref().map_or(0, |(event, _)| *event);
             let moment = EventRef { event, at: recorder.time(event) };
-            wrong_answer(history, &counterexample, moment, |position| seconds(recorder.time(position))).into()
+            wrong_answer_breach(history, &counterexample, moment, |position| seconds(recorder.time(position))).into()
         }
     }
 }
 
 /// Returns the violation that a counterexample shows. `describe_position` names a position of the history.
-// RENAME: wrong_answer_breach
-pub(super) fn wrong_answer(
+pub(super) fn wrong_answer_breach(
     history: &History,
     counterexample: &Counterexample,
     moment: EventRef,

@@ -110,7 +110,7 @@ impl Liveness {
                 let is_value = matches!(Reply::decode(body), Some(Reply::Ok(Outcome::Value(_))));
                 if is_value && !self.answered_reads.contains(&read) {
                     self.answered_reads.push(read);
-                    self.required_commit = model.committed_to();
+                    self.required_commit = model.highest_commit();
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
@@ -119,7 +119,10 @@ impl Liveness {
                 };
 
                 // A deposed leader can report its role again, or win late, while its successor leads.
-                if self.last_leader.is_some_and(|last| last.term > term && model.node(last.node).leads().is_some()) {
+                if self
+                    .last_leader
+                    .is_some_and(|last| last.term > term && model.node(last.node).leader_term().is_some())
+                {
                     return;
                 }
                 self.last_leader = Some(Leader { node: *node, term });
@@ -199,7 +202,7 @@ impl Liveness {
             Some(Leader { node, term }) if elections > 0 => {
                 let sentence =
                     format!("{failure}; elections since then: {elections}, the last won by S{node} in term {term}");
-                self.standstill(expected, sentence).with([node]).term(term)
+                self.standstill(expected, sentence).involving([node]).term(term)
             }
             _ => self.standstill(expected, format!("{failure}; no leader was elected since then")),
         }
@@ -215,7 +218,7 @@ impl Liveness {
                      {joint}"
                 );
                 let clues = [Clue::Members(node), Clue::Election(node, term), Clue::Progress(node, NO_NODE)];
-                self.standstill(expected, sentence).with([node]).with(joint.voters()).term(term).clues(&clues)
+                self.standstill(expected, sentence).involving([node]).involving(joint.voters()).term(term).clues(&clues)
             }
             Unsettled::Behind(node) => {
                 let commit = model.commit_of(node);
@@ -232,7 +235,9 @@ impl Liveness {
 
     /// Returns a violation at the end of the run that concerns all healed nodes.
     fn standstill(&self, expected: &Expected, sentence: String) -> Breach {
-        Breach::new(NAME, self.last_event, sentence).kind(BreachKind::Standstill).with(expected.core.iter().copied())
+        Breach::new(NAME, self.last_event, sentence)
+            .kind(BreachKind::Standstill)
+            .involving(expected.core.iter().copied())
     }
 }
 

@@ -13,7 +13,7 @@
 use super::Status;
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
-use super::tree::Id;
+use super::tree::EntryId;
 use crate::Clue;
 
 pub(super) const NAME: &str = "log-matching";
@@ -38,9 +38,9 @@ impl LogMatching {
         };
         let Some(other_entry) = conflict else { return };
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let name = model.tree.entry_name(other_entry);
-            let (index, term) = model.tree.end(other_entry);
+            let (index, term) = model.tree.index_and_term(other_entry);
             let difference = describe_difference(step, model, other_entry);
             step.breach(NAME, format!("S{} {verb} {name} with {difference}", step.node))
                 .entry(index)
@@ -55,7 +55,7 @@ impl LogMatching {
 }
 
 /// Says how the log of a step differs from the log that ends with `other_entry`.
-fn describe_difference(step: &NodeStep, model: &Model, other_entry: Id) -> &'static str {
+fn describe_difference(step: &NodeStep, model: &Model, other_entry: EntryId) -> &'static str {
     // Of a recovered log or a snapshot, only a hash is known.
     let Transition::Appended { id, .. } = step.transition else { return "a hash that matches no known log" };
 

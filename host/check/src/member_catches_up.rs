@@ -153,20 +153,20 @@ impl MemberCatchesUp {
         }
 
         let Some(leader) = model.leader() else { return };
-        let Some(members) = model.members() else { return };
+        let Some(members) = model.committed_members() else { return };
         // A removed leader, or an old one, sends nothing to these members.
-        if !members.has(leader) || !members.is_quorum(|node| calm.is_up(node)) {
+        if !members.contains(leader) || !members.is_quorum(|node| calm.is_up(node)) {
             return;
         }
         self.finding.examined += 1;
 
         // The leader's own members can be newer than the committed ones. They are empty if it has not reported them.
         let leader_members = &model.node(leader).configuration;
-        let is_being_removed = |node| *leader_members != Configuration::default() && !leader_members.has(node);
+        let is_being_removed = |node| *leader_members != Configuration::default() && !leader_members.contains(node);
         let transfer_limit = self.transfer_limit.unwrap_or(Micros::MAX);
 
         for (node, _) in model.nodes() {
-            let must_catch_up = members.has(node) && !is_being_removed(node) && calm.is_up(node);
+            let must_catch_up = members.contains(node) && !is_being_removed(node) && calm.is_up(node);
             if !must_catch_up || !window.is_stuck(node, model) {
                 continue;
             }
@@ -179,7 +179,7 @@ impl MemberCatchesUp {
                 continue;
             }
 
-            self.finding.violated(|| {
+            self.finding.record_violation(|| {
                 let commit = model.commit_of(node);
                 let limit = if is_receiving { format!("{} (`settle`)", seconds(transfer_limit)) } else { "2 s".into() };
                 let sentence = format!(
@@ -190,7 +190,7 @@ impl MemberCatchesUp {
                 let clues = [Clue::Progress(node, leader), Clue::Progress(leader, node)];
                 Breach::new(NAME, observed.moment(), sentence)
                     .by(node)
-                    .with([leader])
+                    .involving([leader])
                     .entry(commit)
                     .clues(&clues)
                     .section("5.3")

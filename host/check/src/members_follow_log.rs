@@ -18,7 +18,7 @@
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
 use super::quorum::Configuration;
-use super::tree::{Id, ROOT};
+use super::tree::{EntryId, ROOT};
 use super::{Clue, Status};
 
 pub(super) const NAME: &str = "members-follow-log";
@@ -32,8 +32,7 @@ pub(super) struct MembersFollowLog {
     /// founders.
     initial_members: Vec<Configuration>,
     /// Whether changes count when they are appended.
-    // RENAME: changes_count_when_appended
-    pub(super) counts_appended: bool,
+    pub(super) changes_count_when_appended: bool,
     /// Whether the logs from before the run can have changes that only some nodes know.
     pub(super) has_old_changes: bool,
 }
@@ -43,16 +42,16 @@ impl MembersFollowLog {
         let node = model.node(step.node);
         let tree = &model.tree;
         let used = &node.configuration;
-        if !matches!(step.transition, Transition::TurnEnded) || !node.known || !used.is_known() {
+        if !matches!(step.transition, Transition::TurnEnded) || !node.is_log_known || !used.is_known() {
             return;
         }
 
         // Learn the initial members, and when changes count in this Raft.
-        if node.end() == ROOT && !self.initial_members.contains(used) {
+        if node.last_entry() == ROOT && !self.initial_members.contains(used) {
             self.initial_members.push(used.clone());
         }
-        let last_change = tree.last_config_entry(node.end());
-        self.counts_appended |= uses_uncommitted_change(model, used, last_change);
+        let last_change = tree.last_config_entry(node.last_entry());
+        self.changes_count_when_appended |= uses_uncommitted_change(model, used, last_change);
 
         // If no entry has the kind `Config`, the nodes may store their changes as ordinary commands.
         if !tree.has_config_entries() {
@@ -64,7 +63,7 @@ impl MembersFollowLog {
         let mut change = last_change;
         while change != ROOT {
             let index = tree.index(change);
-            let must_be_in_force = self.counts_appended || index <= node.applied;
+            let must_be_in_force = self.changes_count_when_appended || index <= node.applied;
             let may_be_in_force = must_be_in_force || index <= node.commit;
             match model.configuration_of(change) {
                 Some(members) if members == used => return,
@@ -87,7 +86,7 @@ impl MembersFollowLog {
     /// they are unknown.
     pub(super) fn check_start(&mut self, step: &NodeStep, model: &Model) {
         let node = model.node(step.node);
-        let last = model.tree.last_config_entry(node.end());
+        let last = model.tree.last_config_entry(node.last_entry());
         if let Some(members) = model.configuration_of(last)
             && *members != node.configuration
         {
@@ -96,8 +95,8 @@ impl MembersFollowLog {
     }
 
     /// Reports that a node does not use the `expected` members of an entry. The root stands for the initial members.
-    fn report(&mut self, step: &NodeStep, model: &Model, entry: Id, expected: &Configuration) {
-        self.finding.violated(|| {
+    fn report(&mut self, step: &NodeStep, model: &Model, entry: EntryId, expected: &Configuration) {
+        self.finding.record_violation(|| {
             let id = step.node;
             let used = &model.node(id).configuration;
             let used_text = if used.is_known() {
@@ -114,8 +113,8 @@ impl MembersFollowLog {
                 index = Some(model.tree.index(entry));
             }
             step.breach(NAME, sentence)
-                .with(used.voters())
-                .with(expected.nodes())
+                .involving(used.voters())
+                .involving(expected.nodes())
                 .entry(index)
                 .clues(&[Clue::Members(id)])
                 .section("thesis, 4.1")
@@ -128,8 +127,8 @@ impl MembersFollowLog {
 }
 
 /// Whether a node's members are those of an uncommitted entry, and differ from the members before it.
-fn uses_uncommitted_change(model: &Model, used: &Configuration, entry: Id) -> bool {
-    if model.tree.index(entry) <= model.committed_to() {
+fn uses_uncommitted_change(model: &Model, used: &Configuration, entry: EntryId) -> bool {
+    if model.tree.index(entry) <= model.highest_commit() {
         return false;
     }
     let before = model.configuration_of(model.tree.config_entry_before(entry));

@@ -37,7 +37,7 @@ pub(super) use transition::{
 };
 
 use super::quorum::Configuration;
-use super::tree::{Id, ROOT, Tree};
+use super::tree::{EntryId, ROOT, Tree};
 use super::{Clue, Missing, Sight};
 use leases::Leases;
 use raftbox_event::sorted::Map;
@@ -49,9 +49,9 @@ use raftbox_observe::EventRef;
 pub(super) struct Leadership {
     pub(super) term: u64,
     pub(super) node: NodeId,
-    pub(super) log_at_election: Id,
+    pub(super) log_at_election: EntryId,
     /// That log, with the entries that the node has appended as the leader of this term.
-    pub(super) latest_log: Id,
+    pub(super) latest_log: EntryId,
     /// The highest index that each follower has acknowledged to it (`matchIndex`), if it notes that.
     pub(super) acknowledged: Option<Map<NodeId, u64>>,
     /// The event of the election.
@@ -61,7 +61,7 @@ pub(super) struct Leadership {
 /// The entry that was committed first at an index.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FirstCommit {
-    pub(super) entry: Id,
+    pub(super) entry: EntryId,
     /// The node that noted this commit.
     pub(super) committer: NodeId,
 }
@@ -88,7 +88,7 @@ pub(super) struct Model {
     /// The committed log, from the first index after the base on.
     pub(super) committed: Vec<FirstCommit>,
     /// The noted configurations, each with its log entry.
-    configurations: Vec<(Id, Configuration)>,
+    configurations: Vec<(EntryId, Configuration)>,
     /// The first reason why the log of a node is unknown. Once this is set, no property of logs can pass.
     pub(super) unknown_log: Option<Missing>,
     pub(super) leases: Leases,
@@ -133,7 +133,7 @@ impl Model {
 
     /// Returns the model of another group on the same machines, before its first note.
     pub(super) fn for_other_group(&self, group: u32) -> Self {
-        let on_same_machine = |node: &Node| Node { up: node.up, boots: node.boots, ..Node::new() };
+        let on_same_machine = |node: &Node| Node { is_up: node.is_up, boots: node.boots, ..Node::new() };
         Self { group, nodes: self.nodes.iter().map(on_same_machine).collect(), ..Self::new(0) }
     }
 
@@ -148,13 +148,12 @@ impl Model {
     /// If there is no such node. The node of a [`NodeStep`] always exists.
     #[inline]
     pub(super) fn node(&self, id: NodeId) -> &Node {
-        self.find(id).expect("a transition is about an existing node")
+        self.find_node(id).expect("a transition is about an existing node")
     }
 
     /// The state of a node, if it exists: a note may name any number.
     #[inline]
-    // RENAME: find_node
-    pub(super) fn find(&self, id: NodeId) -> Option<&Node> {
+    pub(super) fn find_node(&self, id: NodeId) -> Option<&Node> {
         self.nodes.get(usize::try_from(id).ok()?.checked_sub(1)?)
     }
 
@@ -183,7 +182,7 @@ impl Model {
 
     /// The entry that was committed first at an index, if there is one. At the last index of the base, it is the root.
     #[inline]
-    pub(super) fn committed_at(&self, index: u64) -> Option<Id> {
+    pub(super) fn committed_at(&self, index: u64) -> Option<EntryId> {
         match index.checked_sub(self.tree.base())? {
             0 => Some(ROOT),
             after_base => self.committed.get(usize::try_from(after_base - 1).ok()?).map(|commit| commit.entry),
@@ -196,19 +195,18 @@ impl Model {
     }
 
     /// The highest index that any node has noted as committed.
-    // RENAME: highest_commit
-    pub(super) fn committed_to(&self) -> u64 {
+    pub(super) fn highest_commit(&self) -> u64 {
         self.tree.base() + self.committed.len() as u64
     }
 
     /// The commit index of a node; 0 if the node does not exist.
     pub(super) fn commit_of(&self, id: NodeId) -> u64 {
-        self.find(id).map_or(0, |node| node.commit)
+        self.find_node(id).map_or(0, |node| node.commit)
     }
 
     /// Whether the notes of a node show its commit index: not if followers write no such notes, or its log is unknown.
     pub(super) fn knows_commit_of(&self, id: NodeId) -> bool {
-        self.followers_note_commits && self.find(id).is_some_and(|node| node.known)
+        self.followers_note_commits && self.find_node(id).is_some_and(|node| node.is_log_known)
     }
 
     /// The configurations of two nodes as clues for a violation, if they differ. That can explain two disjoint quorums.

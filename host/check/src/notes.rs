@@ -34,7 +34,7 @@ impl Notes {
         match step.error {
             // A node need not note its recovered state; its log is unknown then. `term-monotonic` reports a lower term.
             None | Some(NoteError::NoRecovered | NoteError::TermFell { .. }) => {}
-            Some(error) => self.finding.violated(|| {
+            Some(error) => self.finding.record_violation(|| {
                 let sentence = format!("S{} {}", step.node, describe(error));
                 step.breach(NAME, sentence).entry(entry_index(error))
             }),

@@ -13,7 +13,7 @@
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
-use super::tree::{Id, ROOT};
+use super::tree::{EntryId, ROOT};
 use super::{Clue, Status};
 
 pub(super) const NAME: &str = "one-change-at-a-time";
@@ -25,7 +25,7 @@ pub(super) const CLAIM: &str = "A leader changes the members one safe step at a 
 pub(super) struct OneChangeAtATime {
     pub(super) finding: Finding,
     /// The last change that was appended in this turn: its step, and its entry.
-    pending_change: Option<(NodeStep, Id)>,
+    pending_change: Option<(NodeStep, EntryId)>,
 }
 
 impl OneChangeAtATime {
@@ -47,12 +47,12 @@ impl OneChangeAtATime {
         }
     }
 
-    fn check_change(&mut self, step: &NodeStep, entry: Id, model: &Model) {
+    fn check_change(&mut self, step: &NodeStep, entry: EntryId, model: &Model) {
         let id = step.node;
         let node = model.node(id);
         let tree = &model.tree;
-        let (index, term) = tree.end(entry);
-        if node.leads() != Some(term) {
+        let (index, term) = tree.index_and_term(entry);
+        if node.leader_term() != Some(term) {
             return;
         }
 
@@ -74,7 +74,7 @@ impl OneChangeAtATime {
 
         if tree.index(previous) > node.commit {
             let reason = format!("before it had committed the previous one, {}", tree.entry_name(previous));
-            return self.finding.violated(|| breach(reason, "thesis, 4.1"));
+            return self.finding.record_violation(|| breach(reason, "thesis, 4.1"));
         }
 
         // The other checks need the members of both entries, which are unknown until a node has used them.
@@ -82,17 +82,19 @@ impl OneChangeAtATime {
         let Some(new) = new_members else { return };
         if let Some((old_quorum, new_quorum)) = old.disjoint_quorums(new) {
             let reason = format!("from {old} to {new}: their quorums {old_quorum}, and {new_quorum}, share no node");
-            return self.finding.violated(|| breach(reason, "thesis, 4.1").with(old.voters()).with(new.voters()));
+            return self
+                .finding
+                .record_violation(|| breach(reason, "thesis, 4.1").involving(old.voters()).involving(new.voters()));
         }
 
         // A change of an earlier leader, which this one lacks, could compete with this change.
         let changes_voters_directly = !old.is_joint() && !new.is_joint() && !old.voters().eq(new.voters());
-        let last_committed = node.at(node.commit).map(|committed| tree.end(committed));
+        let last_committed = node.entry_at(node.commit).map(|committed| tree.index_and_term(committed));
         let has_committed_in_term = last_committed.is_some_and(|(_, committed_term)| committed_term == term);
         let has_committed_all_earlier = node.commit + 1 >= index;
         if changes_voters_directly && !has_committed_in_term && !has_committed_all_earlier {
             let reason = format!("before it had committed an entry of its term {term}");
-            self.finding.violated(|| breach(reason, "thesis, 4.1, as corrected in 2015").term(term));
+            self.finding.record_violation(|| breach(reason, "thesis, 4.1, as corrected in 2015").term(term));
         }
     }
 

@@ -32,17 +32,17 @@ impl OneDurableVote {
         let (Transition::HardState { change } | Transition::Recovered { change, .. }) = step.transition else {
             return;
         };
-        let HardState { term, vote } = change.now;
+        let HardState { term, vote } = change.after;
         if vote != NO_VOTE {
             self.finding.examined += 1;
         }
         let Some(first_vote) = change.conflicting_vote else { return };
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let verb = model.tree.wording.default_or_lab("had durable votes", "voted");
             step.breach(NAME, format!("S{} {verb} for S{first_vote} and for S{vote} in term {term}", step.node))
                 .wrong_step(true)
-                .with([first_vote, vote])
+                .involving([first_vote, vote])
                 .term(term)
                 .clues(&[Clue::Vote(step.node)])
                 .section("one vote per term; 5.2")
@@ -50,14 +50,13 @@ impl OneDurableVote {
     }
 
     /// Reports a server that saves its term again, without the vote that it has given in it. `facts` detects this.
-    // RENAME: report_cleared_vote
-    pub(super) fn report_cleared(&mut self, step: &NodeStep, term: u64, candidate: NodeId) {
-        self.finding.violated(|| {
+    pub(super) fn report_cleared_vote(&mut self, step: &NodeStep, term: u64, candidate: NodeId) {
+        self.finding.record_violation(|| {
             let id = step.node;
             let sentence = format!("S{id} cleared its vote for S{candidate} within term {term}, so it can vote again");
             step.breach(NAME, sentence)
                 .wrong_step(true)
-                .with([candidate])
+                .involving([candidate])
                 .term(term)
                 .clues(&[Clue::Vote(id)])
                 .section("one vote per term; 5.2")

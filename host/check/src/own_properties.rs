@@ -35,7 +35,8 @@ impl OwnProperties {
             (PropertyKind::Unreachable, true) => format!("S{node} reached {name:?}, which should be unreachable"),
             _ => return,
         };
-        self.finding.violated(|| Breach::new(NAME, observed.moment(), sentence).by(*node).quoting(name));
+        self.finding
+            .record_violation(|| Breach::new(NAME, observed.moment(), sentence).by(*node).with_mentions_in(name));
     }
 
     /// Returns `None` if the guests have reported no assertion.

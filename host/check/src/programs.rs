@@ -64,7 +64,7 @@ pub(crate) use exits::describe_failure;
 pub use history::{JudgedHistory, entry_in, is_entry};
 #[doc(hidden)]
 pub use left_out::UnjudgedPart;
-pub use members::Operating;
+pub use members::OperatorSettings;
 pub use recovery::Clients;
 pub use starts::{STABLE, Starts};
 
@@ -217,7 +217,7 @@ impl Programs {
     /// Describes the operator.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_operator(mut self, operating: Operating) -> Self {
+    pub fn with_operator(mut self, operating: OperatorSettings) -> Self {
         self.members.operating = operating;
         self
     }
@@ -438,8 +438,7 @@ impl Programs {
 
     /// The locations in the code of the loops that raftbox has paused, because they never wait.
     #[doc(hidden)]
-    // RENAME: paused_loops
-    pub fn loops(&self) -> impl Iterator<Item = &str> {
+    pub fn paused_loops(&self) -> impl Iterator<Item = &str> {
         self.paused_loops.iter().map(String::as_str)
     }
 
@@ -447,7 +446,7 @@ impl Programs {
     #[doc(hidden)]
     #[must_use]
     pub fn absent_replicas(&self) -> Vec<(NodeId, &str)> {
-        self.replicas.progress.absent().into_iter().collect()
+        self.replicas.progress.absent_from_groups().into_iter().collect()
     }
 
     /// Whether any log has named a role, and whether one has named its term.
@@ -487,7 +486,7 @@ impl Programs {
     /// Each log rule with its key, and whether a line has matched it. Of equal rules, only the first one matches.
     #[doc(hidden)]
     pub fn rule_matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
-        self.leaders.logs.matches().chain(self.replicas.progress.matches())
+        self.leaders.logs.rule_usage().chain(self.replicas.progress.rule_usage())
     }
 
     /// Whether a line has matched the log rule with this key.

@@ -43,8 +43,7 @@ impl Configuration {
     }
 
     /// Whether a node is a voter or a learner.
-    // RENAME: contains
-    pub(super) fn has(&self, node: NodeId) -> bool {
+    pub(super) fn contains(&self, node: NodeId) -> bool {
         [&self.voters, &self.outgoing, &self.learners].into_iter().any(|set| set.contains(&node))
     }
 

@@ -111,13 +111,13 @@ impl ReadIsConfirmed {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let id = step.node;
             let sentence = format!(
                 "S{id} answered C{client}'s read, but no node had heard from a quorum of voters since the request"
             );
             step.breach(NAME, sentence)
-                .with_machine(Endpoint::Client(client))
+                .involving_machine(Endpoint::Client(client))
                 .clues(&[Clue::Request(id, client)])
                 .section("thesis, 6.4")
         });

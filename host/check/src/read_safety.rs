@@ -52,12 +52,12 @@ impl ReadSafety {
 
         let id = step.node;
         let Some(request) = self.requests.get_mut(&client).and_then(|attempts| attempts.get_mut(&attempt)) else {
-            return self.finding.violated(|| {
+            return self.finding.record_violation(|| {
                 let Attempt { operation, attempt } = attempt;
                 let sentence = format!(
                     "S{id} answered a read that no client sent: operation {operation} of C{client}, attempt {attempt}"
                 );
-                step.breach(NAME, sentence).with_machine(Endpoint::Client(client))
+                step.breach(NAME, sentence).involving_machine(Endpoint::Client(client))
             });
         };
         self.finding.examined += 1;
@@ -66,7 +66,7 @@ impl ReadSafety {
         // The node must really have the state that its note names.
         let applied = model.last_applied(id);
         if model.has_apply_notes && index > applied {
-            return self.finding.violated(|| {
+            return self.finding.record_violation(|| {
                 let sentence = format!("S{id} answered a read at index {index}, but has applied only up to {applied}");
                 step.breach(NAME, sentence)
                     .entry(index)
@@ -86,14 +86,14 @@ impl ReadSafety {
         self.finding.record_unless_excused(clock_fault, || {
             let first_missed = index + 1;
             let committer = model.committer(first_missed).unwrap_or(id);
-            let election = model.node(id).leads().map(|term| Clue::Election(id, term));
+            let election = model.node(id).leader_term().map(|term| Clue::Election(id, term));
             let sentence = format!(
                 "S{id} answered C{client}'s read ({}) at index {index}, but index {committed} was committed before the \
                  request",
                 mode.word()
             );
             step.breach(NAME, sentence)
-                .with_machine(Endpoint::Client(client))
+                .involving_machine(Endpoint::Client(client))
                 .entry(index)
                 .clues(&[Clue::Request(id, client), Clue::Commit(id, index), Clue::Commit(committer, first_missed)])
                 .clues(election.as_slice())
@@ -109,7 +109,7 @@ impl ReadSafety {
 
         let attempts = self.requests.or_default(client);
         if !attempts.contains_key(&attempt) {
-            attempts.insert(attempt, ReadAttempt { mode, commit_at_request: model.committed_to(), has_note: false });
+            attempts.insert(attempt, ReadAttempt { mode, commit_at_request: model.highest_commit(), has_note: false });
         }
         true
     }

@@ -1,7 +1,7 @@
 //! Finds the reason of a failure in the output of a Go or Rust program.
 //!
 //! A failed program can print thousands of lines, and raftbox reports one. The checker of exits and the runner of tests
-//! get it from [`crash`], [`failed_tests`] or [`last_line`]. All of them only read text.
+//! get it from [`crash_reason`], [`failed_tests`] or [`last_line`]. All of them only read text.
 //!
 //! A *crash* is a panic, a fatal error of Go, or a message with which raftbox stops the program. A *defect* is a crash
 //! that no program chooses on purpose, such as a nil pointer. No fault excuses that.
@@ -140,8 +140,7 @@ pub fn rust_panic(output: &str) -> Option<String> {
 ///     kv/log/cut.go:41 +0x2f
 /// ```
 #[must_use]
-// RENAME: crash_reason
-pub fn crash(output: &str) -> Option<String> {
+pub fn crash_reason(output: &str) -> Option<String> {
     if let Some(panic) = rust_panic(output) {
         let hint = if panic.contains("capacity overflow") { " (in raftbox, `usize` has 32 bits)" } else { "" };
         return Some(format!("panicked at {panic}{hint}"));
@@ -212,7 +211,7 @@ pub(crate) fn has_failed_test(output: &str) -> bool {
 #[must_use]
 pub fn failed_tests(output: &str, is_log: IsLog<'_>) -> Vec<(String, String)> {
     let lines: Vec<&str> = output.lines().collect();
-    let any_crash = crash(output);
+    let any_crash = crash_reason(output);
 
     let mut failed = Vec::new();
     let mut previous_test_end = 0;
@@ -410,12 +409,12 @@ mod tests {
         let stack = "panic: no [recovered]\n\ngoroutine 1 [running]:\npanic({0x1})\n\truntime/panic.go:8 +0x1\n\
                      go.uber.org/zap.(*Logger).check(0x1)\n\tzap/logger.go:2\nkv.(*logger).Panicf(...)\n\tkv/log.go:3\n\
                      kv/log.(*Log).Cut(0x1)\n\tkv/log/cut.go:41 +0x2f\nmain.main()\n\tkv/main.go:9\n";
-        assert_eq!(crash(stack).unwrap(), "panic: no; at cut.go:41");
-        assert_eq!(crash(&stack.replace("go.uber.org/zap", "k8s.io/klog/v2")), crash(stack));
+        assert_eq!(crash_reason(stack).unwrap(), "panic: no; at cut.go:41");
+        assert_eq!(crash_reason(&stack.replace("go.uber.org/zap", "k8s.io/klog/v2")), crash_reason(stack));
         let again = stack.replace("[running]:\n", "[running]:\nkv.job.func1()\n\tkv/job.go:5\n");
-        assert_eq!(crash(&again), crash(stack));
+        assert_eq!(crash_reason(&again), crash_reason(stack));
         let rust = "thread 'main' (1) panicked at src/main.rs:3:5:\nno quorum\nnote";
-        assert_eq!(crash(rust).unwrap(), "panicked at src/main.rs:3:5: no quorum");
-        assert_eq!(crash("http: panic serving 10.0.1.1"), None);
+        assert_eq!(crash_reason(rust).unwrap(), "panicked at src/main.rs:3:5: no quorum");
+        assert_eq!(crash_reason("http: panic serving 10.0.1.1"), None);
     }
 }

@@ -40,8 +40,8 @@ impl SavedBeforeReply {
     /// Checks that a leader has saved its term. Otherwise it could win that term again after a crash, and create other
     /// entries in it.
     fn check_leader_term(&mut self, step: &NodeStep, model: &Model, term: u64) {
-        if model.node(step.node).hard.term < term {
-            self.finding.violated(|| {
+        if model.node(step.node).hard_state.term < term {
+            self.finding.record_violation(|| {
                 let sentence = format!("S{} led term {term} before it had saved that term", step.node);
                 step.breach(NAME, sentence)
                     .term(term)
@@ -57,17 +57,17 @@ impl SavedBeforeReply {
         self.finding.examined += 1;
 
         // A second vote in a term counts as saved too. It breaks `one-durable-vote`.
-        let is_first_saved_vote = node.voted(term) == Some(candidate);
-        let is_last_saved_vote = node.hard.term == term && node.hard.vote == candidate;
+        let is_first_saved_vote = node.voted_for(term) == Some(candidate);
+        let is_last_saved_vote = node.hard_state.term == term && node.hard_state.vote == candidate;
         // A node that has saved a later term never votes in this one again.
-        let has_left_term = node.hard.term > term;
+        let has_left_term = node.hard_state.term > term;
         if is_first_saved_vote || is_last_saved_vote || has_left_term {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let sentence = format!("S{id} sent S{candidate} its vote in term {term} before it had saved that vote");
-            step.breach(NAME, sentence).with([candidate]).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
+            step.breach(NAME, sentence).involving([candidate]).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
         });
     }
 
@@ -86,14 +86,14 @@ impl SavedBeforeReply {
         }
         self.finding.examined += 1;
 
-        let is_durable_index_known = node.known && model.sight.covers(Sight::DURABLE);
-        if node.hard.term < term {
-            self.finding.violated(|| {
+        let is_durable_index_known = node.is_log_known && model.sight.covers(Sight::DURABLE);
+        if node.hard_state.term < term {
+            self.finding.record_violation(|| {
                 let sentence = format!("S{id} acknowledged entries in term {term} before it had saved that term");
                 step.breach(NAME, sentence).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
             });
         } else if is_durable_index_known && index > node.durable {
-            self.finding.violated(|| {
+            self.finding.record_violation(|| {
                 let sentence =
                     format!("S{id} acknowledged index {index}, but it had saved its log only up to {}", node.durable);
                 step.breach(NAME, sentence)

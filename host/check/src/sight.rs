@@ -132,9 +132,7 @@ pub struct Ballot {
     /// The node that gets the vote.
     pub candidate: NodeId,
     /// The most up-to-date log that the candidate can have.
-    // RENAME: candidate_last
-    pub theirs: (u64, u64),
+    pub candidate_last: (u64, u64),
     /// The least up-to-date log that the voter can have.
-    // RENAME: voter_last
-    pub own: (u64, u64),
+    pub voter_last: (u64, u64),
 }

@@ -14,7 +14,7 @@
 use super::Status;
 use super::finding::{Finding, missing_commit};
 use super::model::{Model, NodeStep, SnapshotImage, Transition};
-use super::tree::Id;
+use super::tree::EntryId;
 use crate::Clue;
 use raftbox_event::NodeId;
 use raftbox_event::sorted::Map;
@@ -27,7 +27,7 @@ pub(super) const CLAIM: &str = "Snapshots of the same log have the same state";
 pub(super) struct SnapshotSafety {
     pub(super) finding: Finding,
     /// The hash of the state for each log that has a snapshot, and the first node that noted it.
-    states: Map<Id, (u64, NodeId)>,
+    states: Map<EntryId, (u64, NodeId)>,
 }
 
 impl SnapshotSafety {
@@ -44,7 +44,7 @@ impl SnapshotSafety {
         let Transition::Snapshot { index, term, image, entry_in_log, applied } = step.transition else { return };
         let id = step.node;
         if index > applied {
-            return self.finding.violated(|| {
+            return self.finding.record_violation(|| {
                 let sentence =
                     format!("S{id} has a snapshot up to {index}@{term}, but has applied only up to {applied}");
                 step.breach(NAME, sentence).entry(index).clues(&[Clue::Applied(id, applied)]).section("thesis, 5.1")
@@ -57,7 +57,7 @@ impl SnapshotSafety {
         // The ID of an entry stands for the whole log up to it.
         match image {
             Some(image) if image.log == entry_in_log => self.check_state(step, model, image),
-            _ => self.finding.violated(|| {
+            _ => self.finding.record_violation(|| {
                 let log = model.tree.log_name(entry_in_log);
                 let sentence = format!("S{id} has a snapshot up to {index}@{term} that is not of its own log, {log}");
                 step.breach(NAME, sentence).entry(index).clues(&[Clue::Entry(id, index)]).section("thesis, 5.1")
@@ -77,11 +77,11 @@ impl SnapshotSafety {
             return;
         }
 
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let name = model.tree.entry_name(log);
             let index = model.tree.index(log);
             step.breach(NAME, format!("S{id} has a snapshot up to {name} with a different state than that of S{other}"))
-                .with([other])
+                .involving([other])
                 .entry(index)
                 .clues(&[Clue::Applied(other, index), Clue::State(other, index), Clue::State(id, index)])
                 .section("thesis, 5.1")

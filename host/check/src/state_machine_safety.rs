@@ -77,7 +77,7 @@ impl StateMachineSafety {
     }
 
     fn report_wrong_order(&mut self, step: &NodeStep, index: u64, last_applied: u64) {
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let id = step.node;
             let before = if last_applied == 0 { "nothing".to_owned() } else { format!("up to {last_applied}") };
             step.breach(NAME, format!("S{id} applied the entry at index {index} after it had applied {before}"))
@@ -91,16 +91,17 @@ impl StateMachineSafety {
     fn check_against_log(&mut self, step: &NodeStep, model: &Model, index: u64, applied: AppliedEntry) -> bool {
         let id = step.node;
         let node = model.node(id);
-        let Some(entry) = node.at(index).map(|entry| *model.tree.entry(entry)) else {
-            self.finding.violated(|| {
-                let sentence = format!("S{id} applied the entry at index {index}, but its log ends at {}", node.last());
+        let Some(entry) = node.entry_at(index).map(|entry| *model.tree.entry(entry)) else {
+            self.finding.record_violation(|| {
+                let sentence =
+                    format!("S{id} applied the entry at index {index}, but its log ends at {}", node.last_index());
                 step.breach(NAME, sentence).entry(index).clues(&[Clue::Entry(id, index)]).section("5.3")
             });
             return false;
         };
 
         if entry.term != applied.term || entry.hash != applied.command {
-            self.finding.violated(|| {
+            self.finding.record_violation(|| {
                 let applied_name = model.tree.wording.entry_name(index, applied.term);
                 let name_in_log = model.tree.wording.entry_name(index, entry.term);
                 let difference = if entry.term == applied.term { " with a different command" } else { "" };
@@ -120,7 +121,7 @@ impl StateMachineSafety {
             };
             // Until the first note of a commit, the nodes may just not write such notes.
             if self.has_commit_notes {
-                self.finding.violated(breach);
+                self.finding.record_violation(breach);
             } else {
                 self.finding.record_provisional(breach);
             }
@@ -151,7 +152,7 @@ impl StateMachineSafety {
         } else {
             return;
         };
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             // Different results come from the state machines, and different commands from the logs.
             let source = |node| if is_same_entry { Clue::State(node, index) } else { Clue::Entry(node, index) };
             let other = reference.node;
@@ -160,7 +161,7 @@ impl StateMachineSafety {
             let sentence =
                 format!("S{} applied {name}, but S{other} had applied {other_name}: {difference}", step.node);
             step.breach(NAME, sentence)
-                .with([other])
+                .involving([other])
                 .entry(index)
                 .clues(&[Clue::Applied(other, index), source(other), source(step.node)])
                 .section(section)

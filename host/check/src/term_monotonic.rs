@@ -27,7 +27,7 @@ impl TermMonotonic {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         self.finding.examined = model.compared_terms;
         let Some(NoteError::TermFell { from, to, since }) = step.error else { return };
-        self.finding.violated(|| {
+        self.finding.record_violation(|| {
             let node = step.node;
             let sentence = format!("S{node} went back from term {from} to term {to}");
             let breach = step.breach(NAME, sentence).term(from).section("figure 2");

@@ -17,11 +17,10 @@ use raftbox_abi::note::EntryKind;
 
 /// The number of an entry in the tree. It also stands for the log that ends with that entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: EntryId
-pub(super) struct Id(u32);
+pub(super) struct EntryId(u32);
 
 /// The empty log, or the base.
-pub(super) const ROOT: Id = Id(u32::MAX);
+pub(super) const ROOT: EntryId = EntryId(u32::MAX);
 
 /// The hash of a log whose source does not know it.
 pub(super) const UNKNOWN_HASH: u64 = 0;
@@ -36,18 +35,18 @@ pub(super) struct Entry {
     pub(super) hash: u64,
     /// The hash of the log up to it, by [`chain`](raftbox_abi::chain).
     pub(super) prefix: u64,
-    parent: Id,
+    parent: EntryId,
     /// The next older entry with the same index, or the root. These links form one list for each index.
-    older_at_index: Id,
+    older_at_index: EntryId,
     /// The last entry up to this one that changes the members, or the root.
-    last_config: Id,
+    last_config: EntryId,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tree {
     entries: Vec<Entry>,
     /// For each index after the base, the newest entry there: the head of that index's list.
-    newest: Vec<Id>,
+    newest: Vec<EntryId>,
     /// The last index and term of the base, and its hash.
     base: (u64, u64),
     base_hash: u64,
@@ -92,12 +91,12 @@ impl Tree {
 
     /// The entry with an ID. Panics for the root.
     #[inline]
-    pub(super) fn entry(&self, id: Id) -> &Entry {
+    pub(super) fn entry(&self, id: EntryId) -> &Entry {
         &self.entries[id.0 as usize]
     }
 
     /// Whether an entry has no command for the state machine.
-    pub(super) fn has_no_command(&self, id: Id) -> bool {
+    pub(super) fn has_no_command(&self, id: EntryId) -> bool {
         let entry = self.entry(id);
         entry.kind != EntryKind::Command || entry.hash == raftbox_abi::hash(b"")
     }
@@ -109,23 +108,23 @@ impl Tree {
 
     /// The last entry of a log that changes the members; the root if there is none.
     #[inline]
-    pub(super) fn last_config_entry(&self, log: Id) -> Id {
+    pub(super) fn last_config_entry(&self, log: EntryId) -> EntryId {
         if log == ROOT { ROOT } else { self.entry(log).last_config }
     }
 
     /// The last entry before this one that changes the members; the root if there is none.
-    pub(super) fn config_entry_before(&self, entry: Id) -> Id {
+    pub(super) fn config_entry_before(&self, entry: EntryId) -> EntryId {
         self.last_config_entry(self.entry(entry).parent)
     }
 
     /// The index of an entry, which is the last index of its log.
     #[inline]
-    pub(super) fn index(&self, id: Id) -> u64 {
+    pub(super) fn index(&self, id: EntryId) -> u64 {
         if id == ROOT { self.base() } else { self.entry(id).index }
     }
 
     /// The entries at an index, newest first. There are few: one for each term in which a leader wrote there.
-    fn entries_at(&self, index: u64) -> impl Iterator<Item = Id> {
+    fn entries_at(&self, index: u64) -> impl Iterator<Item = EntryId> {
         let newest = self.offset_of(index).and_then(|offset| self.newest.get(offset)).copied();
         std::iter::successors(newest, |id| match self.entry(*id).older_at_index {
             ROOT => None,
@@ -134,13 +133,12 @@ impl Tree {
     }
 
     /// An entry with this index and term, other than `excluded`. Pass the root to exclude none.
-    // RENAME: find_other_entry
-    pub(super) fn twin(&self, index: u64, term: u64, excluded: Id) -> Option<Id> {
+    pub(super) fn find_other_entry(&self, index: u64, term: u64, excluded: EntryId) -> Option<EntryId> {
         self.entries_at(index).find(|id| *id != excluded && self.entry(*id).term == term)
     }
 
     /// The log that ends with this index and term, and has this hash. [`UNKNOWN_HASH`] fits each log.
-    pub(super) fn find(&self, index: u64, term: u64, log_hash: u64) -> Option<Id> {
+    pub(super) fn find(&self, index: u64, term: u64, log_hash: u64) -> Option<EntryId> {
         let is_empty_log = index == 0 && term == 0 && log_hash == 0;
         let is_base = index > 0 && (index, term) == self.base;
         if is_empty_log || is_base {
@@ -154,7 +152,7 @@ impl Tree {
     }
 
     /// Returns the log `parent` with one more entry, and whether that log is new to the tree.
-    pub(super) fn append(&mut self, parent: Id, term: u64, kind: EntryKind, hash: u64) -> (Id, bool) {
+    pub(super) fn append(&mut self, parent: EntryId, term: u64, kind: EntryKind, hash: u64) -> (EntryId, bool) {
         // A follower usually appends an entry that its leader has put into the tree already.
         let index = self.index(parent) + 1;
         let existing = self.entries_at(index).find(|id| {
@@ -167,7 +165,7 @@ impl Tree {
 
         let parent_hash = if parent == ROOT { self.base_hash } else { self.entry(parent).prefix };
         let prefix = raftbox_abi::chain(parent_hash, term, kind, hash);
-        let id = Id(u32::try_from(self.entries.len()).expect("a run has less than 2^32 entries"));
+        let id = EntryId(u32::try_from(self.entries.len()).expect("a run has less than 2^32 entries"));
         assert_ne!(id, ROOT, "a run has less than 2^32 entries");
 
         // The new entry becomes the head of the list of its index.
@@ -188,7 +186,7 @@ impl Tree {
     }
 
     /// Sets `log` to the entries after the base of the log that ends with `last`.
-    pub(super) fn list_entries(&self, last: Id, log: &mut Vec<Id>) {
+    pub(super) fn list_entries(&self, last: EntryId, log: &mut Vec<EntryId>) {
         let len = usize::try_from(self.index(last) - self.base()).expect("logs fit into memory");
         log.resize(len, ROOT);
 
@@ -205,8 +203,7 @@ impl Tree {
 
     /// The log that ends with `last`, without its entries after an index. This takes one step for each of those.
     #[inline]
-    // RENAME: prefix_up_to
-    pub(super) fn up_to(&self, last: Id, index: u64) -> Id {
+    pub(super) fn prefix_up_to(&self, last: EntryId, index: u64) -> EntryId {
         let mut id = last;
         while id != ROOT && self.entry(id).index > index {
             id = self.entry(id).parent;
@@ -216,16 +213,15 @@ impl Tree {
 
     /// Whether the log that ends with `last` begins with the log that ends with `prefix`.
     #[inline]
-    // RENAME: starts_with
-    pub(super) fn holds(&self, last: Id, prefix: Id) -> bool {
-        self.up_to(last, self.index(prefix)) == prefix
+    pub(super) fn starts_with(&self, last: EntryId, prefix: EntryId) -> bool {
+        self.prefix_up_to(last, self.index(prefix)) == prefix
     }
 
     /// The last index up to which two logs are equal.
-    pub(super) fn last_common_index(&self, first: Id, second: Id) -> u64 {
+    pub(super) fn last_common_index(&self, first: EntryId, second: EntryId) -> u64 {
         // Cut both to the same length, and then walk towards the root until they meet.
-        let mut first_prefix = self.up_to(first, self.index(second));
-        let mut second_prefix = self.up_to(second, self.index(first));
+        let mut first_prefix = self.prefix_up_to(first, self.index(second));
+        let mut second_prefix = self.prefix_up_to(second, self.index(first));
         while first_prefix != second_prefix {
             first_prefix = self.entry(first_prefix).parent;
             second_prefix = self.entry(second_prefix).parent;
@@ -234,19 +230,18 @@ impl Tree {
     }
 
     /// The index and the term with which a log ends.
-    // RENAME: index_and_term
-    pub(super) fn end(&self, id: Id) -> (u64, u64) {
+    pub(super) fn index_and_term(&self, id: EntryId) -> (u64, u64) {
         if id == ROOT { self.base } else { (self.entry(id).index, self.entry(id).term) }
     }
 
     /// An entry as text, such as "3@2".
-    pub(super) fn entry_name(&self, id: Id) -> String {
-        let (index, term) = self.end(id);
+    pub(super) fn entry_name(&self, id: EntryId) -> String {
+        let (index, term) = self.index_and_term(id);
         self.wording.entry_name(index, term)
     }
 
     /// A log, as text.
-    pub(super) fn log_name(&self, id: Id) -> String {
+    pub(super) fn log_name(&self, id: EntryId) -> String {
         if self.index(id) == 0 { "an empty log".to_owned() } else { format!("a log up to {}", self.entry_name(id)) }
     }
 }
@@ -255,7 +250,7 @@ impl Tree {
 mod tests {
     use super::*;
 
-    fn log(tree: &mut Tree, terms: &[u64]) -> Id {
+    fn log(tree: &mut Tree, terms: &[u64]) -> EntryId {
         terms.iter().fold(ROOT, |parent, term| tree.append(parent, *term, EntryKind::Command, 100 + *term).0)
     }
 
@@ -274,9 +269,9 @@ mod tests {
         let one = log(&mut tree, &[1, 1, 3]);
         let two = log(&mut tree, &[1, 2, 3]);
         assert_ne!(one, two);
-        assert_eq!(tree.twin(3, 3, two), Some(one));
-        assert_eq!(tree.twin(2, 2, one), log(&mut tree, &[1, 2]).into());
-        assert_eq!(tree.twin(3, 4, one), None);
+        assert_eq!(tree.find_other_entry(3, 3, two), Some(one));
+        assert_eq!(tree.find_other_entry(2, 2, one), log(&mut tree, &[1, 2]).into());
+        assert_eq!(tree.find_other_entry(3, 4, one), None);
     }
 
     #[test]
@@ -303,7 +298,7 @@ mod tests {
         let mut tree = Tree::default();
         let long = log(&mut tree, &[1, 1, 2, 2]);
         let (short, fork) = (log(&mut tree, &[1, 1]), log(&mut tree, &[1, 3]));
-        assert!(tree.holds(long, short) && tree.holds(long, long) && tree.holds(long, ROOT));
-        assert!(!tree.holds(long, fork) && !tree.holds(short, long));
+        assert!(tree.starts_with(long, short) && tree.starts_with(long, long) && tree.starts_with(long, ROOT));
+        assert!(!tree.starts_with(long, fork) && !tree.starts_with(short, long));
     }
 }

@@ -3,7 +3,7 @@
 use crate::compat::Quirks;
 use crate::operation::{Action, Reply};
 use crate::reply_heuristics;
-use raftbox_scenario::placeholder::{self, IDS};
+use raftbox_scenario::placeholder::{self, REQUEST_IDS};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -36,7 +36,7 @@ pub struct Dialect {
 #[derive(Clone, Copy)]
 pub(crate) struct Envelope<'a> {
     pub(crate) host: &'a str,
-    /// The values of [`IDS`]. Only the operations of the history have them.
+    /// The values of [`REQUEST_IDS`]. Only the operations of the history have them.
     pub(crate) ids: Option<[u64; 2]>,
     pub(crate) dialect: &'a Dialect,
 }
@@ -49,7 +49,7 @@ impl Envelope<'_> {
     pub(crate) fn fill(self, text: &str) -> String {
         match self.ids {
             _ if !self.has_placeholders() => text.to_owned(),
-            Some(ids) => placeholder::fill(text, IDS, ids),
+            Some(ids) => placeholder::fill(text, REQUEST_IDS, ids),
             None => placeholder::unescape(text),
         }
     }
@@ -57,7 +57,7 @@ impl Envelope<'_> {
     /// Returns the user's headers, except those that need an id which this request lacks.
     pub(crate) fn headers(self) -> BTreeMap<String, String> {
         let all = self.dialect.headers.iter().map(|(name, value)| (name.clone(), self.fill(value)));
-        all.filter(|(_, value)| !self.has_placeholders() || !IDS.iter().any(|id| value.contains(id))).collect()
+        all.filter(|(_, value)| !self.has_placeholders() || !REQUEST_IDS.iter().any(|id| value.contains(id))).collect()
     }
 }
 

@@ -245,7 +245,7 @@ impl Clerks {
         others.retain(|other| duplicate.is_none_or(|duplicate| !std::ptr::eq(*other, duplicate)));
         let shown = others.into_iter().rev().take(OTHERS_MAX).chain(duplicate);
         let mut lines = Vec::from_iter(shown.map(ClerkOperation::line));
-        let mut answer = culprit.line().showing(false);
+        let mut answer = culprit.line().marked_as_violation(false);
         if !has_started {
             answer.text += "; its Raft accepted no command during the call";
         }

@@ -83,14 +83,13 @@ impl Line {
 
     /// Marks it as the harm: it shows the violation, but breaks no rule by itself.
     pub(crate) fn marked_as_harm(self) -> Self {
-        self.showing(false)
+        self.marked_as_violation(false)
     }
 
     /// Marks it as the line that shows the violation: `!` for the wrong step, and `✗` for the harm that followed.
     #[doc(hidden)]
     #[must_use]
-    // RENAME: marked_as_violation
-    pub fn showing(self, is_wrong_step: bool) -> Self {
+    pub fn marked_as_violation(self, is_wrong_step: bool) -> Self {
         Self { mark: if is_wrong_step { WRONG } else { '✗' }, is_harm: !is_wrong_step, ..self }
     }
 

@@ -150,7 +150,7 @@ fn explain_by_kind(chain: &mut Chain<'_>, breach: &Breach, machine: Option<NodeI
     if !chain.evidence.has_programs {
         return add_guest_turns(chain);
     }
-    if breach.is_of_facts() {
+    if breach.is_from_facts() {
         return facts::explain(chain, breach);
     }
     match (&*breach.property, machine) {

@@ -110,8 +110,7 @@ fn static_property_name(name: &str) -> &'static str {
 impl JudgedRun {
     /// Reads the events of a run of programs.
     #[must_use]
-    // RENAME: from_program_run
-    pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
+    pub fn from_program_run<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
         let mut timeline = Timeline::of(&plan.scenario);
         let mut checks = plan.program_checks();
         for (index, (at, event)) in (0..).zip(events) {
@@ -161,8 +160,7 @@ impl JudgedRun {
 
     /// Reads the events of a [watched run](watched_run), which has its result in them.
     #[must_use]
-    // RENAME: from_watched_run
-    pub fn of_recorded<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
+    pub fn from_watched_run<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
         let mut timeline = Timeline::of(&plan.scenario);
         let mut last_event = None;
         for (index, (at, event)) in (0..).zip(events) {

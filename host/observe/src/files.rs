@@ -64,11 +64,10 @@ pub struct Restart {
     pub losses: Vec<(String, String)>,
     /// The first change of each such path that was not durable, if it is known.
     #[doc(hidden)]
-    pub lost_changes: Vec<(String, Change)>,
+    pub lost_changes: Vec<(String, FileChange)>,
     /// The written bytes of each file that have not reached the disk.
     #[doc(hidden)]
-    // RENAME: lost_ranges
-    pub lost: Vec<(u32, Range<u64>)>,
+    pub lost_ranges: Vec<(u32, Range<u64>)>,
 }
 
 impl Restart {
@@ -83,8 +82,7 @@ impl Restart {
     /// Returns the first change of a path that was not durable.
     #[doc(hidden)]
     #[must_use]
-    // RENAME: first_lost_change
-    pub fn undone(&self, path: &str) -> Option<&Change> {
+    pub fn first_lost_change(&self, path: &str) -> Option<&FileChange> {
         self.lost_changes.iter().find(|(changed_path, _)| changed_path == path).map(|(_, change)| change)
     }
 
@@ -111,8 +109,7 @@ impl Restart {
 /// A change of a file.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-// RENAME: FileChange
-pub struct Change {
+pub struct FileChange {
     /// The event in which the program made it.
     pub moment: EventRef,
     /// The path of the file right after it.
@@ -141,9 +138,9 @@ struct TrackedFile {
     path: String,
     size: u64,
     /// The change that has given it this path, if that was since the last crash.
-    path_change: Option<Change>,
+    path_change: Option<FileChange>,
     /// The first change of its data since its last sync began.
-    first_change_since_sync: Option<Change>,
+    first_change_since_sync: Option<FileChange>,
     unconfirmed_sync: Option<UnconfirmedSync>,
 }
 
@@ -153,14 +150,14 @@ struct UnconfirmedSync {
     /// The number of the latest of these syncs.
     latest: u64,
     /// The first change that is still not durable.
-    first_change: Change,
+    first_change: FileChange,
     /// Whether any of these syncs has failed.
     has_failed: bool,
 }
 
 impl TrackedFile {
     /// Returns its first change that is not durable, with the reason.
-    fn first_unsynced_change(&self) -> Option<(&Change, &'static str)> {
+    fn first_unsynced_change(&self) -> Option<(&FileChange, &'static str)> {
         match &self.unconfirmed_sync {
             Some(sync) if sync.has_failed => Some((&sync.first_change, "its sync failed")),
             Some(sync) => Some((&sync.first_change, "its sync had not ended")),
@@ -248,8 +245,7 @@ impl Files {
     /// Returns the change that has given a file its path, if that was since the last crash.
     #[doc(hidden)]
     #[must_use]
-    // RENAME: last_path_change
-    pub fn naming(&self, node: NodeId, file: u32) -> Option<&Change> {
+    pub fn last_path_change(&self, node: NodeId, file: u32) -> Option<&FileChange> {
         self.machine(node)?.files.get(&file)?.path_change.as_ref()
     }
 
@@ -404,7 +400,7 @@ impl Files {
             Vec::new()
         };
         self.pending_restart = Some(PendingRestart {
-            restart: Restart { node, event: (boot.event, boot.at), before, lost, ..Restart::default() },
+            restart: Restart { node, event: (boot.event, boot.at), before, lost_ranges: lost, ..Restart::default() },
             old_files: machine.files.clone(),
             disk_replacement: machine.disk_replacement.take(),
         });
@@ -462,7 +458,7 @@ impl PendingRestart {
             if let Some(new) = at_same_path
                 && new.file == old.file
             {
-                let Some(data_loss) = describe_data_loss(old, new, &restart.lost) else { continue };
+                let Some(data_loss) = describe_data_loss(old, new, &restart.lost_ranges) else { continue };
                 loss = data_loss + &history.map(TrackedFile::explain_loss).unwrap_or_default();
                 lost_change = history.and_then(TrackedFile::first_unsynced_change).map(|(change, _)| change);
             } else {
@@ -496,12 +492,12 @@ fn describe_path_loss(
     old: &Listed,
     at_same_path: Option<&Listed>,
     same_file: Option<&Listed>,
-    path_change: Option<&Change>,
+    path_change: Option<&FileChange>,
 ) -> String {
     match (at_same_path, same_file) {
         (Some(older), _) => {
             let lost_step = match path_change {
-                Some(Change { kind: ChangeKind::Create, .. }) => "the removal of that one",
+                Some(FileChange { kind: ChangeKind::Create, .. }) => "the removal of that one",
                 _ => "the rename onto it",
             };
             format!("is an older file again, with {} bytes: {lost_step} was lost", older.size)
@@ -585,7 +581,7 @@ impl Machine {
                     let keeps_old_path = self.paths.get(&file.path) == Some(&number);
                     let kind =
                         if file.path.is_empty() || keeps_old_path { ChangeKind::Create } else { ChangeKind::Rename };
-                    file.path_change = Some(Change { moment, path: path.to_owned(), kind });
+                    file.path_change = Some(FileChange { moment, path: path.to_owned(), kind });
                 }
 
                 path.clone_into(&mut file.path);
@@ -622,7 +618,7 @@ impl Machine {
         // The sync covers the ranges that are in doubt before its end, but not after it.
         // Both lists have the same order.
         let mut covered = self.disk.ranges_in_doubt();
-        self.disk.answer(succeeds);
+        self.disk.finish_sync(succeeds);
         let mut still_in_doubt = self.disk.ranges_in_doubt().into_iter().peekable();
         covered.retain(|range| still_in_doubt.next_if_eq(range).is_none());
 
@@ -669,7 +665,7 @@ impl Machine {
     fn record_data_change(&mut self, number: u32, moment: EventRef, kind: ChangeKind) -> &mut TrackedFile {
         let file = self.files.entry(number).or_default();
         if number != NAMES_FILE && file.first_change_since_sync.is_none() {
-            file.first_change_since_sync = Some(Change { moment, path: file.path.clone(), kind });
+            file.first_change_since_sync = Some(FileChange { moment, path: file.path.clone(), kind });
         }
         file
     }

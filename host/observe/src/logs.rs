@@ -159,8 +159,7 @@ pub struct Reported {
 
 /// The way in which the line of a leader names its Raft group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-// RENAME: GroupNaming
-pub enum Naming {
+pub enum GroupNaming {
     /// A rule of the cluster file names the group, or says that there is only one.
     Rule,
     /// The name of a well-known logger identifies the group.
@@ -184,7 +183,7 @@ struct ServerLog {
     /// The group of its last matching line or fact.
     last_group: String,
     /// How that line names its group, if the line says that the server leads a term.
-    last_naming: Option<Naming>,
+    last_naming: Option<GroupNaming>,
 
     /// The number of groups that it has started since its boot, according to its lines.
     starts_in_lines: u32,
@@ -221,19 +220,19 @@ impl ServerLog {
     }
 
     /// Returns how its last line names its group, if that line says that the server leads a term.
-    fn naming_in(&self, matched: &RuleMatch<'_>) -> Option<Naming> {
+    fn naming_in(&self, matched: &RuleMatch<'_>) -> Option<GroupNaming> {
         if matched.meaning != LEADER || matched.values.term.is_none() {
             return None;
         }
         if matched.is_custom {
-            return Some(Naming::Rule);
+            return Some(GroupNaming::Rule);
         }
 
         let is_ambiguous = self.starts_in_lines > 1 && self.last_group.is_empty();
         if built_in::has_known_logger(matched.text) && !is_ambiguous {
-            Some(Naming::Logger)
+            Some(GroupNaming::Logger)
         } else {
-            Some(Naming::Unknown)
+            Some(GroupNaming::Unknown)
         }
     }
 }
@@ -320,8 +319,7 @@ impl Logs {
 
     /// Returns each rule of the cluster file with its key, and whether a line has matched it.
     #[doc(hidden)]
-    // RENAME: rule_usage
-    pub fn matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
+    pub fn rule_usage(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
         self.custom_rules.iter().filter_map(|rule| {
             let (key, _) = KEYS.into_iter().find(|(_, meaning)| *meaning == rule.meaning)?;
             Some((key, rule.pattern.as_str(), rule.has_matched))
@@ -337,8 +335,7 @@ impl Logs {
     /// Returns the way in which that line names its group, if it says that the server leads a term.
     #[doc(hidden)]
     #[must_use]
-    // RENAME: group_naming
-    pub fn naming(&self, node: NodeId) -> Option<Naming> {
+    pub fn group_naming(&self, node: NodeId) -> Option<GroupNaming> {
         self.servers.get(node_index(node))?.last_naming
     }
 
@@ -503,7 +500,7 @@ impl Logs {
         let group = if is_custom { values.group.unwrap_or_default() } else { built_in::group(text, node) };
         log.last_group = group.into();
         log.last_naming = log.naming_in(&matched);
-        let is_only = matches!(log.last_naming, Some(Naming::Rule | Naming::Logger));
+        let is_only = matches!(log.last_naming, Some(GroupNaming::Rule | GroupNaming::Logger));
 
         let server = log.groups.or_default(log.last_group.clone());
         let before = *server;

@@ -188,7 +188,7 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
             if let Some(disk) = nodes.get_mut(node_index(*node)).map(disk)
                 && disk.awaits(*boot, *sync)
             {
-                disk.answer(*status == 0);
+                disk.finish_sync(*status == 0);
             }
         }
         // A client's request is frequent too.
@@ -300,7 +300,7 @@ impl Unsynced {
         if keeps_cache {
             self.pending.clear();
         } else {
-            self.forget();
+            self.forget_unsynced();
         }
     }
 
@@ -386,7 +386,7 @@ impl Unsynced {
 
     /// Ends the oldest pending sync with success.
     pub fn synced(&mut self) {
-        self.answer(true);
+        self.finish_sync(true);
     }
 
     /// Ends the oldest pending sync, but leaves its writes in doubt.
@@ -397,8 +397,7 @@ impl Unsynced {
 
     /// Forgets the unsynced operations and the pending syncs, as a boot after a crash does.
     #[doc(hidden)]
-    // RENAME: forget_unsynced
-    pub fn forget(&mut self) {
+    pub fn forget_unsynced(&mut self) {
         let node = std::mem::take(&mut self.node);
         let files = std::mem::take(&mut self.files);
         *self = Self { node, files, changes: self.changes, lies: self.lies, ..Self::default() };
@@ -406,8 +405,7 @@ impl Unsynced {
 
     /// Ends the oldest pending sync, and settles the operations that it covers.
     #[doc(hidden)]
-    // RENAME: finish_sync
-    pub fn answer(&mut self, succeeds: bool) {
+    pub fn finish_sync(&mut self, succeeds: bool) {
         let Some(sync) = self.pending.pop_front() else { return };
         if succeeds && sync.scope.is_none() {
             self.confirmed = sync.issued_before;

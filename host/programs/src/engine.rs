@@ -163,14 +163,14 @@ impl ProgramNode {
         let seed = turn.random();
 
         // Fill in the placeholders of the arguments. One of them is the time until the faults end.
-        let millis_left = scenario.healed.saturating_sub(turn.steady()).div_ceil(MICROS_PER_MILLI);
+        let millis_left = scenario.healed.saturating_sub(turn.monotonic_now()).div_ceil(MICROS_PER_MILLI);
         scenario.placeholders.push((FAULTS_LEFT.into(), format!("{millis_left}ms")));
-        let mut settings = arguments::fill(&kind.settings, node, turn.boot(), &scenario, &roster);
+        let mut settings = arguments::fill(&kind.settings, node, turn.boot_number(), &scenario, &roster);
 
         // The operator is the machine that changes the membership. Its program gets the command as further arguments.
         let mut command = None;
         if scenario.operator == Some(node) {
-            let words = Vec::from_iter(turn.command().map(str::to_owned));
+            let words = Vec::from_iter(turn.operator_args().map(str::to_owned));
             settings.args.extend_from_slice(&words);
             command = Some(words);
         }
@@ -178,7 +178,7 @@ impl ProgramNode {
         let addresses = Addresses::new(node, &voters, scenario.operated.clone(), roster);
         settings.hosts = addresses.hosts_file();
         let hosts = addresses.machines.clone();
-        let schedule = Schedule::of_cluster(scenario.seed).with(&scenario.schedule);
+        let schedule = Schedule::for_cluster(scenario.seed).with_overrides(&scenario.schedule);
         let mut process = Process::new(&settings, seed, schedule)
             .map_err(|error| Abort(format!("cannot provide the files: {error:?}")))?;
 

@@ -125,7 +125,7 @@ impl Kernel {
             failpoint_cooldowns: BTreeMap::new(),
             files: settings.initial_files(&quirks)?,
             captured_files: settings.keeps_files.map(CapturedFiles::new),
-            console: Console::new(settings.listener.clone()),
+            console: Console::new(settings.output_listener.clone()),
             paused_loops: BTreeSet::new(),
             facts,
             family: Family::new(),
@@ -135,7 +135,7 @@ impl Kernel {
             shared_sockets: sharing::Sockets::default(),
             monitor: None,
             deadline: START.saturating_add(Nanos::new(settings.timeout)),
-            cancel_flag: settings.ends,
+            cancel_flag: settings.cancel_flag,
             quirks,
         })
     }
@@ -280,7 +280,7 @@ impl Kernel {
         let Some(facts) = &mut self.facts else { return };
         match &mut self.machine {
             Some(machine) => machine.record_fact(text),
-            None => facts.add(now, pid, text),
+            None => facts.add_test_fact(now, pid, text),
         }
     }
 

@@ -102,8 +102,7 @@ impl Schedule {
 
     /// Returns the schedule that a seed draws for a test.
     #[must_use]
-    // RENAME: for_test
-    pub fn of(seed: u64) -> Self {
+    pub fn for_test(seed: u64) -> Self {
         if seed == 0 {
             return Self::USUAL;
         }
@@ -131,9 +130,8 @@ impl Schedule {
 
     /// Returns the schedule that a seed draws for a cluster, where only folder listings, TCP and the clock vary.
     #[must_use]
-    // RENAME: for_cluster
-    pub fn of_cluster(seed: u64) -> Self {
-        let drawn = Self::of(seed);
+    pub fn for_cluster(seed: u64) -> Self {
+        let drawn = Self::for_test(seed);
         let applies_to_cluster =
             |kind: &Variation| matches!(kind, Variation::Listings | Variation::Clock) || kind.cuts_tcp();
         let vary = drawn.vary.iter().filter(applies_to_cluster).collect();
@@ -142,8 +140,7 @@ impl Schedule {
 
     /// Replaces the parts that a user has fixed.
     #[must_use]
-    // RENAME: with_overrides
-    pub fn with(self, fixed: &Overrides) -> Self {
+    pub fn with_overrides(self, fixed: &Overrides) -> Self {
         let interrupt = match fixed.interrupt {
             Some(Choice::Drawn(strategy)) => strategy,
             // A fixed list of interruptions reaches the run through `Settings::interrupt`.

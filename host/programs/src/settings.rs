@@ -66,12 +66,10 @@ pub struct Settings {
 
     /// Cancels the run: the program ends at its next system call after this flag is set, without a meaningful result.
     #[serde(skip)]
-    // RENAME: cancel_flag
-    pub ends: Option<&'static AtomicBool>,
+    pub cancel_flag: Option<&'static AtomicBool>,
     /// Gets the output of a program without a cluster, while it runs.
     #[serde(skip)]
-    // RENAME: output_listener
-    pub listener: Option<Sender<Vec<u8>>>,
+    pub output_listener: Option<Sender<Vec<u8>>>,
     /// With `Some`, the result has the files that the program wrote. The number limits the bytes of those that it
     /// removed.
     #[serde(skip)]
@@ -139,16 +137,15 @@ impl Settings {
             timeout: DEFAULT_TIMEOUT.as_nanos(),
             interrupt: interrupt::Plan::default(),
             hashes: false,
-            ends: None,
-            listener: None,
+            cancel_flag: None,
+            output_listener: None,
             keeps_files: None,
         }
     }
 
     /// Returns the wanted variations (legal but rare behaviours) that the program's version of the schedule has.
     #[must_use]
-    // RENAME: supported_variations
-    pub fn supported(&self, wanted: Variations) -> Variations {
+    pub fn supported_variations(&self, wanted: Variations) -> Variations {
         self.quirks().supported_variations(wanted)
     }
 

@@ -88,8 +88,7 @@ pub(crate) fn waiting_goroutines(memory: &[u8]) -> Vec<Waiter> {
 ///
 /// `module` comes from the compiler, and `admitted` is its rewritten form that runs. `folder` is that of its crate.
 #[must_use]
-// RENAME: guest_unwinder
-pub fn of_guest(module: &[u8], admitted: &[u8], folder: &str) -> Option<Unwinder> {
+pub fn guest_unwinder(module: &[u8], admitted: &[u8], folder: &str) -> Option<Unwinder> {
     if crate::rewrite::go_stacks::is_go(module) {
         return Some(go_unwinder());
     }
@@ -105,8 +104,7 @@ pub fn of_guest(module: &[u8], admitted: &[u8], folder: &str) -> Option<Unwinder
 
 /// Returns the name and the version of the compiler, from the section `producers` of a module.
 #[must_use]
-// RENAME: compiler_version
-pub fn compiler(module: &[u8]) -> Option<String> {
+pub fn compiler_version(module: &[u8]) -> Option<String> {
     for payload in Parser::new(0).parse_all(module).flatten() {
         let Payload::CustomSection(section) = payload else { continue };
         let KnownCustom::Producers(fields) = section.as_known() else { continue };

@@ -77,7 +77,7 @@ impl ProgramBoot {
     pub(crate) fn of(scenario: &Scenario, seed: u64) -> Self {
         let Scenario { disk, clock, duration, settle, node, operator, .. } = scenario;
         let names = disk.names.unwrap_or(if seed.is_multiple_of(2) { NameRule::Ext4 } else { NameRule::Posix });
-        let own = node.iter().filter(|(name, _)| scenario.passes_on(name));
+        let own = node.iter().filter(|(name, _)| scenario.has_placeholder_for(name));
         Self {
             seed,
             schedule: scenario.schedule(),

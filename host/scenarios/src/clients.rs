@@ -1,6 +1,6 @@
 //! The table `[clients]`: the clients of Raft guests.
 
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use raftbox_event::units::{Size, Span, Spans};
 use serde::{Deserialize, Serialize};
 
@@ -58,22 +58,22 @@ impl Default for Clients {
 impl Clients {
     pub(crate) fn check(&self) -> Checked {
         if self.timeout.0 == 0 {
-            return wrong("clients.timeout", "timeout is 0s; expected a longer time");
+            return wrong_key("clients.timeout", "timeout is 0s; expected a longer time");
         }
         if !(1..=1000).contains(&self.attempts) {
-            return wrong("clients.attempts", format!("attempts is {}; expected 1 to 1000", self.attempts));
+            return wrong_key("clients.attempts", format!("attempts is {}; expected 1 to 1000", self.attempts));
         }
         if !(1..=1000).contains(&self.keys) {
-            return wrong("clients.keys", format!("keys is {}; expected 1 to 1000", self.keys));
+            return wrong_key("clients.keys", format!("keys is {}; expected 1 to 1000", self.keys));
         }
         if self.value.0 > 64 << 10 {
-            return wrong("clients.value", format!("value is {}; expected at most 64KiB", self.value));
+            return wrong_key("clients.value", format!("value is {}; expected at most 64KiB", self.value));
         }
         if self.mix.iter().all(|weight| *weight == 0) {
-            return wrong("clients.mix", "mix has only zeros; expected at least one higher weight");
+            return wrong_key("clients.mix", "mix has only zeros; expected at least one higher weight");
         }
         if self.reads == [0; 4] {
-            return wrong("clients.reads", "reads has only zeros; expected at least one higher weight");
+            return wrong_key("clients.reads", "reads has only zeros; expected at least one higher weight");
         }
         Ok(())
     }

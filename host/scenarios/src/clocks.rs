@@ -1,7 +1,7 @@
 //! The table `[clock]`.
 
 use crate::faults::DRIFT_MAX;
-use crate::mistake::{Checked, of_programs, wrong};
+use crate::mistake::{Checked, refuse_keys_of_programs, wrong_key};
 use crate::spelled::{Spelled, Value};
 use jiff::civil::{Date, date};
 use raftbox_event::units::Spans;
@@ -49,9 +49,9 @@ impl Clocks {
 
     pub(crate) fn check(&self, has_programs: bool) -> Checked {
         if self.drift > DRIFT_MAX {
-            return wrong("clock.drift", format!("drift is {}; expected at most {DRIFT_MAX} ppm", self.drift));
+            return wrong_key("clock.drift", format!("drift is {}; expected at most {DRIFT_MAX} ppm", self.drift));
         }
-        of_programs(has_programs, "clock", &[("date", self.date.is_some())])
+        refuse_keys_of_programs(has_programs, "clock", &[("date", self.date.is_some())])
     }
 }
 

@@ -22,7 +22,7 @@
 //!
 //! Tools fit the scenario before they start a new run. So a saved run is complete, and a replay needs no declaration.
 
-use super::mistake::{Mistake, find, unknown};
+use super::mistake::{Mistake, describe_unknown, find};
 use super::swarm::SNAPSHOT_BYTES;
 use super::{Scenario, Setting, version};
 use serde::{Deserialize, Serialize};
@@ -33,8 +33,7 @@ use std::collections::BTreeMap;
 const OPT_IN_FAULTS: &[&str] = &["replace"];
 
 /// The switches that a walk draws for any guest. A *walk* is a run of random large steps, such as whole elections.
-// RENAME: WALK_SWITCHES
-pub const SWITCHES: [&str; 5] = ["no_op", "pre_vote", "sticky_leader", "check_quorum", "lease"];
+pub const WALK_SWITCHES: [&str; 5] = ["no_op", "pre_vote", "sticky_leader", "check_quorum", "lease"];
 
 /// The declaration of a guest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +64,7 @@ impl Declaration {
 
         for kind in &declaration.survives {
             if !OPT_IN_FAULTS.contains(&kind.as_str()) {
-                return Err(mistake_at("survives", unknown("random fault to declare", kind, OPT_IN_FAULTS)));
+                return Err(mistake_at("survives", describe_unknown("random fault to declare", kind, OPT_IN_FAULTS)));
             }
         }
 
@@ -107,8 +106,7 @@ impl OwnFile<'_> {
 impl Scenario {
     /// Gives all nodes a setting. Seeds do not draw it then.
     #[doc(hidden)]
-    // RENAME: pin_setting
-    pub fn set(&mut self, key: &str, setting: Setting) {
+    pub fn pin_setting(&mut self, key: &str, setting: Setting) {
         if key == SNAPSHOT_BYTES {
             self.stop_drawing_snapshot_bytes();
         }
@@ -125,8 +123,7 @@ impl Scenario {
 
     /// Lets the settings in a user's own file win over those that seeds draw.
     #[doc(hidden)]
-    // RENAME: prefer_written_settings
-    pub fn prefer(&mut self, file: OwnFile<'_>) {
+    pub fn prefer_written_settings(&mut self, file: OwnFile<'_>) {
         if file.has("node.snapshot_bytes") && !file.has("faults.compact") {
             self.stop_drawing_snapshot_bytes();
         }
@@ -153,7 +150,7 @@ impl Scenario {
         // Stop drawing the settings of the built-in node. Their keys stay, with empty lists: a share link stores only
         // the differences from the profile, and cannot remove a key.
         for (setting, values) in &mut self.draw {
-            let is_walk_switch = self.faults.walk && SWITCHES.contains(&setting.as_str());
+            let is_walk_switch = self.faults.walk && WALK_SWITCHES.contains(&setting.as_str());
             if !is_written_draw(setting) && !is_walk_switch {
                 values.clear();
             }
@@ -180,8 +177,7 @@ impl Scenario {
     /// Switches off the faults that another build in the cluster does not survive, unless a user's own file asks for
     /// them.
     #[doc(hidden)]
-    // RENAME: limit_faults_to
-    pub fn spare(&mut self, declaration: &Declaration, file: OwnFile<'_>) {
+    pub fn limit_faults_to(&mut self, declaration: &Declaration, file: OwnFile<'_>) {
         self.switch_off_undeclared_faults(declaration, &|key| file.has(key));
     }
 
@@ -255,13 +251,13 @@ mod tests {
     fn a_setting_wins_over_those_that_are_drawn() {
         let sizes = |text: &str| {
             let mut scenario = Scenario::read("a", text, None).unwrap();
-            scenario.prefer(OwnFile { text, variant: None });
+            scenario.prefer_written_settings(OwnFile { text, variant: None });
             scenario.faults.compact.unwrap().at.len()
         };
         assert_eq!(sizes("profile = \"chaos\"\n[node]\nsnapshot_keep = 3"), 5);
         assert_eq!(sizes("profile = \"chaos\"\n[node]\nsnapshot_bytes = \"1KiB\""), 0);
         let mut chaos = Scenario::built_in("chaos", None).unwrap();
-        chaos.set(SNAPSHOT_BYTES, Setting::Number(7));
+        chaos.pin_setting(SNAPSHOT_BYTES, Setting::Number(7));
         assert!(chaos.faults.compact.unwrap().at.is_empty());
     }
 

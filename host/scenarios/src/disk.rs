@@ -1,7 +1,7 @@
 //! The table `[disk]`.
 
 use crate::keyword::keywords;
-use crate::mistake::{Checked, of_programs, wrong};
+use crate::mistake::{Checked, refuse_keys_of_programs, wrong_key};
 use crate::step;
 use raftbox_event::units::{Ratio, Size, Spans};
 use raftbox_event::{Endpoint, Micros, NodeId};
@@ -84,14 +84,14 @@ impl Disk {
             ("stale_cache", self.stale_cache),
             ("rot", !self.rot.is_empty()),
         ];
-        of_programs(has_programs, "disk", &keys)?;
+        refuse_keys_of_programs(has_programs, "disk", &keys)?;
         if let Some(size) = self.size.filter(|size| !(1 << 20..=16 << 30).contains(&size.0)) {
-            return wrong("disk.size", format!("size is {size}; expected at least 1MiB and at most 16GiB"));
+            return wrong_key("disk.size", format!("size is {size}; expected at least 1MiB and at most 16GiB"));
         }
         for (number, NodeDisk { node, .. }) in self.node.iter().enumerate() {
             let is_node = matches!(node.0, Endpoint::Node(_));
             let exists = if is_node { node.check(nodes, 0) } else { Err(format!("{node} is not a node")) };
-            exists.or_else(|what| wrong(format!("disk.node.{number}"), what))?;
+            exists.or_else(|what| wrong_key(format!("disk.node.{number}"), what))?;
         }
         Ok(())
     }

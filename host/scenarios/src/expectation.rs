@@ -13,7 +13,7 @@
 //! replay performs no steps.
 
 use crate::fact::{Fact, Facts, Quantity};
-use crate::mistake::unknown;
+use crate::mistake::describe_unknown;
 use raftbox_check::{Checkers, Ruling, is_only_shown, is_step_rule, step_rules};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{ClientId, NodeId};
@@ -85,7 +85,7 @@ impl Expect {
         let of_states = Checkers::new(nodes, clients).rulings().into_iter().map(|ruling| ruling.property);
         let properties = Vec::from_iter(of_states.filter(|property| !is_step_rule(property)).chain(step_rules()));
         match self.violates.iter().find(|violated| !properties.contains(&violated.as_str())) {
-            Some(other) => Err(unknown("property", other, &properties)),
+            Some(other) => Err(describe_unknown("property", other, &properties)),
             None => Ok(()),
         }
     }

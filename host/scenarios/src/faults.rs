@@ -25,7 +25,7 @@
 //! If Raft need not survive a kind, [`raftbox_check::assumptions`] names it too.
 
 use super::fact::Fact;
-use super::mistake::{Checked, unknown, wrong};
+use super::mistake::{Checked, describe_unknown, wrong_key};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Size, Span, Spans};
 use serde::{Deserialize, Serialize};
@@ -53,8 +53,7 @@ pub enum FaultTrait {
     Request,
     /// Only programs have it. It draws its own random numbers, so it changes no other fault of a seed. A `burst` never
     /// includes it.
-    // RENAME: ProgramsOnly
-    OfPrograms,
+    ProgramsOnly,
     /// A search over seeds reports it as untested if it never happens, also with the profile `chaos`. The other kinds
     /// of `chaos` need not fit each cluster.
     Required,
@@ -125,8 +124,7 @@ macro_rules! faults {
 
             /// Returns its key in `[faults]`.
             #[must_use]
-            // RENAME: key
-            pub const fn word(self) -> &'static str {
+            pub const fn key(self) -> &'static str {
                 match self {
                     $(Self::$kind => stringify!($key),)*
                 }
@@ -134,8 +132,7 @@ macro_rules! faults {
 
             /// Whether it has a trait.
             #[must_use]
-            // RENAME: has_trait
-            pub fn is(self, wanted: FaultTrait) -> bool {
+            pub fn has_trait(self, wanted: FaultTrait) -> bool {
                 let traits: &[FaultTrait] = match self {
                     $(Self::$kind => &[$(FaultTrait::$trait),*],)*
                 };
@@ -156,8 +153,7 @@ macro_rules! faults {
             }
 
             /// Returns the kinds that the scenario has, each with its `every`. `sites` has none, and is left out.
-            // RENAME: intervals_mut
-            pub fn every(&mut self) -> Vec<(FaultKind, &mut Span)> {
+            pub fn intervals_mut(&mut self) -> Vec<(FaultKind, &mut Span)> {
                 let mut intervals = Vec::new();
                 $(
                     if let Some(interval) = self.$key.as_mut().and_then(FaultTable::interval_mut) {
@@ -239,37 +235,35 @@ faults! {
     burst: Bursts = Burst(27) [],
     /// For programs: A program gets SIGKILL, and restarts. Its machine stays on, so its writes stay and its connections
     /// close.
-    kill: Recurring = Kill(28) [OfPrograms, Machine],
+    kill: Recurring = Kill(28) [ProgramsOnly, Machine],
     /// For programs: The same with SIGTERM. A program that still runs after `lasts` gets SIGKILL.
-    terminate: Recurring = Terminate(29) [OfPrograms, Machine, Required],
+    terminate: Recurring = Terminate(29) [ProgramsOnly, Machine, Required],
     /// For programs: A majority of the machines, or more, crash at once.
-    blackout: Recurring = Blackout(30) [OfPrograms, Machine],
+    blackout: Recurring = Blackout(30) [ProgramsOnly, Machine],
     /// For programs: Two groups are connected only through one server.
-    bridge: Recurring = Bridge(31) [OfPrograms, Cut],
+    bridge: Recurring = Bridge(31) [ProgramsOnly, Cut],
     /// For programs: The leader crashes, pauses or is cut off. To end this fault, raftbox restarts all crashed servers,
     /// resumes all paused ones, or heals all links.
-    leader: Recurring = Leader(32) [OfPrograms, Machine],
+    leader: Recurring = Leader(32) [ProgramsOnly, Machine],
     /// For programs: A server crashes, pauses or is cut off right after it prints one of `lines`.
-    after: AfterLines = After(33) [OfPrograms, Machine, Required],
+    after: AfterLines = After(33) [ProgramsOnly, Machine, Required],
     /// For programs: One more server gets SIGTERM, and restarts as its next version, with its old files.
-    upgrade: Recurring = Upgrade(34) [OfPrograms, Required],
+    upgrade: Recurring = Upgrade(34) [ProgramsOnly, Required],
     /// For programs: A random server crashes as soon as it does something that no server has done in this run, such as
     /// the first rename of a file. `crash = false` switches this off too.
-    rare: Recurring = Rare(35) [OfPrograms, Machine],
+    rare: Recurring = Rare(35) [ProgramsOnly, Machine],
 }
 
 impl FaultKind {
     /// Returns the kind with this key.
     #[must_use]
-    // RENAME: from_key
-    pub fn named(key: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|kind| kind.word() == key)
+    pub fn from_key(key: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.key() == key)
     }
 
     /// Returns the kinds that have a trait.
-    // RENAME: all_with
-    pub fn with(wanted: FaultTrait) -> impl Iterator<Item = Self> {
-        Self::ALL.iter().copied().filter(move |kind| kind.is(wanted))
+    pub fn all_with(wanted: FaultTrait) -> impl Iterator<Item = Self> {
+        Self::ALL.iter().copied().filter(move |kind| kind.has_trait(wanted))
     }
 }
 
@@ -414,11 +408,13 @@ impl Faults {
     /// # Errors
     /// If there is no such kind. The message has the names of all kinds, or the similar one.
     pub fn switch_off(&mut self, key: &str) -> Result<(), String> {
-        let Some(kind) = FaultKind::named(key) else { return Err(unknown("random fault", key, Self::KINDS)) };
+        let Some(kind) = FaultKind::from_key(key) else {
+            return Err(describe_unknown("random fault", key, Self::KINDS));
+        };
 
         // A kind can happen without a value here. A walk draws its own faults, and a cluster gets the kinds of programs
         // only after raftbox has timed its elections.
-        let can_happen = self.has(kind) || self.walk || kind.is(FaultTrait::OfPrograms);
+        let can_happen = self.has(kind) || self.walk || kind.has_trait(FaultTrait::ProgramsOnly);
         if can_happen && !self.is_off(kind) {
             self.without.push(key.to_owned());
             self.without.shared_sort();
@@ -429,7 +425,7 @@ impl Faults {
     /// Whether `without` has a kind.
     #[must_use]
     pub fn is_off(&self, kind: FaultKind) -> bool {
-        self.without.iter().any(|off| off == kind.word())
+        self.without.iter().any(|off| off == kind.key())
     }
 
     /// Removes the kinds that are switched off, and empties `without`. `rare` is a crash too, so it goes with `crash`.
@@ -438,7 +434,7 @@ impl Faults {
             self.rare = None;
         }
         for key in std::mem::take(&mut self.without) {
-            if let Some(kind) = FaultKind::named(&key) {
+            if let Some(kind) = FaultKind::from_key(&key) {
                 self.leave_out(kind);
             }
         }
@@ -452,14 +448,14 @@ impl Faults {
         self.check_window()
             .and_then(|()| self.check_kinds(has_programs))
             .and_then(|()| self.check_values(nodes))
-            .map_err(|mistake| mistake.within("faults"))
+            .map_err(|mistake| mistake.in_table("faults"))
     }
 
     /// Checks that the faults do not end before they begin. An `until` of 0 means the end of the fault window.
     fn check_window(&self) -> Checked {
         let Self { from, until, .. } = self;
         if until.0 != 0 && until < from {
-            return wrong("until", format!("until is {until}; expected a time after from, {from}"));
+            return wrong_key("until", format!("until is {until}; expected a time after from, {from}"));
         }
         Ok(())
     }
@@ -467,25 +463,29 @@ impl Faults {
     /// Checks that each kind exists, and that these nodes can have it.
     fn check_kinds(&self, has_programs: bool) -> Checked {
         if let Some(kind) = self.without.iter().find(|kind| !Self::KINDS.contains(&kind.as_str())) {
-            return wrong("without", unknown("random fault", kind, Self::KINDS));
+            return wrong_key("without", describe_unknown("random fault", kind, Self::KINDS));
         }
 
         if self.walk {
             if has_programs {
-                return wrong("walk", "only Raft guests take large steps; use the profile `chaos`");
+                return wrong_key("walk", "only Raft guests take large steps; use the profile `chaos`");
             }
             // A walk draws its own faults. Together with other random faults, they could damage a majority.
-            if let Some((kind, _)) = self.clone().every().first() {
-                let key = kind.word();
-                return wrong(key, format!("a walk draws its own faults; remove `{key}`, or use the profile `chaos`"));
+            if let Some((kind, _)) = self.clone().intervals_mut().first() {
+                let key = kind.key();
+                return wrong_key(
+                    key,
+                    format!("a walk draws its own faults; remove `{key}`, or use the profile `chaos`"),
+                );
             }
         }
 
-        if !has_programs && let Some(kind) = FaultKind::with(FaultTrait::OfPrograms).find(|kind| self.has(*kind)) {
-            let key = kind.word();
+        if !has_programs && let Some(kind) = FaultKind::all_with(FaultTrait::ProgramsOnly).find(|kind| self.has(*kind))
+        {
+            let key = kind.key();
             return match kind {
-                FaultKind::Kill | FaultKind::Terminate => wrong(key, "only programs get signals; use crash"),
-                _ => wrong(key, format!("only programs have the fault {key}")),
+                FaultKind::Kill | FaultKind::Terminate => wrong_key(key, "only programs get signals; use crash"),
+                _ => wrong_key(key, format!("only programs have the fault {key}")),
             };
         }
         Ok(())
@@ -493,10 +493,10 @@ impl Faults {
 
     /// Checks that each value is within its limits.
     fn check_values(&self, nodes: u32) -> Checked {
-        for (kind, interval) in self.clone().every() {
+        for (kind, interval) in self.clone().intervals_mut() {
             if *interval < INTERVAL_MIN {
-                let key = kind.word();
-                return wrong(key, format!("every of {key} is {interval}; expected at least 1ms"));
+                let key = kind.key();
+                return wrong_key(key, format!("every of {key} is {interval}; expected at least 1ms"));
             }
         }
 
@@ -504,28 +504,28 @@ impl Faults {
         if let Some(after) = &self.after
             && (after.lines.is_empty() || after.lines.iter().any(is_invalid_line))
         {
-            return wrong("after", "expected parts of lines, such as lines = [\"election won\"]");
+            return wrong_key("after", "expected parts of lines, such as lines = [\"election won\"]");
         }
 
         if let Some(ClockFaults { drift, .. }) = self.clock
             && drift > DRIFT_MAX
         {
-            return wrong("clock", format!("drift is {drift}; expected at most {DRIFT_MAX} ppm"));
+            return wrong_key("clock", format!("drift is {drift}; expected at most {DRIFT_MAX} ppm"));
         }
         if let Some(Partitions { groups, .. }) = self.partition
             && groups < 2
         {
-            return wrong("partition", format!("groups is {groups}; expected at least 2"));
+            return wrong_key("partition", format!("groups is {groups}; expected at least 2"));
         }
         if let Some(flap) = &self.flap
             && flap.period.low < INTERVAL_MIN
         {
-            return wrong("flap", format!("period begins with {}; expected at least 1ms", flap.period.low));
+            return wrong_key("flap", format!("period begins with {}; expected at least 1ms", flap.period.low));
         }
         if let Some(budget) = self.budget
             && budget > nodes
         {
-            return wrong("budget", format!("budget is {budget}; expected at most {nodes}, the number of nodes"));
+            return wrong_key("budget", format!("budget is {budget}; expected at most {nodes}, the number of nodes"));
         }
         Ok(())
     }
@@ -537,7 +537,7 @@ mod tests {
 
     #[test]
     fn the_released_list_of_requests_agrees_with_the_table() {
-        let mut requests = Vec::from_iter(FaultKind::with(FaultTrait::Request).map(FaultKind::word));
+        let mut requests = Vec::from_iter(FaultKind::all_with(FaultTrait::Request).map(FaultKind::key));
         requests.sort_unstable();
         assert_eq!(requests, crate::swarm::FAULTS_OF_GUESTS);
     }

@@ -15,7 +15,7 @@ macro_rules! keywords {
             fn from_str(word: &str) -> Result<Self, String> {
                 match word {
                     $($word => Ok(Self::$variant),)*
-                    _ => Err($crate::mistake::unknown($what, word, &[$($word),*])),
+                    _ => Err($crate::mistake::describe_unknown($what, word, &[$($word),*])),
                 }
             }
         }

@@ -1,6 +1,6 @@
 //! The built-in scenarios, and the profiles with the defaults for scenarios.
 
-use super::mistake::{nearest, unknown};
+use super::mistake::{describe_unknown, nearest};
 use super::{Mistake, Scenario, parted};
 use crate::compat::stored;
 
@@ -122,7 +122,7 @@ pub fn text_of(name: &str) -> Option<&'static str> {
 /// If none has this name. The message lists them.
 pub fn profile_text<'a>(profiles: &[(&str, &'a str)], name: &str) -> Result<&'a str, String> {
     let text = profiles.iter().find(|(known, _)| *known == name).map(|(_, text)| *text);
-    text.ok_or_else(|| unknown("profile", name, &Vec::from_iter(profiles.iter().map(|(known, _)| *known))))
+    text.ok_or_else(|| describe_unknown("profile", name, &Vec::from_iter(profiles.iter().map(|(known, _)| *known))))
 }
 
 /// The texts of built-in scenarios and profiles: the current ones, or those of a release.

@@ -52,8 +52,7 @@ pub struct WrongKey {
 
 impl WrongKey {
     /// Puts a table before the path. An empty path means the table itself.
-    // RENAME: in_table
-    pub(crate) fn within(self, table: impl std::fmt::Display) -> Self {
+    pub(crate) fn in_table(self, table: impl std::fmt::Display) -> Self {
         let dot = if self.key.is_empty() { "" } else { "." };
         Self { key: format!("{table}{dot}{}", self.key), ..self }
     }
@@ -62,16 +61,14 @@ impl WrongKey {
 /// The result of a check.
 pub type Checked = Result<(), WrongKey>;
 
-// RENAME: wrong_key
-pub(crate) fn wrong(key: impl Into<String>, what: impl Into<String>) -> Checked {
+pub(crate) fn wrong_key(key: impl Into<String>, what: impl Into<String>) -> Checked {
     Err(WrongKey { key: key.into(), what: what.into() })
 }
 
 /// Refuses the first of these keys of a table that is given, unless the nodes are programs.
-// RENAME: refuse_keys_of_programs
-pub(crate) fn of_programs(has_programs: bool, table: &str, keys: &[(&str, bool)]) -> Checked {
+pub(crate) fn refuse_keys_of_programs(has_programs: bool, table: &str, keys: &[(&str, bool)]) -> Checked {
     let given = keys.iter().find(|(_, is_given)| *is_given && !has_programs);
-    given.map_or(Ok(()), |(key, _)| wrong(format!("{table}.{key}"), format!("only programs have `{key}`")))
+    given.map_or(Ok(()), |(key, _)| wrong_key(format!("{table}.{key}"), format!("only programs have `{key}`")))
 }
 
 /// Line and column of a byte of a text, from 1.
@@ -140,8 +137,7 @@ pub(crate) fn alternatives(name: &str, known: &[&str]) -> String {
 }
 
 /// The answer to an unknown name of something.
-// RENAME: describe_unknown
-pub(crate) fn unknown(what: &str, name: &str, known: &[&str]) -> String {
+pub(crate) fn describe_unknown(what: &str, name: &str, known: &[&str]) -> String {
     format!("there is no {what} {name:?}; {}", alternatives(name, known))
 }
 
@@ -184,8 +180,11 @@ mod tests {
         for (name, near) in
             [("crahs", "crash"), ("Partitions", "partition"), ("figur-8", "figure-8"), ("split vote", "split-vote")]
         {
-            assert_eq!(unknown("fault", name, &known), format!("there is no fault {name:?}; did you mean {near}?"));
+            assert_eq!(
+                describe_unknown("fault", name, &known),
+                format!("there is no fault {name:?}; did you mean {near}?")
+            );
         }
-        assert_eq!(unknown("fault", "c", &known[..2]), "there is no fault \"c\"; available: crash, partition");
+        assert_eq!(describe_unknown("fault", "c", &known[..2]), "there is no fault \"c\"; available: crash, partition");
     }
 }

@@ -10,7 +10,7 @@
 
 use super::mistake::nearest;
 use super::{Scenario, Setting};
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use raftbox_event::units::{Size, Span};
 
 /// The kind of a setting.
@@ -144,17 +144,17 @@ impl Scenario {
                 "value is {value}, and nodes refuse each command above 1/{COMMANDS_IN_ARENA} of their memory, {most} with its \
                  key; use a smaller value, or arena = \"{enough}\""
             );
-            return wrong("clients.value", what);
+            return wrong_key("clients.value", what);
         }
         for (key, setting) in &self.node {
-            check(key, setting).or_else(|what| wrong(format!("node.{key}"), what))?;
+            check(key, setting).or_else(|what| wrong_key(format!("node.{key}"), what))?;
         }
         for (key, setting) in self.draws() {
-            check(key, setting).or_else(|what| wrong(format!("draw.{key}"), what))?;
+            check(key, setting).or_else(|what| wrong_key(format!("draw.{key}"), what))?;
         }
         for (number, version) in self.version.iter().enumerate() {
             for (key, setting) in &version.set {
-                check(key, setting).or_else(|what| wrong(format!("version.{number}.set.{key}"), what))?;
+                check(key, setting).or_else(|what| wrong_key(format!("version.{number}.set.{key}"), what))?;
             }
         }
         Ok(())

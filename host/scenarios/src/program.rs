@@ -42,7 +42,7 @@ pub mod placeholder;
 mod start;
 
 pub use client::{Admin, Protocol, Workload};
-pub use operator::{Operator, Replacement, TIMEOUT};
+pub use operator::{DEFAULT_REPLY_TIMEOUT, Operator, Replacement};
 #[cfg(not(target_family = "wasm"))]
 pub use pace::Pace;
 pub use start::Restart;
@@ -369,16 +369,14 @@ impl Scenario {
     }
 
     /// The programs at the top level of the file. They contain the others.
-    // RENAME: top_level_programs_mut
-    pub fn program_tables(&mut self) -> impl Iterator<Item = &mut Program> {
+    pub fn top_level_programs_mut(&mut self) -> impl Iterator<Item = &mut Program> {
         let operator = self.operator.as_mut().map(|operator| &mut operator.program);
         [&mut self.program, &mut self.client, &mut self.setup].into_iter().chain(operator).flatten()
     }
 
     /// Whether the setting `name` reaches a program: as `{name}` in its arguments, its variables or its files.
     #[must_use]
-    // RENAME: has_placeholder_for
-    pub fn passes_on(&self, name: &str) -> bool {
+    pub fn has_placeholder_for(&self, name: &str) -> bool {
         // `{node}` is always the number of the machine.
         if name == "node" {
             return false;
@@ -394,7 +392,7 @@ impl Scenario {
 
     /// Makes the paths of programs relative to the current folder. `folder` is that of the scenario file.
     pub fn locate_programs(&mut self, folder: &Path) {
-        for program in self.program_tables() {
+        for program in self.top_level_programs_mut() {
             program.map_host_paths(&|path| if path.is_absolute() { path.into() } else { folder.join(path) });
         }
     }
@@ -407,7 +405,7 @@ impl Scenario {
         // The parent of a bare file name is empty, which `absolute` refuses.
         let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
         let folder = std::path::absolute(folder)?;
-        for program in self.program_tables() {
+        for program in self.top_level_programs_mut() {
             program.map_host_paths(&|path| relative_if_inside(&folder, path));
         }
         Ok(())

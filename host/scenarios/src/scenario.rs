@@ -26,7 +26,7 @@ mod hints;
 mod read;
 mod unused;
 
-pub(crate) use read::lay;
+pub(crate) use read::merge_tables;
 pub use read::strip;
 pub use unused::SHRUNK_MARK;
 

@@ -7,7 +7,7 @@ pub use strategy::{Choice, PointId, SITES_EVERY, Strategy};
 pub use variations::{Variation, Variations};
 
 use crate::keyword::keywords;
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use crate::{Scenario, Setting};
 use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
@@ -110,7 +110,7 @@ impl Scenario {
         let fixed = self.node.iter().map(|(key, setting)| ("node", key, setting));
         let drawn = self.draw.iter().flat_map(|(key, all)| all.iter().map(move |setting| ("draw", key, setting)));
         fixed.chain(drawn).try_for_each(|(table, key, setting)| {
-            self.check_schedule_setting(key, setting).or_else(|what| wrong(format!("{table}.{key}"), what))
+            self.check_schedule_setting(key, setting).or_else(|what| wrong_key(format!("{table}.{key}"), what))
         })
     }
 
@@ -120,7 +120,7 @@ impl Scenario {
     /// The mistake, with the valid values.
     pub fn check_schedule_setting(&self, key: &str, setting: &Setting) -> Result<(), String> {
         let mut fixed = Overrides::default();
-        if self.has_programs() && !self.passes_on(key) {
+        if self.has_programs() && !self.has_placeholder_for(key) {
             fixed.set(key, setting)?;
         }
         if fixed.vary.is_some_and(|vary| vary.has(Variation::Ports)) {

@@ -30,8 +30,7 @@ impl Setup {
     /// The place of a node in `nodes`. It may not exist.
     #[inline]
     #[doc(hidden)]
-    // RENAME: node_index
-    pub fn place(&self, node: NodeId) -> Option<usize> {
+    pub fn node_index(&self, node: NodeId) -> Option<usize> {
         let place = (node as usize).checked_sub(1)?;
         match self.servers {
             Some(servers) if is_client(node) => Some(place - SERVERS_MAX as usize + servers as usize),
@@ -61,10 +60,9 @@ impl Setup {
 
     /// The engine's guest that a node runs in a boot.
     #[doc(hidden)]
-    // RENAME: guest_in_boot
-    pub fn guest(&self, node: NodeId, boot: u32) -> usize {
+    pub fn guest_in_boot(&self, node: NodeId, boot: u32) -> usize {
         let change = self.changes.iter().rfind(|(of, from, _)| *of == node && *from <= boot);
-        let first = self.place(node).and_then(|place| self.nodes.get(place)).map_or(0, |(guest, _)| *guest);
+        let first = self.node_index(node).and_then(|place| self.nodes.get(place)).map_or(0, |(guest, _)| *guest);
         change.map_or(first, |(.., guest)| *guest)
     }
 }

@@ -105,8 +105,8 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
 
     // Remove the faults that must not happen. This follows the draws, so that it changes no other kind.
     mixed.faults.leave_out_switched_off();
-    for kind in FaultKind::with(FaultTrait::Request) {
-        if scenario.lacks_fault(kind) {
+    for kind in FaultKind::all_with(FaultTrait::Request) {
+        if scenario.lacks_request_for(kind) {
             mixed.faults.leave_out(kind);
         }
     }
@@ -178,7 +178,7 @@ fn vary_faults(mixed: &mut Scenario, seed: u64) {
     let unwanted_kinds = vary_intervals(mixed, &mut draws);
 
     // A browser runs no programs, so it needs no code for their operator.
-    let has_operator = !cfg!(target_family = "wasm") && mixed.is_operated();
+    let has_operator = !cfg!(target_family = "wasm") && mixed.operator_changes_members();
     let is_quiet = has_operator && operator_draw(seed, "quiet").happens(QUIET);
     let left_out = if is_quiet { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
 
@@ -218,12 +218,12 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
         if mixed.operator.is_some() { MEMBER_FAULT_LEFT_OUT_WITH_OPERATOR } else { MEMBER_FAULT_LEFT_OUT };
 
     let mut unwanted_kinds = Vec::new();
-    for (kind, interval) in mixed.faults.every() {
+    for (kind, interval) in mixed.faults.intervals_mut() {
         // Bursts and the kinds of programs take no number, so the other draws are the same with and without them.
         let mut draw = if kind == FaultKind::Burst {
             Draw::new(draws.seed, Concern::Burst, [0; 3])
-        } else if kind.is(FaultTrait::OfPrograms) {
-            swarm_draw(draws.seed, Purpose::ProgramFault, hash(kind.word().as_bytes()))
+        } else if kind.has_trait(FaultTrait::ProgramsOnly) {
+            swarm_draw(draws.seed, Purpose::ProgramFault, hash(kind.key().as_bytes()))
         } else {
             draws.next_draw()
         };
@@ -263,20 +263,20 @@ fn make_quiet(mixed: &mut Scenario, seed: u64) {
         operator.gives_up = Some(true);
     }
 
-    let kinds: Vec<FaultKind> = mixed.faults.every().into_iter().map(|(kind, _)| kind).collect();
+    let kinds: Vec<FaultKind> = mixed.faults.intervals_mut().into_iter().map(|(kind, _)| kind).collect();
     for kind in kinds {
         let stays = match kind {
             FaultKind::Members | FaultKind::Replace | FaultKind::Upgrade => true,
             // The operator gives up only if the leader refuses a change or does not reply.
             FaultKind::Leader if operator.gives_up == Some(true) => true,
-            _ => !operator_draw(seed, kind.word()).happens(LEFT_OUT_IF_QUIET),
+            _ => !operator_draw(seed, kind.key()).happens(LEFT_OUT_IF_QUIET),
         };
         if !stays {
             mixed.faults.leave_out(kind);
         }
     }
 
-    for (kind, interval) in mixed.faults.every() {
+    for (kind, interval) in mixed.faults.intervals_mut() {
         if is_member_fault(kind) {
             interval.0 = (interval.0 / MEMBER_FAULT_SPEEDUP_IF_QUIET).next_multiple_of(MILLISECOND);
         }
@@ -301,8 +301,7 @@ fn vary_network(network: &mut Network, left_out: Ratio, draws: &mut NumberedDraw
 /// Describes the faults and settings that a seed has drawn, such as `loss 1/100, crash every 2s, batch=8`. The text is
 /// empty if the scenario draws none.
 #[must_use]
-// RENAME: describe_mix
-pub fn told(scenario: &Scenario, seed: u64) -> String {
+pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
     let mut mixed = mix(scenario, seed);
     let mut phrases = Vec::new();
 
@@ -322,12 +321,12 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
                 phrases.push(format!("{name} {ratio}"));
             }
         }
-        for (kind, interval) in mixed.faults.every() {
-            phrases.push(format!("{} every {interval}", kind.word()));
+        for (kind, interval) in mixed.faults.intervals_mut() {
+            phrases.push(format!("{} every {interval}", kind.key()));
         }
     }
 
-    if !cfg!(target_family = "wasm") && scenario.faults.swarm && scenario.is_operated() {
+    if !cfg!(target_family = "wasm") && scenario.faults.swarm && scenario.operator_changes_members() {
         for admin in mixed.client.iter().flat_map(|client| &client.admin) {
             phrases.push(format!("admin {}", admin.request));
         }
@@ -358,13 +357,13 @@ mod tests {
     fn each_seed_has_a_mix_of_its_own_and_all_kinds_come() {
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
         scenario.faults.swarm = true;
-        let all = scenario.faults.every().len();
+        let all = scenario.faults.intervals_mut().len();
         let mut seen = std::collections::BTreeMap::new();
         for seed in 0..200 {
             let mut mixed = mix(&scenario, seed);
             mixed.check().unwrap();
             assert_eq!(mixed, mix(&scenario, seed));
-            mixed.faults.every().iter().for_each(|(kind, _)| *seen.entry(kind.word()).or_insert(0) += 1);
+            mixed.faults.intervals_mut().iter().for_each(|(kind, _)| *seen.entry(kind.key()).or_insert(0) += 1);
         }
         assert_eq!(seen.len(), all);
         for kind in ["members", "replace"] {
@@ -377,7 +376,7 @@ mod tests {
         scenario.faults.leave_out(FaultKind::Compact);
         scenario.draw.clear();
         assert_eq!(mix(&scenario, 7), scenario);
-        assert_eq!(told(&scenario, 7), "");
+        assert_eq!(describe_mix(&scenario, 7), "");
     }
 
     #[test]
@@ -404,7 +403,7 @@ mod tests {
         let nodes = |scenario: &Scenario| (0..60).map(|seed| mix(scenario, seed).node).collect::<Vec<_>>();
         let drawn: std::collections::BTreeSet<_> = nodes(&scenario).iter().map(|node| format!("{node:?}")).collect();
         assert_eq!(drawn.len(), 6, "all pairs");
-        assert_eq!(told(&scenario, 0), {
+        assert_eq!(describe_mix(&scenario, 0), {
             let node = &nodes(&scenario)[0];
             format!("batch={}, window={}", node["batch"], node["window"])
         });
@@ -414,7 +413,7 @@ mod tests {
         assert_eq!(batches(&alone), batches(&scenario));
         let set = read("[node]\nbatch = 5\n[draw]\nbatch = [1, 8, 64]\n");
         assert!(batches(&set).iter().all(|batch| *batch == Setting::Number(5)));
-        assert_eq!(told(&set, 0), "");
+        assert_eq!(describe_mix(&set, 0), "");
     }
 
     #[test]
@@ -424,7 +423,7 @@ mod tests {
             let scenario = Scenario::read("a", &format!("{file}{more}"), None).unwrap();
             Vec::from_iter((0..200).filter(|seed| is(&mut mix(&scenario, *seed))))
         };
-        let is_quiet = |mixed: &mut Scenario| mixed.faults.every().len() < 6;
+        let is_quiet = |mixed: &mut Scenario| mixed.faults.intervals_mut().len() < 6;
         let lacks_admin = |mixed: &mut Scenario| mixed.client.iter().all(|client| client.admin.is_empty());
         let gives_up = |mixed: &mut Scenario| mixed.operator.iter().any(|operator| operator.gives_up == Some(true));
         assert!(seeds("", is_quiet).len() < 3 && seeds("", lacks_admin).is_empty());

@@ -19,8 +19,7 @@ pub struct Variant {
 }
 
 /// The full name of a variant.
-// RENAME: full_name
-pub(crate) fn whole(scenario: &str, variant: &str) -> String {
+pub(crate) fn full_name(scenario: &str, variant: &str) -> String {
     format!("{scenario}:{variant}")
 }
 
@@ -35,14 +34,16 @@ pub fn parted(whole: &str) -> (&str, Option<&str>) {
 pub fn variants(scenario: &str, text: &str) -> Vec<Variant> {
     let Ok(mut table) = toml::from_str::<toml::Table>(text) else { return Vec::new() };
     let about = |table: &toml::Table| table.get("about").and_then(toml::Value::as_str).unwrap_or_default().to_owned();
-    let variant =
-        |(name, table): (String, toml::Table)| Variant { whole: whole(scenario, &name), about: about(&table), name };
-    taken(&mut table).unwrap_or_default().into_iter().map(variant).collect()
+    let variant = |(name, table): (String, toml::Table)| Variant {
+        whole: full_name(scenario, &name),
+        about: about(&table),
+        name,
+    };
+    take_variants(&mut table).unwrap_or_default().into_iter().map(variant).collect()
 }
 
 /// Removes the variants from a file and returns them.
-// RENAME: take_variants
-pub(super) fn taken(file: &mut toml::Table) -> Result<BTreeMap<String, toml::Table>, String> {
+pub(super) fn take_variants(file: &mut toml::Table) -> Result<BTreeMap<String, toml::Table>, String> {
     let Some(variants) = file.remove("variant") else { return Ok(BTreeMap::new()) };
     let toml::Value::Table(variants) = variants else {
         return Err("variant is not a table; begin a variant with [variant.NAME]".into());
@@ -61,8 +62,7 @@ pub(super) fn taken(file: &mut toml::Table) -> Result<BTreeMap<String, toml::Tab
 }
 
 /// Merges a variant into its file.
-// RENAME: merge_variant
-pub(super) fn lay(file: &mut toml::Table, variant: &toml::Table) {
+pub(super) fn merge_variant(file: &mut toml::Table, variant: &toml::Table) {
     let mut variant = variant.clone();
     if let (Some(toml::Value::Array(steps)), Some(toml::Value::Array(own))) =
         (file.get_mut("step"), variant.get_mut("step"))
@@ -70,7 +70,7 @@ pub(super) fn lay(file: &mut toml::Table, variant: &toml::Table) {
         steps.append(own);
         variant.remove("step");
     }
-    super::lay(file, &variant);
+    super::merge_tables(file, &variant);
 }
 
 /// Skips the variants, which are not part of a scenario.

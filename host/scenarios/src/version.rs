@@ -1,6 +1,6 @@
 //! Versions: nodes with different settings or another guest from some boot on, for example during a rolling upgrade.
 
-use super::mistake::{Checked, wrong};
+use super::mistake::{Checked, wrong_key};
 use super::step::Name;
 use super::{Scenario, Setting};
 use raftbox_event::sorted::SharedSort as _;
@@ -42,15 +42,15 @@ fn first() -> u32 {
 pub(super) fn check_setting(table: &str, key: &str, setting: &Setting) -> Checked {
     if key.is_empty() || !key.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_') {
         let what = format!("{key:?} is not a setting name: use only lowercase letters, digits and _");
-        return wrong(table, what);
+        return wrong_key(table, what);
     }
     if key == "arena" {
         let what = "arena is not a node setting; set it at the top level of the scenario";
-        return wrong(format!("{table}.arena"), what);
+        return wrong_key(format!("{table}.arena"), what);
     }
     match setting.value() {
         Ok(_) => Ok(()),
-        Err(what) => wrong(format!("{table}.{key}"), format!("invalid {key}: {what}")),
+        Err(what) => wrong_key(format!("{table}.{key}"), format!("invalid {key}: {what}")),
     }
 }
 
@@ -65,15 +65,15 @@ impl Scenario {
         for version in &self.version {
             for name in &version.nodes {
                 if let Name(Endpoint::Client(_)) = name {
-                    return wrong("version", format!("{name} is not a node"));
+                    return wrong_key("version", format!("{name} is not a node"));
                 }
-                name.check(self.nodes, self.clients.count).or_else(|what| wrong("version", what))?;
+                name.check(self.nodes, self.clients.count).or_else(|what| wrong_key("version", what))?;
             }
             if version.boot == 0 {
-                return wrong("version", "boot is 0; the first boot is 1");
+                return wrong_key("version", "boot is 0; the first boot is 1");
             }
             for (key, setting) in &version.set {
-                check_setting("version", key, setting).or_else(|mistake| wrong("version", mistake.what))?;
+                check_setting("version", key, setting).or_else(|mistake| wrong_key("version", mistake.what))?;
             }
         }
         Ok(())

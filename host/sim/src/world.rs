@@ -302,7 +302,7 @@ impl<E: Engine<Turn>> World<E> {
 
     /// Returns the index of a node in `slots`, if the node exists.
     fn slot_index(&self, node: NodeId) -> Option<usize> {
-        self.setup.place(node).filter(|index| *index < self.slots.len())
+        self.setup.node_index(node).filter(|index| *index < self.slots.len())
     }
 
     fn context(&mut self, index: usize) -> &mut NodeContext {
@@ -399,7 +399,7 @@ impl<E: Engine<Turn>> World<E> {
             }
             return Ok(guest_index);
         }
-        Ok(self.setup.guest(node, boot))
+        Ok(self.setup.guest_in_boot(node, boot))
     }
 
     #[inline]
@@ -680,7 +680,7 @@ impl<E: Engine<Turn>> World<E> {
         for (slot, SlotImage { guest, state, clock, context }) in self.slots.iter_mut().zip(&image.slots) {
             if let Some(guest) = guest {
                 // The image can be from a boot with another guest.
-                slot.switch_guest(self.setup.guest(context.node, context.boot));
+                slot.switch_guest(self.setup.guest_in_boot(context.node, context.boot));
                 slot.guest.restore(guest);
             }
             slot.state = *state;

@@ -6,7 +6,7 @@ pub use raftbox_check::{
     Checkers, Contradiction, Expected, LINEARIZABILITY, Observed, TRAP, Verdict, Violation, claim,
 };
 #[doc(hidden)]
-pub use raftbox_check::{OWN_PROPERTIES, family, known};
+pub use raftbox_check::{OWN_PROPERTIES, audited_key_kind as family, known};
 
 #[doc(hidden)]
 pub mod assertions {
@@ -38,7 +38,7 @@ pub mod history {
 
     #[doc(hidden)]
     pub mod judgement {
-        pub use raftbox_check::history::judgement::{Doubt, Judgement, judge};
+        pub use raftbox_check::history::judgement::{InconclusiveReason as Doubt, Judgement, judge};
     }
 
     /// Checks whether a history is linearizable: each operation could have taken effect at one point between its
@@ -82,5 +82,7 @@ pub mod programs {
 
 #[doc(hidden)]
 pub mod reasons {
-    pub use raftbox_check::reasons::{IsLog, begins_crash, crash, failed_tests, last_line, rust_panic, test_in};
+    pub use raftbox_check::reasons::{
+        IsLog, begins_crash, crash_reason as crash, failed_tests, last_line, rust_panic, test_in,
+    };
 }

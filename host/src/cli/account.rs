@@ -77,7 +77,7 @@ impl Case<'_> {
 /// Returns a case for each cause of a plan's failures. `--likelihood` applies only to the first one.
 pub(super) fn cases_of_run<'a>(header: &Header, failures: &'a [Failure], questions: &Questions) -> Vec<Case<'a>> {
     let mut cases = Vec::new();
-    for breach in examples::of_run(&header.plan.scenario, failures) {
+    for breach in examples::to_explain_in_run(&header.plan.scenario, failures) {
         let wants_likelihood = questions.likelihood && cases.is_empty();
         cases.push(Case { header: header.clone(), breach, failures, wants_likelihood });
     }
@@ -187,7 +187,7 @@ impl Explainer<'_> {
         if case.wants_likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);
             let progress = &mut |runs| waiting.update(|| format!("measuring the likelihood: {runs} runs"));
-            seed_account.likelihood = self.nodes.likelihood(header, breach, self.threads, progress, stop)?;
+            seed_account.likelihood = self.nodes.measure_likelihood(header, breach, self.threads, progress, stop)?;
             seed_account.account.certain = seed_account.likelihood.as_ref().map(Likelihood::words);
         }
         Ok(())

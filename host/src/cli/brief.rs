@@ -54,7 +54,7 @@ fn add_limits(screen: &mut Screen, scope: &Scope, is_pass: bool, is_relevant: &d
         scope.gaps().into_iter().filter(is_relevant).partition(|gap| gap.prevents_pass);
 
     // An excuse limits a pass. Below a failure, readers take it for a part of the cause.
-    let grounds = Vec::from_iter(scope.of(Topic::Excused).map(|(ground, _)| ground));
+    let grounds = Vec::from_iter(scope.items(Topic::Excused).map(|(ground, _)| ground));
     if is_pass && !grounds.is_empty() {
         screen.add(screen.marked('·', DOUBT, &format!("excused: {}", grounds.join("; "))));
     }

@@ -6,7 +6,7 @@ use super::schedules::Shrink;
 use super::session::Session;
 use super::{EXIT_CODES, Environment, Error, code, output_if, tool_flags};
 use crate::environment::spaced;
-use crate::test::build::cargo_tests;
+use crate::test::build::build_cargo_tests;
 use crate::tool::Tool;
 use std::io::Write;
 use std::path::Path;
@@ -67,7 +67,7 @@ pub(super) fn run(
 
     let mut session = Session::new(Tool::CargoTest, &options, &shrink, environment, err)?;
     let is_text = options.is_text();
-    let built = cargo_tests(Path::new("."), &words, environment, &mut output_if(is_text, out));
+    let built = build_cargo_tests(Path::new("."), &words, environment, &mut output_if(is_text, out));
     let command = ["cargo test".into(), spaced(&words)];
     let binaries = match built {
         Ok(_) if no_run && options.execution.pack.is_none() => return Ok(code::SUCCESS),

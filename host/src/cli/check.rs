@@ -106,7 +106,7 @@ enum Outcome {
 
 fn outcome(judgement: &Judgement<'_>) -> Outcome {
     match &judgement.checked.report.verdict {
-        Verdict::Linearizable if judgement.doubt.is_none() => Outcome::Linearizable,
+        Verdict::Linearizable if judgement.inconclusive_reason.is_none() => Outcome::Linearizable,
         Verdict::Not(_) => Outcome::NotLinearizable,
         Verdict::Linearizable | Verdict::Unknown(_) => Outcome::Inconclusive,
     }
@@ -218,7 +218,7 @@ fn inconclusive_reason(
     expired_limit: Option<Span>,
 ) -> Option<String> {
     let checked = &judgement.checked;
-    let undecided_key = match (&checked.report.verdict, &judgement.doubt) {
+    let undecided_key = match (&checked.report.verdict, &judgement.inconclusive_reason) {
         (Verdict::Unknown(key), _) => shown(key),
         (Verdict::Linearizable, Some(doubt)) if doubt.is_about_first_values() => {
             return Some(format!("{doubt}; set the first value with --initial"));

@@ -72,7 +72,7 @@ pub(super) fn print_test_totals(summaries: &[Summary], out: &mut dyn Write) -> i
     let mut scope_without_tests = Scope::default();
     for summary in &test_searches {
         let scope = summary.scope();
-        for (name, item) in scope.of(Topic::LeftOut) {
+        for (name, item) in scope.items(Topic::LeftOut) {
             *left_out.entry(name.to_owned()).or_default() += item.count;
         }
         if command_lacks_tests(summary, summaries) {
@@ -107,7 +107,7 @@ mod tests {
     fn only_tests_of_the_same_command_make_up_for_a_program_without_any() {
         let search = |invocation: &str, ran| {
             let (invocation, scope) = (Some(invocation.into()), count::scope(&Census::of(ran)));
-            Summary::of(About { tested: Tested::Test, invocation, scope, ..About::default() }, 1, [])
+            Summary::from_failures(About { tested: Tested::Test, invocation, scope, ..About::default() }, 1, [])
         };
         assert_eq!(["a", "b"].map(|other| exit_code(&[search("a", 1), search(other, 0)])), [0, 3]);
     }

@@ -9,8 +9,8 @@ use super::json::Line;
 use super::paint::{FAINT, format_thousands};
 use super::{Environment, Error, interrupts, wrong};
 use crate::checked_lesson::Checked;
-use crate::site::html::Page;
-use crate::test::{Fewest, Runner, Steps};
+use crate::site::html::HtmlWriter;
+use crate::test::{FaultSteps, Runner, ShrunkFaults};
 use clap::ValueHint;
 use raftbox_course::Report;
 use raftbox_event::units::seconds;
@@ -40,13 +40,13 @@ pub(super) struct Course {
 
 impl Course {
     /// Returns the steps that replace the tests, or `None` without `--faults`.
-    pub(super) fn fault_steps(&self) -> Option<Steps> {
+    pub(super) fn fault_steps(&self) -> Option<FaultSteps> {
         if !self.faults {
             return None;
         }
         match &self.steps {
-            Some(numbers) => Some(Steps::Only(numbers.clone())),
-            None => Some(Steps::Drawn),
+            Some(numbers) => Some(FaultSteps::Only(numbers.clone())),
+            None => Some(FaultSteps::All),
         }
     }
 
@@ -54,7 +54,7 @@ impl Course {
     pub(super) fn check_files(&self, environment: &Environment) -> Result<(), Error> {
         self.bug_report.check()?;
         if let Some(file) = &self.html {
-            Page::find(file, environment)?;
+            HtmlWriter::prepare(file, environment)?;
         }
         Ok(())
     }
@@ -62,7 +62,7 @@ impl Course {
     /// Returns an error if a flag needs a lab, and the program is none.
     pub(super) fn check_is_lab(&self, runner: &Runner) -> Result<(), Error> {
         let needs_lab = self.faults || self.html.is_some() || self.bug_report.report.is_some();
-        if runner.is_watched() || !needs_lab {
+        if runner.is_lab() || !needs_lab {
             return Ok(());
         }
 
@@ -84,11 +84,12 @@ impl Course {
     ) -> Result<(), Error> {
         // Both files need the events of the seed, so it runs again to record them.
         let needs_events = self.html.is_some() || (self.bug_report.is_wanted() && has_failed);
-        let recording = if needs_events && interrupts::received().is_none() { runner.film(seed)? } else { None };
+        let recording =
+            if needs_events && interrupts::received().is_none() { runner.record_lab_run(seed)? } else { None };
 
         let mut account = recording.as_ref().and_then(|run| watched_run::account(&run.header(), &|| run.events()));
         if let Some(account) = &mut account {
-            account.command = Some(runner.repeating(seed));
+            account.command = Some(runner.command_for_seed(seed));
         }
         self.bug_report.write(account.iter(), out)?;
 
@@ -105,7 +106,7 @@ impl Course {
             Some(lab) if !lab.lesson.is_empty() => Some(Checked::read(&lab.lesson, environment)?),
             _ => None,
         };
-        Page::find(file, environment)?.write_recorded(&recording, account.as_ref(), lesson.as_ref())?;
+        HtmlWriter::prepare(file, environment)?.write_recorded(&recording, account.as_ref(), lesson.as_ref())?;
         Ok(writeln!(out, "saved seed {seed} in {}; open it in a browser", file.display())?)
     }
 }
@@ -119,10 +120,10 @@ pub(super) fn print_observations(report: &Report, out: &mut dyn Write) -> Result
 }
 
 /// Prints the few steps that a failing seed of `--faults` needs, as text or as JSON.
-pub(super) fn print_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
-    let Fewest { runner, plan, before, runs, finding, failure } = fewest;
+pub(super) fn print_steps(seed: u64, fewest: &ShrunkFaults, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+    let ShrunkFaults { runner, plan, original_step_count: before, runs, finding, failure } = fewest;
     let after = plan.steps.len();
-    let command = runner.repeating(seed);
+    let command = runner.command_for_seed(seed);
     let message = failure.as_ref().map_or("", |failure| &failure.what);
 
     if !is_text {

@@ -59,7 +59,7 @@ impl FirstDifference {
         environment: &Environment,
     ) -> Result<Option<Self>, Error> {
         let plan = &written.link.plan.load();
-        let guests = Guests::linked(&written.link, environment)?;
+        let guests = Guests::for_link(&written.link, environment)?;
         let header = Header::by(plan.clone(), guests.sha256());
         if !written.link.is_by(&header.guests[0]) {
             return Err(wrong(
@@ -67,7 +67,7 @@ impl FirstDifference {
             ));
         }
 
-        let shared_nodes = Nodes::of_guests(guests, &plan.scenario, environment)?;
+        let shared_nodes = Nodes::compile_guests(guests, &plan.scenario, environment)?;
         let shared_run = shared_nodes.run(&header, &header.bytes(), &shared_nodes.disk(), Keep::All)?;
         Self::between(&RunFile::of(header.store(), &shared_run.trace), record, &nodes.engine()?)
     }
@@ -187,7 +187,7 @@ pub(super) fn with_all_events(
         return Ok(file);
     }
 
-    let record = Nodes::recorded(path, &file, guest, environment)?.replay(&file, Keep::All)?;
+    let record = Nodes::from_run_file(path, &file, guest, environment)?.replay(&file, Keep::All)?;
     if file.head.digest.is_some_and(|digest| digest != record.trace.digest()) {
         return Err(wrong(format!(
             "{}: the replay of this file differs from the recorded run; see `raftbox replay {}`",

@@ -170,7 +170,7 @@ impl<'a> SearchPrinter<'a> {
         if !self.reports.is_text() {
             let failures = json::Failure::all(failures, self.about.tested);
             let names = json::Names::of(self.about);
-            json::Line::Failed { seed, failures, command: self.about.command(seed), names }.print(out)?;
+            json::Line::Failed { seed, failures, command: self.about.reproduction_command(seed), names }.print(out)?;
         } else if !self.shows_run && self.reports.verbose {
             let mut printed_causes = BTreeSet::new();
             for failure in failures {
@@ -193,7 +193,7 @@ impl<'a> SearchPrinter<'a> {
     }
 
     fn print_repeat_command(&self, seed: u64, out: &mut dyn Write) -> io::Result<()> {
-        if let Some(command) = self.about.command(seed) {
+        if let Some(command) = self.about.reproduction_command(seed) {
             writeln!(out, "  {FAINT}{command}{FAINT:#}")?;
         }
         Ok(())
@@ -214,7 +214,7 @@ impl<'a> SearchPrinter<'a> {
         if !self.reports.is_text() {
             writeln!(out, "{}", json::search(summary, &[]))
         } else if self.reports.is_brief() && !self.has_failed_build() {
-            brief::search::print_causes(self, &summary.by_cause(), out)?;
+            brief::search::print_causes(self, &summary.causes_by_frequency(), out)?;
             brief::search::print_ending(self, summary, remark, out)
         } else {
             self.print_verdict(summary, remark, out)?;
@@ -356,7 +356,7 @@ impl<'a> SearchPrinter<'a> {
     /// Prints the number of seeds with each cause, and its shortest run.
     fn print_causes(&self, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         // If each cause has one seed, the list would repeat the failed seeds above it.
-        let causes = summary.by_cause();
+        let causes = summary.causes_by_frequency();
         if causes.iter().all(|cause| cause.seeds == 1) {
             return Ok(());
         }

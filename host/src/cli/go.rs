@@ -13,7 +13,7 @@ use super::schedules::Shrink;
 use super::session::Session;
 use super::{EXIT_CODES, Environment, Error, code, json, output_if, tool_flags, wrong};
 use crate::environment::spaced;
-use crate::test::build::{go_package, toolchain};
+use crate::test::build::{build_go_package, find_go};
 use crate::tool::Tool;
 use raftbox_toolchain::compat::Quirks;
 use raftbox_toolchain::go::flags::Flags;
@@ -103,14 +103,14 @@ pub(super) fn run(
     if options.strict_raft && !flags.has_taps() {
         return Err(wrong(format!("--schedule {schedule} has no taps; --strict-raft needs schedule 3 or a later one")));
     }
-    if is_text && flags.repeats() && options.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
+    if is_text && flags.repeats_tests() && options.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
         writeln!(out, "note: -count runs the tests twice only in seed 0, which --seeds leaves out")?;
     }
     if is_text && flags.has_benchmarks {
         writeln!(out, "{BENCHMARK_WARNING}")?;
     }
 
-    let go = toolchain(&flags, environment, &mut output_if(is_text, out))?;
+    let go = find_go(&flags, environment, &mut output_if(is_text, out))?;
     let mut packages = go.packages(&flags).map_err(|failure| wrong(failure.0))?.into_iter().peekable();
     while let Some(package) = packages.next() {
         session.next_program = packages.peek().map(|next| next.path.clone());
@@ -119,7 +119,7 @@ pub(super) fn run(
         }
 
         let command = [format!("go test{}", spaced(&package.patterns())), flags_to_repeat(&flags, schedule)];
-        let build_result = go_package(&go, &flags, &package, environment, &mut output_if(is_text, out));
+        let build_result = build_go_package(&go, &flags, &package, environment, &mut output_if(is_text, out));
         match build_result {
             Ok((binary, uncompiled)) => {
                 if !is_text && let Some(Uncompiled { files, reason }) = uncompiled {
@@ -144,7 +144,7 @@ fn flags_to_repeat(flags: &Flags, schedule: u8) -> String {
     if flags.tap == Some(false) {
         words += " --no-tap";
     }
-    if flags.repeats() {
+    if flags.repeats_tests() {
         words += " -count=2";
     }
     words + &spaced(&flags.words)

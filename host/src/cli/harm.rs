@@ -28,7 +28,7 @@ pub(super) fn write(
 ) -> Result<(), Error> {
     let (name, mut why) = (file.to_string_lossy(), "no seed has broken a rule of Raft in its facts");
     for (&seed, failures) in &summary.failures {
-        let Some(wrong) = failures.iter().filter_map(|one| one.breach.as_ref()).find(|it| it.is_of_facts()) else {
+        let Some(wrong) = failures.iter().filter_map(|one| one.breach.as_ref()).find(|it| it.is_from_facts()) else {
             continue;
         };
         if built.scenario.client_programs() == 0 {
@@ -37,7 +37,8 @@ pub(super) fn write(
         }
         let mut waiting = Waiting::new(explainer.environment, explainer.err);
         let progress = &mut |runs| waiting.update(|| format!("aiming faults in seed {seed}: {runs} tries"));
-        let harm = built.nodes.harm((&built.header(seed), wrong), explainer.threads, progress, interrupts::stop_flag());
+        let harm =
+            built.nodes.find_harm((&built.header(seed), wrong), explainer.threads, progress, interrupts::stop_flag());
         drop(waiting);
         let Some(Harm { found, runs, completed }) = harm? else {
             why = "interrupted";

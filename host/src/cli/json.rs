@@ -213,7 +213,7 @@ pub(super) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
     let cause = |Cause { seed, first, seeds, later }: &Cause| {
         let mut cause = json!(Failure::of(first, about.tested));
         (cause["seeds"], cause["seed"], cause["later"]) = (json!(seeds), json!(seed), json!(later));
-        cause["command"] = about.command(*seed).into();
+        cause["command"] = about.reproduction_command(*seed).into();
         cause
     };
     let totals = || Totals {
@@ -231,7 +231,7 @@ pub(super) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
         failed: summary.failures.len(),
         wanted: summary.wanted,
         stopped: summary.stopped,
-        causes: summary.by_length().into_iter().map(cause).collect(),
+        causes: summary.causes_by_run_length().into_iter().map(cause).collect(),
         accounts: accounts.to_vec(),
         events: summary.events,
         wall_us: u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
@@ -317,9 +317,9 @@ pub(super) struct Scope {
 
 impl Scope {
     pub(super) fn of(scope: &scope::Scope) -> Self {
-        let counts = |topic| scope.of(topic).map(|(name, item)| (name.to_owned(), item.count)).collect();
+        let counts = |topic| scope.items(topic).map(|(name, item)| (name.to_owned(), item.count)).collect();
         let list = |topic, each: fn(&str, &scope::Item) -> Value| {
-            scope.of(topic).map(|(name, item)| each(name, item)).collect()
+            scope.items(topic).map(|(name, item)| each(name, item)).collect()
         };
         Self {
             faults: counts(Topic::Fault),
@@ -339,12 +339,15 @@ impl Scope {
                 Topic::Known,
                 |name, item| json!({ "name": name, "count": item.count, "seed": item.seed, "reason": item.why }),
             ),
-            built_with: scope.of(Topic::Build).map(|(choice, _)| choice.to_owned()).collect(),
+            built_with: scope.items(Topic::Build).map(|(choice, _)| choice.to_owned()).collect(),
             left_out: list(
                 Topic::LeftOut,
                 |name, item| json!({ "name": name, "count": item.count, "reason": item.why }),
             ),
-            off: scope.off().map(|(property, needs)| json!({ "property": property, "needs": needs })).collect(),
+            off: scope
+                .disabled_properties()
+                .map(|(property, needs)| json!({ "property": property, "needs": needs }))
+                .collect(),
             gaps: scope.gaps(),
         }
     }

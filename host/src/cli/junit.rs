@@ -53,14 +53,14 @@ fn test_suite(summary: &Summary, summaries: &[Summary]) -> TestSuite {
     search_case.set_system_out(lines.join("\n"));
     let mut cases = vec![search_case];
 
-    for (name, known) in scope.of(Topic::Known) {
+    for (name, known) in scope.items(Topic::Known) {
         let mut status = if known.count > 0 { TestCaseStatus::skipped() } else { TestCaseStatus::success() };
         status.set_message(format!("occurred in {} seeds: {}", known.count, known.why));
         cases.push(TestCase::new(format!("known: {name}"), status));
     }
 
     let failed_cases = group_failures(summary);
-    for (name, _) in scope.of(Topic::TestName) {
+    for (name, _) in scope.items(Topic::TestName) {
         if !failed_cases.contains_key(&FailedCase { name, is_violated: true }) {
             cases.push(TestCase::new(name, TestCaseStatus::success()));
         }
@@ -113,7 +113,7 @@ fn search_status(summary: &Summary, summaries: &[Summary]) -> TestCaseStatus {
 fn group_failures(summary: &Summary) -> BTreeMap<FailedCase<'_>, MessagesBySeed> {
     let mut cases: BTreeMap<_, MessagesBySeed> = BTreeMap::new();
     for (&seed, failures) in &summary.failures {
-        let command = summary.about.command(seed).unwrap_or_default();
+        let command = summary.about.reproduction_command(seed).unwrap_or_default();
         for failure in failures {
             let test = failure.exit.as_ref().and_then(|exit| exit.test.as_ref());
             let case = FailedCase { name: test.unwrap_or(&failure.property), is_violated: failure.event.is_some() };

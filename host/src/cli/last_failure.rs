@@ -67,10 +67,10 @@ impl LastFailure {
     /// Returns the failure of a chosen seed. Without one, returns the example of the commonest cause, which the output has first.
     pub(super) fn of_search(summary: &Summary, chosen: Option<u64>) -> Option<Self> {
         if let Some(seed) = chosen {
-            return Self::of_cluster(summary.failures.get(&seed)?.first()?, summary.about.command(seed)?);
+            return Self::of_cluster(summary.failures.get(&seed)?.first()?, summary.about.reproduction_command(seed)?);
         }
-        let cause = *summary.by_cause().first()?;
-        Self::of_cluster(&cause.first, summary.about.command(cause.seed)?)
+        let cause = *summary.causes_by_frequency().first()?;
+        Self::of_cluster(&cause.first, summary.about.reproduction_command(cause.seed)?)
     }
 
     /// Stores it, and prints the commands that take it.
@@ -119,7 +119,7 @@ impl LastFailure {
             }
             (FailureKind::Violation, Some(Command::Cluster(args))) => {
                 let built = args.recipe()?.build(environment, err)?;
-                let header = built.header(args.options.single_seed().unwrap_or(built.usual_seed()));
+                let header = built.header(args.options.single_seed().unwrap_or(built.default_seed()));
                 Ok((built, header))
             }
             _ => Err(wrong(format!(

@@ -5,7 +5,7 @@ use super::{EXIT_CODES, Environment, Error, code, wrong};
 use crate::checked_lesson::Checked;
 use crate::cluster::Recipe;
 use crate::environment::quoted;
-use crate::site::html::Page;
+use crate::site::html::HtmlWriter;
 use clap::ValueHint;
 use raftbox_event::printable;
 use raftbox_explain::figure::Figure;
@@ -52,7 +52,7 @@ pub(super) fn lesson(args: &Args, environment: &Environment, out: &mut dyn Write
     }
     if let Some(file) = &args.html {
         let checked = Checked::read(name, environment)?;
-        Page::find(file, environment)?.write_lesson(&checked)?;
+        HtmlWriter::prepare(file, environment)?.write_lesson(&checked)?;
         writeln!(out, "saved the lesson in {}", file.display())?;
         return Ok(code::SUCCESS);
     }

@@ -71,11 +71,11 @@ pub(super) fn run(
         let about = &search.about;
         let printer = &SearchPrinter { is_quiet: args.quiet, ..SearchPrinter::new(about, reports, environment) };
         printer.print_title(&Before::default(), out)?;
-        let summary = search.follow(&mut FailurePrinter { printer, out });
+        let summary = search.summarize(&mut FailurePrinter { printer, out });
         printer.print_summary(&summary, out)?;
 
         if summary.stopped == Some(Stop::Incomplete) {
-            let shards = names(search.unfinished());
+            let shards = names(search.flags_of_unfinished_shards());
             writeln!(
                 err,
                 "warning: the ledgers of {} lack seeds; run the same command again for {shards}",
@@ -99,8 +99,8 @@ fn note_different_flags(incomplete: &About, earlier: &[Summary], err: &mut dyn W
 
     let is_namesake = |other: &&Summary| other.about.name == incomplete.name && other.stopped == Some(Stop::Incomplete);
     if let Some(namesake) = earlier.iter().find(is_namesake)
-        && let Some(first) = namesake.about.command(ANY_SEED)
-        && let Some(second) = incomplete.command(ANY_SEED)
+        && let Some(first) = namesake.about.reproduction_command(ANY_SEED)
+        && let Some(second) = incomplete.reproduction_command(ANY_SEED)
     {
         writeln!(err, "note: all shards need the same flags, but these differ:\n  {first}\n  {second}")?;
     }

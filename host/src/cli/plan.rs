@@ -63,7 +63,7 @@ impl RunSource {
             Self::Link(link) => prepare_link(link, args, environment),
             Self::Scenario(recipe) => {
                 let built = recipe.build(environment, warnings)?;
-                let seed = if let Some(Seeds::One(seed)) = args.seed { seed } else { built.usual_seed() };
+                let seed = if let Some(Seeds::One(seed)) = args.seed { seed } else { built.default_seed() };
                 Ok(PreparedRun { header: built.header(seed), built, link: None })
             }
         }
@@ -84,10 +84,10 @@ fn decode_link(text: &str) -> Result<Written, Error> {
 fn prepare_link(written: Written, args: &Run, environment: &Environment) -> Result<PreparedRun, Error> {
     let Plan { scenario, seed, .. } = written.link.plan.load();
     let guests = match args.run_options.guest.as_deref() {
-        None if !args.current => Guests::linked(&written.link, environment)?,
+        None if !args.current => Guests::for_link(&written.link, environment)?,
         guest => Guests::read(&scenario, guest, environment)?,
     };
-    let nodes = Nodes::of_guests(guests, &scenario, environment)?;
+    let nodes = Nodes::compile_guests(guests, &scenario, environment)?;
 
     let header = nodes.header(written.link.plan.load());
     let changes = args.run_options.changes();

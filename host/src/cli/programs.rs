@@ -127,7 +127,7 @@ impl Options {
             GoroutineOrder::Shuffled => Order::Shuffled,
         });
         Scheduling {
-            fixed: Overrides {
+            overrides: Overrides {
                 look: self.look,
                 oversleep: self.oversleep,
                 late: self.late,
@@ -136,7 +136,7 @@ impl Options {
                 interrupt: self.interrupt.clone(),
                 vary: self.vary,
             },
-            steps: None,
+            fault_steps: None,
             is_strict: self.strict_raft,
         }
     }
@@ -156,7 +156,7 @@ pub(super) fn test(
     }
 
     let mut session = Session::new(Tool::Test, &args.options, &args.shrink, environment, err)?;
-    let binaries = build::command(program, &args.args, &args.env, &args.dir)?;
+    let binaries = build::read_command_or_pack(program, &args.args, &args.env, &args.dir)?;
     if !args.dir.is_dir() {
         return Err(wrong(format!("--dir {}: there is no such folder", args.dir.display())));
     }

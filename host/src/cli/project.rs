@@ -167,7 +167,7 @@ pub(super) fn test(
 
 /// Warns a user who works in the crate of a guest, and runs only the built-in node.
 pub(super) fn warn_of_untested_guest(guests: Option<&Guests>, err: &mut dyn Write) -> io::Result<()> {
-    if guests.is_none_or(|guests| guests.foreign().next().is_some()) {
+    if guests.is_none_or(|guests| guests.except_built_in().next().is_some()) {
         return Ok(());
     }
     let Some(folder) = enclosing_folders().find(|folder| is_guest_crate(folder)) else { return Ok(()) };

@@ -89,7 +89,7 @@ fn replay_run_file(
     let nodes = if args.current {
         current_nodes(file, path, args, environment, &mut output_if(output.format.is_text(), out))?
     } else {
-        Nodes::recorded(path, file, args.guest.as_deref(), environment)?
+        Nodes::from_run_file(path, file, args.guest.as_deref(), environment)?
     };
     let engine = nodes.engine()?;
 
@@ -123,7 +123,8 @@ fn replay_run_file(
         Mode::Diverged { difference, .. } => Some(FirstDifference::clone(difference)),
     };
     let conclusion = if is_same || args.current { report.conclusion() } else { Conclusion::Failure };
-    let recorded_release = releases::that_recorded(kept_releases::of(recorded_header), file.head.raftbox_run);
+    let recorded_release =
+        releases::that_recorded(kept_releases::release_of_run(recorded_header), file.head.raftbox_run);
     let comparison = Comparison { mode, recorded_digest, recorded_release, is_same, difference };
 
     if output.format.is_json() {
@@ -275,8 +276,8 @@ fn explain(
 
     let header = &file.header();
     let mut accounts = Vec::new();
-    for breach in examples::of_run(&header.plan.scenario, failures) {
-        let account = nodes.account_of(header, &events, breach, failures, [], environment)?;
+    for breach in examples::to_explain_in_run(&header.plan.scenario, failures) {
+        let account = nodes.account_from_events(header, &events, breach, failures, [], environment)?;
         accounts.push(SeedAccount::new(header, account));
     }
     Ok(accounts)
@@ -307,8 +308,8 @@ fn current_nodes(
             wrong(format!("{}: this run file does not contain the module {}", path.display(), printable(name)))
         }),
     };
-    let guests = Guests::read_by(scenario, args.guest.as_deref(), environment, read_module)?;
-    Nodes::of_guests(guests, scenario, environment)
+    let guests = Guests::read_with(scenario, args.guest.as_deref(), environment, read_module)?;
+    Nodes::compile_guests(guests, scenario, environment)
 }
 
 fn check_sources_exist(scenario: &Scenario) -> Result<(), Error> {

@@ -198,7 +198,7 @@ impl Report<'_> {
         if let Some(reason) = &self.summary.halted
             && self.summary.timeline.nodes().iter().all(|(_, node)| halted_at_boot(node))
         {
-            return Err(Built::refusal(reason));
+            return Err(Built::rejected_settings_error(reason));
         }
         Ok(())
     }
@@ -364,7 +364,7 @@ impl Report<'_> {
     fn matters_on_its_own(&self, ruling: &Ruling) -> bool {
         let scenario = &self.header.plan.scenario;
         let is_expected = scenario.expected_violations().iter().any(|expected| expected == ruling.property);
-        let is_from_program_output = scenario.has_programs() && !ruling.breach().is_some_and(Breach::is_of_facts);
+        let is_from_program_output = scenario.has_programs() && !ruling.breach().is_some_and(Breach::is_from_facts);
         is_expected || is_from_program_output || is_seen_by_clients(ruling.property) || ruling.property == TRAP
     }
 

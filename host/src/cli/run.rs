@@ -180,9 +180,13 @@ impl Footer<'_> {
         }
 
         // A run of programs also has the keys of a search with one seed.
-        let summary = Summary::of(built.about(Tool::Hunt), 1, [(seed, report.failures())]);
+        let summary = Summary::from_failures(built.about(Tool::Hunt), 1, [(seed, report.failures())]);
         let mut run = serde_json::json!(run);
-        compat::v0_1_2::add_search_keys(&mut run, &json::search(&summary, &[]), summary.about.command(seed));
+        compat::v0_1_2::add_search_keys(
+            &mut run,
+            &json::search(&summary, &[]),
+            summary.about.reproduction_command(seed),
+        );
         writeln!(out, "{run}")
     }
 }

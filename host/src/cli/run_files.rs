@@ -7,7 +7,7 @@ use super::account::SeedAccount;
 use super::{Environment, Error, files};
 use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
-use crate::site::html::Page;
+use crate::site::html::HtmlWriter;
 use clap::ValueHint;
 use raftbox_check::history::edn;
 use raftbox_event::trace::Keep;
@@ -47,7 +47,7 @@ impl OutputPaths {
 pub(super) struct OutputFiles<'a> {
     run_file: Option<&'a Path>,
     history: Option<&'a Path>,
-    page: Option<Page<'a>>,
+    page: Option<HtmlWriter<'a>>,
     perfetto: Option<&'a Path>,
 }
 
@@ -67,7 +67,7 @@ impl<'a> OutputFiles<'a> {
         Ok(Self {
             run_file: paths.out.as_deref(),
             history: paths.history.as_deref(),
-            page: paths.html.as_deref().map(|file| Page::find(file, environment)).transpose()?,
+            page: paths.html.as_deref().map(|file| HtmlWriter::prepare(file, environment)).transpose()?,
             perfetto: paths.perfetto.as_deref(),
         })
     }
@@ -100,7 +100,7 @@ impl<'a> OutputFiles<'a> {
             let accounts_of_seed = accounts.iter().filter(|account| account.seed == header.plan.seed);
             let earliest = accounts_of_seed.min_by_key(|account| account.event);
             let findings = earliest.map(|earliest| (&earliest.account, earliest.to_findings_json()));
-            results.push(page.write(nodes, header, record.trace.identity(), findings));
+            results.push(page.write_run(nodes, header, record.trace.identity(), findings));
         }
 
         let mut run_file_size = None;

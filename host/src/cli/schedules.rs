@@ -3,7 +3,7 @@
 use super::json::Line;
 use super::paint::FAINT;
 use super::{Error, files, interrupts, lanes};
-use crate::test::{Language, Reduced, Runner};
+use crate::test::{Language, Runner, ShrunkFailure};
 use clap::ValueHint;
 use raftbox_scenario::judgement::Failure;
 use serde_json::json;
@@ -43,13 +43,13 @@ impl Shrink {
             writeln!(out, "no seed failed, so there is nothing to draw in {}", file.display())?;
         }
         let Some(seed) = seed.filter(|_| self.is_wanted() && interrupts::received().is_none()) else { return Ok(None) };
-        if let Some(fewest) = runner.fewest_steps(seed, threads, interrupts::stop_flag())? {
+        if let Some(fewest) = runner.shrink_fault_steps(seed, threads, interrupts::stop_flag())? {
             return super::course::print_steps(seed, &fewest, is_text, out).map(|()| Some(fewest.runner));
         }
         let Some(reduced) = runner.shrink(seed, threads, interrupts::stop_flag())? else { return Ok(None) };
-        let Reduced {
+        let ShrunkFailure {
             failure: Failure { property: name, what: message, .. },
-            points: (before, count),
+            points_before_and_after: (before, count),
             runs,
             story,
             command,

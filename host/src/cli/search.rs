@@ -150,13 +150,13 @@ impl ClusterSearch<'_> {
     ) -> Result<u8, Error> {
         let execution = self.execution;
         let seeds = self.seed_range(built);
-        let mut searchable = built.subject(self.tool());
+        let mut searchable = built.searchable(self.tool());
 
         // A printed run passes its outcome on to the search. Only `--twice` and `--ledger` run the seed again.
         let printed_run = self.print_single_seed(built, explainer, out)?;
         let has_outcome = printed_run.is_some() && !execution.twice && execution.ledger.is_none();
         if has_outcome {
-            searchable.reuse(printed_run.as_ref().map(|run| run.outcome.clone()));
+            searchable.reuse_outcome(printed_run.as_ref().map(|run| run.outcome.clone()));
         }
 
         let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..searchable.about.clone() };
@@ -227,7 +227,7 @@ impl ClusterSearch<'_> {
     }
 
     fn seed_range(&self, built: &Built) -> Range<u64> {
-        self.seeds.clone().unwrap_or(built.usual_seed()..built.usual_seed().saturating_add(1))
+        self.seeds.clone().unwrap_or(built.default_seed()..built.default_seed().saturating_add(1))
     }
 }
 
@@ -300,7 +300,7 @@ impl FinishedSearch<'_> {
 
     /// Returns the best example among the failing walks, if this is a search of walks.
     fn failing_walk(&self) -> Option<FailingWalk<'_>> {
-        let (seed, property) = examples::of_walks(&self.built.scenario, self.summary)?;
+        let (seed, property) = examples::walk_to_shrink(&self.built.scenario, self.summary)?;
         Some(FailingWalk { seed, property })
     }
 
@@ -338,7 +338,7 @@ impl FinishedSearch<'_> {
         let wants_accounts = !self.is_aborted && (explains_by_default || questions.likelihood);
         if !wants_accounts {
             if request.is_brief() {
-                brief::search::print_causes(printer, &summary.by_cause(), out)?;
+                brief::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
             } else {
                 printer.print_summary(summary, out)?;
             }
@@ -399,7 +399,9 @@ impl FinishedSearch<'_> {
             accounts.extend(explainer.explain_violation(built.header(seed), breach, failures)?);
         }
 
-        *accounts = request.bug_report.with_commands_and_code(accounts, built, &|seed| summary.about.command(seed));
+        *accounts = request
+            .bug_report
+            .with_commands_and_code(accounts, built, &|seed| summary.about.reproduction_command(seed));
         let cause_accounts = accounts[..cause_count].iter().map(|seed_account| &seed_account.account);
         request.bug_report.write(cause_accounts, &mut output_if(request.is_text(), out))
     }
@@ -410,7 +412,7 @@ impl FinishedSearch<'_> {
         let files_at_failure = |seed| {
             // Without the event of a failure, the seed runs to its end.
             let failure_event = summary.failures.get(&seed).and_then(|failures| failures.first()?.event);
-            Ok(built.nodes.files(&built.header(seed), failure_event.unwrap_or(u64::MAX))?)
+            Ok(built.nodes.written_files(&built.header(seed), failure_event.unwrap_or(u64::MAX))?)
         };
         kept::save(request.keep_folder, summary.first(), &files_at_failure, request.is_text(), out)
     }

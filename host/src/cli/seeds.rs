@@ -19,7 +19,7 @@ use raftbox_event::units::Span;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::cores;
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::search::{About, Observer, Searchable, Stop, shard, without_program};
+use raftbox_tools::search::{About, Observer, Searchable, Stop, record_search_without_program, shard};
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -147,7 +147,7 @@ impl Execution {
 
     /// Returns the summary of a search that has no program to run, and adds it to the ledger.
     pub(super) fn record_without_program(&self, about: About) -> Result<Summary, Error> {
-        without_program(About { shard: self.shard(), ..about }, self.ledger.clone())
+        record_search_without_program(About { shard: self.shard(), ..about }, self.ledger.clone())
     }
 
     /// Returns the end of a title, such as `, shard 2 of 4, on 8 threads`.
@@ -195,7 +195,7 @@ impl Execution {
             out,
             err,
         };
-        let result = search.follow(&mut progress);
+        let result = search.run_observed(&mut progress);
         progress.bar.finish_and_clear();
 
         let (summary, errors) = result?;

@@ -366,13 +366,17 @@ fn listen_error(port: u16, error: &io::Error) -> Error {
 
 /// Returns the site for the file in the arguments: a lesson, a scenario, a pack of built programs, or a run file.
 fn build_site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
-    let Some(file) = &args.run else { return Ok(Site::new(site::page(environment, out)?, None)) };
+    let Some(file) = &args.run else { return Ok(Site::new(site::find_or_build_page(environment, out)?, None)) };
 
     let is_toml = file.extension().is_some_and(|extension| extension == "toml");
     if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
         let lesson = Checked::read(&file.to_string_lossy(), environment)?;
         let extra_files = site::html::lesson_files(&lesson, environment).into_iter().collect();
-        return Ok(Site { lesson: Some(lesson.name), extra_files, ..Site::new(site::page(environment, out)?, None) });
+        return Ok(Site {
+            lesson: Some(lesson.name),
+            extra_files,
+            ..Site::new(site::find_or_build_page(environment, out)?, None)
+        });
     }
 
     if is_toml || pack::is_one(file) {
@@ -383,10 +387,10 @@ fn build_site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> R
     // The nodes of a run file are loaded only if this process must run them.
     let run = files::read_run(file)?;
     if run.head.header.plan.scenario.has_programs() || args.questions.likelihood {
-        let nodes = Nodes::recorded(file, &run, None, environment)?;
+        let nodes = Nodes::from_run_file(file, &run, None, environment)?;
         site_with_nodes(nodes, &run, &args.questions, environment, out)
     } else {
-        Ok(Site::new(site::page(environment, out)?, Some(run.write())))
+        Ok(Site::new(site::find_or_build_page(environment, out)?, Some(run.write())))
     }
 }
 
@@ -394,12 +398,12 @@ fn build_site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> R
 fn run_usual_seed(file: &Path, environment: &Environment, out: &mut dyn Write) -> Result<(Nodes, RunFile), Error> {
     let is_file = true;
     let built = Recipe::read(&file.to_string_lossy(), is_file, &Changes::default())?.build(environment, out)?;
-    writeln!(out, "Running the cluster with seed {}…", built.usual_seed())?;
+    writeln!(out, "Running the cluster with seed {}…", built.default_seed())?;
     out.flush()?;
 
     // The page runs guests by itself, so it needs only their plan.
     let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
-    let run = built.nodes.record(&built.header(built.usual_seed()), keep)?;
+    let run = built.nodes.record(&built.header(built.default_seed()), keep)?;
     Ok((built.nodes, run))
 }
 
@@ -414,7 +418,7 @@ fn site_with_nodes(
     let mut extra_files = BTreeMap::new();
     if questions.likelihood {
         let findings = measure_likelihood(&nodes, &run.header(), environment, out)?;
-        extra_files.insert(site::html::FINDINGS.to_owned(), findings);
+        extra_files.insert(site::html::FINDINGS_PATH.to_owned(), findings);
     }
 
     let has_programs = nodes.guests().is_none();
@@ -423,7 +427,7 @@ fn site_with_nodes(
         writeln!(out, "note: all users of this machine can download this run, with {contents}")?;
     }
 
-    let site = Site { extra_files, ..Site::new(site::page(environment, out)?, Some(run.write())) };
+    let site = Site { extra_files, ..Site::new(site::find_or_build_page(environment, out)?, Some(run.write())) };
     if !has_programs {
         return Ok(site);
     }

@@ -19,7 +19,7 @@ use super::schedules::Shrink;
 use super::scope::status_line;
 use super::{Environment, Error, Signal, brief, code, files, interrupts, kept, output_if, wrong};
 use crate::environment::{ENDS_SEEDS, quoted};
-use crate::test::{Binary, Compiled, Language, Need, Runner, Scheduling, See, count};
+use crate::test::{Binary, Compiled, FailureCondition, Language, RunObserver, Runner, Scheduling, count};
 use crate::tool::Tool;
 use crate::{Summary, pack};
 use raftbox_course::Report as LabReport;
@@ -153,7 +153,7 @@ impl<'a> Session<'a> {
             observations.lab.add(lab);
             observations.last_run = Some(run);
         };
-        let mut searchable = Runner::subject(std::slice::from_ref(runner), self.tool, &observe);
+        let mut searchable = Runner::searchable(std::slice::from_ref(runner), self.tool, &observe);
         searchable.about.next = program.next;
         searchable.about.invocation = program.invocation;
 
@@ -161,7 +161,7 @@ impl<'a> Session<'a> {
         if let Some(seed) = self.seed_to_run_ahead() {
             let outcome = run_with_live_output(runner, seed, &observe, out)?;
             let is_cut_short = ENDS_SEEDS.load(Ordering::Relaxed);
-            searchable.reuse(if is_cut_short { None } else { Some(outcome) });
+            searchable.reuse_outcome(if is_cut_short { None } else { Some(outcome) });
         }
 
         let about = &About { seeds: options.seed_range(), shard: execution.shard(), ..searchable.about.clone() };
@@ -183,7 +183,7 @@ impl<'a> Session<'a> {
         {
             self.print_single_run(runner, &run, &summary, &printer, out)?;
         } else if execution.reports.is_brief() {
-            brief::search::print_causes(&printer, &summary.by_cause(), out)?;
+            brief::search::print_causes(&printer, &summary.causes_by_frequency(), out)?;
             is_verdict_pending = true;
         } else {
             printer.print_summary(&summary, out)?;
@@ -192,10 +192,10 @@ impl<'a> Session<'a> {
             print_schedule_notes(runner, &summary, out)?;
         }
 
-        let written_files = |seed| Ok(runner.files(seed)?);
+        let written_files = |seed| Ok(runner.capture_files(seed)?);
         let mut results = vec![search_result];
         results.push(kept::save(options.keep.as_deref(), failed_seed, &written_files, is_text, out));
-        if runner.is_watched() && is_text {
+        if runner.is_lab() && is_text {
             results.push(course::print_observations(&lab, out));
         }
         results.push(self.shrink_and_write_page(runner, failed_seed, out));
@@ -204,7 +204,7 @@ impl<'a> Session<'a> {
         }
 
         if self.first_failure.is_none() {
-            let kind = if runner.is_watched() { FailureKind::Lab } else { FailureKind::Test };
+            let kind = if runner.is_lab() { FailureKind::Lab } else { FailureKind::Test };
             self.first_failure = LastFailure::of_search(&summary, None).map(|failure| LastFailure { kind, ..failure });
         }
         self.deferred_results.extend(results);
@@ -326,14 +326,14 @@ impl<'a> Session<'a> {
             tool: self.tool.name().to_owned(),
             name: name.into(),
             scenario: (name.into(), node_count),
-            command: Some(self.scheduling().command(command)),
+            command: Some(self.scheduling().command_around_seed(command)),
             next: self.next_program.clone(),
             ..About::default()
         }
     }
 
     fn scheduling(&self) -> Scheduling {
-        Scheduling { steps: self.course.fault_steps(), ..self.options.scheduling() }
+        Scheduling { fault_steps: self.course.fault_steps(), ..self.options.scheduling() }
     }
 
     /// Returns the signal that has arrived, if one has.
@@ -393,7 +393,12 @@ fn write_pack(file: &Path, binaries: &[Binary], out: &mut dyn Write) -> Result<(
 }
 
 /// Runs a single seed. With `-v`, its output is printed while it runs.
-fn run_with_live_output(runner: &Runner, seed: u64, observe: See<'_>, out: &mut dyn Write) -> Result<Outcome, Error> {
+fn run_with_live_output(
+    runner: &Runner,
+    seed: u64,
+    observe: RunObserver<'_>,
+    out: &mut dyn Write,
+) -> Result<Outcome, Error> {
     interrupts::ends_seeds_at_once();
     let print = &mut |bytes: &[u8]| {
         if runner.binary.is_verbose {
@@ -401,7 +406,7 @@ fn run_with_live_output(runner: &Runner, seed: u64, observe: See<'_>, out: &mut 
             drop(out.write_all(bytes).and_then(|()| out.flush()));
         }
     };
-    Ok(runner.watch(seed, print, observe)?)
+    Ok(runner.run_with_live_output(seed, print, observe)?)
 }
 
 /// Prints a note for each failure that needs a late thread or a choice of `--vary`.
@@ -412,17 +417,20 @@ fn print_schedule_notes(runner: &Runner, summary: &Summary, out: &mut dyn Write)
     const CAUSES_MAX: usize = 20;
 
     let thread = if runner.binary.language == Language::Go { "goroutine" } else { "thread" };
-    let causes = summary.by_cause().into_iter().filter(|cause| cause.first.property != DETERMINISM).take(CAUSES_MAX);
+    let causes =
+        summary.causes_by_frequency().into_iter().filter(|cause| cause.first.property != DETERMINISM).take(CAUSES_MAX);
     let failed_tests = BTreeSet::from_iter(causes.map(|cause| (cause.seed, &cause.first.property)));
 
     for (seed, test) in failed_tests {
-        for need in runner.needs(seed, test)? {
+        for need in runner.find_failure_conditions(seed, test)? {
             let finding = match need {
-                Need::Lateness => format!(
+                FailureCondition::Lateness => format!(
                     "a {thread} was late in seed {seed}, which can happen on a busy machine; --shrink shows where. \
                      With --late 0s"
                 ),
-                Need::Variation(kind, others) => format!("in seed {seed}, {}. With --vary {others}", kind.describe()),
+                FailureCondition::Variation(kind, others) => {
+                    format!("in seed {seed}, {}. With --vary {others}", kind.describe())
+                }
             };
             writeln!(out, "note: {finding} this seed passes {}, but that can hide a real bug", printable(test))?;
         }

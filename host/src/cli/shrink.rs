@@ -117,11 +117,12 @@ fn shrink_file(
 ) -> Result<u8, Error> {
     let file = files::read_run(path)?;
     let header = &file.header();
-    let nodes = &Nodes::recorded(path, &file, args.guest.as_deref(), environment)?;
+    let nodes = &Nodes::from_run_file(path, &file, args.guest.as_deref(), environment)?;
 
     // The user's guest can come from the run file instead of --guest. The printed command then has a placeholder.
-    let has_foreign_main_guest = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
-    let is_own_guest = has_foreign_main_guest && kept_releases::of(header).is_none();
+    let has_foreign_main_guest =
+        nodes.guests().is_some_and(|guests| guests.except_built_in().any(|(name, _)| name.is_none()));
+    let is_own_guest = has_foreign_main_guest && kept_releases::release_of_run(header).is_none();
     let guest = match args.guest.as_deref() {
         None if is_own_guest => Some(Path::new("GUEST.wasm")),
         guest => guest,

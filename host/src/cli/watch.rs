@@ -114,7 +114,7 @@ impl<'a, 'h> Watch<'a, 'h> {
                 event: EventNumber::FIRST,
                 at: 0,
             },
-            has_own_guest: nodes.guests().is_some_and(Guests::has_own),
+            has_own_guest: nodes.guests().is_some_and(Guests::has_user_guest),
             states: Vec::new(),
             write_error: None,
         }
@@ -171,7 +171,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         if !builds.is_empty() {
             writeln!(self.out, "{}", paint::wrap(&printable(&builds.join("; ")), 0, width))?;
         }
-        let fault_mix = swarm::told(scenario, *seed);
+        let fault_mix = swarm::describe_mix(scenario, *seed);
         if !fault_mix.is_empty() {
             writeln!(self.out, "{FAINT}{}{FAINT:#}", paint::wrap(&format!("mix: {fault_mix}"), "mix: ".len(), width))?;
         }
@@ -259,7 +259,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         let header = self.header;
         let mut formatter = Text::new(|_datagram: &[u8]| None);
         let observe = &mut |observed: &Observed<'_>| self.observe(observed, &[], &mut formatter);
-        let record = Record::of_events(header, file.identity(), file.events(), observe);
+        let record = Record::from_events(header, file.identity(), file.events(), observe);
 
         self.take_write_error()?;
         Ok(FinishedRun { record, turns: 0 })
@@ -273,7 +273,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         formatter: &mut Text<D>,
     ) {
         self.summary.observe(observed);
-        self.counts.count(observed);
+        self.counts.observe_without_flush(observed);
         for LogLine { node, level, line } in log_lines {
             self.summary.log(*node, *level, line);
         }

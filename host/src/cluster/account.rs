@@ -1,7 +1,7 @@
 //! Builds the *account* of a failure: the chain of events that led to a violation (a `Breach`).
 //!
 //! A search keeps no events. So [`Nodes::account`] runs the failing seed again, and records them. `raftbox replay` has
-//! the events already, and calls [`Nodes::account_of`]. The crate `raftbox-explain` does the reasoning. This file adds
+//! the events already, and calls [`Nodes::account_from_events`]. The crate `raftbox-explain` does the reasoning. This file adds
 //! the parts that need the compiled nodes: descriptions of messages, disk reads, stacks and compiler versions.
 //!
 //! Nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
@@ -24,7 +24,6 @@ use raftbox_sim::simulation::{Record, Simulation};
 use raftbox_sim::stacks::{Events, Wanted};
 use raftbox_tools::hunt::judge_until;
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::atomic::Ordering;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The number of guests' log lines that an account can choose from. They are the last ones before the failure.
@@ -42,7 +41,7 @@ impl Nodes {
         for (module, sha256) in modules {
             // The built-in client has a configuration in place of a WebAssembly module, so it has no version.
             if module.starts_with(b"\0asm") {
-                let compiler = unwind::compiler(module).map(|name| format!(", by {name}"));
+                let compiler = unwind::compiler_version(module).map(|name| format!(", by {name}"));
                 versions.insert(format!("module {sha256:.12}{}", compiler.unwrap_or_default()));
             }
         }
@@ -52,8 +51,7 @@ impl Nodes {
     /// Returns the account of `breach`, which is one of the `failures` of a run.
     ///
     /// Each call of `events` starts at the first event. `logged` has the log lines of guests, which are not events.
-    // RENAME: account_from_events
-    pub(crate) fn account_of<'a>(
+    pub(crate) fn account_from_events<'a>(
         &self,
         header: &'a Header,
         events: &'a dyn Fn() -> Events<'a>,
@@ -131,7 +129,7 @@ impl Nodes {
         });
 
         let mut account =
-            self.account_of(header, &|| Box::new(record.trace.iter()), breach, failures, logged, environment)?;
+            self.account_from_events(header, &|| Box::new(record.trace.iter()), breach, failures, logged, environment)?;
         self.try_ext4(header, &mut account, &ENDS_SEEDS)?;
         Ok(Some(account))
     }

@@ -130,7 +130,7 @@ impl GuestSources<'_> {
 
         // The last resort is a broken node of this name, which may have to be built.
         let name = name?;
-        let bytes = site::broken(&[name], self.environment).ok()?.remove(name)?;
+        let bytes = site::load_broken_nodes(&[name], self.environment).ok()?.remove(name)?;
         if_hash_matches(bytes, format!("the broken node {name}"))
     }
 
@@ -165,12 +165,11 @@ impl Guests {
     /// Returns the guests that a scenario names, in its order. The default guest is the one in `file`, or the built-in
     /// one. Broken nodes are built.
     pub(crate) fn read(scenario: &Scenario, file: Option<&Path>, environment: &Environment) -> Result<Self, Error> {
-        Self::read_by(scenario, file, environment, |module| crates::read_guest(Path::new(module)))
+        Self::read_with(scenario, file, environment, |module| crates::read_guest(Path::new(module)))
     }
 
     /// Like [`Self::read`], but the caller's function reads the modules that the scenario names.
-    // RENAME: read_with
-    pub(crate) fn read_by(
+    pub(crate) fn read_with(
         scenario: &Scenario,
         file: Option<&Path>,
         environment: &Environment,
@@ -179,8 +178,11 @@ impl Guests {
         // Broken nodes share one build, so ask for all of them at once.
         let names = scenario.guests();
         let broken_names: Vec<&str> = names.iter().copied().flatten().filter(|name| !is_module(name)).collect();
-        let mut broken_modules =
-            if broken_names.is_empty() { BTreeMap::new() } else { site::broken(&broken_names, environment)? };
+        let mut broken_modules = if broken_names.is_empty() {
+            BTreeMap::new()
+        } else {
+            site::load_broken_nodes(&broken_names, environment)?
+        };
 
         let mut guests = Vec::new();
         for name in names {
@@ -199,8 +201,7 @@ impl Guests {
     }
 
     /// Returns the guests of the pack `file`. Each of its modules comes with its name in the scenario.
-    // RENAME: from_pack
-    pub(crate) fn of(modules: Vec<(Option<String>, Vec<u8>)>, file: &Path) -> Self {
+    pub(crate) fn from_pack(modules: Vec<(Option<String>, Vec<u8>)>, file: &Path) -> Self {
         let mut guests = Vec::new();
         for (name, bytes) in modules {
             let origin = if bytes == BYTES { None } else { Some(file.display().to_string()) };
@@ -264,8 +265,7 @@ impl Guests {
     }
 
     /// Returns the guests for a link: those of the release that made it, or the current ones.
-    // RENAME: for_link
-    pub(crate) fn linked(link: &ShareLink, environment: &Environment) -> Result<Self, Error> {
+    pub(crate) fn for_link(link: &ShareLink, environment: &Environment) -> Result<Self, Error> {
         let release = match kept_releases::with_guest(link.guest) {
             Some(release) if !link.is_by(&Guest::built_in().sha256) => release,
             _ => return Self::read(&link.plan.scenario.load(), None, environment),
@@ -312,16 +312,14 @@ impl Guests {
     }
 
     /// Whether the default guest is a user's own: neither built in, nor of a release.
-    // RENAME: has_user_guest
-    pub(crate) fn has_own(&self) -> bool {
+    pub(crate) fn has_user_guest(&self) -> bool {
         self.all
             .iter()
             .any(|guest| !guest.is_built_in() && guest.name.is_none() && kept_releases::guest(&guest.sha256).is_none())
     }
 
     /// Returns the guests that are not built in. Each has its name in the scenario if it has one, and its module.
-    // RENAME: except_built_in
-    pub(crate) fn foreign(&self) -> impl Iterator<Item = (Option<&str>, &[u8])> {
+    pub(crate) fn except_built_in(&self) -> impl Iterator<Item = (Option<&str>, &[u8])> {
         let guests = self.all.iter().filter(|guest| !guest.is_built_in());
         guests.map(|guest| (guest.name.as_deref(), guest.bytes.as_slice()))
     }

@@ -26,7 +26,7 @@ use raftbox_tools::harm::{self, Harm};
 use raftbox_tools::hunt::{Outcome, judge_until};
 use raftbox_tools::likelihood::{self, Likelihood};
 use raftbox_tools::needed::{self, Needed};
-use raftbox_tools::shrink::suspects::{self, Scene};
+use raftbox_tools::shrink::suspects::{self, FailureSite};
 use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 
@@ -51,8 +51,7 @@ macro_rules! with_engine_factory {
 
 impl Nodes {
     /// Runs a failing plan without each of its faults. Returns `None` after an interrupt.
-    // RENAME: find_needed_faults
-    pub(crate) fn needed(
+    pub(crate) fn find_needed_faults(
         &self,
         header: &Header,
         threads: usize,
@@ -74,7 +73,7 @@ impl Nodes {
     ) -> Result<Option<String>, Abort> {
         let Some(node) = account.suspect else { return Ok(None) };
         let chain_times = account.chain.iter().map(|line| line.at).collect();
-        let scene = Scene { node, at: account.shown_at(), shown: chain_times };
+        let scene = FailureSite { node, at: account.shown_at(), line_times: chain_times };
 
         let tried = with_engine_factory!(self, |new_engine| suspects::try_out(
             threads,
@@ -83,7 +82,7 @@ impl Nodes {
             (&account.breach, &scene),
             interrupted
         ));
-        Ok(unless_interrupted(tried, interrupted)?.map(|tried| tried.words(account.shrink_command())))
+        Ok(unless_interrupted(tried, interrupted)?.map(|tried| tried.describe(account.shrink_command())))
     }
 
     /// Finds the variations of the machine that a failure of programs needs, by running the plan without each one.
@@ -103,7 +102,7 @@ impl Nodes {
 
         // The seed chooses the variations, unless the scenario's settings for this seed override them.
         let seed = header.plan.seed;
-        let vary = Schedule::of_cluster(seed).with(&mix(scenario, seed).schedule()).vary;
+        let vary = Schedule::for_cluster(seed).with_overrides(&mix(scenario, seed).schedule()).vary;
         let mut needs = Vec::new();
         let mut add_need = |kind: Variation, others: Variations| {
             needs.push(format!("{} (a run with `--set vary={others}` has passed)", kind.describe()));
@@ -172,8 +171,7 @@ impl Nodes {
     }
 
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` after an interrupt.
-    // RENAME: measure_likelihood
-    pub(crate) fn likelihood(
+    pub(crate) fn measure_likelihood(
         &self,
         header: &Header,
         breach: &Breach,
@@ -195,8 +193,7 @@ impl Nodes {
     /// Looks for a run in which a *wrong step*, a node's violation of a rule of Raft, goes on to do harm.
     ///
     /// `progress` gets the number of tries. Returns `None` after an interrupt.
-    // RENAME: find_harm
-    pub(crate) fn harm(
+    pub(crate) fn find_harm(
         &self,
         wrong_step: (&Header, &Breach),
         threads: usize,
@@ -221,8 +218,7 @@ impl Nodes {
     }
 
     /// Runs a plan up to an event, and returns the files that the programs have written. Each path starts with its machine.
-    // RENAME: written_files
-    pub(crate) fn files(&self, header: &Header, last_event: u64) -> Result<Vec<WrittenFile>, Abort> {
+    pub(crate) fn written_files(&self, header: &Header, last_event: u64) -> Result<Vec<WrittenFile>, Abort> {
         // A simulated disk knows its files only by number. Their paths follow from the events.
         let mut names = Files::default();
         let mut written = Vec::new();

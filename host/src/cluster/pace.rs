@@ -218,7 +218,7 @@ fn record_missing_successor(built: &mut Built) {
          or set `faults.leader = false` if these servers need not replace their leader",
         Span(PATIENCE)
     );
-    let item = Item::counted(0).or_else(Absence::Certain, why);
+    let item = Item::counted(0).if_absent(Absence::Certain, why);
     built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
 }
 

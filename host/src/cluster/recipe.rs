@@ -247,7 +247,7 @@ impl Recipe {
         let modules = self.scenario.guests().into_iter().flatten().filter(|name| is_module(name));
         let declarations: Vec<_> = modules.map(|module| declaration(Path::new(module))).collect();
         for declaration in declarations {
-            self.scenario.spare(&declaration?, explicit_keys);
+            self.scenario.limit_faults_to(&declaration?, explicit_keys);
         }
         Ok(())
     }
@@ -264,7 +264,7 @@ impl Recipe {
         };
 
         // The settings in a user's file win over those that seeds draw.
-        scenario.prefer(file.explicit_keys());
+        scenario.prefer_written_settings(file.explicit_keys());
         match &declaration {
             Some(declaration) => scenario.fit(declaration, file.explicit_keys()),
             // Only the built-in node has known settings.
@@ -298,15 +298,15 @@ impl Recipe {
                 node_settings::check(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
             }
             scenario.check_schedule_setting(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
-            scenario.set(key, setting);
+            scenario.pin_setting(key, setting);
         }
         for kind in &changes.without {
             scenario.faults.switch_off(kind.trim()).map_err(|what| wrong(format!("--without: {what}")))?;
         }
-        for (key, value) in changes.scheduling.fixed.settings() {
+        for (key, value) in changes.scheduling.overrides.settings() {
             let setting = Setting::Text(value);
             scenario.check_schedule_setting(key, &setting).map_err(wrong)?;
-            scenario.set(key, setting);
+            scenario.pin_setting(key, setting);
         }
         scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
 
@@ -356,7 +356,7 @@ impl Recipe {
             }
             _ => {
                 let guests = Guests::read(&scenario, changes.guest.as_deref(), environment)?;
-                Nodes::of_guests(guests, &scenario, environment)?
+                Nodes::compile_guests(guests, &scenario, environment)?
             }
         };
         let mut built = Built { name, changes, scenario, seed, nodes, scope };
@@ -443,7 +443,7 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
 
     let folder = path.parent().unwrap_or(Path::new(""));
     scenario.locate_programs(folder);
-    for program in scenario.program_tables() {
+    for program in scenario.top_level_programs_mut() {
         add_files_beside(program, folder);
     }
 
@@ -475,7 +475,7 @@ fn find_missing_file(scenario: &Scenario, program: &Program, program_index: usiz
         if !scenario.programs_of(node).iter().any(|(_, index)| *index == program_index) {
             continue;
         }
-        for template in program.files.values().flat_map(|file| scenario.fillings(file)) {
+        for template in program.files.values().flat_map(|file| scenario.expand_settings(file)) {
             let file = fill_node(&template, number);
             if !Path::new(&file).exists() {
                 return Some(file);

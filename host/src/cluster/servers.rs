@@ -152,7 +152,7 @@ impl Servers {
         let kind = |kind: &Kind| {
             let settings = Settings {
                 disk: disk.clone(),
-                ends: Some(&ENDS_SEEDS),
+                cancel_flag: Some(&ENDS_SEEDS),
                 version: self.version,
                 ..kind.settings.clone()
             };
@@ -174,7 +174,7 @@ impl Servers {
     /// Returns the files and folders that any machine can see.
     pub(crate) fn sources<'a>(&'a self, scenario: &'a Scenario) -> impl Iterator<Item = PathBuf> {
         let mounts = self.kinds.iter().flat_map(|kind| &kind.settings.mounts);
-        let sources = mounts.flat_map(|(_, source)| scenario.fillings(&source.to_string_lossy()));
+        let sources = mounts.flat_map(|(_, source)| scenario.expand_settings(&source.to_string_lossy()));
         sources.flat_map(|source| (1..=CLIENTS_MAX).map(move |node| fill_node(&source, node).into()))
     }
 

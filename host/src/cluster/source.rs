@@ -9,7 +9,7 @@
 use crate::Error;
 use crate::environment::Environment;
 use crate::environment::variables;
-use crate::test::build::{COMMAND, cargo, toolchain, warn_of_builds};
+use crate::test::build::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
 use raftbox_client::{Config, Dialect, Protocol};
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
@@ -91,7 +91,7 @@ pub(super) fn build(
 
 /// Reads a ready module, which sees its own folder as `/`.
 fn read_module(path: &Path) -> Result<(Vec<u8>, Settings), Error> {
-    let module = files::read(path, COMMAND)?;
+    let module = files::read(path, WASI_COMMAND_DESCRIPTION)?;
     let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
     let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
     settings.mounts = vec![("/".into(), folder.to_owned())];
@@ -156,7 +156,7 @@ fn built_in_client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>,
         servers: source.servers.iter().map(|name| name.0.program()).collect(),
         workers: source.workers.unwrap_or(4),
         keys: source.keys.unwrap_or(3),
-        timeout: source.timeout.unwrap_or(scenario::TIMEOUT).0.saturating_mul(NANOS_PER_MICRO),
+        timeout: source.timeout.unwrap_or(scenario::DEFAULT_REPLY_TIMEOUT).0.saturating_mul(NANOS_PER_MICRO),
     };
     (config.encode(), Settings::new("client".into()))
 }
@@ -170,7 +170,7 @@ fn build_rust(
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
     let _progress = environment.log_progress(&format!("compiling {}", path.display()));
-    let cargo = cargo(path, flags.to_vec(), false, environment, warnings)?;
+    let cargo = find_cargo_workspace(path, flags.to_vec(), false, environment, warnings)?;
     let mut programs = cargo
         .build(false, environment.progress)
         .map_err(|failure| Error::Build(format!("{} does not build\n{failure}", path.join("Cargo.toml").display())))?;
@@ -255,13 +255,13 @@ fn build_go(
 ) -> Result<(Vec<u8>, Settings), Error> {
     let flags = go_flags(path, source, is_test)?;
     let (module, layout) = if is_test {
-        let go = toolchain(&flags, environment, warnings)?;
+        let go = find_go(&flags, environment, warnings)?;
         let built = go.packages(&flags).and_then(|packages| {
             // The pattern `.` matches one package.
             let package = &packages[0];
             Ok((go.build(package, &flags)?, go.layout(package)))
         });
-        warn_of_builds(&go, warnings)?;
+        print_go_warnings(&go, warnings)?;
         built.map_err(|failure| Error::Build(failure.0))?
     } else {
         match Program::build(&environment.builds(), &flags, &variables()) {
@@ -278,7 +278,7 @@ fn build_go(
     };
 
     let mut settings = layout.settings(&module, &flags, shell);
-    if is_test && flags.has_overlap() {
+    if is_test && flags.tests_overlap() {
         harness::allow_overlap(&mut settings, &module);
     }
     Ok((module, settings))

@@ -31,7 +31,7 @@ fn readable(guests: &Guests, arena: u64, environment: &Environment) -> Readable 
         let runs = guest.admit(module, arena, environment).map_err(|error| error.to_string())?;
         let unwinder = |path: &Path| {
             let folder = folder.map(Path::to_string_lossy).unwrap_or_default();
-            unwind::of_guest(module, &runs.bytes, &folder).ok_or_else(|| {
+            unwind::guest_unwinder(module, &runs.bytes, &folder).ok_or_else(|| {
                 format!(
                     "{} has no line tables; pass the folder of its crate, or build it with `debug = 1`",
                     path.display()

@@ -19,12 +19,12 @@ pub(crate) fn run_fairly<J: Judge>(
     if first.0.loops.is_empty() || matches!(first.0.ending, Ending::Exit(0) | Ending::WrongStep) {
         return Ok(first);
     }
-    let quiet = Settings { listener: None, ..settings.clone() };
+    let quiet = Settings { output_listener: None, ..settings.clone() };
     let Some((second, notes)) = excuse(seed, schedule, |seed, schedule| judge.run(program, &quiet, seed, schedule))?
     else {
         return Ok(first);
     };
-    settings.listener.iter().for_each(|listener| drop(listener.send([NOTE, &second.output].concat())));
+    settings.output_listener.iter().for_each(|listener| drop(listener.send([NOTE, &second.output].concat())));
     Ok((Run { excused: 1, ..second }, notes))
 }
 

@@ -74,8 +74,7 @@ const SKIPPED_PREFIXES: [&str; 20] = [
 const RUN_PATH: &str = "given.run";
 
 /// The path of the failure's account. The command computes it, because parts of it need further runs.
-// RENAME: FINDINGS_PATH
-pub(crate) const FINDINGS: &str = "findings.json";
+pub(crate) const FINDINGS_PATH: &str = "findings.json";
 
 /// The scripts and styles that show a lesson and its task.
 const LESSON_VIEWER_FILES: [&str; 11] = [
@@ -99,20 +98,18 @@ const STYLES: [&str; 3] = ["look.css", "page.css", "panels.css"];
 type ExtraFiles = Vec<(String, Vec<u8>)>;
 
 /// Writes one document. Callers create it before their run, so that a wrong destination is reported early.
-// RENAME: HtmlWriter
-pub(crate) struct Page<'a> {
+pub(crate) struct HtmlWriter<'a> {
     /// The destination.
     pub(crate) file: &'a Path,
     page_folder: PathBuf,
     environment: &'a Environment,
 }
 
-impl<'a> Page<'a> {
+impl<'a> HtmlWriter<'a> {
     /// Checks that `file` can be written, and finds the page. The first build of the page takes minutes.
-    // RENAME: prepare
-    pub(crate) fn find(file: &'a Path, environment: &'a Environment) -> Result<Self, Error> {
+    pub(crate) fn prepare(file: &'a Path, environment: &'a Environment) -> Result<Self, Error> {
         files::check_new("--html", file, SIGNATURE, "page by raftbox")?;
-        let page_folder = site::page(environment, &mut io::stderr())?;
+        let page_folder = site::find_or_build_page(environment, &mut io::stderr())?;
         Ok(Self { file, page_folder, environment })
     }
 
@@ -120,8 +117,7 @@ impl<'a> Page<'a> {
     ///
     /// The run's digest hashes `identity` first, and then the events. If the run has failed, `findings` has the
     /// account, and the same as JSON for the page.
-    // RENAME: write_run
-    pub(crate) fn write(
+    pub(crate) fn write_run(
         &self,
         nodes: &Nodes,
         header: &Header,
@@ -140,7 +136,7 @@ impl<'a> Page<'a> {
 
         let (account, account_json) = findings.unzip();
         if let Some(json) = account_json {
-            extra_files.push((FINDINGS.to_owned(), json));
+            extra_files.push((FINDINGS_PATH.to_owned(), json));
         }
 
         let title = run_title(&header.plan.scenario.name, header.plan.seed);
@@ -293,14 +289,14 @@ fn guest_run_files(
     header.plan.scenario.rename_modules(guest_file_name);
 
     // The run of an earlier release keeps its old guests, but other seeds use the current ones.
-    let is_from_earlier_release = kept_releases::of(&header).is_some();
+    let is_from_earlier_release = kept_releases::release_of_run(&header).is_some();
     let mut modules_by_name =
         if is_from_earlier_release { current_broken_nodes(&header, environment) } else { BTreeMap::new() };
 
     // Sort the guests that are not built in, as the table says.
     let mut files = ExtraFiles::new();
     let mut guests_in_run_file = Vec::new();
-    for (name, module) in guests.foreign() {
+    for (name, module) in guests.except_built_in() {
         let name = name.map(guest_file_name);
         let included_module = name.as_ref().and_then(|name| modules_by_name.get(name));
         if included_module.is_some_and(|included| included == module) {
@@ -332,7 +328,7 @@ fn current_broken_nodes(header: &Header, environment: &Environment) -> BTreeMap<
         return BTreeMap::new();
     }
     // Without them, the page still shows the recorded run. So an error is no reason to fail.
-    site::broken(&names, environment).unwrap_or_default()
+    site::load_broken_nodes(&names, environment).unwrap_or_default()
 }
 
 /// Makes the name of a guest fit for a file, because the page finds a module by that name.

@@ -79,7 +79,7 @@ fn name_of(path: &Path) -> String {
 impl<'a> Published<'a> {
     /// Reads the page, and runs the built-in lessons that it lacks.
     pub(crate) fn new(environment: &'a Environment, out: &mut dyn Write) -> Result<Self, Error> {
-        let mut files = super::read_page_files(&super::page(environment, out)?, &[])?;
+        let mut files = super::read_page_files(&super::find_or_build_page(environment, out)?, &[])?;
         let _shown = environment.show_progress("running the lessons");
         for (name, _) in LESSONS {
             if let Entry::Vacant(file) = files.entry(lessons::path(name)) {

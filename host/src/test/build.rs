@@ -28,8 +28,7 @@ use std::io::Write;
 use std::path::Path;
 
 /// The kind of file that an error asks for, if a module cannot be read.
-// RENAME: WASI_COMMAND_DESCRIPTION
-pub(crate) const COMMAND: &str = "WASI command; `cargo build --target wasm32-wasip1` makes one";
+pub(crate) const WASI_COMMAND_DESCRIPTION: &str = "WASI command; `cargo build --target wasm32-wasip1` makes one";
 
 /// The first bytes of every WebAssembly module.
 const WASM_MAGIC: &[u8] = b"\0asm";
@@ -125,8 +124,7 @@ impl Binary {
 }
 
 /// Reads a WASI command, or the programs in a pack. Only a command uses `root`, the folder that it sees as `/`.
-// RENAME: read_command_or_pack
-pub(crate) fn command(
+pub(crate) fn read_command_or_pack(
     file: &Path,
     args: &[String],
     env: &[(String, String)],
@@ -146,7 +144,7 @@ pub(crate) fn command(
 
 fn read_wasi_command(file: &Path, root: &Path) -> Result<Binary, Error> {
     let path = file.to_string_lossy().into_owned();
-    let module = files::read(file, COMMAND)?;
+    let module = files::read(file, WASI_COMMAND_DESCRIPTION)?;
     if !module.starts_with(WASM_MAGIC) {
         let advice = "`raftbox hunt` runs scenarios and cluster files, and `raftbox replay` runs saved runs";
         return Err(wrong(format!("{path}: this is not a WebAssembly module; {advice}")));
@@ -160,21 +158,15 @@ fn read_wasi_command(file: &Path, root: &Path) -> Result<Binary, Error> {
 }
 
 /// Finds the user's Go. raftbox edits a copy of Go's library, and warns of edits that this version does not allow.
-// RENAME: find_go
-pub(crate) fn toolchain(
-    flags: &Flags,
-    environment: &Environment,
-    warnings: &mut dyn Write,
-) -> Result<Toolchain, Error> {
+pub(crate) fn find_go(flags: &Flags, environment: &Environment, warnings: &mut dyn Write) -> Result<Toolchain, Error> {
     let cache_folder = environment.builds().join("go");
     let go = Toolchain::find(&cache_folder, flags).map_err(|failure| wrong(failure.0))?;
-    warn_of_builds(&go, warnings)?;
+    print_go_warnings(&go, warnings)?;
     Ok(go)
 }
 
 /// Prints the warnings that the toolchain has collected since the last call.
-// RENAME: print_go_warnings
-pub(crate) fn warn_of_builds(go: &Toolchain, warnings: &mut dyn Write) -> std::io::Result<()> {
+pub(crate) fn print_go_warnings(go: &Toolchain, warnings: &mut dyn Write) -> std::io::Result<()> {
     for warning in go.take_warnings() {
         writeln!(warnings, "warning: {warning}")?;
     }
@@ -182,8 +174,7 @@ pub(crate) fn warn_of_builds(go: &Toolchain, warnings: &mut dyn Write) -> std::i
 }
 
 /// Builds the tests of a Go package. Also returns the test files that it left out because they do not compile for WASI.
-// RENAME: build_go_package
-pub(crate) fn go_package(
+pub(crate) fn build_go_package(
     go: &Toolchain,
     flags: &Flags,
     package: &Package,
@@ -196,7 +187,7 @@ pub(crate) fn go_package(
     drop(progress_line);
 
     // The user gets the warnings even if the build has failed.
-    warn_of_builds(go, warnings)?;
+    print_go_warnings(go, warnings)?;
     let Tests { module, uncompiled, left_out } = build_result.map_err(|failure| Error::Build(failure.0))?;
     if let Some(Uncompiled { files, reason }) = &uncompiled {
         let files = files.join(", ");
@@ -208,7 +199,7 @@ pub(crate) fn go_package(
 
     // `--schedule` can select the rules of an earlier release, so that its seeds repeat. By default, both hold.
     let isolates_tests = flags.is_steady();
-    let imitates_go_test = flags.has_overlap();
+    let imitates_go_test = flags.tests_overlap();
 
     let module = module.unwrap_or_default();
     let mut settings = go.layout(package).settings(&module, flags, &variables());
@@ -222,7 +213,7 @@ pub(crate) fn go_package(
         is_verbose: flags.is_verbose,
         runs_apart: isolates_tests,
         also_together: imitates_go_test,
-        repeats: flags.repeats(),
+        repeats: flags.repeats_tests(),
         left_out,
         ..Binary::new(name.clone(), Language::Go, module, settings)
     };
@@ -235,12 +226,12 @@ pub(super) fn build_go_packages(
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<Vec<Binary>, Error> {
-    let go = toolchain(flags, environment, warnings)?;
+    let go = find_go(flags, environment, warnings)?;
     let packages = go.packages(flags).map_err(|failure| wrong(failure.0))?;
 
     let mut binaries = Vec::new();
     for package in packages {
-        let (binary, _uncompiled) = go_package(&go, flags, &package, environment, warnings)?;
+        let (binary, _uncompiled) = build_go_package(&go, flags, &package, environment, warnings)?;
         binaries.push(binary);
     }
     Ok(binaries)
@@ -249,8 +240,7 @@ pub(super) fn build_go_packages(
 /// Finds the cargo workspace of a folder, and checks that raftbox can build it with these flags.
 ///
 /// `for_tests` is false for the servers of a cluster. Warnings go to `out`.
-// RENAME: find_cargo_workspace
-pub(crate) fn cargo(
+pub(crate) fn find_cargo_workspace(
     folder: &Path,
     flags: Vec<String>,
     for_tests: bool,
@@ -274,8 +264,7 @@ pub(crate) fn cargo(
 }
 
 /// Builds the tests of the Rust packages in a folder. `words` are the arguments of `cargo test`.
-// RENAME: build_cargo_tests
-pub(crate) fn cargo_tests(
+pub(crate) fn build_cargo_tests(
     folder: &Path,
     words: &[String],
     environment: &Environment,
@@ -284,7 +273,7 @@ pub(crate) fn cargo_tests(
     let CargoArgs { cargo_flags, test_args } = split_cargo_args(words);
     let _progress_guard = environment.log_progress("compiling the tests");
     let for_tests = true;
-    let workspace = cargo(folder, cargo_flags, for_tests, environment, warnings)?;
+    let workspace = find_cargo_workspace(folder, cargo_flags, for_tests, environment, warnings)?;
     let artifacts = workspace.build(for_tests, environment.progress).map_err(|failure| Error::Build(failure.0))?;
 
     let mut binaries = Vec::new();

@@ -22,7 +22,7 @@ pub(crate) fn scope(Census { ran, names, left_out }: &Census) -> Scope {
             "no test ran, because the selected ones are all left out; select others, or run them as their line says"
         }
     };
-    scope.add(Topic::Test, TESTS, Item::counted(*ran).or_else(Absence::Certain, why));
+    scope.add(Topic::Test, TESTS, Item::counted(*ran).if_absent(Absence::Certain, why));
     names.iter().for_each(|name| scope.add(Topic::TestName, name, Item::counted(1)));
     left_out.iter().for_each(|(reason, name)| groups.entry(*reason).or_default().push(name));
     for (reason, mut names) in groups {
@@ -68,7 +68,7 @@ impl GoCounter {
         if settings.args.iter().rfind(|arg| is_about_output(arg)).is_some_and(|arg| arg == VERBOSE) {
             return Ok(read(run));
         }
-        let mut verbose = Settings { listener: None, keeps_files: None, hashes: false, ..settings.clone() };
+        let mut verbose = Settings { output_listener: None, keeps_files: None, hashes: false, ..settings.clone() };
         verbose.args.retain(|arg| !is_about_output(arg));
         verbose.args.insert(1, VERBOSE.into());
         let usual = || {

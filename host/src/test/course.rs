@@ -8,7 +8,7 @@
 //!
 //! Both rely on the *watcher*, which checks the lab's RPCs. Its *finding* explains which rule the lab has broken.
 
-use super::lab::{LabJudge, Steps};
+use super::lab::{FaultSteps, LabJudge};
 use super::runner::{JudgedRun, Runner};
 use super::shrink::remove_unneeded;
 use raftbox_check::{Breach, claim};
@@ -20,15 +20,13 @@ use raftbox_tools::run_file::RunFile;
 use std::sync::atomic::AtomicBool;
 
 /// A failure under `--faults`, with the few steps that it needs.
-// RENAME: ShrunkFaults
-pub(crate) struct Fewest {
+pub(crate) struct ShrunkFaults {
     /// Runs only the remaining steps.
     pub(crate) runner: Runner,
     /// The remaining steps.
     pub(crate) plan: Plan,
     /// The number of steps before shrinking.
-    // RENAME: original_step_count
-    pub(crate) before: usize,
+    pub(crate) original_step_count: usize,
     /// The number of runs that shrinking took.
     pub(crate) runs: u32,
     /// The watcher's finding under the remaining steps.
@@ -41,34 +39,33 @@ impl Runner {
     /// Removes steps from a seed as long as it breaks the same rule. Returns `None` without `--faults`.
     ///
     /// Setting `cancelled` stops the work with the best result so far.
-    // RENAME: shrink_fault_steps
-    pub(crate) fn fewest_steps(
+    pub(crate) fn shrink_fault_steps(
         &self,
         seed: u64,
         threads: usize,
         cancelled: &AtomicBool,
-    ) -> Result<Option<Fewest>, Abort> {
-        let Some(steps) = &self.scheduling.steps else { return Ok(None) };
+    ) -> Result<Option<ShrunkFaults>, Abort> {
+        let Some(steps) = &self.scheduling.fault_steps else { return Ok(None) };
         let original_result = LabResult::from(self.run(seed, &self.settings())?);
         let mut step_numbers: Vec<usize> = steps.plan(seed).steps.iter().map(|step| step.number).collect();
         let original_count = step_numbers.len();
 
         let has_same_result = |step_numbers| {
-            let runner = self.with_fault_steps(Steps::Only(step_numbers));
+            let runner = self.with_fault_steps(FaultSteps::Only(step_numbers));
             let trial = runner.run(seed, &runner.settings())?;
             Ok(LabResult::from(trial) == original_result)
         };
         let runs = remove_unneeded(&mut step_numbers, threads, cancelled, &has_same_result)?;
 
         // The trials keep no details, so the remaining steps run once more.
-        let needed_steps = Steps::Only(step_numbers);
+        let needed_steps = FaultSteps::Only(step_numbers);
         let plan = needed_steps.plan(seed);
         let runner = self.with_fault_steps(needed_steps);
         let judged = runner.run(seed, &runner.settings())?;
-        Ok(Some(Fewest {
+        Ok(Some(ShrunkFaults {
             runner,
             plan,
-            before: original_count,
+            original_step_count: original_count,
             runs,
             finding: judged.lab_report.finding,
             failure: judged.failures.into_iter().next(),
@@ -78,8 +75,7 @@ impl Runner {
     /// Runs a seed again, and records the cluster of its first failed test, or else of its last test.
     ///
     /// Returns `None` if the program is no lab, or if the watcher has recorded nothing.
-    // RENAME: record_lab_run
-    pub(crate) fn film(&self, seed: u64) -> Result<Option<RunFile>, Abort> {
+    pub(crate) fn record_lab_run(&self, seed: u64) -> Result<Option<RunFile>, Abort> {
         let Some(field_names) = &self.lab_field_names else { return Ok(None) };
 
         // The tests after the first failure would not be in the recording, so they need not run.

@@ -171,7 +171,7 @@ impl IsolatedTests {
 
         // The answer is kept for all seeds, so these trials take nothing from the current one. They print nothing.
         let trial_settings =
-            Settings { interrupt: Default::default(), listener: None, keeps_files: None, ..settings.clone() };
+            Settings { interrupt: Default::default(), output_listener: None, keeps_files: None, ..settings.clone() };
         let passes = |pattern: &str, seed| {
             let trial = judge.run(program, &harness::selecting(&trial_settings, pattern), seed, Schedule::USUAL);
             trial.is_ok_and(|(run, _)| self.has_passed_in(&run, test, &trial_settings))

@@ -76,7 +76,7 @@ pub(super) fn failed_tests(run: &Run, settings: &Settings, exiting_test: &dyn Fn
     let mut failed = reasons::failed_tests(&output, &|file, line| is_log_call(settings, file, line));
 
     // `log.Fatal` and `os.Exit` end the program in the middle of a test, which Go then does not report.
-    if failed.is_empty() || (!output.ends_with("FAIL\n") && reasons::crash(&output).is_none()) {
+    if failed.is_empty() || (!output.ends_with("FAIL\n") && reasons::crash_reason(&output).is_none()) {
         let test = exiting_test().unwrap_or_else(|| WHOLE_PROGRAM.into());
         failed.push((test, exit_description));
     }
@@ -148,7 +148,7 @@ fn sole_selected_test(settings: &Settings, run_instance: RunInstance<'_>) -> Opt
 }
 
 fn run_quietly_with_flag(flag: &str, settings: &Settings, run_instance: RunInstance<'_>) -> Option<Run> {
-    let mut settings = Settings { listener: None, ..settings.clone() };
+    let mut settings = Settings { output_listener: None, ..settings.clone() };
     settings.args.insert(1, flag.to_owned());
     run_instance(&settings).ok()
 }

@@ -60,7 +60,7 @@ pub(super) fn describe_failed_exit(run: &Run) -> Option<String> {
 
 /// Sends output to a user who watches the run live. A listener that has gone away is no error.
 pub(super) fn send_to_listener(settings: &Settings, output: &[u8]) {
-    if let Some(listener) = &settings.listener {
+    if let Some(listener) = &settings.output_listener {
         drop(listener.send(output.to_vec()));
     }
 }

@@ -29,20 +29,18 @@ const NANOS_PER_MICRO: u64 = 1_000;
 
 /// Selects steps for `--faults`. With that flag, a seed draws numbered steps, such as crashes, which replace the tests.
 #[derive(Clone, Debug)]
-// RENAME: FaultSteps
-pub(crate) enum Steps {
+pub(crate) enum FaultSteps {
     /// All steps that the seed draws.
-    // RENAME: All
-    Drawn,
+    All,
     /// Only the steps with these numbers, from `--steps` or from shrinking.
     Only(Vec<usize>),
 }
 
-impl Steps {
+impl FaultSteps {
     /// Formats this selection as flags of the command, with a leading space.
     pub(super) fn flags(&self) -> String {
         match self {
-            Self::Drawn => " --faults".into(),
+            Self::All => " --faults".into(),
             // The flag needs a value, and no step has the number 0.
             Self::Only(numbers) if numbers.is_empty() => " --faults --steps 0".into(),
             Self::Only(numbers) => {

@@ -23,8 +23,7 @@ use raftbox_scenario::schedule::{Variation, Variations};
 use raftbox_sim::engine::Abort;
 
 /// A part of a schedule without which a failed test passes.
-// RENAME: FailureCondition
-pub(crate) enum Need {
+pub(crate) enum FailureCondition {
     Lateness,
     /// The needed variation, and the seed's other variations, with which the test passes.
     Variation(Variation, Variations),
@@ -32,11 +31,10 @@ pub(crate) enum Need {
 
 impl Runner {
     /// Returns the parts of a seed's schedule that the failure of `test` needs. The lab of a course is not examined.
-    // RENAME: find_failure_conditions
-    pub(crate) fn needs(&self, seed: u64, test: &str) -> Result<Vec<Need>, Abort> {
+    pub(crate) fn find_failure_conditions(&self, seed: u64, test: &str) -> Result<Vec<FailureCondition>, Abort> {
         // Keep only the variations that can affect this program. TCP is cut only between the machines of a cluster.
-        let mut schedule = Schedule::of(seed).with(&self.scheduling.fixed);
-        let supported = self.binary.settings.supported(schedule.vary);
+        let mut schedule = Schedule::for_test(seed).with_overrides(&self.scheduling.overrides);
+        let supported = self.binary.settings.supported_variations(schedule.vary);
         schedule.vary = supported.iter().filter(|variation| !variation.cuts_tcp()).collect();
         let suspects = match self.binary.language {
             // These two change only the behaviour of Rust's standard library.
@@ -60,12 +58,12 @@ impl Runner {
 
         let mut needs = Vec::new();
         if has_lateness && runner.test_passes(test, seed, Schedule { late: 0, ..schedule })? {
-            needs.push(Need::Lateness);
+            needs.push(FailureCondition::Lateness);
         }
         for suspect in suspects.iter() {
             let other_variations = schedule.vary.without(suspect);
             if runner.test_passes(test, seed, Schedule { vary: other_variations, ..schedule })? {
-                needs.push(Need::Variation(suspect, other_variations));
+                needs.push(FailureCondition::Variation(suspect, other_variations));
             }
         }
         Ok(needs)

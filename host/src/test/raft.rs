@@ -15,11 +15,11 @@ pub(super) fn broken_rules(run: &Run) -> impl Iterator<Item = (String, String)> 
 
 /// Adds the rules that were off to the scope. Without `--strict-raft`, it also adds the broken rules, as warnings.
 pub(super) fn add_to_scope(scope: &mut Scope, run: &Run, seed: u64, is_strict: bool) {
-    run.raft.iter().for_each(|(_, judged)| scope.add_off(judged.off.clone()));
+    run.raft.iter().for_each(|(_, judged)| scope.add_disabled_properties(judged.disabled_rules.clone()));
     for (test, what) in broken_rules(run).filter(|_| !is_strict) {
         let why = format_args!(
             "{test} breaks a rule of Raft in seed {seed}: {what}. With --strict-raft, that fails the test"
         );
-        scope.add(Topic::Raft, &test, Item::counted(0).or_else(Absence::Notable, why));
+        scope.add(Topic::Raft, &test, Item::counted(0).if_absent(Absence::Notable, why));
     }
 }

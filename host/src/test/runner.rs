@@ -17,7 +17,7 @@ use super::count::{self, GoCounter};
 use super::judge::{
     FailedTests, Judge, OutputJudge, RunInstance, WHOLE_PROGRAM, describe_failed_exit, send_to_listener,
 };
-use super::lab::{self, LabJudge, Steps};
+use super::lab::{self, FaultSteps, LabJudge};
 use super::{go, go_output, raft};
 use crate::Error;
 use crate::compat::v0_1_4;
@@ -42,29 +42,26 @@ const REMOVED_BYTES_MAX: usize = 256 << 20;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Scheduling {
     /// The parts of the schedule that the user has chosen. The seed draws the others.
-    // RENAME: overrides
-    pub(crate) fixed: Overrides,
+    pub(crate) overrides: Overrides,
     /// With `--faults`: raftbox's own faults, which run in place of a lab's tests.
-    // RENAME: fault_steps
-    pub(crate) steps: Option<Steps>,
+    pub(crate) fault_steps: Option<FaultSteps>,
     /// With `--strict-raft`: a broken rule of Raft fails its test. Otherwise it is a warning.
     pub(crate) is_strict: bool,
 }
 
 impl Scheduling {
     /// Completes the command that repeats a run. The argument and the result are the texts before and after the seed.
-    // RENAME: command_around_seed
-    pub(crate) fn command(&self, [before_seed, after_seed]: &[String; 2]) -> [String; 2] {
+    pub(crate) fn command_around_seed(&self, [before_seed, after_seed]: &[String; 2]) -> [String; 2] {
         [format!("raftbox {before_seed} --seeds "), format!("{}{after_seed}", self.flags())]
     }
 
     /// Formats these choices as flags of the command, each with a leading space.
     pub(crate) fn flags(&self) -> String {
         let mut flags = String::new();
-        for (name, value) in self.fixed.settings() {
+        for (name, value) in self.overrides.settings() {
             flags += &format!(" --{} {value}", name.replace('_', "-"));
         }
-        if let Some(steps) = &self.steps {
+        if let Some(steps) = &self.fault_steps {
             flags += &steps.flags();
         }
         if self.is_strict {
@@ -118,8 +115,7 @@ pub(crate) enum Compiled {
 }
 
 /// A callback that receives each run of a search, with the report of its watcher.
-// RENAME: RunObserver
-pub(crate) type See<'a> = &'a (dyn Fn(Run, LabReport) + Sync);
+pub(crate) type RunObserver<'a> = &'a (dyn Fn(Run, LabReport) + Sync);
 
 /// A further run of Go tests that have passed, all in one instance. It finds tests that disturb each other.
 struct SharedRerun {
@@ -153,13 +149,13 @@ impl Binary {
     ) -> Result<Compiled, Error> {
         // A test that the build has left out deserves a report only if the user's filter selects it.
         if self.language == Language::Rust {
-            self.left_out.retain(|(_, name)| rust_harness::selects(&self.settings.args, name));
+            self.left_out.retain(|(_, name)| rust_harness::would_select(&self.settings.args, name));
         }
         if self.module.is_empty() {
             return Ok(Compiled::Nothing(self.left_out));
         }
 
-        self.check_variations(scheduling.fixed.vary.unwrap_or_default())?;
+        self.check_variations(scheduling.overrides.vary.unwrap_or_default())?;
         let program = environment.compile(&self.name, &self.module)?;
 
         // Only a lab reports its RPCs to the host.
@@ -168,7 +164,8 @@ impl Binary {
         let isolation = self.choose_isolation(&program, &scheduling)?;
 
         // Report a test as excluded by its `cfg` only if the program's own list confirms that it is missing.
-        let is_missing = |name: &str| matches!(&isolation, Isolation::PerRustTest(tests) if !tests.has(name));
+        let is_missing =
+            |name: &str| matches!(&isolation, Isolation::PerRustTest(tests) if !tests.contains_function(name));
         self.left_out.retain(|(reason, name)| *reason != Reason::Cfg || is_missing(name));
         if matches!(&isolation, Isolation::PerRustTest(tests) if tests.is_empty()) {
             return Ok(Compiled::Nothing(self.left_out));
@@ -184,7 +181,7 @@ impl Binary {
         if let Some(kind) = requested.iter().find(|kind| kind.cuts_tcp()) {
             return Err(wrong(format!("--vary {kind} applies only between the machines of a cluster")));
         }
-        if self.settings.supported(requested) != requested {
+        if self.settings.supported_variations(requested) != requested {
             let version = requested.first_schedule();
             let name = &self.name;
             return Err(wrong(format!("--vary needs schedule {version}, but {name} was built for an earlier one")));
@@ -199,7 +196,7 @@ impl Binary {
                 let tests = rust_harness::Tests::list(program, &self.module, &self.settings);
                 tests.map_err(|failure| wrong(failure.0))?.map(Isolation::PerRustTest)
             }
-            Language::Go if self.runs_apart && scheduling.steps.is_none() => {
+            Language::Go if self.runs_apart && scheduling.fault_steps.is_none() => {
                 let can_skip = go_harness::can_skip(&self.module);
                 go::IsolatedTests::list(program, &self.settings, can_skip).map(Isolation::PerGoTest)
             }
@@ -219,26 +216,23 @@ impl Binary {
 
 impl Runner {
     /// Whether the program is the lab of a course.
-    // RENAME: is_lab
-    pub(crate) fn is_watched(&self) -> bool {
+    pub(crate) fn is_lab(&self) -> bool {
         self.lab_field_names.is_some()
     }
 
     /// Returns the command that repeats a seed.
-    // RENAME: command_for_seed
-    pub(crate) fn repeating(&self, seed: u64) -> String {
-        self.scheduling.command(&self.command).join(&seed.to_string())
+    pub(crate) fn command_for_seed(&self, seed: u64) -> String {
+        self.scheduling.command_around_seed(&self.command).join(&seed.to_string())
     }
 
     /// Returns the settings of an ordinary run. It has the user's interruptions, if any, and ends early on Ctrl-C.
     pub(super) fn settings(&self) -> Settings {
-        let interrupt = interrupt::Plan { choice: self.scheduling.fixed.interrupt.clone(), ..Default::default() };
-        Settings { interrupt, hashes: false, ends: Some(&ENDS_SEEDS), ..self.binary.settings.clone() }
+        let interrupt = interrupt::Plan { choice: self.scheduling.overrides.interrupt.clone(), ..Default::default() };
+        Settings { interrupt, hashes: false, cancel_flag: Some(&ENDS_SEEDS), ..self.binary.settings.clone() }
     }
 
     /// Runs a seed, and returns the files that its failed tests wrote, including those that they removed.
-    // RENAME: capture_files
-    pub(crate) fn files(&self, seed: u64) -> Result<Vec<WrittenFile>, Abort> {
+    pub(crate) fn capture_files(&self, seed: u64) -> Result<Vec<WrittenFile>, Abort> {
         let settings = Settings { keeps_files: Some(REMOVED_BYTES_MAX), ..self.settings() };
         Ok(self.run(seed, &settings)?.run.files)
     }
@@ -260,7 +254,7 @@ impl Runner {
         seed: u64,
         settings: &Settings,
     ) -> Result<JudgedRun, Abort> {
-        let schedule = Schedule::of(seed).with(&self.scheduling.fixed);
+        let schedule = Schedule::for_test(seed).with_overrides(&self.scheduling.overrides);
         self.run_with_schedule(schedule, judge, seed, settings)
     }
 
@@ -272,7 +266,7 @@ impl Runner {
         seed: u64,
         settings: &Settings,
     ) -> Result<JudgedRun, Abort> {
-        let settings = match &self.scheduling.steps {
+        let settings = match &self.scheduling.fault_steps {
             Some(steps) => &steps.settings_with_plan(settings, seed),
             None => settings,
         };
@@ -283,9 +277,9 @@ impl Runner {
             Isolation::SingleInstance => self.run_whole_program(judge, settings, seed, schedule)?,
             Isolation::PerGoTest(tests) => tests.run(judge, &self.program, settings, run_instance)?,
             Isolation::PerRustTest(tests) => {
-                // `with_calls` may repeat a test that has passed, with interruptions at its calls on files and sockets.
+                // `run_with_syscall_races` may repeat a test that has passed, with interruptions at its calls on files and sockets.
                 let run_test = |settings: &Settings| run_instance(judge, settings).map(|(run, _)| run);
-                tests.run(seed, settings, |settings| rust_harness::with_calls(seed, settings, &run_test))?
+                tests.run(seed, settings, |settings| rust_harness::run_with_syscall_races(seed, settings, &run_test))?
             }
         };
 
@@ -321,7 +315,7 @@ impl Runner {
     ) -> Result<(Run, J::Notes), MachineError> {
         // The machine pauses a loop that never waits. Under schedule 4, that can make a correct test time out. Such a
         // test gets a second try, unless the user has chosen the pauses.
-        let mut result = if !settings.guesses_waiting_loops() || self.scheduling.fixed.loop_pause.is_some() {
+        let mut result = if !settings.guesses_waiting_loops() || self.scheduling.overrides.loop_pause.is_some() {
             judge.run(&self.program, settings, seed, schedule)
         } else {
             v0_1_4::run_fairly(judge, &self.program, settings, seed, schedule)
@@ -355,7 +349,7 @@ impl Runner {
         // Exit code 0 does not prove that any test ran. Count them, unless there is other proof or none should run.
         let is_go = self.binary.language == Language::Go;
         let has_surely_run = !failed.is_empty() || J::proves_test_ran(&notes);
-        let expects_no_tests = self.scheduling.steps.is_some() || self.binary.wants_list_or_help();
+        let expects_no_tests = self.scheduling.fault_steps.is_some() || self.binary.wants_list_or_help();
         let census = if has_surely_run || expects_no_tests {
             Census::of(failed.len().max(1))
         } else if is_go {
@@ -402,7 +396,7 @@ impl Runner {
         run_instance: RunInstance<'_>,
     ) -> Result<Option<(Run, FailedTests)>, Abort> {
         // The user sees this run only if it fails.
-        let mut quiet_settings = Settings { listener: None, ..settings.clone() };
+        let mut quiet_settings = Settings { output_listener: None, ..settings.clone() };
         if let Some(flag) = rerun.extra_flag {
             quiet_settings.args.insert(1, flag.to_owned());
         }
@@ -423,7 +417,7 @@ impl Runner {
 
     /// Returns the failures of an instance that ran the whole program. Naming a failed Go test can take further runs.
     fn find_failed_tests(&self, run: &Run, settings: &Settings, run_again: RunInstance<'_>) -> FailedTests {
-        if self.binary.language == Language::Go && self.scheduling.steps.is_none() {
+        if self.binary.language == Language::Go && self.scheduling.fault_steps.is_none() {
             return go_output::failed_tests(run, settings, &|| go_output::find_exiting_test(run, settings, run_again));
         }
 
@@ -431,9 +425,9 @@ impl Runner {
         let Some(exit_description) = describe_failed_exit(run) else { return Vec::new() };
         let output = String::from_utf8_lossy(&run.output);
         let printed_reason = match self.binary.language {
-            Language::Rust => rust_harness::message(&output),
-            Language::Wasi => reasons::crash(&output).filter(|reason| !reason.starts_with("raftbox: ")),
-            Language::Go => reasons::crash(&output).or_else(|| reasons::last_line(&output)),
+            Language::Rust => rust_harness::failure_message(&output),
+            Language::Wasi => reasons::crash_reason(&output).filter(|reason| !reason.starts_with("raftbox: ")),
+            Language::Go => reasons::crash_reason(&output).or_else(|| reasons::last_line(&output)),
         };
         let name = if self.binary.language == Language::Go { lab::FAULTS_TEST_NAME } else { WHOLE_PROGRAM };
         vec![(name.into(), printed_reason.unwrap_or(exit_description))]
@@ -480,8 +474,8 @@ impl Runner {
     }
 
     /// Returns a runner for the same lab under other steps of `--faults`.
-    pub(super) fn with_fault_steps(&self, steps: Steps) -> Self {
-        let scheduling = Scheduling { steps: Some(steps), ..self.scheduling.clone() };
+    pub(super) fn with_fault_steps(&self, steps: FaultSteps) -> Self {
+        let scheduling = Scheduling { fault_steps: Some(steps), ..self.scheduling.clone() };
         self.variant(self.binary.settings.clone(), Isolation::SingleInstance, scheduling)
     }
 

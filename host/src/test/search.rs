@@ -10,7 +10,7 @@
 //! The command can also run a single seed here, and print its output live.
 
 use super::build::{Binary, scope_of_builds};
-use super::runner::{Isolation, JudgedRun, Runner, See};
+use super::runner::{Isolation, JudgedRun, RunObserver, Runner};
 use super::{count, go_output, raft};
 use crate::environment::ENDS_SEEDS;
 use crate::inputs::Disks;
@@ -36,15 +36,14 @@ impl Runner {
     /// Describes a search of these programs. `runners` must not be empty.
     ///
     /// `tool` is the subcommand in whose style the result is printed.
-    // RENAME: searchable
-    pub(crate) fn subject<'a>(runners: &'a [Self], tool: Tool, observer: See<'a>) -> Searchable<'a> {
+    pub(crate) fn searchable<'a>(runners: &'a [Self], tool: Tool, observer: RunObserver<'a>) -> Searchable<'a> {
         let first = &runners[0];
         let about = About {
             tested: Tested::Test,
             tool: tool.name().to_owned(),
             name: comma_separated(runners, |binary| binary.name.clone()),
             scenario: (comma_separated(runners, Binary::package), 0),
-            command: Some(first.scheduling.command(&first.command)),
+            command: Some(first.scheduling.command_around_seed(&first.command)),
             scope: scope_of_builds(runners.iter().map(|runner| &runner.binary.module)),
             ..About::default()
         };
@@ -60,20 +59,27 @@ impl Runner {
 
         Searchable {
             about,
-            run: names.current.clone(),
+            run_name: names.current.clone(),
             inputs: Some(Box::new(Disks(runners.iter().map(|runner| &runner.binary.settings.disk).collect()))),
-            before: Box::new(move |ledger| Before::of_programs(ledger, &names.current, &names.in_release_0_1_2)),
-            worker: Box::new(create_worker),
+            read_earlier_results: Box::new(move |ledger| {
+                Before::read_for_programs(ledger, &names.current, &names.in_release_0_1_2)
+            }),
+            create_worker: Box::new(create_worker),
             // A program chooses its compiler by the number of seeds that it will probably run.
             forecast: Some(Box::new(|started, remaining| {
                 runners.iter().for_each(|runner| runner.program.forecast(started, remaining));
             })),
-            story: Box::new(|seed| Self::collect_output(runners, seed)),
+            describe_run: Box::new(|seed| Self::collect_output(runners, seed)),
         }
     }
 
     /// Runs a seed of several programs. With `runs_twice`, each program also fails if a second run differs.
-    pub(super) fn run_all(runners: &[Self], seed: u64, runs_twice: bool, observer: See<'_>) -> Result<Outcome, Abort> {
+    pub(super) fn run_all(
+        runners: &[Self],
+        seed: u64,
+        runs_twice: bool,
+        observer: RunObserver<'_>,
+    ) -> Result<Outcome, Abort> {
         let mut builder = OutcomeBuilder::new(seed);
         for runner in runners {
             // Only the comparison needs a hash of the final memory.
@@ -105,10 +111,14 @@ impl Runner {
     ///
     /// The run that `observer` receives has the files that the program wrote and did not remove.
     #[allow(clippy::disallowed_methods, reason = "the run has one thread, and the other one only prints")]
-    // RENAME: run_with_live_output
-    pub(crate) fn watch(&self, seed: u64, print: &mut dyn FnMut(&[u8]), observer: See<'_>) -> Result<Outcome, Abort> {
+    pub(crate) fn run_with_live_output(
+        &self,
+        seed: u64,
+        print: &mut dyn FnMut(&[u8]),
+        observer: RunObserver<'_>,
+    ) -> Result<Outcome, Abort> {
         let (listener, chunks) = mpsc::channel();
-        let settings = Settings { listener: Some(listener), keeps_files: Some(0), ..self.settings() };
+        let settings = Settings { output_listener: Some(listener), keeps_files: Some(0), ..self.settings() };
         let has_isolated_go_tests = matches!(self.isolation, Isolation::PerGoTest(_));
 
         // The thread owns the settings, so the channel closes when the run ends.
@@ -169,7 +179,7 @@ impl OutcomeBuilder {
     }
 
     /// Adds the run of one program, and then hands it to `observer`.
-    fn add(&mut self, runner: &Runner, judged: JudgedRun, observer: See<'_>) {
+    fn add(&mut self, runner: &Runner, judged: JudgedRun, observer: RunObserver<'_>) {
         let JudgedRun { run, census, failures, lab_report, .. } = judged;
         let outcome = &mut self.outcome;
         let seed = outcome.seed;

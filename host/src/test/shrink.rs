@@ -21,12 +21,10 @@ const RUNS_MAX: u32 = 1_000;
 const LISTED_POINTS_MAX: usize = 50;
 
 /// A failure with the few interruptions that it needs.
-// RENAME: ShrunkFailure
-pub(crate) struct Reduced {
+pub(crate) struct ShrunkFailure {
     pub(crate) failure: Failure,
     /// The numbers of interruptions before and after shrinking.
-    // RENAME: points_before_and_after
-    pub(crate) points: (usize, usize),
+    pub(crate) points_before_and_after: (usize, usize),
     /// The number of runs that shrinking took.
     pub(crate) runs: u32,
     pub(crate) story: Vec<Step>,
@@ -38,9 +36,14 @@ impl Runner {
     /// Shrinks the first failure of a seed. Returns `None` if the seed passes.
     ///
     /// Setting `cancelled` stops the work with the best result so far.
-    pub(crate) fn shrink(&self, seed: u64, threads: usize, cancelled: &AtomicBool) -> Result<Option<Reduced>, Abort> {
+    pub(crate) fn shrink(
+        &self,
+        seed: u64,
+        threads: usize,
+        cancelled: &AtomicBool,
+    ) -> Result<Option<ShrunkFailure>, Abort> {
         let original =
-            self.run_with_interruptions(seed, plan_that_lists_points(self.scheduling.fixed.interrupt.clone()))?;
+            self.run_with_interruptions(seed, plan_that_lists_points(self.scheduling.overrides.interrupt.clone()))?;
         let Some(failure) = original.failures.into_iter().next() else { return Ok(None) };
 
         // If a Go test fails alone, the trials need not run the other tests.
@@ -69,18 +72,19 @@ impl Runner {
         let is_short = count_after <= LISTED_POINTS_MAX;
         let mut scheduling = self.scheduling.clone();
         if is_short {
-            scheduling.fixed.interrupt = Some(Choice::At(points));
+            scheduling.overrides.interrupt = Some(Choice::At(points));
         }
-        let story_plan = Plan { tells: is_short, ..plan_that_lists_points(scheduling.fixed.interrupt.clone()) };
+        let story_plan =
+            Plan { records_story: is_short, ..plan_that_lists_points(scheduling.overrides.interrupt.clone()) };
         let last = runner.run_with_interruptions(seed, story_plan)?;
 
-        let mut command = scheduling.command(&self.command).join(&seed.to_string());
+        let mut command = scheduling.command_around_seed(&self.command).join(&seed.to_string());
         if let Some(pattern) = &go_pattern {
             command += &format!(" -run {}", quoted(pattern));
         }
-        Ok(Some(Reduced {
+        Ok(Some(ShrunkFailure {
             failure: last.failures.into_iter().next().unwrap_or(failure),
-            points: (count_before, count_after),
+            points_before_and_after: (count_before, count_after),
             runs,
             story: last.run.interruptions.story,
             command,
@@ -94,7 +98,7 @@ impl Runner {
 
 /// Returns the plan of a run that reports where it was interrupted. Without a `choice`, the seed draws the points.
 fn plan_that_lists_points(choice: Option<Choice>) -> Plan {
-    Plan { choice, lists: true, ..Plan::default() }
+    Plan { choice, lists_points: true, ..Plan::default() }
 }
 
 /// The reason why shrinking stops before every item is known to be needed.

@@ -206,7 +206,7 @@ impl<E: Engine<Turn>> Campaign<E> {
 
         // The keys in the text win over the settings that seeds draw, and over the guest's declaration.
         let written = OwnFile { text, variant: None };
-        scenario.prefer(written);
+        scenario.prefer_written_settings(written);
         scenario.fit(&self.declaration, written);
 
         self.scenario = scenario;
@@ -238,7 +238,7 @@ impl<E: Engine<Turn>> Campaign<E> {
 
     /// Sets a setting of every node.
     pub fn set(mut self, name: &str, setting: Setting) -> Self {
-        self.scenario.set(name, setting);
+        self.scenario.pin_setting(name, setting);
         self
     }
 
@@ -287,7 +287,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         if let [new, old] = self.modules.as_slice() {
             scenario.set_builds(Some(Path::new(new.name)), Some(Path::new(old.name)));
             // The faults must also fit the older build.
-            scenario.spare(&self.old_declaration, OwnFile { text: &self.scenario_text, variant: None });
+            scenario.limit_faults_to(&self.old_declaration, OwnFile { text: &self.scenario_text, variant: None });
         }
         scenario
     }
@@ -324,12 +324,12 @@ impl<E: Engine<Turn>> Campaign<E> {
             inputs: None,
             forecast: None,
             about: self.about(),
-            run: String::new(),
-            before: Box::new(|_| Ok(Before::default())),
-            worker: Box::new(move |twice| {
-                Searchable::judge(&*create_engine, |seed| self.header(seed), twice, &NEVER_INTERRUPTED)
+            run_name: String::new(),
+            read_earlier_results: Box::new(|_| Ok(Before::default())),
+            create_worker: Box::new(move |twice| {
+                Searchable::cluster_worker(&*create_engine, |seed| self.header(seed), twice, &NEVER_INTERRUPTED)
             }),
-            story: Box::new(|seed| self.story(seed)),
+            describe_run: Box::new(|seed| self.story(seed)),
         };
         let search = Search::new(Ok(subject), seeds).shard(1, 1);
         Ok(if self.twice { search.twice() } else { search })
@@ -363,7 +363,7 @@ impl<E: Engine<Turn>> Campaign<E> {
     #[must_use]
     pub fn message(&self, report: &Report) -> Option<String> {
         let failures = report.broken.iter().map(|(seed, broken)| (*seed, compat::failures::load(broken)));
-        let mut summary = Summary::of(self.about(), report.seeds, failures);
+        let mut summary = Summary::from_failures(self.about(), report.seeds, failures);
         summary.tally = report.tally.clone();
         summary.failure_message()
     }

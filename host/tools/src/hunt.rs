@@ -117,7 +117,7 @@ pub fn judge_and_observe<E: Engine<Turn>>(
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     let mut tally = Tally::for_plan(&header.plan);
     while simulation.step_with_log(|observed, _| {
-        tally.count(observed);
+        tally.observe_without_flush(observed);
         observe(observed);
     })? {
         if ends.load(Ordering::Relaxed) {
@@ -190,7 +190,7 @@ pub(crate) fn twice_until<E: Engine<Turn>>(
     let mut other = Simulation::start(other, header, Keep::Nothing)?;
     for step in 0.. {
         let event = one.record().trace.events();
-        let go_on = [one.step(|observed| tally.count(observed))?, other.step(|_| ())?];
+        let go_on = [one.step(|observed| tally.observe_without_flush(observed))?, other.step(|_| ())?];
         let at = one.record().trace.at();
         if one.world().step().bytes() != other.world().step().bytes() || go_on[0] != go_on[1] {
             return Ok(Err(first(event, &mut one, &mut other)));

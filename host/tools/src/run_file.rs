@@ -261,7 +261,7 @@ impl RunFile {
             split_line(rest).ok_or_else(unterminated)?
         };
         // The identity is separate from the header, so that the digest hashes its recorded bytes.
-        let recorded = Header::of_identity(identity);
+        let recorded = Header::from_identity(identity);
         if recorded.is_none_or(|recorded| recorded.bytes() != head.header.bytes()) {
             return Err(Broken::Plan {
                 key: "its second line".into(),

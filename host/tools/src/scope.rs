@@ -167,8 +167,7 @@ impl Item {
 
     /// Sets the meaning of a count of 0, with a sentence that says what to change.
     #[must_use]
-    // RENAME: if_absent
-    pub fn or_else(self, absence: Absence, why: impl fmt::Display) -> Self {
+    pub fn if_absent(self, absence: Absence, why: impl fmt::Display) -> Self {
         // Only a gap needs the sentence, so all other items stay short in a ledger.
         if self.count > 0 || absence == Absence::Normal {
             return self;
@@ -301,12 +300,11 @@ impl Scope {
     }
 
     fn all_items(&self) -> impl Iterator<Item = (Topic, &str, &Item)> {
-        self.items.keys().flat_map(|topic| self.of(*topic).map(|(name, item)| (*topic, name, item)))
+        self.items.keys().flat_map(|topic| self.items(*topic).map(|(name, item)| (*topic, name, item)))
     }
 
     /// Returns the items of a kind, sorted by name.
-    // RENAME: items
-    pub fn of(&self, topic: Topic) -> impl Iterator<Item = (&str, &Item)> {
+    pub fn items(&self, topic: Topic) -> impl Iterator<Item = (&str, &Item)> {
         self.items.get(&topic).into_iter().flatten().map(|(name, item)| (name.as_str(), item))
     }
 
@@ -373,7 +371,7 @@ mod tests {
 
     fn run(count: u64, absence: Absence) -> Scope {
         let mut scope = Scope { runs: 1, ..Scope::default() };
-        scope.add(Topic::Property, "p", Item::counted(count).or_else(absence, format_args!("{absence:?}")));
+        scope.add(Topic::Property, "p", Item::counted(count).if_absent(absence, format_args!("{absence:?}")));
         scope
     }
 
@@ -407,7 +405,7 @@ mod tests {
         let others = [with(Topic::Fault, Item::counted(1)), with(Topic::Rate, Item::counted(1)), scripted];
         for topic in [Topic::Fault, Topic::Rate, Topic::Step] {
             let mut unlucky = with(Topic::Step, Item::counted(1));
-            unlucky.add(topic, "b", Item::counted(0).or_else(Absence::Rare, "too rare"));
+            unlucky.add(topic, "b", Item::counted(0).if_absent(Absence::Rare, "too rare"));
             assert!(!unlucky.earns_pass(), "{topic:?}");
             for other in &others {
                 let both = sum([&unlucky, other]);

@@ -36,7 +36,7 @@ mod subject;
 mod summary;
 mod variables;
 
-pub use ledger_writer::without_program;
+pub use ledger_writer::record_search_without_program;
 pub use observer::Observer;
 pub use subject::{About, Inputs, Searchable, Worker};
 pub use summary::{Conclusion, Stop, Summary};
@@ -191,7 +191,7 @@ impl<'a> Search<'a> {
         if let Some(seed) = variables::read_number(variables::SEED)?
             && let Ok(subject) = &self.subject
         {
-            let timeline = bug::catch_in(Some(seed), || (subject.story)(seed))?;
+            let timeline = bug::catch_in(Some(seed), || (subject.describe_run)(seed))?;
             println!("{timeline}");
         }
         Ok(())
@@ -212,7 +212,7 @@ impl<'a> Search<'a> {
     /// As for `run`.
     pub fn run_with(mut self, mut report: impl FnMut(u64, &[Broken])) -> Result<Summary, Error> {
         self.settings.apply_environment()?;
-        let (summary, errors) = self.follow(&mut report)?;
+        let (summary, errors) = self.run_observed(&mut report)?;
         match errors.into_iter().next() {
             Some(error) => Err(error),
             None => Ok(summary),
@@ -223,8 +223,7 @@ impl<'a> Search<'a> {
     ///
     /// Once the seeds have begun, errors of a seed or of the ledger are returned beside the summary of the others.
     #[doc(hidden)]
-    // RENAME: run_observed
-    pub fn follow(self, observer: &mut dyn Observer) -> Result<(Summary, Vec<Error>), Error> {
+    pub fn run_observed(self, observer: &mut dyn Observer) -> Result<(Summary, Vec<Error>), Error> {
         let mut subject = self.subject?;
         let settings = self.settings;
         settings.fill_description(&mut subject.about)?;
@@ -242,7 +241,7 @@ impl<'a> Search<'a> {
         let retried_seeds = &earlier.broke;
         let known_seeds: BTreeSet<u64> = earlier.held.iter().chain(retried_seeds).copied().collect();
         let new_seeds = whole_shard.each().filter(|seed| !known_seeds.contains(seed));
-        let known_in_shard = known_seeds.iter().filter(|seed| about.has(**seed)).count();
+        let known_in_shard = known_seeds.iter().filter(|seed| about.shard_contains(**seed)).count();
         let seed_count = whole_shard.count() - known_in_shard as u64 + retried_seeds.len() as u64;
         observer.begin(&earlier, seed_count);
 
@@ -261,7 +260,7 @@ impl<'a> Search<'a> {
             forecast: subject.forecast.as_ref(),
         };
         collector.report_forecast(0);
-        let create_worker = || bug::catch_in(None, || (subject.worker)(settings.twice));
+        let create_worker = || bug::catch_in(None, || (subject.create_worker)(settings.twice));
 
         // The first round. A hunt takes only a range, so this one runs over the indexes of the retried seeds.
         let mut result = Ok(());

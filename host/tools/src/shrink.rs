@@ -307,7 +307,10 @@ fn record_walk<E: Engine<Turn>>(
     let is_first = simulation.record().checkers.first_breach().is_some_and(|first| first.event == violation_event);
     let is_row = header.plan.scenario.step.iter().all(Step::follows_at_once);
     let is_step_running = simulation.step_in_chain().is_some();
-    Ok(RecordedWalk { steps: simulation.walked().to_vec(), fails_within_row: is_row && is_first && is_step_running })
+    Ok(RecordedWalk {
+        steps: simulation.walked_steps().to_vec(),
+        fails_within_row: is_row && is_first && is_step_running,
+    })
 }
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {

@@ -114,7 +114,7 @@ struct Observed {
 }
 
 fn observe(program: &Program, settings: &Settings, seed: u64) -> Observed {
-    let outcome = program.run(settings, seed, Schedule { head_start: 1_000_000, ..Schedule::of(seed) }).unwrap();
+    let outcome = program.run(settings, seed, Schedule { head_start: 1_000_000, ..Schedule::for_test(seed) }).unwrap();
     let text = String::from_utf8_lossy(&outcome.output);
     assert!(text.contains("main.go:") && text.contains("polls:"), "{text}");
     let fuel = program.usage().unwrap().instructions;

@@ -39,10 +39,10 @@ static STAGE: LazyLock<Result<Stage, String>> = LazyLock::new(|| {
     let browsers = (0..BROWSERS).map(|_| reader()).collect::<Result<_, _>>()?;
     // `.ci/run` has built the page with `cargo web`, which checks the budget too.
     if std::env::var_os("RAFTBOX_PAGE_IS_BUILT").is_none() {
-        let files = raftbox_web_bundler::build(&raftbox_web_bundler::dist());
+        let files = raftbox_web_bundler::build(&raftbox_web_bundler::dist_folder());
         files.and_then(|files| raftbox_web_bundler::check_budget(&files)).map_err(|error| format!("{error:#}"))?;
     }
-    let server = Arc::new(Server::listen(0, Site::new(raftbox_web_bundler::dist(), Some(given()))).unwrap());
+    let server = Arc::new(Server::listen(0, Site::new(raftbox_web_bundler::dist_folder(), Some(given()))).unwrap());
     let serving = Arc::clone(&server);
     #[allow(clippy::disallowed_methods, reason = "a server and who asks it are two threads; neither makes a run")]
     std::thread::spawn(move || serving.serve());

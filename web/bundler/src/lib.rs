@@ -75,8 +75,7 @@ pub struct FileSize {
 
 /// Returns `web/dist`, the usual folder of the built page.
 #[must_use]
-// RENAME: dist_folder
-pub fn dist() -> PathBuf {
+pub fn dist_folder() -> PathBuf {
     workspace().join("web").join("dist")
 }
 

@@ -8,7 +8,9 @@
 //! | `cargo dist` | the command with all of it, in an archive, and the packages of all crates |
 //! | `cargo dist --quick` | the same without further optimisation, to test the installation |
 
-use raftbox_web_bundler::{Result, build, build_for_command, check_budget, dist, format_size_table, profile, release};
+use raftbox_web_bundler::{
+    Result, build, build_for_command, check_budget, dist_folder, format_size_table, profile, release,
+};
 use std::io::Write as _;
 use std::process::ExitCode;
 
@@ -16,11 +18,11 @@ fn run(args: &[String]) -> Result<()> {
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     match args.as_slice() {
         [] => {
-            let files = build(&dist())?;
+            let files = build(&dist_folder())?;
             write!(std::io::stdout().lock(), "{}", format_size_table(&files))?;
             check_budget(&files)
         }
-        ["--quick"] => build_for_command(&dist()),
+        ["--quick"] => build_for_command(&dist_folder()),
         ["keep", version] => release::keep(version),
         ["dist"] => release::dist(false),
         ["dist", "--quick"] => release::dist(true),

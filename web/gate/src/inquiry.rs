@@ -63,7 +63,7 @@ impl Inquiry {
             None => None,
             // The page has only the words of a violation by programs, because this module judges them.
             Some(_) if plan.scenario.has_programs() => {
-                let rulings = JudgedRun::of(&plan, file.events()).rulings;
+                let rulings = JudgedRun::from_program_run(&plan, file.events()).rulings;
                 rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event).cloned()
             }
             Some(json) => Some(serde_json::from_str(json)?),

@@ -18,9 +18,9 @@ pub fn account(file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
     let plan = &file.header().plan;
     if watched_run::is_one(&file.header()) {
-        return Ok(JudgedRun::of_recorded(plan, file.events()).write());
+        return Ok(JudgedRun::from_watched_run(plan, file.events()).write());
     }
-    let mut run = JudgedRun::of(plan, file.events());
+    let mut run = JudgedRun::from_program_run(plan, file.events());
     let breach = run.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event);
     let evidence = Evidence::collect(plan, file.events(), breach, &mut |_| None);
     run.suspect = breach.and_then(|breach| FailureAccount::new(&evidence, breach).blamed());

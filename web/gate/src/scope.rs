@@ -41,8 +41,8 @@ pub fn scope(file: &[u8], misses: &str) -> Result<ScopeText, JsError> {
     if header.plan.scenario.has_programs() {
         return Ok(of_programs(&header.plan, &file));
     }
-    let record = Record::of_events(&header, file.identity(), file.events(), &mut |seen| counter.observe(seen));
-    let mut scope = Scope::of_run(&header.plan, &record.rulings(), &record.checkers.excuses());
+    let record = Record::from_events(&header, file.identity(), file.events(), &mut |seen| counter.observe(seen));
+    let mut scope = Scope::from_rulings(&header.plan, &record.rulings(), &record.checkers.excuses());
     if let Some(misses) = serde_json::from_str::<Option<Vec<Miss>>>(misses)? {
         scope.add_script(&header.plan, &misses, &counter);
     }
@@ -56,7 +56,8 @@ fn of_programs(plan: &Plan, file: &RunFile) -> ScopeText {
         programs.observe(&Observed { index, at, event: &event, note: None });
     }
     programs.finish();
-    let mut scope = Scope::of_run(plan, &programs.rulings(programs.judge_history().as_ref()), &programs.excuses());
+    let mut scope =
+        Scope::from_rulings(plan, &programs.rulings(programs.judge_history().as_ref()), &programs.excuses());
     scope.add_programs(plan, &programs);
     let mut text = ScopeText::of(&scope);
     text.lines.push("faults: only the command counts them; the story lists them".into());

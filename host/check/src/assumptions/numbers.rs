@@ -11,7 +11,7 @@
 
 use super::BrokenAssumption;
 use crate::model::{HardState, Model, NodeStep, Transition};
-use crate::tree::{Id, ROOT};
+use crate::tree::{EntryId, ROOT};
 use raftbox_event::{Endpoint, NodeId};
 
 /// The lost disk of a node that was no member.
@@ -22,9 +22,9 @@ struct OldDisk {
     description: String,
     hard: HardState,
     /// Its durable log.
-    log: Id,
+    log: EntryId,
     /// The entry of the last committed configuration at the fault.
-    removal: Id,
+    removal: EntryId,
 }
 
 /// Follows the node IDs that are used again with another disk.
@@ -39,8 +39,14 @@ pub(super) struct ReusedNumbers {
 impl ReusedNumbers {
     /// Records that a node which is no member loses its disk. `model` is the one before that.
     pub(super) fn record_new_disk(&mut self, node: NodeId, description: String, model: &Model) {
-        if let (Some(state), Some(removal)) = (model.find(node), model.members_entry()) {
-            self.old.push(OldDisk { node, description, hard: state.hard, log: durable_log(node, model), removal });
+        if let (Some(state), Some(removal)) = (model.find_node(node), model.members_entry()) {
+            self.old.push(OldDisk {
+                node,
+                description,
+                hard: state.hard_state,
+                log: durable_log(node, model),
+                removal,
+            });
         }
     }
 
@@ -54,21 +60,21 @@ impl ReusedNumbers {
 
     #[inline(never)]
     fn observe_after_wipe(&mut self, step: &NodeStep, model: &Model) {
-        match (step.transition, model.node(step.node).leads()) {
-            (Transition::HardState { change }, _) if change.now != change.before => {
-                let HardState { term, vote } = change.now;
+        match (step.transition, model.node(step.node).leader_term()) {
+            (Transition::HardState { change }, _) if change.after != change.before => {
+                let HardState { term, vote } = change.after;
                 let is_older = |log| is_newer(durable_log(step.node, model), log, model);
-                if model.find(vote).is_some_and(|candidate| is_older(candidate.end())) {
+                if model.find_node(vote).is_some_and(|candidate| is_older(candidate.last_entry())) {
                     self.wrong_votes.push((step.node, term));
                 }
             }
             (Transition::Elected { term, .. }, _) => self.broken = self.election(step, term, model),
             (Transition::Committed { id, .. }, Some(term)) => {
-                let confirms = |node| model.find(node).is_some_and(|it| it.has_had_durable(&model.tree, id));
+                let confirms = |node| model.find_node(node).is_some_and(|it| it.has_had_durable(&model.tree, id));
                 self.broken = self.leadership(step, term, &confirms, model);
             }
             (Transition::Read { .. } | Transition::Lease { until: 1.. }, Some(term)) => {
-                let confirms = |node| model.find(node).is_some_and(|it| it.term == term);
+                let confirms = |node| model.find_node(node).is_some_and(|it| it.term == term);
                 self.broken = self.leadership(step, term, &confirms, model);
             }
             _ => {}
@@ -77,14 +83,14 @@ impl ReusedNumbers {
 
     /// Returns the wipe without which a node would not have won this term.
     fn election(&self, step: &NodeStep, term: u64, model: &Model) -> Option<BrokenAssumption> {
-        let has_voted = |node| model.find(node).is_some_and(|voter| voter.voted(term) == Some(step.node));
+        let has_voted = |node| model.find_node(node).is_some_and(|voter| voter.voted_for(term) == Some(step.node));
         let votes = |node| node == step.node || has_voted(node) && !self.wrong_votes.contains(&(node, term));
         let refuses = |old: &OldDisk| {
             // A node campaigns only once in a term.
             let is_free = old.hard.vote == 0 || old.hard.vote == step.node && old.node != step.node;
             old.hard.term > term
                 || old.hard.term == term && !is_free
-                || is_newer(old.log, model.node(step.node).end(), model)
+                || is_newer(old.log, model.node(step.node).last_entry(), model)
         };
         self.needed(step, &votes, &refuses, model)
     }
@@ -110,7 +116,7 @@ impl ReusedNumbers {
         model: &Model,
     ) -> Option<BrokenAssumption> {
         let leader = model.node(step.node);
-        let lacks = |entry| leader.known && leader.at(model.tree.index(entry)) != Some(entry);
+        let lacks = |entry| leader.is_log_known && leader.entry_at(model.tree.index(entry)) != Some(entry);
         let forgotten = |node| self.old.iter().rfind(|old| old.node == node && lacks(old.removal) && refuses(old));
         let members = &leader.configuration;
         let old = members.voters().filter_map(forgotten).find(|old| agree(old.node))?;
@@ -126,13 +132,13 @@ impl ReusedNumbers {
     }
 }
 
-fn durable_log(node: NodeId, model: &Model) -> Id {
+fn durable_log(node: NodeId, model: &Model) -> EntryId {
     let node = model.node(node);
-    node.at(node.durable).unwrap_or(ROOT)
+    node.entry_at(node.durable).unwrap_or(ROOT)
 }
 
 /// Whether a log is more up to date than another (paper, 5.4.1).
-fn is_newer(log: Id, other: Id, model: &Model) -> bool {
-    let [(index, term), (other_index, other_term)] = [log, other].map(|log| model.tree.end(log));
+fn is_newer(log: EntryId, other: EntryId, model: &Model) -> bool {
+    let [(index, term), (other_index, other_term)] = [log, other].map(|log| model.tree.index_and_term(log));
     (term, index) > (other_term, other_index)
 }

@@ -81,7 +81,7 @@ impl Checkers {
     /// the end of the run, so only [`verdicts`](Self::verdicts) reports them.
     #[must_use]
     pub fn first_violation(&self) -> Option<(&'static str, &Violation)> {
-        self.earliest().map(|(property, kept)| (property, &kept.released))
+        self.earliest_violation().map(|(property, kept)| (property, &kept.released))
     }
 }
 
@@ -154,7 +154,7 @@ impl Breach {
             LIVENESS => breach.kind(BreachKind::Standstill),
             _ => breach,
         };
-        breach.entry(number_after(what, &["without"])).quoting(what)
+        breach.entry(number_after(what, &["without"])).with_mentions_in(what)
     }
 }
 

@@ -138,7 +138,7 @@ fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, quiet: &
         seconds(quiet.end.at - stable_since),
         names(machines.iter().copied().map(Endpoint::Node))
     );
-    Breach::new(LIVENESS, quiet.end, what).kind(BreachKind::Standstill).with(machines).into()
+    Breach::new(LIVENESS, quiet.end, what).kind(BreachKind::Standstill).involving(machines).into()
 }
 
 /// Returns the last time at which a node of a group has started, or has stopped leading.

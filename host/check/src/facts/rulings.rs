@@ -176,8 +176,8 @@ fn run_judge(result: &mut JudgedFacts, facts: &RaftFacts, group: &FactGroup<'_>)
             Status::Violated(breach) if needed_to_fail.is_none() => translate_breach(*breach, facts, group).into(),
             _ if UNCONFIRMABLE_RULES.contains(&property) => continue,
             _ if let Some(needed) = needed => {
-                if result.off.iter().all(|(listed, _)| *listed != property) {
-                    result.off.push((property, needed.to_owned()));
+                if result.disabled_rules.iter().all(|(listed, _)| *listed != property) {
+                    result.disabled_rules.push((property, needed.to_owned()));
                 }
                 continue;
             }
@@ -238,7 +238,7 @@ fn translate_breach(mut breach: Breach, facts: &RaftFacts, group: &FactGroup<'_>
     breach.clues = clues::find(&breach, facts, group);
     breach.culprit = breach.culprit.and_then(|node| names.machine(node)).map(Endpoint::Node);
     let others = std::mem::take(&mut breach.others);
-    let mut breach = breach.with(others.into_iter().filter_map(|node| names.machine(node)));
+    let mut breach = breach.involving(others.into_iter().filter_map(|node| names.machine(node)));
     if !legend.is_empty() {
         breach.caveats.push(Caveat::Names(legend.join(", ")));
     }

@@ -5,7 +5,7 @@
 //! *transition*. `rulings` calls [`replay`], which translates one fact after the other. Where no note fits, it sends a
 //! transition itself, or corrects the model. Some rules decide only at the transition `TurnEnded`.
 //!
-//! The model keeps all logs in one *tree*, where an [`Id`] stands for an entry and the log up to it. Its root is the
+//! The model keeps all logs in one *tree*, where an [`EntryId`] stands for an entry and the log up to it. Its root is the
 //! *base*: the entries from before the run, which no rule judges. A *life* is the time of a node from one start on.
 //!
 //! A sync of any file can have saved the data of a node, so raftbox knows only what is *not* durable. The judge
@@ -29,7 +29,7 @@ use super::saved::{FROM_DISK, SavedTimes};
 use super::step::{FactStep, Life};
 use crate::model::{HardState, NodeStep, Transition};
 use crate::quorum::Configuration;
-use crate::tree::{Id, ROOT};
+use crate::tree::{EntryId, ROOT};
 use crate::{RaftJudge, Sight, Sighting, Wording, commit_rule};
 use raftbox_abi::note::{Body, EntryKind, Note, Role};
 use raftbox_event::{Cause, Effect, Event, EventNumber, NodeId};
@@ -88,13 +88,13 @@ pub(super) fn replay(facts: &RaftFacts, group: &FactGroup<'_>, sight: Sight) -> 
     let highest_node = group.nodes.values().copied().max().unwrap_or(0);
     let mut judge = RaftJudge::new(highest_node, sight, Wording::Facts);
     judge.model.has_turns = false;
-    judge.rules.members_follow_log.counts_appended = true;
+    judge.rules.members_follow_log.changes_count_when_appended = true;
 
     // The longest log from before the run becomes the base.
     let steps = group.steps_before_override();
     let old_logs = OldLogs::find(steps);
     let (base_index, _) = old_logs.end;
-    judge.model.begin_at(old_logs.end, UNKNOWN_HASH);
+    judge.model.set_base(old_logs.end, UNKNOWN_HASH);
     judge.rules.members_follow_log.has_old_changes = base_index > 0;
     judge.rules.election_restriction.uncertain_end = old_logs.diverge.then_some(base_index);
 
@@ -128,8 +128,8 @@ impl FactSource<'_> {
         self.state().saved.last_saved_index(self.last_sync_start)
     }
 
-    fn term_of_entry(&self, entry: Id) -> u64 {
-        let (_, term) = self.judge.model.tree.end(entry);
+    fn term_of_entry(&self, entry: EntryId) -> u64 {
+        let (_, term) = self.judge.model.tree.index_and_term(entry);
         term
     }
 
@@ -201,17 +201,17 @@ impl FactSource<'_> {
             Change::Vote { term, candidate } if step.is_departure() => self.on_vote_sent(term, candidate),
             Change::Vote { term, candidate } => {
                 let candidate = self.group.node_number(candidate);
-                self.emit_transition(Transition::Chooses { candidate, term });
+                self.emit_transition(Transition::DecidesToVote { candidate, term });
                 self.emit_transition(Transition::TurnEnded);
             }
             Change::Ack { term, index } if step.is_departure() => self.on_ack_sent(term, index),
             Change::Ack { term, index } => {
-                self.emit_transition(Transition::Accepts { term, index });
+                self.emit_transition(Transition::DecidesToAcknowledge { term, index });
                 self.emit_transition(Transition::TurnEnded);
             }
             Change::Heard { from, term, index: Some(index) } => {
                 let follower = self.group.node_number(from);
-                self.judge.sighted(moment, self.node, Sighting::Acknowledged { follower, term, index });
+                self.judge.observe_sighting(moment, self.node, Sighting::Acknowledged { follower, term, index });
             }
             Change::Heard { .. } | Change::Override { .. } => {}
         }
@@ -240,14 +240,14 @@ impl FactSource<'_> {
             if last_index == 1 { start.voters.map(|voters| self.group.configuration(voters, "")) } else { None };
         let may_forget = self.facts.may_forget(life.machine, previous_start..self.now.number());
         let model = &mut self.judge.model;
-        let last = if last_index <= model.tree.base() { model.tree.end(ROOT) } else { start.last };
+        let last = if last_index <= model.tree.base() { model.tree.index_and_term(ROOT) } else { start.last };
         let log = model.find_recovered(last, founders);
         if !may_forget
             && let Some(log) = log
             && self.report_returned_entries(log, start.snapshot)
         {
             // No log of the model has this mixture of entries. Further messages about it would be false.
-            self.judge.model.lose_recovered(node);
+            self.judge.model.mark_recovered_log_unknown(node);
             return;
         }
 
@@ -255,14 +255,16 @@ impl FactSource<'_> {
         let model = &mut self.judge.model;
         let (promised, promised_index) = model.limit_promises(node, log, may_forget);
         let vote = reported_vote.unwrap_or(if promised.term == term { promised.vote } else { NOBODY });
-        let term_of_unsent_vote = if model.node(node).voted(term).is_some() { None } else { Some(term) };
+        let term_of_unsent_vote = if model.node(node).voted_for(term).is_some() { None } else { Some(term) };
 
         if log.is_none() && previous_start == EventNumber::FIRST {
             // At the node's first start, an unknown log is a copy of one that the judge has lost. That is no violation.
-            model.lose_recovered(node);
+            model.mark_recovered_log_unknown(node);
         } else {
             // The note also needs the term of the snapshot and the hash of the log, which only the tree has.
-            let snapshot = log.map(|log| model.tree.end(model.tree.up_to(log, start.snapshot))).unwrap_or_default();
+            let snapshot = log
+                .map(|log| model.tree.index_and_term(model.tree.prefix_up_to(log, start.snapshot)))
+                .unwrap_or_default();
             let prefix = match log {
                 Some(log) if log != ROOT => model.tree.entry(log).prefix,
                 _ => UNKNOWN_HASH,
@@ -276,15 +278,16 @@ impl FactSource<'_> {
 
     /// Reports a recovered log that contradicts the snapshot, with entries that the node had already replaced.
     /// Returns whether the log is such a one.
-    fn report_returned_entries(&mut self, log: Id, snapshot_index: u64) -> bool {
+    fn report_returned_entries(&mut self, log: EntryId, snapshot_index: u64) -> bool {
         let step = self.end_of_turn();
         let RaftJudge { model, rules, .. } = &mut self.judge;
         let Some(committed) = model.committed_at(snapshot_index) else { return false };
-        let had_replaced = model.node(self.node).at(snapshot_index) == Some(committed);
+        let had_replaced = model.node(self.node).entry_at(snapshot_index) == Some(committed);
 
-        let is_wrong = had_replaced && model.tree.index(log) > snapshot_index && !model.tree.holds(log, committed);
+        let is_wrong =
+            had_replaced && model.tree.index(log) > snapshot_index && !model.tree.starts_with(log, committed);
         if is_wrong {
-            rules.durable_state_monotonic.report_returned(&step, model, log, committed);
+            rules.durable_state_monotonic.report_returned_entries(&step, model, log, committed);
         }
         is_wrong
     }
@@ -292,7 +295,7 @@ impl FactSource<'_> {
     fn on_members(&mut self, voters: &str, outgoing: &str) {
         let new_members = self.group.configuration(voters, outgoing);
         let node = self.judge.model.node_mut(self.node);
-        let last_index = node.last();
+        let last_index = node.last_index();
         let members = std::mem::replace(&mut node.configuration, new_members);
         self.state_mut().earlier_members.push(EarlierMembers { members, last_index });
     }
@@ -323,7 +326,7 @@ impl FactSource<'_> {
             && let Some(candidate) = self.state().saved.vote_in(term)
         {
             let step = self.end_of_turn();
-            self.judge.rules.one_durable_vote.report_cleared(&step, term, candidate);
+            self.judge.rules.one_durable_vote.report_cleared_vote(&step, term, candidate);
         }
 
         let vote = self.group.node_number(vote.unwrap_or_default());
@@ -337,7 +340,7 @@ impl FactSource<'_> {
         if !self.state().saved.can_have_saved_term(self.last_sync_start, term, vote) {
             return;
         }
-        let earlier_vote = self.judge.model.node(self.node).voted(term);
+        let earlier_vote = self.judge.model.node(self.node).voted_for(term);
         let vote = vote.or(earlier_vote).unwrap_or(NOBODY);
         let transition = self.judge.model.promise(self.node, HardState { term, vote });
         self.emit_transition(transition);
@@ -346,7 +349,7 @@ impl FactSource<'_> {
     /// Tells the judge that the entries up to `index` are durable, as far as a sync can have saved them.
     fn promise_entries(&mut self, index: u64) {
         let node = self.judge.model.node(self.node);
-        let last = index.min(self.last_saved_index()).min(node.last());
+        let last = index.min(self.last_saved_index()).min(node.last_index());
         if last > node.durable {
             self.emit_note(Body::Durable { last });
         }
@@ -355,7 +358,7 @@ impl FactSource<'_> {
     fn on_leader(&mut self, life: Life<'_>, term: u64, later_steps: &[FactStep<'_>]) {
         let leader = self.node;
         let node = self.judge.model.node(leader);
-        if node.leads() == Some(term) {
+        if node.leader_term() == Some(term) {
             return;
         }
 
@@ -395,7 +398,7 @@ impl FactSource<'_> {
 
         // A witness, which is a voter that stores no commands, reports no hash. Use that of any known entry with this
         // index and term.
-        let known_hash = model.tree.twin(index, term, ROOT).map(|id| model.tree.entry(id).hash);
+        let known_hash = model.tree.find_other_entry(index, term, ROOT).map(|id| model.tree.entry(id).hash);
         let hash = match &members {
             Some(members) => members.hash(),
             None => hash.or(known_hash).unwrap_or(UNKNOWN_HASH),
@@ -403,7 +406,7 @@ impl FactSource<'_> {
 
         // The note raises the node's term to that of the entry. But the reported term counts: a deposed leader of
         // hashicorp/raft can pass on the entries of its successor.
-        let old_entry = model.node(self.node).at(index);
+        let old_entry = model.node(self.node).entry_at(index);
         let reported_term = model.node(self.node).term;
         self.emit_note(Body::Append { index, term, kind, hash });
         if self.judge.model.node(self.node).role.is_some() {
@@ -411,7 +414,7 @@ impl FactSource<'_> {
         }
 
         // A new entry needs a new sync. One that is only written again does not.
-        let entry = self.judge.model.node(self.node).at(index);
+        let entry = self.judge.model.node(self.node).entry_at(index);
         let event = self.now.number();
         if entry != old_entry {
             self.state_mut().saved.truncate_after(index.saturating_sub(1));
@@ -421,7 +424,7 @@ impl FactSource<'_> {
         if let Some(entry) = entry
             && let Some(members) = members
         {
-            self.judge.model.name_members(entry, members);
+            self.judge.model.record_members(entry, members);
             // The node can report its members later, so only this rule sees the end of the turn.
             let step = self.end_of_turn();
             self.judge.rules.one_change_at_a_time.observe(&step, &self.judge.model);
@@ -434,7 +437,7 @@ impl FactSource<'_> {
         // Each log of the model keeps the whole base.
         let base = self.judge.model.tree.base();
         let from = if base > 0 { from.max(base + 1) } else { from };
-        if from <= self.judge.model.node(self.node).last() {
+        if from <= self.judge.model.node(self.node).last_index() {
             self.emit_note(Body::Truncate { from });
         }
     }
@@ -442,7 +445,8 @@ impl FactSource<'_> {
     /// Whether the log of the node has an entry. Within the base, each term matches.
     fn has_entry(&self, index: u64, term: u64) -> bool {
         let model = &self.judge.model;
-        index <= model.tree.base() || model.node(self.node).at(index).is_some_and(|id| self.term_of_entry(id) == term)
+        index <= model.tree.base()
+            || model.node(self.node).entry_at(index).is_some_and(|id| self.term_of_entry(id) == term)
     }
 
     /// The node takes a snapshot. That has only committed entries, so it implies a commit.
@@ -463,13 +467,13 @@ impl FactSource<'_> {
             let old_commit = self.judge.model.commit_of(self.node);
             self.emit_note(Body::Install { index, term, prefix: UNKNOWN_HASH, state: UNKNOWN_HASH });
             let node = self.judge.model.node_mut(self.node);
-            node.commit = old_commit.min(node.last());
+            node.commit = old_commit.min(node.last_index());
             self.state_mut().saved.truncate_after(old_commit);
             self.state_mut().saved.add_entries(written_in, index);
         } else if self.last_saved_index() < index {
             // A log that has the last entry of the snapshot stays (figure 13). The entries after that one do not
             // count as read from the disk, even if the snapshot does.
-            let last_index = self.judge.model.node(self.node).last();
+            let last_index = self.judge.model.node(self.node).last_index();
             self.state_mut().saved.add_entries(written_in, index);
             self.state_mut().saved.add_entries(written_in.max(FROM_DISK.next()), last_index);
         }
@@ -483,7 +487,7 @@ impl FactSource<'_> {
     /// The note needs more than the fact has. The entry in the model supplies that, and each result counts as empty.
     fn on_apply(&mut self, index: u64, hash: Option<u64>) {
         let model = &self.judge.model;
-        let entry = model.node(self.node).at(index).filter(|id| *id != ROOT).map(|id| model.tree.entry(id));
+        let entry = model.node(self.node).entry_at(index).filter(|id| *id != ROOT).map(|id| model.tree.entry(id));
         let term = entry.map_or(0, |entry| entry.term);
         let command = entry.map_or(UNKNOWN_HASH, |entry| hash.unwrap_or(entry.hash));
         self.emit_note(Body::Apply { index, term, command, result: raftbox_abi::hash(b"") });
@@ -498,9 +502,10 @@ impl FactSource<'_> {
     fn on_ack_sent(&mut self, term: u64, index: u64) {
         // While the reply waited, a later leader can have replaced its entry. The reply does not promise the new one.
         let node = self.judge.model.node(self.node);
-        let is_replaced = node.term > term && node.at(index).is_some_and(|entry| self.term_of_entry(entry) > term);
+        let is_replaced =
+            node.term > term && node.entry_at(index).is_some_and(|entry| self.term_of_entry(entry) > term);
 
-        if term > node.hard.term {
+        if term > node.hard_state.term {
             self.promise_term(term, None);
         }
         if !is_replaced {
@@ -520,8 +525,8 @@ impl FactSource<'_> {
     /// Sets the commit index of the node, and lets the judge check its quorum.
     fn emit_commit(&mut self, index: u64) {
         let model = &self.judge.model;
-        let entry = match model.node(self.node).at(index) {
-            Some(entry) if index > model.committed_to() => entry,
+        let entry = match model.node(self.node).entry_at(index) {
+            Some(entry) if index > model.highest_commit() => entry,
             // Only the first commit of an entry needs a quorum.
             _ => {
                 self.emit_note(Body::Commit { index });
@@ -532,7 +537,7 @@ impl FactSource<'_> {
         // Each of the first members writes the first configuration into its own log, and commits it without a quorum.
         let entry_term = self.term_of_entry(entry);
         if entry_term <= 1 && model.leadership(entry_term).is_none() {
-            self.judge.model.commit(self.node, index);
+            self.judge.model.on_commit(self.node, index);
             return;
         }
 
@@ -548,9 +553,9 @@ impl FactSource<'_> {
         self.emit_note(Body::Commit { index });
         // Once the earlier members have committed the change, they can elect no leader without it. So the current ones
         // succeed them.
-        if self.judge.model.members() == Some(&current_members) {
+        if self.judge.model.committed_members() == Some(&current_members) {
             let step = self.end_of_turn();
-            self.judge.rules.configuration_safety.decide(&step, index, &current_members);
+            self.judge.rules.configuration_safety.check_configuration(&step, index, &current_members);
         }
         self.judge.model.node_mut(self.node).configuration = current_members;
     }
@@ -558,7 +563,7 @@ impl FactSource<'_> {
     /// Returns the node's newest members among which an entry has a quorum, or else its current ones.
     ///
     /// A leader can report a commit some time after it has decided it, and have other members by then.
-    fn find_deciding_members(&self, index: u64, entry: Id) -> &Configuration {
+    fn find_deciding_members(&self, index: u64, entry: EntryId) -> &Configuration {
         let model = &self.judge.model;
         let leadership = model.leaderships.iter().rfind(|leadership| leadership.node == self.node);
         let counts_for_quorum = |voter| {
@@ -566,7 +571,7 @@ impl FactSource<'_> {
                 return true;
             }
             self.has_promised_copy(voter, index, entry)
-                && leadership.is_none_or(|leadership| commit_rule::counts(model, leadership, voter, index))
+                && leadership.is_none_or(|leadership| commit_rule::has_acknowledged(model, leadership, voter, index))
         };
 
         // Members that were replaced before the entry existed cannot have committed it.
@@ -576,7 +581,7 @@ impl FactSource<'_> {
         newest_first.find(|members| members.is_quorum(counts_for_quorum)).unwrap_or(current)
     }
 
-    fn has_promised_copy(&self, voter: NodeId, index: u64, entry: Id) -> bool {
-        self.judge.model.find(voter).is_some_and(|node| node.has_durable(index, entry))
+    fn has_promised_copy(&self, voter: NodeId, index: u64, entry: EntryId) -> bool {
+        self.judge.model.find_node(voter).is_some_and(|node| node.has_durable(index, entry))
     }
 }

@@ -211,7 +211,7 @@ fn a_rescue_is_no_violation_and_the_rescued_node_is_still_judged_alone() {
     for rescue in [format!("2 override; {start}"), format!("{start} committed-change=true")] {
         let rescued = format!("{} 2 boot; {rescue}; 2 term term=3 vote=2; 2 sync; 2 leader term=3;", led());
         assert_eq!(first(&rescued), "");
-        assert!(judged(&rescued, &[]).off.iter().any(|(_, needs)| needs == groups::NO_OVERRIDE));
+        assert!(judged(&rescued, &[]).disabled_rules.iter().any(|(_, needs)| needs == groups::NO_OVERRIDE));
         assert!(first(&format!("{rescued} 2 follower term=2")).starts_with("term-monotonic"));
     }
 }
@@ -304,7 +304,7 @@ fn a_rule_that_is_off_is_named_and_does_not_hold() {
         ("1 start term=0 index=0 log-term=0; 1 override cause=ids", &[], "log-matching", "IDs below 1000"),
         (twins, &[], "election-safety", "cannot tell their groups apart"),
     ] {
-        let JudgedFacts { rulings, off, .. } = judged(script, unsynced);
+        let JudgedFacts { rulings, disabled_rules: off, .. } = judged(script, unsynced);
         assert!(off.iter().any(|(name, why)| *name == rule && why.contains(needs)), "{script}: {off:?}");
         assert!(rulings.iter().all(|ruling| ruling.property != rule && !ruling.is_violated()), "{script}: {rulings:?}");
     }

@@ -1,7 +1,7 @@
 //! Judges a history: checks it, and says whether the result means anything.
 //!
 //! A history whose answers could not be wrong shows nothing. Neither does one whose answers only fit a first value that
-//! was guessed against the history's own writes. Then there is a [`Doubt`].
+//! was guessed against the history's own writes. Then there is a [`InconclusiveReason`].
 
 use super::edn::Recorded;
 use super::first_values::first_values;
@@ -13,8 +13,7 @@ use std::fmt;
 
 /// The reason why a history without a contradiction shows nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-// RENAME: InconclusiveReason
-pub enum Doubt {
+pub enum InconclusiveReason {
     /// No operation has an answer.
     NoAnswer,
     /// The answers fit every order.
@@ -33,7 +32,7 @@ pub enum Doubt {
     EqualElements { key: Vec<u8> },
 }
 
-impl fmt::Display for Doubt {
+impl fmt::Display for InconclusiveReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoAnswer => f.write_str("no operation succeeded"),
@@ -60,7 +59,7 @@ impl fmt::Display for Doubt {
     }
 }
 
-impl Doubt {
+impl InconclusiveReason {
     /// Whether the history has nothing to check. With any other doubt, it may hide a violation.
     pub fn shows_nothing(&self) -> bool {
         matches!(self, Self::NoAnswer | Self::NoValue | Self::OnlyFirstValues | Self::NoEffect)
@@ -75,8 +74,7 @@ impl Doubt {
 /// The result of a check, with the doubt if there is one.
 pub struct Judgement<'a> {
     pub checked: Checked,
-    // RENAME: inconclusive_reason
-    pub doubt: Option<Doubt>,
+    pub inconclusive_reason: Option<InconclusiveReason>,
     /// The keys that had a value before the first operation, sorted, each with that value. Empty if the caller gave the
     /// first values.
     pub first_values: Vec<(&'a [u8], &'a [u8])>,
@@ -138,18 +136,18 @@ impl Recorded {
             all.objects.push(Object { key: key.to_vec(), model, is_observed });
         }
         all.objects.extend_from_slice(&self.collections.objects);
-        all.doubt = match (all.doubt, &self.collections.undecided) {
+        all.inconclusive_reason = match (all.inconclusive_reason, &self.collections.undecided) {
             _ if self.ignored().is_some() => {
                 // An ignored write could explain a contradiction.
                 all.checked.report.verdict = Verdict::Linearizable;
-                Some(Doubt::IgnoredLines)
+                Some(InconclusiveReason::IgnoredLines)
             }
             _ if all.checked.report.verdict != Verdict::Linearizable => None,
-            (_, Some(key)) => Some(Doubt::EqualElements { key: key.clone() }),
+            (_, Some(key)) => Some(InconclusiveReason::EqualElements { key: key.clone() }),
             (doubt, _) if all.objects.iter().any(|object| object.is_observed) => {
                 doubt.filter(|doubt| !doubt.shows_nothing())
             }
-            (doubt, _) => doubt.or(Some(Doubt::NoEffect)),
+            (doubt, _) => doubt.or(Some(InconclusiveReason::NoEffect)),
         };
         all
     }
@@ -177,7 +175,8 @@ fn judge_keys<'a>(
     let is_unknown = *initial == Initial::Unknown;
     let first_values = if is_unknown { first_values(history, keys) } else { Vec::new() };
     let check = |keys: &[_], initial: &Initial| check_until(history, keys, initial, options, is_over);
-    let hidden = |found: &Counterexample| Doubt::HiddenValue { key: history.operations[found.culprit].key.clone() };
+    let hidden =
+        |found: &Counterexample| InconclusiveReason::HiddenValue { key: history.operations[found.culprit].key.clone() };
     let (checked, guess) = if is_unknown && first_values.is_empty() {
         // Most stores are empty at first, and then no value need be guessed.
         let absent = check(keys, &Initial::Absent);
@@ -206,11 +205,11 @@ fn judge_keys<'a>(
     };
     let is_well = checked.report.verdict == Verdict::Linearizable;
     let doubt = if is_well { guess.or_else(|| missing(history, is_unknown.then_some(keys))) } else { None };
-    Judgement { checked, doubt, first_values, objects: Vec::new() }
+    Judgement { checked, inconclusive_reason: doubt, first_values, objects: Vec::new() }
 }
 
 /// Returns the first key that needs a first value which operations of the history write, or would have written.
-fn own_value(history: &History, failed: &[Operation], first: &[(&[u8], &[u8])]) -> Option<Doubt> {
+fn own_value(history: &History, failed: &[Operation], first: &[(&[u8], &[u8])]) -> Option<InconclusiveReason> {
     let mut written = BTreeSet::new();
     for (operation, has_failed) in
         history.operations.iter().map(|one| (one, false)).chain(failed.iter().map(|one| (one, true)))
@@ -229,7 +228,7 @@ fn own_value(history: &History, failed: &[Operation], first: &[(&[u8], &[u8])]) 
         }
     }
     let (key, value) = written.first().map(|place| first[*place]).or_else(|| of_another_key(history, failed, first))?;
-    Some(Doubt::OwnValue { key: key.to_vec(), value: value.to_vec() })
+    Some(InconclusiveReason::OwnValue { key: key.to_vec(), value: value.to_vec() })
 }
 
 /// Returns the first key that needs a first value which the history writes to another key. That means nothing if clients repeat values.
@@ -248,16 +247,16 @@ fn of_another_key<'a>(
 
 /// Returns why no answer of a history could be wrong; `None` if one could. `keys`: the keys, if their first values are
 /// unknown.
-pub(crate) fn missing(history: &History, keys: Option<&[(&[u8], Vec<usize>)]>) -> Option<Doubt> {
+pub(crate) fn missing(history: &History, keys: Option<&[(&[u8], Vec<usize>)]>) -> Option<InconclusiveReason> {
     let mut answers = history.operations.iter().filter_map(|operation| operation.answered.as_ref()).peekable();
     if answers.peek().is_none() {
-        return Some(Doubt::NoAnswer);
+        return Some(InconclusiveReason::NoAnswer);
     }
     if answers.all(|(_, answer)| *answer == Answer::Done) {
-        return Some(Doubt::NoValue);
+        return Some(InconclusiveReason::NoValue);
     }
     let is_tested = |(_, places): &(&[u8], Vec<usize>)| can_be_wrong(history, places);
-    keys.is_some_and(|keys| !keys.iter().any(is_tested)).then_some(Doubt::OnlyFirstValues)
+    keys.is_some_and(|keys| !keys.iter().any(is_tested)).then_some(InconclusiveReason::OnlyFirstValues)
 }
 
 /// Whether an answer to these operations of a key could be wrong, if the first value is unknown.
@@ -304,7 +303,11 @@ mod tests {
     use super::*;
 
     /// One operation after the other, each with its key, and whether it failed.
-    fn judged(calls: &[(&str, Call, Option<Answer>)], failed: &[(&str, Call)], initial: &Initial) -> Option<Doubt> {
+    fn judged(
+        calls: &[(&str, Call, Option<Answer>)],
+        failed: &[(&str, Call)],
+        initial: &Initial,
+    ) -> Option<InconclusiveReason> {
         let operation = |(number, (key, call, answer)): (u64, (&str, Call, Option<Answer>))| Operation {
             process: number,
             key: key.into(),
@@ -320,7 +323,7 @@ mod tests {
         let history = History { operations, empty_is_absent: false };
         let judgement = judge(&history, &failed, initial, Options::default(), &|| false);
         assert_eq!(judgement.checked.report.verdict, Verdict::Linearizable, "{calls:?}");
-        judgement.doubt
+        judgement.inconclusive_reason
     }
 
     fn get<'a>(key: &'a str, value: &str) -> (&'a str, Call, Option<Answer>) {
@@ -340,24 +343,24 @@ mod tests {
         let unknown = |calls: &[_]| judged(calls, &[], &Initial::Unknown);
         let absent = |calls: &[_]| judged(calls, &[], &Initial::Absent);
         for judged in [&unknown as &dyn Fn(&[_]) -> _, &absent] {
-            assert_eq!(judged(&[("x", Call::Put(b"1".into()), None)]), Some(Doubt::NoAnswer));
-            assert_eq!(judged(&[put("x", "1"), put("x", "2")]), Some(Doubt::NoValue));
+            assert_eq!(judged(&[("x", Call::Put(b"1".into()), None)]), Some(InconclusiveReason::NoAnswer));
+            assert_eq!(judged(&[put("x", "1"), put("x", "2")]), Some(InconclusiveReason::NoValue));
             assert_eq!(judged(&[put("x", "1"), get("x", "1")]), None);
         }
         let nothing = ("y", Call::Get, Some(Answer::Value(None)));
         assert_eq!(absent(&[put("x", "1"), nothing.clone()]), None);
-        assert_eq!(unknown(&[put("x", "1"), nothing]), Some(Doubt::OnlyFirstValues));
-        assert_eq!(unknown(&[get("x", "5"), get("y", "6")]), Some(Doubt::OnlyFirstValues));
+        assert_eq!(unknown(&[put("x", "1"), nothing]), Some(InconclusiveReason::OnlyFirstValues));
+        assert_eq!(unknown(&[get("x", "5"), get("y", "6")]), Some(InconclusiveReason::OnlyFirstValues));
         assert_eq!(unknown(&[get("x", "5"), get("x", "5")]), None);
         let swap = ("x", Call::CompareAndSet(Some(b"9".into()), b"1".into()), Some(Answer::Swapped(false)));
-        assert_eq!(unknown(std::slice::from_ref(&swap)), Some(Doubt::OnlyFirstValues));
+        assert_eq!(unknown(std::slice::from_ref(&swap)), Some(InconclusiveReason::OnlyFirstValues));
         assert_eq!(unknown(&[swap, get("x", "5")]), None);
     }
 
     #[test]
     fn a_first_value_that_the_history_writes_is_a_guess() {
         let write = |value: &str| ("x", Call::Put(value.into()));
-        let own = |value: &str| Some(Doubt::OwnValue { key: b"x".into(), value: value.into() });
+        let own = |value: &str| Some(InconclusiveReason::OwnValue { key: b"x".into(), value: value.into() });
         let reads = [get("x", "3"), get("x", "3")];
         assert_eq!(judged(&reads, &[write("4")], &Initial::Unknown), None);
         let elsewhere = [("y", Call::Put(b"3".into())), ("z", Call::Put(b"3".into()))];
@@ -374,19 +377,19 @@ mod tests {
 
     #[test]
     fn texts_and_counters_can_need_a_guess_too() {
-        let hidden = Some(Doubt::HiddenValue { key: b"x".into() });
+        let hidden = Some(InconclusiveReason::HiddenValue { key: b"x".into() });
         let append = |text: &str| Call::Append(text.into());
         let judged = |calls: &[_], failed: &[_]| judged(calls, failed, &Initial::Unknown);
         assert_eq!(judged(&[done("x", append("b")), get("x", "b")], &[]), None);
         assert_eq!(judged(&[done("x", append("b")), get("x", "ab")], &[("x", append("a"))]), hidden);
         assert_eq!(judged(&[get("x", "a"), done("x", append("b")), get("x", "ab")], &[]), None);
-        let own = Doubt::OwnValue { key: b"x".into(), value: b"a".into() };
+        let own = InconclusiveReason::OwnValue { key: b"x".into(), value: b"a".into() };
         assert_eq!(judged(&[get("x", "a"), get("x", "a")], &[("x", append("a"))]), Some(own));
         let add = Call::Increment(5);
         assert_eq!(judged(&[done("x", add.clone()), get("x", "5"), get("x", "5")], &[]), None);
         assert_eq!(judged(&[done("x", add.clone()), get("x", "10"), get("x", "10")], &[("x", add.clone())]), hidden);
         assert_eq!(judged(&[get("x", "7"), done("x", add.clone()), get("x", "12")], &[]), None);
-        let own = Doubt::OwnValue { key: b"x".into(), value: b"5".into() };
+        let own = InconclusiveReason::OwnValue { key: b"x".into(), value: b"5".into() };
         assert_eq!(judged(&[get("x", "5"), get("x", "5")], &[("x", add)]), Some(own));
     }
 }

@@ -1,7 +1,7 @@
 //! Tests that the reader understands an input, refuses it, or reports it as left out.
 
 use super::edn::{Recorded, parse_by_time};
-use super::judgement::Doubt;
+use super::judgement::InconclusiveReason;
 use super::linearizability::{Initial, Options, Verdict};
 
 /// Writes entries such as `0 invoke add 1`, with `;` between them. `add 1 = 1` is an operation of process 9 with its answer.
@@ -25,14 +25,14 @@ fn porcupine(operations: &[(&str, &str)]) -> String {
     operations.iter().enumerate().map(line).collect()
 }
 
-fn judged(recorded: &Recorded, given: Option<&Initial>) -> Result<bool, Doubt> {
+fn judged(recorded: &Recorded, given: Option<&Initial>) -> Result<bool, InconclusiveReason> {
     let judgement = recorded.judge(given, Options::default(), &|| false);
     assert!(!matches!(judgement.checked.report.verdict, Verdict::Unknown(_)));
-    judgement.doubt.map_or(Ok(judgement.checked.report.verdict == Verdict::Linearizable), Err)
+    judgement.inconclusive_reason.map_or(Ok(judgement.checked.report.verdict == Verdict::Linearizable), Err)
 }
 
 /// Returns whether a history is linearizable.
-pub(super) fn verdict(text: &str) -> Result<bool, Doubt> {
+pub(super) fn verdict(text: &str) -> Result<bool, InconclusiveReason> {
     judged(&parse_by_time(text).unwrap_or_else(|mistake| panic!("{mistake:?}\n{text}")), None)
 }
 
@@ -110,7 +110,7 @@ fn a_damaged_line_of_a_log_leaves_no_verdict() {
     for line in
         ["1 :okay :read 2", "1 ok read 2", ":ok :read 2", "p1 :ok :read 2", ":p1 :ok :read 2", "1 :ok :read", "1 :ok"]
     {
-        assert_eq!(log(line), Err(Doubt::IgnoredLines), "{line}");
+        assert_eq!(log(line), Err(InconclusiveReason::IgnoredLines), "{line}");
     }
     for line in
         ["worker 1 will read", "node 1 retrying :read", ":nemesis :info :start nil", "{:type :ok :process 1 :f :read}"]
@@ -128,7 +128,7 @@ fn a_history_without_an_observed_effect_is_no_pass() {
         ("dequeue = nil; enqueue 1 = 1", "dequeue = 1"),
         ("acquire = nil", "release = nil"),
     ] {
-        assert_eq!(verdict(&edn(start)), Err(Doubt::NoEffect), "{start}");
+        assert_eq!(verdict(&edn(start)), Err(InconclusiveReason::NoEffect), "{start}");
         assert_eq!(verdict(&edn(&format!("{start}; {test}"))), Ok(true), "{start}");
     }
 }

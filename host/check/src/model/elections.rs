@@ -71,7 +71,7 @@ impl Model {
 
         // A slow candidate can win its term after a later term has a leader.
         let position = self.leaderships.partition_point(|leadership| leadership.term <= term);
-        let log = self.node(id).end();
+        let log = self.node(id).last_entry();
         let leadership = Leadership { term, node: id, log_at_election: log, latest_log: log, acknowledged, event };
         self.leaderships.insert(position, leadership);
         is_repeated
@@ -82,7 +82,7 @@ impl Model {
     pub(super) fn store_hard_state(&mut self, id: NodeId, stored: HardState) -> HardStateChange {
         let names_leader = self.leaderships_in(stored.term).any(|leadership| leadership.node == stored.vote);
         let node = self.node_mut(id);
-        let before = std::mem::replace(&mut node.hard, stored);
+        let before = std::mem::replace(&mut node.hard_state, stored);
         node.term = node.term.max(stored.term);
 
         // Keep the first vote of each term, and compare later ones with it.
@@ -98,6 +98,6 @@ impl Model {
                 Err(position) => node.votes.insert(position, stored),
             }
         }
-        HardStateChange { before, now: stored, conflicting_vote, names_leader }
+        HardStateChange { before, after: stored, conflicting_vote, names_leader }
     }
 }

@@ -22,7 +22,7 @@ impl Model {
     pub(crate) fn observe(&mut self, observed: &Observed<'_>) -> Option<NodeStep> {
         // Faults of clocks and disks change the model, but are no steps of a node.
         if let Event::Cause(Cause::Clock { node, jump, ppm }) = *observed.event {
-            if self.find(node).is_some() {
+            if self.find_node(node).is_some() {
                 self.node_mut(node).clock.set(observed.at, jump, ppm);
                 self.leases.on_clock_change(observed.at, node, jump, ppm);
             }
@@ -43,7 +43,7 @@ impl Model {
             _ => return None,
         };
         // A cause may name a node that does not exist. It is ignored then.
-        self.find(id)?;
+        self.find_node(id)?;
 
         let (transition, error) = match observed.event {
             Event::Effect(Effect::Note { kind, body, .. }) => self.read_note(observed, id, *kind, body)?,
@@ -61,7 +61,7 @@ impl Model {
 
     /// Processes information about a node for which there is no note. Returns `None` if the node does not exist.
     pub(crate) fn observe_sighting(&mut self, moment: EventRef, id: NodeId, sighting: Sighting) -> Option<NodeStep> {
-        self.find(id)?;
+        self.find_node(id)?;
         let (transition, error) = match sighting {
             Sighting::Term(term) => self.on_term(moment.number(), id, term),
             Sighting::Leads(term) => {
@@ -83,7 +83,7 @@ impl Model {
         // A note about the node's state arrives decoded. A note about a message is decoded here.
         let (transition, error) = match observed.note {
             Some(note) if note.group != self.group => return None,
-            Some(_) if !self.node(id).up => (Transition::Other, Some(NoteError::WhileDown)),
+            Some(_) if !self.node(id).is_up => (Transition::Other, Some(NoteError::WhileDown)),
             Some(note) => self.on_state_note(observed.number(), id, &note.body),
             None if kind >= OWN_KINDS => return None,
             None => match RpcNote::decode(kind, bytes) {
@@ -147,12 +147,12 @@ impl Model {
             Body::Commit { index } | Body::Apply { index, .. } | Body::Snapshot { index, .. } => index,
             _ => 0,
         };
-        if !self.has_append_notes && self.node(id).known && required_index > self.node(id).last() {
+        if !self.has_append_notes && self.node(id).is_log_known && required_index > self.node(id).last_index() {
             self.mark_log_unknown(id, || Missing::any("appended entry"));
         }
 
         // Unknown entries cannot be judged, and those from before the run are unknown too.
-        if !self.node(id).known || self.tree.is_in_base(required_index) {
+        if !self.node(id).is_log_known || self.tree.is_in_base(required_index) {
             return (Transition::Other, recovery_error);
         }
 
@@ -160,7 +160,7 @@ impl Model {
             Body::Append { index, term, kind, hash } => self.on_append(id, index, term, kind, hash),
             Body::Truncate { from } => self.on_truncate(id, from),
             Body::Durable { last } => self.on_durable(id, last),
-            Body::Commit { index } => self.commit(id, index),
+            Body::Commit { index } => self.on_commit(id, index),
             Body::Apply { index, term, command, result } => self.on_apply(id, index, term, command, result),
             Body::Snapshot { index, term, prefix, state } => self.on_snapshot(id, index, term, prefix, state),
             Body::Install { index, term, prefix, state } => self.on_install(id, index, term, prefix, state),
@@ -175,7 +175,7 @@ impl Model {
         match *transition {
             Transition::Appended { id, replaced, .. } => replaced.is_some() || is_config_entry(id),
             Transition::Applied { index, .. } => {
-                self.tree.has_config_entries() && self.node(node).at(index).is_some_and(is_config_entry)
+                self.tree.has_config_entries() && self.node(node).entry_at(index).is_some_and(is_config_entry)
             }
             Transition::Recovered { .. }
             | Transition::Truncated(_)
@@ -210,7 +210,7 @@ impl Model {
 
     /// Stops a node if it is up, and starts it.
     pub(crate) fn restart(&mut self, id: NodeId) {
-        if self.find(id).is_some() {
+        if self.find_node(id).is_some() {
             self.stop(id);
             self.boot(id);
         }
@@ -220,7 +220,7 @@ impl Model {
     #[cold]
     fn boot(&mut self, id: NodeId) -> Option<Transition> {
         let node = self.node_mut(id);
-        if node.up {
+        if node.is_up {
             return None;
         }
         node.boot();
@@ -234,10 +234,10 @@ impl Model {
 
         let node = self.node_mut(id);
         node.role = None;
-        if !node.up {
+        if !node.is_up {
             return None;
         }
-        node.up = false;
+        node.is_up = false;
         Some(Transition::Down)
     }
 }

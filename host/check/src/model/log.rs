@@ -21,7 +21,7 @@ impl Model {
     /// Checks that a node has noted its recovered state since its start. Otherwise its log becomes unknown.
     pub(super) fn require_recovered(&mut self, id: NodeId) -> Option<NoteError> {
         let node = self.node(id);
-        if node.has_recovered || !node.known {
+        if node.has_recovered || !node.is_log_known {
             return None;
         }
         let boot = node.boots;
@@ -32,7 +32,7 @@ impl Model {
     /// Marks a node's log as unknown. From then on, no property of logs can pass.
     pub(super) fn mark_log_unknown(&mut self, id: NodeId, reason: impl FnOnce() -> Missing) {
         let node = self.node_mut(id);
-        node.known = false;
+        node.is_log_known = false;
         node.truncate_after(0);
         self.unknown_log.get_or_insert_with(reason);
     }
@@ -51,7 +51,7 @@ impl Model {
 
         // A snapshot at the first start is older than the run, so this log can become the base.
         if self.node(id).boots == 1 && (1..=last_index).contains(&snapshot_index) {
-            self.begin_at(last, log_hash);
+            self.set_base(last, log_hash);
         }
         let recovered_log = self.tree.find(last_index, last_term, log_hash);
         self.forget_if_new(id);
@@ -59,40 +59,41 @@ impl Model {
         // A node may repeat this note, if it agrees with the node's state.
         let node = self.node(id);
         if node.has_recovered {
-            if node.hard == hard_state && recovered_log == node.at(node.last()) {
+            if node.hard_state == hard_state && recovered_log == node.entry_at(node.last_index()) {
                 return NO_CHANGE;
             }
             return (Transition::Other, Some(NoteError::RecoveredAgain));
         }
 
-        let durable_log = node.at(node.durable);
+        let durable_log = node.entry_at(node.durable);
         self.node_mut(id).has_recovered = true;
         let change = self.store_hard_state(id, hard_state);
 
         let Some(recovered_log) = recovered_log else {
             // No node has noted this log. If another log ends with its index and term, `log-matching` reports that.
-            let conflict = self.tree.twin(last_index, last_term, ROOT);
-            self.lose_recovered(id);
+            let conflict = self.tree.find_other_entry(last_index, last_term, ROOT);
+            self.mark_recovered_log_unknown(id);
             let is_unexplained = self.has_append_notes && conflict.is_none();
             let error = if is_unexplained { Some(NoteError::RecoveredUnknown { last }) } else { None };
             return (Transition::Recovered { change, lost: None, conflict }, error);
         };
-        let lost = durable_log.filter(|durable_log| !self.tree.holds(recovered_log, *durable_log));
+        let lost = durable_log.filter(|durable_log| !self.tree.starts_with(recovered_log, *durable_log));
 
         // The recovered log was read from the disk, so all of it is durable.
         let tree = &self.tree;
         let node = &mut self.nodes[id as usize - 1];
         tree.list_entries(recovered_log, &mut node.log);
-        node.durable = node.last();
-        node.known = true;
+        node.durable = node.last_index();
+        node.is_log_known = true;
 
         // The entries of the snapshot and of the base count as committed and applied.
         node.applied = snapshot_index.max(tree.base());
-        node.commit = node.applied.min(node.last());
-        node.applied_before_boot = node.applied_before_boot.min(node.last());
+        node.commit = node.applied.min(node.last_index());
+        node.applied_before_boot = node.applied_before_boot.min(node.last_index());
 
         // The snapshot must end with an entry of this log. Inside the base, that cannot be checked.
-        let is_snapshot_in_log = node.at(snapshot_index).is_some_and(|entry| tree.end(entry) == snapshot);
+        let is_snapshot_in_log =
+            node.entry_at(snapshot_index).is_some_and(|entry| tree.index_and_term(entry) == snapshot);
         let mut error = None;
         if snapshot_index >= tree.base() && !is_snapshot_in_log {
             error = Some(NoteError::SnapshotUnknown { index: snapshot_index, term: snapshot_term });
@@ -104,7 +105,7 @@ impl Model {
     pub(super) fn on_append(&mut self, id: NodeId, index: u64, term: u64, kind: EntryKind, hash: u64) -> NoteResult {
         let tree = &mut self.tree;
         let node = &mut self.nodes[id as usize - 1];
-        let last = node.last();
+        let last = node.last_index();
         if tree.is_in_base(index) {
             return NO_CHANGE;
         }
@@ -116,7 +117,7 @@ impl Model {
         // Inside the log, an equal entry changes nothing. A different one replaces all entries from its index on.
         let mut replaced = None;
         if index <= last {
-            let old_entry = node.at(index).map(|entry| tree.entry(entry));
+            let old_entry = node.entry_at(index).map(|entry| tree.entry(entry));
             if old_entry.is_some_and(|old| old.term == term && old.kind == kind && old.hash == hash) {
                 return NO_CHANGE;
             }
@@ -124,14 +125,14 @@ impl Model {
             node.truncate_after(index - 1);
         }
 
-        let parent = node.at(index - 1).expect("the log reaches up to there");
+        let parent = node.entry_at(index - 1).expect("the log reaches up to there");
         let (entry, is_new) = tree.append(parent, term, kind, hash);
-        let conflict = if is_new { tree.twin(index, term, entry) } else { None };
+        let conflict = if is_new { tree.find_other_entry(index, term, entry) } else { None };
         node.log.push(entry);
 
         // A new entry extends the log of its term's leader. So can a known entry: a leader that resumes its term after
         // a crash can create a lost entry again.
-        if is_new || node.leads() == Some(term) {
+        if is_new || node.leader_term() == Some(term) {
             let mut recent = self.leaderships.iter_mut().rev().take_while(|leadership| leadership.term >= term);
             if let Some(creator) = recent.find(|leadership| leadership.term == term && leadership.latest_log == parent)
             {
@@ -147,7 +148,7 @@ impl Model {
     /// Handles the removal of a node's entries from an index on.
     pub(super) fn on_truncate(&mut self, id: NodeId, from: u64) -> NoteResult {
         let node = self.node_mut(id);
-        let last = node.last();
+        let last = node.last_index();
         if from == last + 1 {
             return NO_CHANGE;
         }
@@ -169,7 +170,7 @@ impl Model {
     /// Handles the note that a node's log is on its disk up to an index.
     pub(super) fn on_durable(&mut self, id: NodeId, index: u64) -> NoteResult {
         let node = self.node_mut(id);
-        let last = node.last();
+        let last = node.last_index();
         let error = if index > last { Some(NoteError::DurableBeyond { durable: index, last }) } else { None };
 
         // Entries beyond this index may be durable as well.
@@ -185,12 +186,11 @@ impl Model {
     /// S2 commits 2        1@1 2@1         equal at index 2, and nothing is new
     /// S3 commits 3        1@1 2@3 3@3     different at index 3; the first conflict is 2@3 against 2@1
     /// ```
-    // RENAME: on_commit
-    pub(crate) fn commit(&mut self, id: NodeId, index: u64) -> NoteResult {
+    pub(crate) fn on_commit(&mut self, id: NodeId, index: u64) -> NoteResult {
         let node = &mut self.nodes[id as usize - 1];
-        self.followers_note_commits |= node.leads().is_none();
-        let Some(entry) = node.at(index) else {
-            return (Transition::Other, Some(NoteError::CommitBeyond { commit: index, last: node.last() }));
+        self.followers_note_commits |= node.leader_term().is_none();
+        let Some(entry) = node.entry_at(index) else {
+            return (Transition::Other, Some(NoteError::CommitBeyond { commit: index, last: node.last_index() }));
         };
 
         // The model keeps the higher index. `commit-monotonic` reports a lower one.
@@ -238,8 +238,8 @@ impl Model {
     pub(crate) fn last_applied(&self, id: NodeId) -> u64 {
         let node = self.node(id);
         let last_noted = node.applied.max(node.applied_before_boot).max(node.base);
-        let has_no_command = |index: &u64| node.at(*index).is_some_and(|entry| self.tree.has_no_command(entry));
-        let unnoted_count = (last_noted + 1..=node.last()).take_while(has_no_command).count();
+        let has_no_command = |index: &u64| node.entry_at(*index).is_some_and(|entry| self.tree.has_no_command(entry));
+        let unnoted_count = (last_noted + 1..=node.last_index()).take_while(has_no_command).count();
         last_noted + unnoted_count as u64
     }
 
@@ -251,7 +251,7 @@ impl Model {
 
         // A snapshot of the node's own log makes those entries durable.
         let node = self.node_mut(id);
-        let entry_in_log = node.at(index);
+        let entry_in_log = node.entry_at(index);
         let mut error = None;
         if snapshot_log.is_some() && entry_in_log == snapshot_log {
             node.durable = node.durable.max(index);
@@ -267,15 +267,15 @@ impl Model {
     pub(super) fn on_install(&mut self, id: NodeId, index: u64, term: u64, log_hash: u64, state: u64) -> NoteResult {
         let Some(snapshot_log) = self.tree.find(index, term, log_hash) else {
             // No node has noted this log. If another log ends with its index and term, `log-matching` reports that.
-            let conflict = self.tree.twin(index, term, ROOT);
+            let conflict = self.tree.find_other_entry(index, term, ROOT);
             self.mark_log_unknown(id, || Missing::The(format!("log behind the snapshot that S{id} installed")));
             let error = if conflict.is_none() { Some(NoteError::SnapshotUnknown { index, term }) } else { None };
             return (Transition::Installed { removed: None, conflict, image: None }, error);
         };
 
         let node = &mut self.nodes[id as usize - 1];
-        let old_last = node.last();
-        let old_durable_log = node.at(node.durable);
+        let old_last = node.last_index();
+        let old_durable_log = node.entry_at(node.durable);
         let old_log = std::mem::take(&mut node.log);
         self.tree.list_entries(snapshot_log, &mut node.log);
 
@@ -291,7 +291,7 @@ impl Model {
 
         // The snapshot is committed and applied at once, but becomes durable only with a later note.
         node.durable = node.durable.min(last_common);
-        node.commit = node.commit.max(index).min(node.last());
+        node.commit = node.commit.max(index).min(node.last_index());
         node.applied = index;
         node.installed = index;
 

@@ -8,7 +8,7 @@
 
 use super::{HardState, Model};
 use crate::quorum::Configuration;
-use crate::tree::Id;
+use crate::tree::EntryId;
 use raftbox_event::{DiskFault, NodeId};
 
 impl Model {
@@ -20,20 +20,19 @@ impl Model {
             self.node_mut(id).early_configuration = Some(index);
             return;
         }
-        let Some(entry) = node.at(index.max(node.base)) else { return };
-        self.name_members(entry, node.configuration.clone());
+        let Some(entry) = node.entry_at(index.max(node.base)) else { return };
+        self.record_members(entry, node.configuration.clone());
     }
 
     /// Stores the members of an entry, unless they are known.
-    // RENAME: record_members
-    pub(crate) fn name_members(&mut self, entry: Id, members: Configuration) {
+    pub(crate) fn record_members(&mut self, entry: EntryId, members: Configuration) {
         if self.configuration_of(entry).is_none() {
             self.configurations.push((entry, members));
         }
     }
 
     /// The members of an entry, by the first note that names it.
-    pub(crate) fn configuration_of(&self, entry: Id) -> Option<&Configuration> {
+    pub(crate) fn configuration_of(&self, entry: EntryId) -> Option<&Configuration> {
         self.configurations.iter().rfind(|(known, _)| *known == entry).map(|(_, configuration)| configuration)
     }
 
@@ -51,31 +50,30 @@ impl Model {
     }
 
     /// The last committed configuration.
-    // RENAME: committed_members
-    pub(crate) fn members(&self) -> Option<&Configuration> {
+    pub(crate) fn committed_members(&self) -> Option<&Configuration> {
         self.committed_configurations().max_by_key(|(index, _)| *index).map(|(_, configuration)| configuration)
     }
 
     /// The entry of the last committed configuration.
-    pub(crate) fn members_entry(&self) -> Option<Id> {
+    pub(crate) fn members_entry(&self) -> Option<EntryId> {
         self.committed_at(self.committed_configurations().map(|(index, _)| index).max()?)
     }
 
     /// Whether a node's disk has the committed configuration, and an uncommitted one that makes the node a member.
     /// A leader can count such a node towards a quorum.
     pub(crate) fn is_joining(&self, id: NodeId) -> bool {
-        let Some(node) = self.find(id) else { return false };
+        let Some(node) = self.find_node(id) else { return false };
         let Some(committed_entry) = self.members_entry() else { return false };
 
         let is_on_disk = |entry| node.has_durable(self.tree.index(entry), entry);
         let mut uncommitted =
-            self.configurations.iter().filter(|(entry, _)| self.tree.index(*entry) > self.committed_to());
-        is_on_disk(committed_entry) && uncommitted.any(|(entry, members)| members.has(id) && is_on_disk(*entry))
+            self.configurations.iter().filter(|(entry, _)| self.tree.index(*entry) > self.highest_commit());
+        is_on_disk(committed_entry) && uncommitted.any(|(entry, members)| members.contains(id) && is_on_disk(*entry))
     }
 
     /// The node that leads the highest term, if one does.
     pub(crate) fn leader(&self) -> Option<NodeId> {
-        let terms_and_leaders = self.nodes().filter_map(|(id, node)| Some((node.leads()?, id)));
+        let terms_and_leaders = self.nodes().filter_map(|(id, node)| Some((node.leader_term()?, id)));
         terms_and_leaders.max().map(|(_, leader)| leader)
     }
 
@@ -97,8 +95,8 @@ impl Model {
     }
 
     fn record_disk_replacement(&mut self, id: NodeId) {
-        if self.find(id).is_some_and(|node| !node.up) {
-            let commit = self.committed_to();
+        if self.find_node(id).is_some_and(|node| !node.is_up) {
+            let commit = self.highest_commit();
             self.node_mut(id).commit_at_disk_replacement.get_or_insert(commit);
         }
     }
@@ -112,13 +110,13 @@ impl Model {
         let indexes = self.committed_configurations().map(|(index, _)| index);
         let index_in_force = indexes.filter(|index| *index <= commit_at_replacement).max().unwrap_or(0);
         let was_removed =
-            self.committed_configurations().any(|(index, members)| index >= index_in_force && !members.has(id));
+            self.committed_configurations().any(|(index, members)| index >= index_in_force && !members.contains(id));
         if !was_removed {
             return;
         }
 
         let node = self.node_mut(id);
-        node.hard = HardState::default();
+        node.hard_state = HardState::default();
         node.durable = 0;
         node.applied_before_boot = 0;
         node.votes.clear();

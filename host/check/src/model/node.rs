@@ -17,7 +17,7 @@
 
 use super::RemovedEntries;
 use crate::quorum::Configuration;
-use crate::tree::{Id, ROOT, Tree};
+use crate::tree::{EntryId, ROOT, Tree};
 use raftbox_abi::note::Role;
 use raftbox_event::clock::Clock;
 use raftbox_event::{EventNumber, NodeId};
@@ -36,8 +36,7 @@ pub(crate) struct HardState {
 /// One node, according to its notes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Node {
-    // RENAME: is_up
-    pub(crate) up: bool,
+    pub(crate) is_up: bool,
     /// How often it has started.
     pub(crate) boots: u32,
     /// Whether this boot has noted the state that it found on its disk.
@@ -49,8 +48,7 @@ pub(crate) struct Node {
     pub(crate) term: u64,
     /// For a server, the event of the last line of its output that has named its term.
     pub(super) term_event: EventNumber,
-    // RENAME: hard_state
-    pub(crate) hard: HardState,
+    pub(crate) hard_state: HardState,
     /// The first durable vote of each term, over all boots, sorted by term.
     pub(super) votes: Vec<HardState>,
     /// The term and the voter of each vote that it has received in its term and later ones, if this boot notes them.
@@ -61,16 +59,15 @@ pub(crate) struct Node {
     /// The last index of the base; 0 without one.
     pub(super) base: u64,
     /// The entries after the base.
-    pub(crate) log: Vec<Id>,
+    pub(crate) log: Vec<EntryId>,
     /// Whether the log is known. It becomes unknown with a note that contradicts it.
-    // RENAME: is_log_known
-    pub(crate) known: bool,
+    pub(crate) is_log_known: bool,
     /// The last index that is durable.
     pub(crate) durable: u64,
     /// The last index of the last snapshot that it has installed in this boot.
     pub(crate) installed: u64,
     /// The durable logs from which it has removed entries. A leader can still count its answers for them.
-    pub(super) earlier_logs: Vec<Id>,
+    pub(super) earlier_logs: Vec<EntryId>,
     /// The commit index in this boot.
     pub(crate) commit: u64,
     /// The last applied index in this boot.
@@ -91,12 +88,12 @@ pub(crate) struct Node {
 impl Node {
     /// Returns a node that has never run. Its empty log is known.
     pub(super) fn new() -> Self {
-        Self { known: true, ..Self::default() }
+        Self { is_log_known: true, ..Self::default() }
     }
 
     /// Begins a new boot, without the volatile state of the last one (paper, figure 2).
     pub(super) fn boot(&mut self) {
-        self.up = true;
+        self.is_up = true;
         self.boots += 1;
         self.applied_before_boot = self.applied_before_boot.max(self.applied);
 
@@ -113,22 +110,19 @@ impl Node {
     }
 
     /// The last index of the log.
-    // RENAME: last_index
-    pub(crate) fn last(&self) -> u64 {
+    pub(crate) fn last_index(&self) -> u64 {
         self.base + self.log.len() as u64
     }
 
     /// The last entry, which stands for the whole log. It is the root if the log has nothing after the base.
     #[inline]
-    // RENAME: last_entry
-    pub(crate) fn end(&self) -> Id {
+    pub(crate) fn last_entry(&self) -> EntryId {
         self.log.last().copied().unwrap_or(ROOT)
     }
 
     /// The entry at an index. That is the root at the last index of the base, and `None` before it or after the log.
     #[inline]
-    // RENAME: entry_at
-    pub(crate) fn at(&self, index: u64) -> Option<Id> {
+    pub(crate) fn entry_at(&self, index: u64) -> Option<EntryId> {
         match index.checked_sub(self.base)? {
             0 => Some(ROOT),
             after_base => self.log.get(usize::try_from(after_base - 1).ok()?).copied(),
@@ -136,8 +130,7 @@ impl Node {
     }
 
     /// The candidate that has its first durable vote in a term, from any boot.
-    // RENAME: voted_for
-    pub(crate) fn voted(&self, term: u64) -> Option<NodeId> {
+    pub(crate) fn voted_for(&self, term: u64) -> Option<NodeId> {
         if let Some(latest) = self.votes.last()
             && latest.term == term
         {
@@ -148,8 +141,7 @@ impl Node {
     }
 
     /// The term that it leads. A leader that learns of a later term leads no more, also if it does not note that.
-    // RENAME: leader_term
-    pub(crate) fn leads(&self) -> Option<u64> {
+    pub(crate) fn leader_term(&self) -> Option<u64> {
         match self.role {
             Some((Role::Leader, term)) if term == self.term => Some(term),
             _ => None,
@@ -158,25 +150,25 @@ impl Node {
 
     /// Whether the log up to an entry, which has this index, is on the disk.
     #[inline]
-    pub(crate) fn has_durable(&self, index: u64, entry: Id) -> bool {
-        index <= self.durable && self.at(index) == Some(entry)
+    pub(crate) fn has_durable(&self, index: u64, entry: EntryId) -> bool {
+        index <= self.durable && self.entry_at(index) == Some(entry)
     }
 
     /// Whether the log up to an entry is on the disk, or has been there.
-    pub(crate) fn has_had_durable(&self, tree: &Tree, entry: Id) -> bool {
-        self.has_durable(tree.index(entry), entry) || self.earlier_logs.iter().any(|log| tree.holds(*log, entry))
+    pub(crate) fn has_had_durable(&self, tree: &Tree, entry: EntryId) -> bool {
+        self.has_durable(tree.index(entry), entry) || self.earlier_logs.iter().any(|log| tree.starts_with(*log, entry))
     }
 
     /// Describes the removal of the entries from an index on, before it happens.
     pub(super) fn describe_removal(&self, from: u64) -> RemovedEntries {
-        let durable_log = if from <= self.durable { self.at(self.durable) } else { None };
-        RemovedEntries { from, last: self.last(), commit: self.commit, durable_log }
+        let durable_log = if from <= self.durable { self.entry_at(self.durable) } else { None };
+        RemovedEntries { from, last: self.last_index(), commit: self.commit, durable_log }
     }
 
     /// Removes the entries after an index.
     pub(super) fn truncate_after(&mut self, last_index: u64) {
         if last_index < self.durable {
-            self.earlier_logs.extend(self.at(self.durable));
+            self.earlier_logs.extend(self.entry_at(self.durable));
         }
 
         let new_len = usize::try_from(last_index.saturating_sub(self.base)).unwrap_or(usize::MAX);

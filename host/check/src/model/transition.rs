@@ -6,7 +6,7 @@
 //! The ID of an entry also stands for the whole log up to that entry (`tree.rs`). A *turn* is one call into a node.
 
 use super::{FirstCommit, HardState};
-use crate::tree::Id;
+use crate::tree::EntryId;
 use crate::{Ballot, Breach};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::ReadMode;
@@ -56,9 +56,9 @@ pub(crate) enum Transition {
     Recovered {
         change: HardStateChange,
         /// The last entry that was durable, if the recovered log lacks it.
-        lost: Option<Id>,
+        lost: Option<EntryId>,
         /// A different log that ends with the same index and term.
-        conflict: Option<Id>,
+        conflict: Option<EntryId>,
     },
     /// Term and vote became durable.
     HardState { change: HardStateChange },
@@ -69,11 +69,9 @@ pub(crate) enum Transition {
     /// The node grants a vote, and the source of the notes names the two logs.
     Ballot(Ballot),
     /// The node decides on a vote, which can leave later.
-    // RENAME: DecidesToVote
-    Chooses { candidate: NodeId, term: u64 },
+    DecidesToVote { candidate: NodeId, term: u64 },
     /// The node decides on an acknowledgement, which can leave later.
-    // RENAME: DecidesToAcknowledge
-    Accepts { term: u64, index: u64 },
+    DecidesToAcknowledge { term: u64, index: u64 },
     /// A granted vote leaves the node. A leader that names itself acts on its own vote.
     GrantsVote { candidate: NodeId, term: u64 },
     /// An acknowledgement of entries leaves the node.
@@ -93,9 +91,9 @@ pub(crate) enum Transition {
     },
     /// The entry `id` was appended to the log.
     Appended {
-        id: Id,
+        id: EntryId,
         /// Another entry with the same index and term, but with different content or different entries before it.
-        conflict: Option<Id>,
+        conflict: Option<EntryId>,
         replaced: Option<RemovedEntries>,
     },
     /// Entries were removed from the log.
@@ -104,7 +102,7 @@ pub(crate) enum Transition {
     Installed {
         removed: Option<RemovedEntries>,
         /// A different log that ends with the index and the term of the snapshot.
-        conflict: Option<Id>,
+        conflict: Option<EntryId>,
         /// The snapshot, if it is of a known log.
         image: Option<SnapshotImage>,
     },
@@ -115,7 +113,7 @@ pub(crate) enum Transition {
         /// The snapshot, if it is of a known log.
         image: Option<SnapshotImage>,
         /// The node's entry at `index`.
-        entry_in_log: Option<Id>,
+        entry_in_log: Option<EntryId>,
         /// The last index that the node has applied.
         applied: u64,
     },
@@ -128,7 +126,7 @@ pub(crate) enum Transition {
     /// The node set its commit index to `index`, where its log has the entry `id`.
     Committed {
         index: u64,
-        id: Id,
+        id: EntryId,
         /// Its previous commit index.
         before: u64,
         /// Whether this extends the committed log: no node had committed the index, and there is no conflict.
@@ -145,7 +143,7 @@ pub(crate) enum Transition {
 /// A snapshot: the log that it stands for, and the hash of the state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SnapshotImage {
-    pub(crate) log: Id,
+    pub(crate) log: EntryId,
     pub(crate) state: u64,
 }
 
@@ -153,8 +151,7 @@ pub(crate) struct SnapshotImage {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct HardStateChange {
     pub(crate) before: HardState,
-    // RENAME: after
-    pub(crate) now: HardState,
+    pub(crate) after: HardState,
     /// Another durable vote that was given in that term before.
     pub(crate) conflicting_vote: Option<NodeId>,
     /// Whether the vote names a node that was elected in that term already. Some nodes store their leader so.
@@ -169,7 +166,7 @@ pub(crate) struct RemovedEntries {
     /// The commit index before the removal.
     pub(crate) commit: u64,
     /// The durable log before the removal, if any removed entry was durable.
-    pub(crate) durable_log: Option<Id>,
+    pub(crate) durable_log: Option<EntryId>,
 }
 
 impl fmt::Display for RemovedEntries {
@@ -186,7 +183,7 @@ impl fmt::Display for RemovedEntries {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CommitConflict {
     /// The entry that the node of the step commits.
-    pub(crate) entry: Id,
+    pub(crate) entry: EntryId,
     pub(crate) earlier: FirstCommit,
 }
 

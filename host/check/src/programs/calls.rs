@@ -33,7 +33,7 @@ impl UnsupportedCalls {
     pub(super) fn withdraw_if_caused_by_sync(&self, ruling: &mut Ruling) {
         if let Some((event, node)) = self.first_sync
             && let Some(breach) = ruling.breach().filter(|breach| breach.event > event)
-            && (breach.is_of_facts() || self.first_loss.is_some_and(|crash| crash < breach.event))
+            && (breach.is_from_facts() || self.first_loss.is_some_and(|crash| crash < breach.event))
         {
             let why = format!(
                 "{} calls sync, which saves nothing in raftbox; use fsync. Without it, {}",

@@ -14,7 +14,7 @@ impl ClientChecks {
         let (status, reports) = self.0.entry(property).or_insert((Status::Held, 0));
         *reports += 1;
         if !holds && !matches!(status, Status::Violated(_)) {
-            *status = Breach::new(property, now, printable(text).into_owned()).quoting(text).into();
+            *status = Breach::new(property, now, printable(text).into_owned()).with_mentions_in(text).into();
         }
     }
 

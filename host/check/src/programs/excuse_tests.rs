@@ -81,7 +81,7 @@ fn result(programs: &Programs, property: &str) -> String {
     let excuse = programs.excuses().into_iter().find(|excuse| excuse.property == property);
     match (rulings.iter().find(|ruling| ruling.property == property).map(|ruling| &ruling.status), excuse) {
         (Some(Status::Violated(_)), _) => "violated".into(),
-        (_, Some(excuse)) => excuse.ground.to_string(),
+        (_, Some(excuse)) => excuse.reason.to_string(),
         (Some(Status::Held), _) => "held".into(),
         (Some(Status::Unknown(_)), _) => "unknown".into(),
         (Some(Status::Unobserved(_)) | None, _) => "unobserved".into(),

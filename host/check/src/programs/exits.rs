@@ -13,7 +13,7 @@
 use super::disks::Disks;
 use super::members::Members;
 use super::{PROGRAMS, Starts};
-use crate::excuse::{Excuses, Ground};
+use crate::excuse::{ExcuseReason, Excuses};
 use crate::{Breach, BreachKind, Caveat, Ruling, Status, reasons};
 use raftbox_event::{
     Effect, Endpoint, Event, Input, Micros, NodeId, SERVERS_MAX, Signal, is_client, is_server, printable,
@@ -127,7 +127,7 @@ impl ProcessState {
 
     /// Describes the end with its reason, if the output has one.
     fn explain_end(&self, now: EventRef, ending: Ending) -> Option<String> {
-        if let Some(reason) = reasons::crash(&self.output) {
+        if let Some(reason) = reasons::crash_reason(&self.output) {
             return Some(format!("{ending}: {reason}"));
         }
 
@@ -255,7 +255,7 @@ impl Exits {
         let is_excused = excuses.grant(PROGRAMS, node, now.number(), reason);
         if !is_excused {
             self.failures.extend(failures);
-        } else if reason == Some(Ground::Restart) {
+        } else if reason == Some(ExcuseReason::Restart) {
             // These exits count after all if the server does not stay up.
             self.starts.add_exits(node, failures);
         }
@@ -278,7 +278,7 @@ impl Exits {
     }
 
     /// Returns the excuse for an unexpected end, if there is one.
-    fn excuse_reason(&self, node: NodeId, ending: Ending, disks: &Disks, members: &Members) -> Option<Ground> {
+    fn excuse_reason(&self, node: NodeId, ending: Ending, disks: &Disks, members: &Members) -> Option<ExcuseReason> {
         let process = &self.processes[&node];
         let exits_with_zero = ending == Ending::Code(0);
 
@@ -290,14 +290,14 @@ impl Exits {
 
         // Only a disk fault excuses a panic.
         if let Some(trouble) = disks.excusing_fault(node) {
-            return Some(Ground::Exit(trouble));
+            return Some(ExcuseReason::Exit(trouble));
         }
         if process.is_panicking && !exits_with_zero {
             return None;
         }
 
         if process.signal_exit_code.is_some() {
-            return Some(Ground::Signal);
+            return Some(ExcuseReason::Signal);
         }
 
         // A member that exits with code 0 believes that it was removed. If only raftbox's operator changes the members,
@@ -305,9 +305,9 @@ impl Exits {
         if exits_with_zero && members.operating.changes_members && members.roster.server(node).is_member() {
             None
         } else if self.starts.restarts(node) {
-            Some(Ground::Restart)
+            Some(ExcuseReason::Restart)
         } else if exits_with_zero {
-            Some(Ground::Retirement)
+            Some(ExcuseReason::EarlyExit)
         } else {
             None
         }

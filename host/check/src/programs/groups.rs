@@ -8,7 +8,7 @@ use super::replicas::group_suffix;
 use crate::{Breach, Missing, RaftJudge, Ruling, Sight, Sighting, Status, Wording, election_safety, term_monotonic};
 use raftbox_event::{NodeId, SERVERS_MAX, node_index};
 use raftbox_observe::EventRef;
-use raftbox_observe::logs::{Logs, Naming};
+use raftbox_observe::logs::{GroupNaming, Logs};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A Raft group: its servers by the cluster file, and its name in their logs.
@@ -65,19 +65,19 @@ impl Groups {
     /// A server has a term in the group with this name.
     pub(super) fn record_term(&mut self, now: EventRef, node: NodeId, name: &str, term: u64) {
         self.has_compared_terms |= !self.terms.get_or_insert_default().insert((node, name.into()));
-        self.judge_of(node, name).sighted(now, node, Sighting::Term(term));
+        self.judge_of(node, name).observe_sighting(now, node, Sighting::Term(term));
     }
 
     /// A server leads a term, by its last line.
     pub(super) fn leads(&mut self, now: EventRef, node: NodeId, term: u64, logs: &Logs) {
-        let Some(naming) = logs.naming(node) else { return };
-        self.merged.entry(self.of(node)).or_insert_with(judge).sighted(now, node, Sighting::Leads(term));
+        let Some(naming) = logs.group_naming(node) else { return };
+        self.merged.entry(self.of(node)).or_insert_with(judge).observe_sighting(now, node, Sighting::Leads(term));
         match naming {
-            Naming::Unknown => return self.has_unknown_logger = true,
-            Naming::Logger => drop(self.loggers.insert(logs.group(node).into())),
-            Naming::Rule => {}
+            GroupNaming::Unknown => return self.has_unknown_logger = true,
+            GroupNaming::Logger => drop(self.loggers.insert(logs.group(node).into())),
+            GroupNaming::Rule => {}
         }
-        self.judge_of(node, logs.group(node)).sighted(now, node, Sighting::Leads(term));
+        self.judge_of(node, logs.group(node)).observe_sighting(now, node, Sighting::Leads(term));
     }
 
     /// Returns the first violation of a rule in any group. `source` ends its sentence.

@@ -10,10 +10,10 @@
 use super::HISTORY;
 use super::disks::Disks;
 use crate::history::entry::EntryType;
-use crate::history::judgement::{Doubt, Judgement};
+use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
-use crate::linearizability::{answers, wrong_answer};
+use crate::linearizability::{count_answers, wrong_answer_breach};
 use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, printable};
@@ -130,8 +130,7 @@ impl PrintedHistory {
         };
 
         let unfiltered = self.remove_allowed_stale_reads(&mut recorded.history, some_may_lag);
-        let Judgement { checked, doubt: mut inconclusive_reason, .. } =
-            recorded.judge(None, Options::default(), &|| false);
+        let Judgement { checked, mut inconclusive_reason, .. } = recorded.judge(None, Options::default(), &|| false);
         // The checker has not seen the removed reads. If any read has returned a value, the history shows something.
         if unfiltered.iter().flatten().any(|operation| value_read(operation).is_some()) {
             inconclusive_reason.take_if(|reason| reason.shows_nothing());
@@ -150,15 +149,15 @@ impl PrintedHistory {
             Verdict::Linearizable => match inconclusive_reason {
                 None => Status::Held,
                 // Random faults can leave a client with few answers, but a run without any shows nothing.
-                Some(Doubt::NoValue | Doubt::OnlyFirstValues | Doubt::NoEffect) => {
-                    Status::Unobserved(Missing::any("read of a written value"))
-                }
+                Some(
+                    InconclusiveReason::NoValue | InconclusiveReason::OnlyFirstValues | InconclusiveReason::NoEffect,
+                ) => Status::Unobserved(Missing::any("read of a written value")),
                 Some(reason) => Status::Unknown(reason.to_string()),
             },
         };
 
         Some(JudgedHistory {
-            ruling: Ruling::new(LINEARIZABILITY, status).after_examining(answers(history)),
+            ruling: Ruling::new(LINEARIZABILITY, status).after_examining(count_answers(history)),
             operations: self.with_event_numbers(unfiltered.as_ref().unwrap_or(&history.operations)),
             failed: self.with_event_numbers(recorded.failed()),
             contradiction,
@@ -185,7 +184,7 @@ impl PrintedHistory {
             None => recorded.place(line),
         };
 
-        let mut breach = wrong_answer(history, counterexample, moment, format_time);
+        let mut breach = wrong_answer_breach(history, counterexample, moment, format_time);
         breach.sentence.extend(self.describe_rejected_write(history, recorded.failed()));
         breach
     }

@@ -60,7 +60,7 @@ impl Leaders {
 
     /// Returns a group that campaigns in vain. Only the user's own rules name groups for certain: a logger's name can be that of its node.
     fn leaderless_group(&self) -> Option<&str> {
-        let names_groups = self.logs.matches().any(|(key, rule, _)| key == "leader" && rule.contains("{group}"));
+        let names_groups = self.logs.rule_usage().any(|(key, rule, _)| key == "leader" && rule.contains("{group}"));
         let led_groups = self.led_groups.as_ref().filter(|_| names_groups)?;
         self.logs.groups_with(Role::Candidate).find(|group| !group.is_empty() && !led_groups.contains(*group))
     }

@@ -174,7 +174,7 @@ impl Majority {
             let sentence =
                 format!("no operation has succeeded for {time}, although {servers} are a connected majority");
             let breach = Breach::new(LIVENESS, self.last_event, sentence);
-            self.breach = Some(breach.kind(BreachKind::Standstill).with(majority));
+            self.breach = Some(breach.kind(BreachKind::Standstill).involving(majority));
         }
     }
 

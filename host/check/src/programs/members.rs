@@ -21,8 +21,7 @@ use std::ops::Range;
 /// The part of a scenario that describes its operator.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
-// RENAME: OperatorSettings
-pub struct Operating {
+pub struct OperatorSettings {
     /// Its machine. The programs there can fail.
     pub machine: Option<NodeId>,
     /// Whether it changes the members, so that nobody else does.
@@ -61,7 +60,7 @@ struct ListMistake {
 /// The requests of the operator, and the answers of the servers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Members {
-    pub(super) operating: Operating,
+    pub(super) operating: OperatorSettings,
     pub(super) roster: Roster,
     pending: Option<PendingChange>,
     /// The kinds of changes that have succeeded in this run.
@@ -182,9 +181,9 @@ impl Members {
         let mut breach = settling
             .breach(CHANGE_COMPLETES, &format!("{problem}{refusals}"))
             .kind(BreachKind::Standstill)
-            .with([node]);
+            .involving([node]);
         for (refuser, reply) in &self.refusals {
-            breach = breach.with([*refuser]).quoting(reply);
+            breach = breach.involving([*refuser]).with_mentions_in(reply);
         }
         breach.into()
     }
@@ -226,7 +225,7 @@ impl Members {
     fn judge_wrong_list(&self, settling: Settling<'_>, members: NodeSet, node: NodeId, mistake: ListMistake) -> Status {
         let ListMistake { number, listed_as } = mistake;
         let machine = NodeId::from(number % NUMBER_STEP);
-        let violation = |problem: &str| settling.breach(MEMBERS_AGREE, problem).by(node).with([machine]).into();
+        let violation = |problem: &str| settling.breach(MEMBERS_AGREE, problem).by(node).involving([machine]).into();
 
         // Find the server that is meant, and its true standing.
         let server = self.roster.server(machine);

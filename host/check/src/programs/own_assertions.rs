@@ -3,7 +3,7 @@
 use super::disks::Disks;
 use super::lines::quote;
 use crate::assertions::{self, Counts, UNREADABLE};
-use crate::excuse::{Excuses, Ground};
+use crate::excuse::{ExcuseReason, Excuses};
 use crate::{Breach, OWN_PROPERTIES, Ruling, Status};
 use raftbox_abi::note::PropertyKind;
 use raftbox_event::{Endpoint, NodeId};
@@ -21,17 +21,20 @@ impl OwnAssertions {
     /// Judges the assertions in a line. Servers also assert that their disk works, so a disk fault can excuse one.
     pub(super) fn printed(&mut self, now: EventRef, node: NodeId, line: &str, disks: &Disks, excuses: &mut Excuses) {
         let program = Endpoint::of_node(node);
-        for assertion in assertions::all_in(line) {
+        for assertion in assertions::parse_all(line) {
             let Some(assertion) = assertion else {
                 self.unreadable.get_or_insert_with(|| format!("{program} {UNREADABLE}: {}", quote(line)));
                 continue;
             };
             assertion.count(&mut self.counts);
             let Some(what) = assertion.violation() else { continue };
-            let ground = disks.excusing_fault(node).map(Ground::Assertion);
+            let ground = disks.excusing_fault(node).map(ExcuseReason::Assertion);
             if !excuses.grant(OWN_PROPERTIES, node, now.number(), ground) && self.first.is_none() {
                 let breach = Breach::new(OWN_PROPERTIES, now, format!("{program} {what}")).by(node);
-                self.first = Some(disks.with_posix_caveat(breach.quoting(&assertion.name).quoting(&assertion.details)));
+                self.first =
+                    Some(disks.with_posix_caveat(
+                        breach.with_mentions_in(&assertion.name).with_mentions_in(&assertion.details),
+                    ));
             }
         }
     }

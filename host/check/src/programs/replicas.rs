@@ -158,7 +158,7 @@ impl Replicas {
                     clues.push(Clue::Confirmed(server, *event));
                 }
             }
-            let breach = Breach::new(STATE_MACHINE_SAFETY, now, sentence).by(node).with([first.node]);
+            let breach = Breach::new(STATE_MACHINE_SAFETY, now, sentence).by(node).involving([first.node]);
             self.divergence = Some(breach.entry(index).clues(&clues));
         }
     }
@@ -270,7 +270,14 @@ impl Replicas {
                 clues.push(Clue::Printed(server, highest.moment.number()));
             }
         }
-        Some(settling.breach(MEMBER_CATCHES_UP, &problem).by(*node).with(only_peer_ahead).entry(*applied).clues(&clues))
+        Some(
+            settling
+                .breach(MEMBER_CATCHES_UP, &problem)
+                .by(*node)
+                .involving(only_peer_ahead)
+                .entry(*applied)
+                .clues(&clues),
+        )
     }
 
     /// Finds two judged peers that reply with different states. A missing reply differs from any other.
@@ -281,10 +288,10 @@ impl Replicas {
         let (first, second) = pairs.find(|(a, b)| self.progress.are_peers(*a, *b) && states.get(a) != states.get(b))?;
 
         let problem = format!("the states differ: {}, and {}", self.describe_state(second), self.describe_state(first));
-        let mut breach = settling.breach(MEMBER_CATCHES_UP, &problem).with([second, first]);
+        let mut breach = settling.breach(MEMBER_CATCHES_UP, &problem).involving([second, first]);
         for node in [second, first] {
             if let Some(reply) = self.abridged_state(node) {
-                breach = breach.quoting(&reply);
+                breach = breach.with_mentions_in(&reply);
             }
         }
         Some(breach)

@@ -4,7 +4,7 @@
 //! not reported twice. It also lists the properties that were off, with the keys that would switch them on.
 
 use super::{ELECTION_SAFETY, JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, Programs};
-use crate::excuse::{Excuses, Ground};
+use crate::excuse::{ExcuseReason, Excuses};
 use crate::facts::JudgedFacts;
 use crate::{Breach, Excuse, Missing, Ruling, Status, add_ruling, state_machine_safety, term_monotonic};
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
@@ -106,28 +106,28 @@ impl Programs {
     }
 
     /// The properties that a cluster of several servers lacks among its `rulings`, each with what switches it on.
-    // RENAME: disabled_properties
-    pub(crate) fn off(&self, rulings: &[Ruling]) -> Vec<(&'static str, String)> {
+    pub(crate) fn disabled_properties(&self, rulings: &[Ruling]) -> Vec<(&'static str, String)> {
         let has_several_servers = self.groups.server_groups.len() > 1;
         let is_off = |property: &str| has_several_servers && rulings.iter().all(|ruling| ruling.property != property);
         let facts = self.judged_facts();
 
         let mut disabled = Vec::new();
         for (property, keys) in OPTIONAL_PROPERTIES {
-            let is_listed_by_facts = facts.off.iter().any(|(listed, _)| *listed == property);
+            let is_listed_by_facts = facts.disabled_rules.iter().any(|(listed, _)| *listed == property);
             if is_off(property) && !is_listed_by_facts {
                 disabled.push((property, self.still_needed_for(property, keys)));
             }
         }
 
-        let is_raft_without_facts = self.leaders.has_roles && facts.rulings.is_empty() && facts.off.is_empty();
+        let is_raft_without_facts =
+            self.leaders.has_roles && facts.rulings.is_empty() && facts.disabled_rules.is_empty();
         for rule in RULES_NEEDING_FACTS {
             if is_raft_without_facts && is_off(rule) {
                 disabled.push((rule, "facts, as in docs/taps.md".into()));
             }
         }
 
-        disabled.extend(facts.off.iter().cloned());
+        disabled.extend(facts.disabled_rules.iter().cloned());
         disabled
     }
 
@@ -194,7 +194,7 @@ impl Programs {
             None => breach.others.clone(),
         };
         for node in suspects.into_iter().map(Endpoint::program) {
-            let reason = self.disks.excusing_fault(node).map(Ground::Lag);
+            let reason = self.disks.excusing_fault(node).map(ExcuseReason::Lag);
             if excuses.grant(MEMBER_CATCHES_UP, node, breach.event, reason) {
                 return Some(node);
             }

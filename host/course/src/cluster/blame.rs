@@ -109,7 +109,7 @@ impl LabCluster {
         let mut lines = Vec::new();
         if let Some(mut last) = self.journal.last_line(id).cloned() {
             // A server that has lost its vote in a restart votes again by the rules, so that step is only the harm.
-            last.line = last.line.showing(rules::OF_STEPS.contains(&rule) && restart.is_none());
+            last.line = last.line.marked_as_violation(rules::OF_STEPS.contains(&rule) && restart.is_none());
             lines.push(last);
         }
         lines.extend(restart.into_iter().chain(suspicious).chain(evidence).cloned());

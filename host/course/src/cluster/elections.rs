@@ -128,8 +128,9 @@ impl LabCluster {
         if !has_won && self.level == Level::Logs && self.numbering.is_confirmed {
             let Proven { value: own, proof } =
                 std::cmp::min_by_key(&handler.acknowledged, &self.server(id).acknowledged, |log| log.value).clone();
-            let ballot = Ballot { term, candidate, theirs: (tip.index, tip.term), own: (own.index, own.term) };
-            self.journal.judge.sighted(self.journal.last_event(), id, Sighting::Votes(ballot));
+            let ballot =
+                Ballot { term, candidate, candidate_last: (tip.index, tip.term), voter_last: (own.index, own.term) };
+            self.journal.judge.observe_sighting(self.journal.last_event(), id, Sighting::Votes(ballot));
             self.fail_if_judge_objects(id, &handler.place, proof.as_slice());
         }
     }

@@ -29,7 +29,7 @@ impl LabCluster {
         };
         self.rules_off.insert(RulesOff::several(rules, why));
         self.level = level;
-        self.journal.judge.promise(level.sight());
+        self.journal.judge.set_sight(level.sight());
     }
 
     /// Reports that one check of logs is off, unless all of them are.

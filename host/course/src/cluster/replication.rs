@@ -395,7 +395,7 @@ impl LabCluster {
                 *match_index = tip.index;
                 // The leader can count it from now on. The watcher sees too late whether it does.
                 let sighting = Sighting::Acknowledged { follower, term, index: tip.index };
-                self.journal.judge.sighted(self.journal.last_event(), leader, sighting);
+                self.journal.judge.observe_sighting(self.journal.last_event(), leader, sighting);
             }
         }
         self.progress.has_acknowledgement = true;

@@ -49,7 +49,7 @@ impl Account {
     /// Reads the events of a run.
     #[must_use]
     pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        Self::store(JudgedRun::of(&plan.load(), events))
+        Self::store(JudgedRun::from_program_run(&plan.load(), events))
     }
 
     /// Adds the server that answered it to the text of each operation.

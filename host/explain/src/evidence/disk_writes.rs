@@ -5,7 +5,7 @@
 
 use super::traffic::within;
 use raftbox_event::{Cause, Effect, Event, EventNumber, FileName, Micros, NAMES_FILE, NodeId, SyncedBytes};
-use raftbox_observe::files::{Change, Files};
+use raftbox_observe::files::{FileChange, Files};
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -40,7 +40,7 @@ struct PendingSync {
 pub(crate) struct DiskWrites {
     writes: Vec<Write>,
     /// The changes that have given each file a path.
-    namings: BTreeMap<FileKey, Vec<Change>>,
+    namings: BTreeMap<FileKey, Vec<FileChange>>,
     /// The new size of a file in each event that sets one.
     pub(crate) truncates: BTreeMap<EventNumber, u64>,
     /// The indexes of the writes that no sync covers yet.
@@ -78,7 +78,7 @@ impl DiskWrites {
                 self.begin_sync(node, scope.file(), sync, moment);
             }
             Event::Effect(effect) if let Some((node, FileName::Given { file, .. })) = FileName::of(&effect) => {
-                self.namings.entry((node, file)).or_default().extend(files.naming(node, file).cloned());
+                self.namings.entry((node, file)).or_default().extend(files.last_path_change(node, file).cloned());
             }
             Event::Effect(Effect::Truncate { len, .. }) => {
                 self.truncates.insert(moment.number(), len);
@@ -105,7 +105,7 @@ impl DiskWrites {
     }
 
     /// Returns the last change before an event that has given a file its path.
-    pub(crate) fn last_naming(&self, node: NodeId, file: u32, before: EventNumber) -> Option<&Change> {
+    pub(crate) fn last_naming(&self, node: NodeId, file: u32, before: EventNumber) -> Option<&FileChange> {
         self.namings.get(&(node, file))?.iter().rfind(|change| change.moment.number() < before)
     }
 

@@ -297,6 +297,6 @@ fn ending(breach: &Breach) -> Line {
         BreachKind::WrongAnswer { .. } => "a client gets a wrong answer".into(),
         _ => abridged(&breach.sentence, LABEL_MAX),
     };
-    let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).showing(false);
+    let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).marked_as_violation(false);
     Line { lane: Some(breach.culprit.map_or(Lane::Clients, Lane::from)), ..line }
 }

@@ -101,7 +101,7 @@ impl<'a> Chain<'a> {
     /// Adds the step of a server that shows the violation.
     pub(super) fn add_violating_step(&mut self, node: NodeId, line: Line) {
         self.blame(Some(node));
-        self.add_first(line.showing(self.is_wrong_step));
+        self.add_first(line.marked_as_violation(self.is_wrong_step));
     }
 
     /// Adds the end of an operation, and its span. `missed_by` is a server that may have missed it.

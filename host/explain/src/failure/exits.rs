@@ -141,7 +141,7 @@ fn loss_named_in_output<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<Even
     for restart in restarts.rev() {
         for (path, words) in &restart.losses {
             if last_lines.iter().any(|line| names_file(&line.text, path)) {
-                return Some(Loss { restart, path, words, change: restart.undone(path).cloned() });
+                return Some(Loss { restart, path, words, change: restart.first_lost_change(path).cloned() });
             }
         }
     }

@@ -8,7 +8,7 @@ use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Write};
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
-use raftbox_observe::files::{Change, ChangeKind, Restart};
+use raftbox_observe::files::{ChangeKind, FileChange, Restart};
 use std::ops::Range;
 
 /// A file that has lost something at a restart, with the change that the crash has interrupted.
@@ -16,7 +16,7 @@ pub(super) struct Loss<'a> {
     pub(super) restart: &'a Restart,
     pub(super) path: &'a str,
     pub(super) words: &'a str,
-    pub(super) change: Option<Change>,
+    pub(super) change: Option<FileChange>,
 }
 
 /// Returns the loss of a write at a restart, if that has taken it away.
@@ -26,7 +26,7 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
     let own = naming(write.file);
     let (path, words) = restart.losses.iter().find(|(path, _)| path == own.map_or(&write.path, |own| &own.path))?;
     // The first change that the crash has undone, and the file that has this path after the restart.
-    let undone = restart.undone(path)?;
+    let undone = restart.first_lost_change(path)?;
     let found = restart.after.iter().find(|file| file.path == *path);
     let is_lost = |(file, bytes): &(u32, Range<u64>)| {
         *file == write.file && bytes.start < write.bytes.end && write.bytes.start < bytes.end
@@ -41,8 +41,8 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
                     .get(&undone.moment.number())
                     .is_some_and(|size| *size < write.bytes.end)
                 && restart.before.iter().any(|before| before.file == found.file && before.size >= found.size);
-            if undone.moment <= write.moment && restart.lost.iter().any(is_lost) {
-                Change { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
+            if undone.moment <= write.moment && restart.lost_ranges.iter().any(is_lost) {
+                FileChange { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
             } else if is_cut {
                 undone.clone()
             } else {
@@ -145,7 +145,7 @@ pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], 
         if restart.node == node {
             let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
             let line = Line::new(change.moment, '·', &text).with_action(action);
-            chain.add_first(if is_wrong { line.showing(true) } else { line });
+            chain.add_first(if is_wrong { line.marked_as_violation(true) } else { line });
         }
     }
     chain.add(chain.stop_lines_before(node, loss.restart.event_number()));

@@ -46,7 +46,7 @@ pub(super) fn losses_read<'a>(chain: &Chain<'a>, node: NodeId) -> Vec<Loss<'a>> 
                     .by_node(node, &(restart.event_number()..life.start))
                     .any(|write| write.path == *path);
             if !is_changed && let Some(rank) = reads.iter().position(|read| meets(read, restart, path)) {
-                found.push((rank, Loss { restart, path, words, change: restart.undone(path).cloned() }));
+                found.push((rank, Loss { restart, path, words, change: restart.first_lost_change(path).cloned() }));
             }
         }
     }

@@ -81,7 +81,7 @@ impl Members {
     /// Returns the version of a server's last start.
     fn version(&self, node: NodeId) -> Option<&str> {
         let (scenario, names) = self.versions.as_ref()?;
-        let own = || scenario.program_at(node, self.boots.get(&node).copied().unwrap_or(1));
+        let own = || scenario.program_index_in_boot(node, self.boots.get(&node).copied().unwrap_or(1));
         names.get(self.roster.server(node).program.map_or_else(own, usize::from)).map(String::as_str)
     }
 

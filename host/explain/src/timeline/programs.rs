@@ -64,7 +64,7 @@ impl Programs {
             is_active: scenario.has_programs(),
             operator: scenario.operator_machine(),
             logs: scenario.logs(),
-            progress: scenario.progress(),
+            progress: scenario.progress_reader(),
             ..Self::default()
         }
     }

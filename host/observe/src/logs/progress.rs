@@ -204,8 +204,7 @@ impl Progress {
 
     /// Returns each rule of the cluster file with its key, and whether a line has matched it.
     #[doc(hidden)]
-    // RENAME: rule_usage
-    pub fn matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
+    pub fn rule_usage(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
         self.rules.iter().map(|rule| (rule.key, rule.pattern.as_str(), rule.has_matched))
     }
 
@@ -340,8 +339,7 @@ impl Progress {
     /// Such a server does not count as lagging, because it may not belong to that group.
     #[doc(hidden)]
     #[must_use]
-    // RENAME: absent_from_groups
-    pub fn absent(&self) -> BTreeSet<(NodeId, &str)> {
+    pub fn absent_from_groups(&self) -> BTreeSet<(NodeId, &str)> {
         let mut absent = BTreeSet::new();
         let in_printed_groups = self.applied.keys().filter(|(group, node)| group != self.configured_group(*node));
         for (group, node) in in_printed_groups {
@@ -417,6 +415,6 @@ mod tests {
         }
         let goal = progress.goal();
         assert_eq!(Vec::from_iter(progress.lags(&goal).map(|lag| (lag.node, lag.has))), [(3, None), (2, Some(4))]);
-        assert_eq!(progress.absent(), [(3, "a")].into());
+        assert_eq!(progress.absent_from_groups(), [(3, "a")].into());
     }
 }

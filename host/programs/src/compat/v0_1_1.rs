@@ -28,7 +28,7 @@ use cluster::{Cluster, Member, Report, Step};
 use log::{Event, Kind};
 use network::Latencies;
 use raftbox_check::history::edn;
-use raftbox_check::history::judgement::{Doubt, Judgement, judge};
+use raftbox_check::history::judgement::{InconclusiveReason, Judgement, judge};
 use raftbox_check::history::linearizability::{Initial, Options, Verdict, explain, in_one_line};
 use raftbox_event::trace::Digest;
 use raftbox_event::units::seconds;
@@ -230,13 +230,15 @@ fn history(events: &[Event]) -> Option<(String, String)> {
         let entry = usize::try_from(place).ok().and_then(|place| entries.get(place.checked_sub(1)?));
         entry.map_or_else(|| recorded.place(place), |event| seconds(event.at / 1_000))
     };
-    let Judgement { checked, doubt, .. } =
+    let Judgement { checked, inconclusive_reason: doubt, .. } =
         judge(&recorded.history, recorded.failed(), &Initial::Unknown, Options::default(), &|| false);
     let what = match (checked.report.verdict, doubt) {
         (Verdict::Not(found), _) => in_one_line(&explain(&recorded.history, &found, place)),
         (Verdict::Unknown(_), _) => "the history needs too much memory to check".into(),
         // Random faults can leave a client with few answers, but a run without any shows nothing.
-        (Verdict::Linearizable, None | Some(Doubt::NoValue | Doubt::OnlyFirstValues)) => return None,
+        (Verdict::Linearizable, None | Some(InconclusiveReason::NoValue | InconclusiveReason::OnlyFirstValues)) => {
+            return None;
+        }
         (Verdict::Linearizable, Some(doubt)) => format!("inconclusive: {doubt}"),
     };
     Some(("linearizability".into(), what))

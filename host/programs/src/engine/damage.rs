@@ -4,7 +4,7 @@
 
 use crate::compat::Quirks;
 use raftbox_event::DiskEncounter;
-use raftbox_sim::world::metadata::{About, ByteRanges, Metadata};
+use raftbox_sim::world::metadata::{ByteRanges, FileMetadata, Metadata};
 use raftbox_sim::world::turn::Turn;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -25,13 +25,14 @@ impl Damage {
     /// Returns `None` if the disk had no fault.
     pub(super) fn of(metadata: &Metadata, quirks: Quirks) -> Option<Self> {
         let sees_repairs = !quirks.repaired_bytes_stay_damaged;
-        let is_doubtful = |about: &About| if sees_repairs { !about.doubtful.is_empty() } else { about.is_suspect };
+        let is_doubtful =
+            |about: &FileMetadata| if sees_repairs { !about.doubtful.is_empty() } else { about.is_suspect };
         let has_wrong_names = metadata.files.values().any(is_doubtful);
         metadata.had_fault.then(|| Self { has_wrong_names, sees_repairs, ..Self::default() })
     }
 
     /// Finds the damage in a file that the program starts with.
-    pub(super) fn add_file(&mut self, file: u32, about: &About, bytes: &[u8]) {
+    pub(super) fn add_file(&mut self, file: u32, about: &FileMetadata, bytes: &[u8]) {
         let places = self.places.entry(file).or_default();
         if about.is_suspect && !self.sees_repairs {
             // The end of the file can be wrong too, and a read at the end finds that.
@@ -53,7 +54,7 @@ impl Damage {
     }
 
     pub(super) fn read(&mut self, turn: &mut Turn, file: u32, bytes: &Range<u64>) {
-        if self.places.get(&file).is_some_and(|places| places.within(bytes) > 0) {
+        if self.places.get(&file).is_some_and(|places| places.overlap_len(bytes) > 0) {
             self.record(turn);
         }
     }

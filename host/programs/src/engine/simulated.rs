@@ -120,7 +120,7 @@ impl SimulatedMachine {
         kernel: &mut Kernel,
     ) -> Self {
         let Kernel { files, clock, quirks, facts, schedule, unusual, .. } = kernel;
-        let boot_number = turn.boot();
+        let boot_number = turn.boot_number();
         let storage = Storage::open(&mut turn, files, rules, *quirks);
 
         // Some seeds cut TCP streams into small segments, so that a message arrives in parts.
@@ -174,7 +174,7 @@ impl SimulatedMachine {
     /// Sets the date of the clock, and returns the time at which the turn starts.
     fn adopt_simulator_time(&mut self, clock: &mut Clock) -> Nanos {
         // A fault can make the date jump. The steady clock never does.
-        let steady = self.turn().steady();
+        let steady = self.turn().monotonic_now();
         let date = self.turn().now();
         let micros_ahead = i64::try_from(i128::from(date) - i128::from(steady)).unwrap_or_default();
         clock.skew = Skew::of_date(micros_ahead.saturating_mul(NANOS_PER_MICRO).saturating_add(self.date_offset));
@@ -255,7 +255,7 @@ impl SimulatedMachine {
                 tcp::ConnectionEvent::Failed(_) => Connection::Reset,
             };
             if let Some(to) = self.addresses.machine_at(peer) {
-                self.turn().connection(to, port, change)?;
+                self.turn().record_connection(to, port, change)?;
             }
         }
         Ok(())
@@ -282,7 +282,7 @@ impl SimulatedMachine {
             facts::in_line_of_0_1_5(line)
         };
         match fact {
-            Some(fact) if self.reads_facts => self.turn().fact(fact.as_bytes()),
+            Some(fact) if self.reads_facts => self.turn().note_fact(fact.as_bytes()),
             _ => self.turn().print(line)?,
         }
         Ok(())
@@ -346,7 +346,7 @@ impl Machine for SimulatedMachine {
     }
 
     fn record_fact(&mut self, text: &str) {
-        self.turn().fact(text.as_bytes());
+        self.turn().note_fact(text.as_bytes());
     }
 
     fn note_read(&mut self, files: &Files, inode: InodeId, bytes: Range<u64>) {
@@ -423,7 +423,7 @@ impl Machine for SimulatedMachine {
     }
 
     fn failpoint_fires(&mut self, site: u32) -> bool {
-        self.turn().fires(site)
+        self.turn().failpoint_fires(site)
     }
 
     fn take_signal(&mut self) -> Option<Signal> {

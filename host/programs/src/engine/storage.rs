@@ -96,13 +96,14 @@ impl Storage {
         if !rules.stale_cache {
             turn.retry_failed_writes(&|_, _| true);
         }
-        turn.save_whole_pages(!quirks.saves_partial_pages);
-        turn.forget_overwritten(!quirks.overwritten_writes_survive);
+        turn.set_saves_whole_pages(!quirks.saves_partial_pages);
+        turn.set_forgets_overwritten(!quirks.overwritten_writes_survive);
 
         // Restore the names. New lines will reuse the numbers of lost ones, so drop the modes that are stored for
         // those.
-        let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), &turn.metadata().rights, files, START);
-        turn.metadata().rights.split_off(&journal.next_line());
+        let journal =
+            Journal::read(turn.boot_number(), &turn.read_file(NAMES_FILE), &turn.metadata().permissions, files, START);
+        turn.metadata().permissions.split_off(&journal.next_line());
 
         // An earlier program on this machine can have left changes that are not durable. They count as change 1.
         let has_unsynced = turn.has_unsynced();
@@ -282,7 +283,7 @@ impl Storage {
         let cut_off = len..size;
         let added = size.min(len)..len;
         let holes = holes_mut(turn, file);
-        self.used_bytes -= size.saturating_sub(len) - holes.within(&cut_off);
+        self.used_bytes -= size.saturating_sub(len) - holes.overlap_len(&cut_off);
         holes.remove(&cut_off);
         holes.push(added);
         Ok(())
@@ -298,7 +299,8 @@ impl Storage {
     ) -> SyscallResult {
         let size = files.size(inode);
         let grows = bytes.end > size;
-        let is_allocated = !grows && files.disk_file(inode).is_none_or(|file| holes_mut(turn, file).within(bytes) == 0);
+        let is_allocated =
+            !grows && files.disk_file(inode).is_none_or(|file| holes_mut(turn, file).overlap_len(bytes) == 0);
         if is_allocated {
             return Ok(());
         }
@@ -348,7 +350,7 @@ impl Storage {
             // the new data.
             self.count_change(inode);
             if !self.quirks.no_path_notes {
-                turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
+                turn.note_file_name(&FileName::Given { file, size: files.size(inode), path: &path });
             }
             self.append_to_journal(turn, &DirectoryChange::File(path, file))?;
         }
@@ -376,7 +378,7 @@ impl Storage {
     /// For example, 80..130 in a file of 100 bytes with a hole at 50..90 needs 10 + 30 bytes.
     fn space_needed(&self, holes: &ByteRanges, size: u64, bytes: &Range<u64>) -> u64 {
         let start = if self.quirks.holes_take_space { size } else { bytes.start.max(size) };
-        holes.within(bytes) + bytes.end.saturating_sub(start)
+        holes.overlap_len(bytes) + bytes.end.saturating_sub(start)
     }
 
     /// Counts the space for `bytes` as used. A gap between the end of the file and those bytes becomes a hole.
@@ -396,7 +398,7 @@ impl Storage {
             }
             self.removed_files.insert(file, self.last_change);
 
-            let allocated = size - holes_mut(turn, file).within(&(0..size));
+            let allocated = size - holes_mut(turn, file).overlap_len(&(0..size));
             self.used_bytes = self.used_bytes.checked_sub(allocated).expect("each byte of a file was counted");
             if allocated > 0 && self.poll_full_disk_fault(turn) {
                 self.regained_bytes += allocated;
@@ -478,7 +480,7 @@ impl Storage {
                 // A crash can take a new file away together with its mode, but cannot leave it without that mode. So
                 // the mode also overrides the earlier lines, in case this line is lost.
                 Some(creation) => {
-                    turn.metadata().rights.extend(creation.mode_lines.iter().map(|earlier| (*earlier, *mode)));
+                    turn.metadata().permissions.extend(creation.mode_lines.iter().map(|earlier| (*earlier, *mode)));
                     creation.mode_lines.push(line);
                 }
                 None => is_chmod_of_durable_inode = true,
@@ -579,7 +581,7 @@ fn load_files(turn: &mut Turn, files: &mut Files, mut damage: Option<&mut Damage
 
         // A crash can leave the file shorter than it was.
         metadata.holes.remove(&(size..u64::MAX));
-        used_bytes += size - metadata.holes.within(&(0..size));
+        used_bytes += size - metadata.holes.overlap_len(&(0..size));
         if let Some(mtime) = metadata.modified {
             files.set_mtime(inode, Nanos::new(mtime));
         }
@@ -599,7 +601,7 @@ fn restore_folder_times(turn: &mut Turn, files: &mut Files) {
 fn note_found_paths(turn: &mut Turn, files: &Files) {
     for (path, inode) in files.paths_below(ROOT, "") {
         if let Some(file) = files.disk_file(inode) {
-            turn.name_file(&FileName::Found { file, size: files.size(inode), path: &path });
+            turn.note_file_name(&FileName::Found { file, size: files.size(inode), path: &path });
         }
     }
 }
@@ -607,7 +609,7 @@ fn note_found_paths(turn: &mut Turn, files: &Files) {
 /// Records the paths that disk files lose and get by a change.
 fn note_changed_paths(turn: &mut Turn, files: &mut Files, change: &DirectoryChange) {
     if let DirectoryChange::Move(path, _) | DirectoryChange::Remove(path, false) = change {
-        turn.name_file(&FileName::Removed { path });
+        turn.note_file_name(&FileName::Removed { path });
     }
 
     // A renamed folder gives a new path to each file below it.
@@ -617,7 +619,7 @@ fn note_changed_paths(turn: &mut Turn, files: &mut Files, change: &DirectoryChan
     let Ok(inode) = files.resolve_absolute(new).and_then(|resolved| resolved.inode()) else { return };
     for (path, inode) in files.paths_below(inode, new) {
         if let Some(file) = files.disk_file(inode) {
-            turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
+            turn.note_file_name(&FileName::Given { file, size: files.size(inode), path: &path });
         }
     }
 }

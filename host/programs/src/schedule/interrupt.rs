@@ -64,14 +64,11 @@ pub struct Plan {
     /// The interruptions, if the seed does not choose them.
     pub choice: Option<Choice>,
     /// Whether the report lists the interruptions.
-    // RENAME: lists_points
-    pub lists: bool,
+    pub lists_points: bool,
     /// Whether the report has a *story*: the steps of the goroutines around each interruption.
-    // RENAME: records_story
-    pub tells: bool,
+    pub records_story: bool,
     /// Whether the calls of Rust on files and sockets are points.
-    // RENAME: has_io_points
-    pub at_calls: bool,
+    pub has_io_points: bool,
 }
 
 /// The interruptions of a run.
@@ -197,7 +194,7 @@ impl Interrupter {
             seed,
             rng: RandomStream::new(seed, Purpose::Interrupt),
             listed_points,
-            has_io_points: plan.at_calls,
+            has_io_points: plan.has_io_points,
             is_muted: false,
             point_count: 0,
             tasks: Table::default(),
@@ -211,8 +208,8 @@ impl Interrupter {
             last_accesses: Table::default(),
             objects_at_gc: Vec::new(),
             records_coverage: true,
-            records_points: plan.lists,
-            story: if plan.tells { Some(Story::default()) } else { None },
+            records_points: plan.lists_points,
+            story: if plan.records_story { Some(Story::default()) } else { None },
             report: Report::default(),
         }
     }
@@ -478,7 +475,7 @@ mod tests {
 
     /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
-        let plan = Plan { choice: choice.parse().ok(), lists: true, ..Plan::default() };
+        let plan = Plan { choice: choice.parse().ok(), lists_points: true, ..Plan::default() };
         let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), Nanos::ZERO, seed);
         for site in 1..=40 {
             let point = Point {

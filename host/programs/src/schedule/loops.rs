@@ -159,7 +159,7 @@ mod tests {
             let of = |millions, work| paused(Schedule::USUAL, millions, work, timer, true);
             assert_eq!([of(20_000, 50_000), of(22_000, 50_000), of(210_000, 1_000_000)], [0, 2_000, 1_000]);
         }
-        assert_eq!(paused(Schedule::of_cluster(0), 6_000, 50_000, 0, true), 2_000);
+        assert_eq!(paused(Schedule::for_cluster(0), 6_000, 50_000, 0, true), 2_000);
         assert_eq!(paused(Schedule { loop_pause: 0, ..Schedule::USUAL }, 22_000, 50_000, 0, true), 0);
     }
 

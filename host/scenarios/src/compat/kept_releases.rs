@@ -156,8 +156,7 @@ pub fn with_guest(first: [u8; 4]) -> Option<&'static Release> {
 
 /// The earlier release whose guests made a run, if there is one.
 #[must_use]
-// RENAME: release_of_run
-pub fn of(header: &Header) -> Option<&'static Release> {
+pub fn release_of_run(header: &Header) -> Option<&'static Release> {
     let guest = header.guests.first()?;
     earlier().find(|release| release.texts().guests.iter().any(|(_, sha256)| sha256 == guest))
 }

@@ -24,7 +24,7 @@ pub use focus::Focus;
 
 use crate::compat::stored;
 use crate::fact::{Fact, Facts};
-use crate::{Mistake, whole};
+use crate::{Mistake, full_name};
 use raftbox_check::Verdict;
 use raftbox_event::units::Span;
 use serde::Deserialize;
@@ -174,13 +174,13 @@ impl Lesson {
     /// The name of the scenario or variant whose run a step shows, for the lesson with this name.
     #[must_use]
     pub fn scenario(&self, step: &Shown, lesson: &str) -> String {
-        self.variant(step).map_or_else(|| lesson.to_owned(), |variant| whole(lesson, variant))
+        self.variant(step).map_or_else(|| lesson.to_owned(), |variant| full_name(lesson, variant))
     }
 }
 
 /// The name of a scenario, or of its variant.
 fn of(lesson: &str, variant: Option<&String>) -> String {
-    variant.map_or_else(|| lesson.to_owned(), |variant| whole(lesson, variant))
+    variant.map_or_else(|| lesson.to_owned(), |variant| full_name(lesson, variant))
 }
 
 impl Goal {

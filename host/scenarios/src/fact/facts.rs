@@ -197,7 +197,7 @@ impl Facts {
         let Some(logs) = self.logs.as_ref().filter(|_| !cfg!(target_family = "wasm")) else { return false };
         matches!(quantity, Quantity::Node(OfNode::Commit, _))
             && !self.notes.has(kind::COMMIT)
-            && logs.matches().all(|(key, ..)| key != "commit")
+            && logs.rule_usage().all(|(key, ..)| key != "commit")
     }
 
     /// Converts a log index to the one that facts use. With `only_requested`, that counts only the entries of clients.

@@ -1,6 +1,6 @@
 //! The quantities of a run, and their values.
 
-use crate::mistake::{nearest, unknown};
+use crate::mistake::{describe_unknown, nearest};
 use crate::names::Name;
 use raftbox_event::units::Span;
 use raftbox_event::{ClientId, Endpoint, NodeId};
@@ -186,9 +186,9 @@ impl Quantity {
                 _ => Err(format!("{text:?} is not a node such as S1, or nobody")),
             },
             Self::Node(OfNode::Role, _) if ROLES.contains(&text) => Ok(Value::Text(text.into())),
-            Self::Node(OfNode::Role, _) => Err(unknown("role", text, ROLES)),
+            Self::Node(OfNode::Role, _) => Err(describe_unknown("role", text, ROLES)),
             Self::Node(OfNode::Membership, _) if MEMBERSHIPS.contains(&text) => Ok(Value::Text(text.into())),
-            Self::Node(OfNode::Membership, _) => Err(unknown("membership", text, MEMBERSHIPS)),
+            Self::Node(OfNode::Membership, _) => Err(describe_unknown("membership", text, MEMBERSHIPS)),
             Self::Answer(_) => Ok(Value::Text(text.into())),
             Self::Leaderless => text.parse().map(Value::Time).map_err(|what| format!("the time {what}")),
             _ => text.parse().map(Value::Number).map_err(|_| format!("{text:?} is not a number")),

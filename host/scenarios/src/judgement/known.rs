@@ -1,7 +1,7 @@
 //! The failures that a file accepts, so that a search fails only on new ones.
 
 use super::pasted;
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use raftbox_check::{Breach, Ruling};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -43,7 +43,7 @@ impl Known {
             } else {
                 continue;
             };
-            return wrong(format!("known.{place}"), format!("{property:?} {what}"));
+            return wrong_key(format!("known.{place}"), format!("{property:?} {what}"));
         }
         Ok(())
     }

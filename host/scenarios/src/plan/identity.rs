@@ -17,7 +17,7 @@ pub(super) fn of(header: &Header) -> Header {
         text.clear();
     }
     scenario.expect = None;
-    scenario.program_tables().for_each(Program::remove_sources);
+    scenario.top_level_programs_mut().for_each(Program::remove_sources);
     let versions = scenario.version.iter_mut().map(|version| &mut version.set);
     versions.chain([&mut scenario.node]).flat_map(|settings| settings.values_mut()).for_each(normalize);
     scenario.draw.values_mut().flatten().for_each(normalize);
@@ -119,9 +119,9 @@ mod tests {
         let identities = [1, 2, 3, 4, 5].map(|format| header.identity(format));
         for (format, identity) in (1..).zip(&identities) {
             assert_eq!(header.format_of(identity), format);
-            assert_eq!(Header::of_identity(identity).unwrap().bytes(), header.bytes(), "format {format}");
+            assert_eq!(Header::from_identity(identity).unwrap().bytes(), header.bytes(), "format {format}");
         }
-        assert_eq!(Header::of_identity(b"{\"rules\":3,}"), None);
+        assert_eq!(Header::from_identity(b"{\"rules\":3,}"), None);
     }
 
     #[test]

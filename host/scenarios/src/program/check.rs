@@ -9,7 +9,7 @@
 //! their table, or "" for the table itself. Their caller puts the table in front, as in `client.other.0.port`.
 
 use super::{BUILT_IN_RULES_KEY, Program, ProgramKey};
-use crate::mistake::{Checked, nearest, unknown, wrong};
+use crate::mistake::{Checked, describe_unknown, nearest, wrong_key};
 use crate::step::Name;
 use crate::{CLIENTS_MAX, FaultKind, FaultTrait, Scenario, schedule};
 use raftbox_event::Endpoint;
@@ -31,7 +31,7 @@ const REGISTERS_MAX: u32 = 32;
 
 /// Returns the mistake that only `owner`, such as "a server", can have this key.
 pub(super) fn misplaced_key(key: &str, owner: &str) -> Checked {
-    wrong(key, format!("only {owner} has `{key}`"))
+    wrong_key(key, format!("only {owner} has `{key}`"))
 }
 
 /// Refuses keys that only `owner` can have. Each key comes with whether the table has it.
@@ -72,7 +72,7 @@ pub(super) fn check_names(key: &str, names: &[Name], machines: Machines) -> Chec
         1 => format!("the only {noun} is {letter}1"),
         _ => format!("the {noun}s are {letter}1 to {letter}{count}"),
     };
-    wrong(key, format!("there is no {noun} {name}; {available}"))
+    wrong_key(key, format!("there is no {noun} {name}; {available}"))
 }
 
 impl Scenario {
@@ -83,7 +83,7 @@ impl Scenario {
             Some(near) => format!("unknown key `{key}`; did you mean {near}?"),
             None => format!("a cluster of programs has no key `{key}`; it has {}", TOP_LEVEL_KEYS.join(", ")),
         };
-        wrong(key, what)
+        wrong_key(key, what)
     }
 
     /// Checks the tables of all programs, the operator, and the settings that programs get.
@@ -97,10 +97,10 @@ impl Scenario {
         }
 
         for (table, program) in self.programs() {
-            program.check(table, self).map_err(|mistake| mistake.within(table))?;
+            program.check(table, self).map_err(|mistake| mistake.in_table(table))?;
         }
         if let Some(client) = &self.client {
-            client.check_shared_keys().map_err(|mistake| mistake.within(ProgramKey::Client))?;
+            client.check_shared_keys().map_err(|mistake| mistake.in_table(ProgramKey::Client))?;
         }
         #[cfg(not(target_family = "wasm"))]
         self.check_operator()?;
@@ -113,13 +113,13 @@ impl Scenario {
     fn refuse_keys_that_need_programs(&self) -> Checked {
         let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
         if self.client.is_some() {
-            wrong("client", what)
+            wrong_key("client", what)
         } else if self.setup.is_some() {
-            wrong("setup", what)
+            wrong_key("setup", what)
         } else if self.operator.is_some() {
-            wrong("operator", what)
+            wrong_key("operator", what)
         } else if self.learners.is_some() {
-            wrong("learners", "only programs have `learners`; use the step \"members\"")
+            wrong_key("learners", "only programs have `learners`; use the step \"members\"")
         } else {
             Ok(())
         }
@@ -128,12 +128,12 @@ impl Scenario {
     /// Checks that a setting of `[node]` or `[draw]` has a use: it steers the schedule of threads, or fills a
     /// placeholder.
     fn check_program_setting(&self, table: &str, key: &str) -> Checked {
-        if schedule::KEYS.contains(&key) || self.passes_on(key) {
+        if schedule::KEYS.contains(&key) || self.has_placeholder_for(key) {
             return Ok(());
         }
         let built_in = schedule::KEYS.join(", ");
         let custom = format!("and those that `args`, `env` or `files` name as {{{key}}}");
-        wrong(format!("{table}.{key}"), format!("programs have no setting `{key}`; they have {built_in}, {custom}"))
+        wrong_key(format!("{table}.{key}"), format!("programs have no setting `{key}`; they have {built_in}, {custom}"))
     }
 
     /// Checks that no table `[[client.other]]` names the machine of `[setup]`, which is numbered like one more client.
@@ -142,7 +142,7 @@ impl Scenario {
         let clients = Machines::Clients(self.client_programs());
         for (table, program) in self.programs() {
             if table.top_level() == ProgramKey::Client {
-                check_names("nodes", &program.nodes, clients).map_err(|mistake| mistake.within(table))?;
+                check_names("nodes", &program.nodes, clients).map_err(|mistake| mistake.in_table(table))?;
             }
         }
         Ok(())
@@ -185,7 +185,7 @@ impl Program {
             let protocol = if sends_requests { "`protocol`, " } else { "" };
             let what =
                 format!("{header} needs one of {protocol}`go`, `go_test`, `rust` and `wasm`: the program to run");
-            return wrong("", what);
+            return wrong_key("", what);
         }
         Ok(())
     }
@@ -194,7 +194,7 @@ impl Program {
     fn refuse_misplaced_keys(&self, table: ProgramKey) -> Checked {
         // The keys that assign programs to machines.
         if !self.nodes.is_empty() && table == ProgramKey::Setup {
-            return wrong("nodes", "[setup] runs on a machine of its own, and has no `nodes`");
+            return wrong_key("nodes", "[setup] runs on a machine of its own, and has no `nodes`");
         }
         if !self.nodes.is_empty() && !table.is_other() {
             return misplaced_key("nodes", &header_of_others(table));
@@ -247,7 +247,7 @@ impl Program {
         if table.is_other() && self.nodes.is_empty() && !self.upgrade {
             let header = header_of_others(table);
             let example = if table.is_server() { "S3" } else { "C2" };
-            return wrong("", format!("{header} needs `nodes`: those that run it, for example [\"{example}\"]"));
+            return wrong_key("", format!("{header} needs `nodes`: those that run it, for example [\"{example}\"]"));
         }
 
         let machines = if table.is_server() {
@@ -258,7 +258,7 @@ impl Program {
         check_names("nodes", &self.nodes, machines)?;
 
         if self.boot == Some(0) {
-            return wrong("boot", "boot is 0; the first boot is 1");
+            return wrong_key("boot", "boot is 0; the first boot is 1");
         }
         Ok(())
     }
@@ -275,18 +275,18 @@ impl Program {
             if let Some(number) = number
                 && !(1..=max).contains(&number)
             {
-                return wrong(key, format!("{key} is {number}; expected 1 to {max}"));
+                return wrong_key(key, format!("{key} is {number}; expected 1 to {max}"));
             }
         }
 
         // A program can be spared only the faults of its machine. Those of the network hit all servers.
-        let machine_faults = Vec::from_iter(FaultKind::with(FaultTrait::Machine).map(FaultKind::word));
+        let machine_faults = Vec::from_iter(FaultKind::all_with(FaultTrait::Machine).map(FaultKind::key));
         if let Some(kind) = self.without.iter().find(|kind| !machine_faults.contains(&kind.as_str())) {
-            return wrong("without", unknown("machine fault", kind, &machine_faults));
+            return wrong_key("without", describe_unknown("machine fault", kind, &machine_faults));
         }
 
         if let Some(path) = self.files.keys().find(|path| !path.starts_with('/')) {
-            return wrong(
+            return wrong_key(
                 "files",
                 format!("{path:?} is the path in the program; expected an absolute one, for example \"/etc/app.toml\""),
             );
@@ -298,7 +298,7 @@ impl Program {
     /// `leader = "became leader at term {term}"`.
     fn check_log_rules(&self) -> Checked {
         for (key, rule) in &self.log {
-            self.check_log_rule(key, rule).or_else(|what| wrong(format!("log.{key}"), what))?;
+            self.check_log_rule(key, rule).or_else(|what| wrong_key(format!("log.{key}"), what))?;
         }
         Ok(())
     }
@@ -313,11 +313,11 @@ impl Program {
         }
 
         if let Some(name) = placeholder_names(rule).find(|name| !LOG_PLACEHOLDERS.contains(name)) {
-            return Err(unknown("placeholder", name, &LOG_PLACEHOLDERS));
+            return Err(describe_unknown("placeholder", name, &LOG_PLACEHOLDERS));
         }
         let known_keys = [&logs::KEYS.map(|(key, _)| key)[..], &logs::progress::ALL_KEYS].concat();
         if !known_keys.contains(&key) {
-            return Err(unknown("rule", key, &known_keys));
+            return Err(describe_unknown("rule", key, &known_keys));
         }
         if rule.trim_matches([' ', '*']).is_empty() {
             return Err(format!("{key} would match every line"));

@@ -21,7 +21,7 @@ use super::check::{Machines, check_names, misplaced_key, refuse_keys_of};
 use super::{Program, ProgramKey};
 use crate::Scenario;
 use crate::keyword::keywords;
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use Protocol::{Etcd, Http, Redis};
 use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
@@ -100,8 +100,8 @@ impl Scenario {
     /// must still open.
     pub(crate) fn check_texts(&self) -> Checked {
         for (table, program) in self.programs() {
-            program.check_placeholders(self).map_err(|mistake| mistake.within(table))?;
-            program.check_reply_markers().map_err(|mistake| mistake.within(table))?;
+            program.check_placeholders(self).map_err(|mistake| mistake.in_table(table))?;
+            program.check_reply_markers().map_err(|mistake| mistake.in_table(table))?;
         }
         Ok(())
     }
@@ -140,7 +140,7 @@ impl Program {
                 } else {
                     continue;
                 };
-                return wrong(format!("{key}.{index}"), format!("{text:?} {what}"));
+                return wrong_key(format!("{key}.{index}"), format!("{text:?} {what}"));
             }
         }
         Ok(())
@@ -172,13 +172,13 @@ impl Program {
 
         check_names("servers", &self.servers, Machines::Servers(scenario.nodes))?;
         if self.timeout == Some(Span(0)) {
-            return wrong("timeout", "timeout is 0s; expected a longer time");
+            return wrong_key("timeout", "timeout is 0s; expected a longer time");
         }
         if let Some(request) = &self.request
             && self.protocol != Some(Redis)
             && !has_path(request)
         {
-            return wrong("request", "expected a method and a path, for example \"POST /init\"");
+            return wrong_key("request", "expected a method and a path, for example \"POST /init\"");
         }
 
         let workload = scenario.client.as_ref().and_then(|client| client.workload);
@@ -209,13 +209,13 @@ impl Program {
                 return misplaced_key(key, "a client for http or redis");
             }
             if has_several_registers && !request.contains("{key}") {
-                return wrong(key, format!("{key} lacks {{key}}; for a single value, set keys = 1"));
+                return wrong_key(key, format!("{key} lacks {{key}}; for a single value, set keys = 1"));
             }
             if let Some(placeholder) = needed_placeholders.iter().find(|needed| !request.contains(**needed)) {
-                return wrong(key, format!("{key} lacks {placeholder}"));
+                return wrong_key(key, format!("{key} lacks {placeholder}"));
             }
             if self.protocol == Some(Http) && !has_path(request) {
-                return wrong(
+                return wrong_key(
                     key,
                     format!("{key} is {request:?}; expected a method and a path, for example \"GET /kv/{{key}}\""),
                 );
@@ -268,13 +268,16 @@ impl Program {
         for (name, value) in &self.headers {
             let is_valid_name = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
             if !is_valid_name || value.contains(['\r', '\n']) {
-                return wrong("headers", format!("{name:?} = {value:?} is no header; expected a word and one line"));
+                return wrong_key(
+                    "headers",
+                    format!("{name:?} = {value:?} is no header; expected a word and one line"),
+                );
             }
         }
         if let Some(padding) = self.padding
             && padding.0 > PADDING_MAX
         {
-            return wrong("padding", format!("padding is {padding}; expected at most 256KiB"));
+            return wrong_key("padding", format!("padding is {padding}; expected at most 256KiB"));
         }
         Ok(())
     }
@@ -283,7 +286,7 @@ impl Program {
     fn check_workload(&self, built_in: &Self) -> Checked {
         let workload = self.workload.unwrap_or_default();
         if self.release.is_some() && workload != Workload::Lock {
-            return wrong("release", "only a lock has `release`");
+            return wrong_key("release", "only a lock has `release`");
         }
 
         // Registers have default requests, and the workload `none` needs none.
@@ -291,18 +294,18 @@ impl Program {
             return Ok(());
         }
         if built_in.protocol == Some(Etcd) {
-            return wrong("workload", "the client for etcd uses registers");
+            return wrong_key("workload", "the client for etcd uses registers");
         }
         if built_in.cas.is_some() {
-            return wrong("cas", "only registers have `cas`");
+            return wrong_key("cas", "only registers have `cas`");
         }
 
         if workload == Workload::Lock {
             if built_in.write.is_none() || self.release.is_none() {
-                return wrong("workload", "a lock needs the requests `write`, which acquires it, and `release`");
+                return wrong_key("workload", "a lock needs the requests `write`, which acquires it, and `release`");
             }
         } else if built_in.write.is_none() || built_in.read.is_none() {
-            return wrong(
+            return wrong_key(
                 "workload",
                 format!("a {workload} needs the requests `write`, which adds {{value}}, and `read`"),
             );
@@ -313,7 +316,7 @@ impl Program {
     /// Checks the requests `admin`, `state` and `release`. `built_in` is the first table with a `protocol`.
     fn check_shared_requests(&self, built_in: &Self) -> Checked {
         if let Some(Admin { every, .. }) = self.admin.iter().find(|admin| admin.every < ADMIN_INTERVAL_MIN) {
-            return wrong("admin", format!("every is {every}; expected at least 10ms"));
+            return wrong_key("admin", format!("every is {every}; expected at least 10ms"));
         }
 
         let admin = self.admin.iter().map(|admin| ("admin", &admin.request));
@@ -325,7 +328,7 @@ impl Program {
                 _ => has_path(request),
             };
             if !is_valid {
-                return wrong(key, format!("{request:?} is no request; expected for example \"POST /compact\""));
+                return wrong_key(key, format!("{request:?} is no request; expected for example \"POST /compact\""));
             }
         }
         Ok(())

@@ -16,7 +16,7 @@ use super::BUILT_IN_RULES_KEY;
 use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
-use raftbox_check::programs::{Clients, Operating, Programs, Starts};
+use raftbox_check::programs::{Clients, OperatorSettings, Programs, Starts};
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::logs::progress::{self, Progress};
 use raftbox_observe::logs::{self, Logs};
@@ -50,7 +50,7 @@ impl Plan {
             .with_clients(scenario.client_checks())
             .with_operator(scenario.operator_checks())
             .with_stale_reads(middle_of_pause)
-            .with_replicas(scenario.progress(), majority_timeout)
+            .with_replicas(scenario.progress_reader(), majority_timeout)
             .with_excuses(scenario.has_excuses())
     }
 }
@@ -102,8 +102,7 @@ impl Scenario {
 
     /// Returns a reader for the progress of the servers, such as their committed and applied entries.
     #[must_use]
-    // RENAME: progress_reader
-    pub fn progress(&self) -> Progress {
+    pub fn progress_reader(&self) -> Progress {
         let mut rules = Vec::new();
         for (_, program) in self.programs() {
             for key in progress::ALL_KEYS {
@@ -142,10 +141,10 @@ impl Scenario {
     }
 
     /// Describes the operator, which sends the requests that change the members, to the checkers.
-    fn operator_checks(&self) -> Operating {
-        Operating {
+    fn operator_checks(&self) -> OperatorSettings {
+        OperatorSettings {
             machine: self.operator_machine(),
-            changes_members: self.is_operated(),
+            changes_members: self.operator_changes_members(),
             group: self.main_group(),
             has_lists: self.operator.as_ref().is_some_and(|operator| operator.list.is_some()),
         }
@@ -164,7 +163,7 @@ impl Scenario {
 
     /// Whether events show each fault. No event shows that a message or a sync waits.
     fn events_show_all_faults(&self) -> bool {
-        let mut hidden_kinds = FaultKind::with(FaultTrait::Delay).chain([FaultKind::Stall]);
+        let mut hidden_kinds = FaultKind::all_with(FaultTrait::Delay).chain([FaultKind::Stall]);
         let has_hidden_fault = hidden_kinds.any(|kind| self.faults.has(kind));
 
         let is_hidden = |act: &Act| matches!(act, Act::Hold(_) | Act::Delay(..) | Act::Stall(_) | Act::Disk(..));
@@ -206,7 +205,7 @@ mod tests {
     fn only_the_key_state_makes_servers_report_their_progress() {
         let members = |key: &str| {
             let text = format!("nodes = 2\nprogram.go = '.'\n[client]\nprotocol = 'http'\n{key}");
-            Scenario::read("a", &text, None).unwrap().progress().members().to_vec()
+            Scenario::read("a", &text, None).unwrap().progress_reader().members().to_vec()
         };
         assert_eq!(members("state = 'GET /state'"), [1, 2]);
         assert!(members("headers.state = 'Ohio'").is_empty());

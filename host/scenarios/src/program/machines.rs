@@ -95,8 +95,7 @@ impl Scenario {
 
     /// Returns the index of the program that a machine runs in a boot, unless the operator has chosen another one.
     #[must_use]
-    // RENAME: program_index_in_boot
-    pub fn program_at(&self, node: NodeId, boot: u32) -> usize {
+    pub fn program_index_in_boot(&self, node: NodeId, boot: u32) -> usize {
         let latest = self.programs_of(node).into_iter().rfind(|(first_boot, _)| *first_boot <= boot);
         latest.map_or(SERVER_PROGRAM, |(_, index)| index)
     }
@@ -116,7 +115,7 @@ impl Scenario {
         // The operator changes only the Raft group of `[program]`. A server that it adds runs `[program]`.
         let is_in_main_group = is_server(node) && programs.iter().all(|program| program.group.is_none());
         if is_in_main_group {
-            if self.operator.as_ref().is_some_and(Operator::adds) {
+            if self.operator.as_ref().is_some_and(Operator::adds_servers) {
                 programs.extend(by_index(SERVER_PROGRAM));
             }
             programs.extend(self.upgrade_program().and_then(by_index));
@@ -126,7 +125,7 @@ impl Scenario {
 
     /// Whether a server never has this kind of random fault, because a program that it can run lists it in `without`.
     pub fn spares(&self, node: NodeId, kind: FaultKind) -> bool {
-        let excludes_kind = |program: &Program| program.without.iter().any(|key| key == kind.word());
+        let excludes_kind = |program: &Program| program.without.iter().any(|key| key == kind.key());
         self.has_programs() && self.possible_programs(node).any(excludes_kind)
     }
 

@@ -33,8 +33,7 @@ use std::collections::BTreeMap;
 use std::ops::Not;
 
 /// The time for which the built-in client and the operator wait for a reply, unless the file has one.
-// RENAME: DEFAULT_REPLY_TIMEOUT
-pub const TIMEOUT: Span = Span(1_500_000);
+pub const DEFAULT_REPLY_TIMEOUT: Span = Span(1_500_000);
 
 /// The requests or commands that change the members, and the start of a joining server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,8 +151,7 @@ impl Operator {
 
     /// Whether it can add a server in some way.
     #[must_use]
-    // RENAME: adds_servers
-    pub fn adds(&self) -> bool {
+    pub fn adds_servers(&self) -> bool {
         self.can(Change::Add) || self.can(Change::AddLearner) || self.joins_by_itself()
     }
 
@@ -167,7 +165,7 @@ impl Operator {
     /// Whether it can change the members.
     #[must_use]
     pub fn changes_members(&self) -> bool {
-        self.adds() || Change::ALL.into_iter().any(|change| self.can(change))
+        self.adds_servers() || Change::ALL.into_iter().any(|change| self.can(change))
     }
 
     /// Returns the kinds of replacements that it may make.
@@ -194,13 +192,12 @@ impl Operator {
     /// Whether a machine can get another server after a removal.
     #[must_use]
     pub fn reuses_machines(&self) -> bool {
-        self.allows_new_numbers() || self.renewal() != Replacement::NewName
+        self.allows_new_numbers() || self.replacement_after_removal() != Replacement::NewName
     }
 
     /// Returns the way in which a machine gets another server after a removal.
     #[must_use]
-    // RENAME: replacement_after_removal
-    pub fn renewal(&self) -> Replacement {
+    pub fn replacement_after_removal(&self) -> Replacement {
         // A new address keeps the old server with its disk, so it cannot follow a removal.
         let listed = self.replacements().iter().copied().find(|kind| *kind != Replacement::NewAddress);
         listed.unwrap_or(Replacement::NewName)
@@ -235,28 +232,26 @@ impl Scenario {
     pub fn operator_timeout(&self) -> Span {
         let operator_timeout = self.operator.as_ref().and_then(|operator| operator.timeout);
         let client_timeout = || self.built_in_clients().next()?.timeout;
-        operator_timeout.or_else(client_timeout).unwrap_or(TIMEOUT)
+        operator_timeout.or_else(client_timeout).unwrap_or(DEFAULT_REPLY_TIMEOUT)
     }
 
     /// Whether the operator can change the members.
     #[must_use]
-    // RENAME: operator_changes_members
-    pub fn is_operated(&self) -> bool {
+    pub fn operator_changes_members(&self) -> bool {
         self.operator.as_ref().is_some_and(Operator::changes_members)
     }
 
     /// Whether a kind of random fault needs a request that these programs lack.
     #[must_use]
-    // RENAME: lacks_request_for
-    pub fn lacks_fault(&self, kind: FaultKind) -> bool {
+    pub fn lacks_request_for(&self, kind: FaultKind) -> bool {
         // Raft guests get their requests from raftbox's own clients.
         if !self.has_programs() {
             return false;
         }
         match kind {
-            FaultKind::Members => !self.is_operated(),
+            FaultKind::Members => !self.operator_changes_members(),
             FaultKind::Replace => self.operator.as_ref().is_none_or(|operator| operator.replacements().is_empty()),
-            _ => kind.is(FaultTrait::Request),
+            _ => kind.has_trait(FaultTrait::Request),
         }
     }
 
@@ -288,7 +283,7 @@ impl Scenario {
     /// Whether a machine stays off until the operator adds it.
     #[must_use]
     pub fn is_reserved(&self, node: NodeId) -> bool {
-        self.operator.as_ref().is_some_and(Operator::adds)
+        self.operator.as_ref().is_some_and(Operator::adds_servers)
             && self.first_standings().any(|first| first == (node, Standing::Spare))
     }
 }

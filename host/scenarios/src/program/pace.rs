@@ -2,7 +2,7 @@
 
 use crate::library::PROFILES;
 use crate::mistake::Mistake;
-use crate::{Scenario, lay};
+use crate::{Scenario, merge_tables};
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use toml::{Table, Value};
@@ -62,13 +62,13 @@ impl Scenario {
         let usual = PROFILES.iter().find(|(name, _)| *name == CHAOS).map_or("", |(_, text)| text);
         let [mut profile, mut changes] = [usual, CHANGES].map(|text| text.parse::<Table>().expect("a profile is TOML"));
         if Self::read_variant(file, text, variant, Some(CHAOS)).is_ok_and(|usual| usual.operator.is_some()) {
-            lay(&mut changes, &OF_OPERATOR.parse().expect("this is TOML"));
+            merge_tables(&mut changes, &OF_OPERATOR.parse().expect("this is TOML"));
         }
         changes.iter_mut().for_each(|(_, value)| change(value, &|time| time * election / ELECTION));
         change(&mut changes["for"], &|time| time + start);
         let fixed = format!("network.loss = '{LOSS}'\nfaults.from = '{}'\nfaults.until = '0s'", rounded(start));
-        lay(&mut profile, &changes);
-        lay(&mut profile, &fixed.parse().expect("this is TOML"));
+        merge_tables(&mut profile, &changes);
+        merge_tables(&mut profile, &fixed.parse().expect("this is TOML"));
         Self::read_over(&[(CHAOS, &profile.to_string())], file, text, variant, Some(CHAOS))
             .map(|(scenario, _)| scenario)
     }

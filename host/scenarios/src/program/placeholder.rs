@@ -13,12 +13,11 @@
 //! also occur in JSON, in shell variables and in templates. The check leaves those alone.
 
 use super::{Program, Protocol};
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use crate::{Scenario, Setting};
 
 /// The placeholders for the sender of a request, and for its unique number.
-// RENAME: REQUEST_IDS
-pub const IDS: [&str; 2] = ["{client}", "{id}"];
+pub const REQUEST_IDS: [&str; 2] = ["{client}", "{id}"];
 /// The placeholders for the number of a machine, from 1 and from 0.
 pub(super) const NODES: [&str; 2] = ["{node}", "{node0}"];
 /// The placeholder for the time from the start of a program to the end of the faults.
@@ -97,8 +96,7 @@ impl Scenario {
     ///
     /// With `node.a = 1` and `draw.b = [2, 3]`, the text `{a}-{b}` gives `1-2` and `1-3`.
     #[must_use]
-    // RENAME: expand_settings
-    pub fn fillings(&self, text: &str) -> Vec<String> {
+    pub fn expand_settings(&self, text: &str) -> Vec<String> {
         // A fixed setting wins over a drawn one, so it is replaced first.
         let mut texts = vec![text.to_owned()];
         for (name, value) in &self.node {
@@ -168,7 +166,7 @@ pub(super) fn check(key: &str, text: &str, known: &[&str], hint: &str) -> Checke
     if encloses_name(name) {
         what += &format!(". For the text itself, write '\\{name}'");
     }
-    wrong(key, what)
+    wrong_key(key, what)
 }
 
 impl Program {
@@ -193,10 +191,10 @@ impl Program {
         for (key, text) in args.chain(env).chain(file_sources) {
             if let Some(name) = known.iter().find(|name| text.contains(&format!("${name}"))) {
                 let what = format!("${name} would keep its $; write {name} for the value, or '$\\{name}' for the text");
-                return wrong(key, what);
+                return wrong_key(key, what);
             }
             // The value of a setting can have placeholders too.
-            for text in scenario.fillings(text) {
+            for text in scenario.expand_settings(text) {
                 check(&key, &without_routes(&text), &known, ", and each name in [draw]")?;
             }
         }
@@ -207,7 +205,7 @@ impl Program {
         for (key, text) in flags.chain(file_targets) {
             if let Some(name) = known.iter().find(|name| text.contains(*name)) {
                 let what = format!("{name} has no value here, only in `args`, `env` and the sources of `files`");
-                return wrong(key, what);
+                return wrong_key(key, what);
             }
         }
         Ok(())
@@ -217,7 +215,7 @@ impl Program {
     fn check_request_placeholders(&self, scenario: &Scenario) -> Checked {
         let uses = |protocol| scenario.built_in_clients().any(|client| client.protocol == Some(protocol));
 
-        let [client, id] = IDS;
+        let [client, id] = REQUEST_IDS;
         let templates: [(&str, &Option<String>, &[&str]); 8] = [
             ("read", &self.read, &[client, id, "{key}"]),
             ("delete", &self.delete, &[client, id, "{key}"]),
@@ -234,11 +232,14 @@ impl Program {
             check(key, &text, known, "")?;
         }
         if self.release.as_ref().is_some_and(|text| !text.contains("{value}") && !text.contains("{old}")) {
-            return wrong("release", "release lacks {value}, the owner; it would release the lock of another owner");
+            return wrong_key(
+                "release",
+                "release lacks {value}, the owner; it would release the lock of another owner",
+            );
         }
 
         for text in self.headers.values() {
-            check("headers", text, &IDS, "")?;
+            check("headers", text, &REQUEST_IDS, "")?;
         }
 
         let mut known_in_admin = NODES.to_vec();

@@ -3,7 +3,7 @@
 use super::Program;
 use crate::Scenario;
 use crate::fact::Quantity;
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use crate::spelled::{Spelled, Value};
 use crate::step::When;
 use raftbox_event::NodeId;
@@ -43,23 +43,23 @@ impl Program {
     pub(super) fn check_start(&self, is_server: bool, scenario: &Scenario) -> Checked {
         match self.start.as_ref().map(Spelled::value) {
             Some(_) if self.boot.is_some_and(|boot| boot > 1) => {
-                return wrong("start", "only the first program of a machine has `start`");
+                return wrong_key("start", "only the first program of a machine has `start`");
             }
             Some(When::At(at)) if *at >= scenario.duration => {
-                return wrong(
+                return wrong_key(
                     "start",
                     format!("start is {at}; expected less than for, which is {}", scenario.duration),
                 );
             }
             Some(When::Once(fact)) => {
-                fact.check(scenario.nodes, scenario.client_count()).or_else(|what| wrong("start", what))?;
+                fact.check(scenario.nodes, scenario.client_count()).or_else(|what| wrong_key("start", what))?;
             }
             _ => {}
         }
         match self.restart.as_ref().map(Spelled::value) {
-            Some(_) if !is_server => wrong("restart", "only a server has `restart`"),
+            Some(_) if !is_server => wrong_key("restart", "only a server has `restart`"),
             Some(Restart(pause)) if pause.0 < 1_000 => {
-                wrong("restart", format!("restart is {pause}; expected at least 1ms"))
+                wrong_key("restart", format!("restart is {pause}; expected at least 1ms"))
             }
             _ => Ok(()),
         }

@@ -1,7 +1,7 @@
 //! Finds the values of a scenario that do not fit together.
 
 use crate::judgement::Known;
-use crate::mistake::{Checked, wrong};
+use crate::mistake::{Checked, wrong_key};
 use crate::step::Step;
 use crate::{CLIENTS_MAX, NODES_MAX, Scenario, version};
 
@@ -16,7 +16,7 @@ impl Scenario {
         self.check_other_clients()?;
         Known::check(&self.known)?;
         if self.expect.is_some() && !self.known.is_empty() {
-            return wrong("known", "[expect] demands an exact result; use its `violates`, or remove it");
+            return wrong_key("known", "[expect] demands an exact result; use its `violates`, or remove it");
         }
         #[cfg(not(target_family = "wasm"))]
         self.check_texts()?;
@@ -29,20 +29,20 @@ impl Scenario {
     /// The first mistake.
     pub fn check(&self) -> Checked {
         if !(1..=NODES_MAX).contains(&self.nodes) {
-            return wrong("nodes", format!("nodes is {}; expected 1 to {NODES_MAX}", self.nodes));
+            return wrong_key("nodes", format!("nodes is {}; expected 1 to {NODES_MAX}", self.nodes));
         }
         if let Some(voters) = self.voters.filter(|voters| !(1..=self.nodes).contains(voters)) {
-            return wrong("voters", format!("voters is {voters}; expected 1 to {} (nodes)", self.nodes));
+            return wrong_key("voters", format!("voters is {voters}; expected 1 to {} (nodes)", self.nodes));
         }
         if self.duration.0 == 0 {
-            return wrong("for", "for is 0s; expected a longer time");
+            return wrong_key("for", "for is 0s; expected a longer time");
         }
         if !(1..=CLIENTS_MAX).contains(&self.clients.count) && !self.has_programs() {
-            return wrong("clients.count", format!("count is {}; expected 1 to {CLIENTS_MAX}", self.clients.count));
+            return wrong_key("clients.count", format!("count is {}; expected 1 to {CLIENTS_MAX}", self.clients.count));
         }
         self.clients.check()?;
         if !(1 << 20..=256 << 20).contains(&self.arena.0) {
-            return wrong("arena", format!("arena is {}; expected 1MiB to 256MiB", self.arena));
+            return wrong_key("arena", format!("arena is {}; expected 1MiB to 256MiB", self.arena));
         }
         self.clock.check(self.has_programs())?;
         self.check_programs()?;
@@ -53,18 +53,18 @@ impl Scenario {
         if let Some(expect) = &self.expect {
             let kinds = || expect.facts.iter().try_for_each(|fact| fact.check_kind(self.has_programs()));
             let checked = kinds().and_then(|()| expect.check(self.nodes, self.client_count()));
-            checked.or_else(|what| wrong("expect", what))?;
+            checked.or_else(|what| wrong_key("expect", what))?;
         }
         self.faults.check(self.nodes, self.has_programs())?;
         if let Some(fact) = &self.faults.once {
             let checked = fact.check_kind(self.has_programs()).and(fact.check(self.nodes, self.client_count()));
-            checked.or_else(|what| wrong("faults.once", what))?;
+            checked.or_else(|what| wrong_key("faults.once", what))?;
         }
         self.check_steps("step", &self.step)?;
         for (number, link) in self.network.link.iter().enumerate() {
             for name in [link.from, link.to] {
                 name.check(self.nodes, self.client_count())
-                    .or_else(|what| wrong(format!("network.link.{number}"), what))?;
+                    .or_else(|what| wrong_key(format!("network.link.{number}"), what))?;
             }
         }
         Ok(())
@@ -76,7 +76,7 @@ impl Scenario {
     /// The first wrong step.
     pub fn check_steps(&self, key: &str, steps: &[Step]) -> Checked {
         let check = |(number, step): (usize, &Step)| {
-            let refuse = |what: String| wrong(format!("{key}.{number}"), format!("step {}: {what}", number + 1));
+            let refuse = |what: String| wrong_key(format!("{key}.{number}"), format!("step {}: {what}", number + 1));
             if key != "step" && step.when.follows() {
                 return refuse("only steps of a scenario take \"then\" or \"once\"; use \"at\" or \"after\"".into());
             }

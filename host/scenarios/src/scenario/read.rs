@@ -1,16 +1,15 @@
 //! Reads a scenario from TOML: the file over its profile, and a variant over the file.
 
 use super::{SHRUNK_MARK, hints};
-use crate::mistake::{Mistake, WrongKey, find, unknown};
+use crate::mistake::{Mistake, WrongKey, describe_unknown, find};
 use crate::reader::{self, Misfit, Part};
 use crate::{OwnFile, PROFILES, Program, Scenario, profile_text, seed, switches, variant};
 
 /// Merges `over` into `under`: tables are merged, other values replace the old ones.
-// RENAME: merge_tables
-pub(crate) fn lay(under: &mut toml::Table, over: &toml::Table) {
+pub(crate) fn merge_tables(under: &mut toml::Table, over: &toml::Table) {
     for (key, value) in over {
         match (under.get_mut(key), value) {
-            (Some(toml::Value::Table(under)), toml::Value::Table(over)) => lay(under, over),
+            (Some(toml::Value::Table(under)), toml::Value::Table(over)) => merge_tables(under, over),
             _ => drop(under.insert(key.clone(), value.clone())),
         }
     }
@@ -96,7 +95,7 @@ impl Scenario {
         let base = profile_text(profiles, name)
             .map_err(|what| mistake(find(text, "profile").filter(|_| profile.is_none()), what))?;
         let mut whole = reader::parse(name, base)?;
-        let variants = variant::taken(&mut own).map_err(|what| mistake(find(text, "variant"), what))?;
+        let variants = variant::take_variants(&mut own).map_err(|what| mistake(find(text, "variant"), what))?;
         let switched = |key: String, kind: &str| {
             let what = format!("the profile does not have {kind}, so true is not enough; describe it with a table");
             mistake(find(text, &format!("{key}faults.{kind}")), what)
@@ -115,13 +114,13 @@ impl Scenario {
             }
         }
         switches::apply(&mut whole, &mut own).map_err(|kind| switched(String::new(), &kind))?;
-        lay(&mut whole, &own);
+        merge_tables(&mut whole, &own);
         if let Some(variant) = variant {
             let Some(over) = variants.get(variant) else {
                 let known: Vec<_> = variants.keys().map(String::as_str).collect();
                 let what = match known.as_slice() {
                     [] => "this scenario has no variants".into(),
-                    known => unknown("variant", variant, known),
+                    known => describe_unknown("variant", variant, known),
                 };
                 return Err(mistake(None, what));
             };
@@ -132,8 +131,8 @@ impl Scenario {
                 return Err(mistake(find(text, &format!("{key}profile")), what.into()));
             }
             switches::apply(&mut whole, &mut over).map_err(|kind| switched(key, &kind))?;
-            variant::lay(&mut whole, &over);
-            whole.insert("name".into(), variant::whole(&alone.name, variant).into());
+            variant::merge_variant(&mut whole, &over);
+            whole.insert("name".into(), variant::full_name(&alone.name, variant).into());
         }
         whole.insert("profile".into(), name.into());
         Self::of_table(whole).map_err(|mut misfit| {

@@ -100,7 +100,7 @@ impl Scenario {
             // In TOML, a key below the header `[node]` belongs to that table. A guest gets any such key, and can ignore
             // it. A program uses it only through a placeholder.
             let is_top_level_key = matches!(key.as_str(), "for" | "settle") || (key == "profile" && is_profile(value));
-            if is_top_level_key && !self.passes_on(key) {
+            if is_top_level_key && !self.has_placeholder_for(key) {
                 let reason = format!("`{key}` belongs at the top of the file, before the first table");
                 unused.add(&format!("node.{key}"), &reason);
             }
@@ -186,9 +186,9 @@ impl Scenario {
 
     /// Finds the random faults that cannot happen to these programs.
     fn find_impossible_faults(&self, unused: &mut UnusedKeys) {
-        for kind in FaultKind::with(FaultTrait::Request) {
-            if self.faults.has(kind) && self.lacks_fault(kind) {
-                let key = kind.word();
+        for kind in FaultKind::all_with(FaultTrait::Request) {
+            if self.faults.has(kind) && self.lacks_request_for(kind) {
+                let key = kind.key();
                 let reason = match kind {
                     FaultKind::Members | FaultKind::Replace => {
                         format!(
@@ -209,7 +209,7 @@ impl Scenario {
     /// Finds a table `[operator]` whose requests to change or list the members are never sent.
     fn find_idle_operator(&self, unused: &mut UnusedKeys) {
         let serves_fault =
-            FaultKind::with(FaultTrait::Request).any(|kind| self.faults.has(kind) && !self.lacks_fault(kind));
+            FaultKind::all_with(FaultTrait::Request).any(|kind| self.faults.has(kind) && !self.lacks_request_for(kind));
         let serves_step = self.has_step(|act| matches!(act, Act::Request(..) | Act::Operate(_)));
         let lists_members = self.operator.as_ref().is_some_and(|operator| operator.list.is_some());
         if !serves_fault && !serves_step && !lists_members {
@@ -277,8 +277,8 @@ impl Scenario {
     fn programs_report(&self, quantity: Quantity) -> bool {
         match quantity {
             Quantity::Node(OfNode::Membership, _) => {
-                let has_log_rule = STANDINGS.iter().any(|(key, _)| self.progress().has_rule(key));
-                has_log_rule || self.is_operated()
+                let has_log_rule = STANDINGS.iter().any(|(key, _)| self.progress_reader().has_rule(key));
+                has_log_rule || self.operator_changes_members()
             }
             Quantity::Node(OfNode::Term | OfNode::Role | OfNode::Leader | OfNode::Commit, _) => true,
             Quantity::Node(..) | Quantity::Entry(..) | Quantity::Answer(_) => false,

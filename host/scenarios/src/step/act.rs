@@ -5,7 +5,7 @@ use crate::fact::Fact;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use crate::{Replacement, Scenario};
 use raftbox_abi::note::ReadMode;
-use raftbox_check::family;
+use raftbox_check::audited_key_kind;
 use raftbox_event::units::Span;
 use raftbox_event::{Alteration, ClientId, Endpoint, MessageName, NodeId};
 
@@ -261,7 +261,7 @@ impl Ask {
         if matches!(self.what, Question::Get(_)) {
             return Ok(());
         }
-        let Some(letter) = family(key.as_bytes()).map(char::from) else { return Ok(()) };
+        let Some(letter) = audited_key_kind(key.as_bytes()).map(char::from) else { return Ok(()) };
         let exists = key[1..].parse().is_ok_and(|number: u32| number < keys && key[1..] == number.to_string());
         let last = keys - 1;
         match (letter, &self.what) {

@@ -12,7 +12,7 @@ use super::describe::Words;
 use super::encode::{Pack, Reader};
 use super::{Step, When};
 use crate::fact::Fact;
-use crate::mistake::unknown;
+use crate::mistake::describe_unknown;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
 use raftbox_event::{Alteration, Endpoint, MessageName};
@@ -366,7 +366,7 @@ impl TryFrom<Table> for Step {
         let verb = table.r#do.as_str();
         let Some(Verb(_, must, may, act)) = VERBS.iter().find(|Verb(known, ..)| *known == verb) else {
             let known: Vec<_> = VERBS.iter().map(|Verb(known, ..)| *known).collect();
-            return Err(unknown("step", verb, &known));
+            return Err(describe_unknown("step", verb, &known));
         };
         misfit(&format!("the step {verb:?}"), &table.given(), must, may)?;
         match (table.when(), act(&table)) {

@@ -5,7 +5,7 @@ use crate::compat::lesson::LessonFile;
 use crate::compat::stored;
 use crate::fact::Fact;
 use crate::reader::{parse, read_table};
-use crate::{Mistake, WrongKey, parted, whole};
+use crate::{Mistake, WrongKey, full_name, parted};
 use raftbox_event::units::Span;
 use serde::Deserialize;
 use serde::de::{self, Deserializer, SeqAccess, Visitor};
@@ -143,7 +143,7 @@ fn wrong<T>(key: impl Into<String>, what: impl Into<String>) -> Result<T, WrongK
 fn run_after(before: &str, scenario: Option<&String>, variant: Option<&String>) -> String {
     match (scenario, variant) {
         (scenario, None) => scenario.map_or(before, String::as_str).to_owned(),
-        (scenario, Some(variant)) => whole(scenario.map_or_else(|| parted(before).0, String::as_str), variant),
+        (scenario, Some(variant)) => full_name(scenario.map_or_else(|| parted(before).0, String::as_str), variant),
     }
 }
 
@@ -175,7 +175,7 @@ impl File {
         let sides = match &self.rule {
             None => vec![list("beat", &self.beat, &scenario, None)?],
             Some(rule) => vec![
-                list("beat", &self.beat, &whole(&scenario, &rule.variant), Some(Switch::Off))?,
+                list("beat", &self.beat, &full_name(&scenario, &rule.variant), Some(Switch::Off))?,
                 list("beat", &self.beat, &scenario, Some(Switch::On))?,
             ],
         };
@@ -241,7 +241,7 @@ impl List<'_> {
             }
             asked = table.options.as_ref().map(|_| now).or(asked);
             let before = beats.last().map_or(first_run, |beat| &beat.run);
-            beats.push(self.beat(table, &key, before, now).map_err(|wrong| wrong.within(&key))?);
+            beats.push(self.beat(table, &key, before, now).map_err(|wrong| wrong.in_table(&key))?);
         }
         for (place, beat) in beats.iter().enumerate() {
             let Some(question) = &beat.question else { continue };

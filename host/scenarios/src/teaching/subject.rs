@@ -1,6 +1,6 @@
 //! The parts of the figure that a beat shows.
 
-use crate::mistake::unknown;
+use crate::mistake::describe_unknown;
 use crate::step::Name;
 use raftbox_event::{ClientId, Endpoint, NodeId};
 
@@ -123,7 +123,7 @@ impl FigureParts {
                 }
                 _ => {
                     let words = DECISIONS.iter().map(|(word, _)| *word).chain(DETAILS.iter().map(|(word, _)| *word));
-                    return Err(unknown("subject", part, &Vec::from_iter(words.chain(EXAMPLES))));
+                    return Err(describe_unknown("subject", part, &Vec::from_iter(words.chain(EXAMPLES))));
                 }
             }
         }

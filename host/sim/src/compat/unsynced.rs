@@ -20,7 +20,7 @@ impl Unsynced {
 
     /// Completes the oldest sync: successfully, unless it `failed`.
     pub fn synced(&mut self, failed: bool) {
-        self.disk.answer(!failed);
+        self.disk.finish_sync(!failed);
     }
 
     /// The oldest sync was answered, and its writes are in doubt as before.
@@ -30,7 +30,7 @@ impl Unsynced {
 
     /// The node boots: its earlier writes are no longer in doubt.
     pub fn boots(&mut self) {
-        self.disk.forget();
+        self.disk.forget_unsynced();
     }
 
     /// Each file with the number of its bytes whose loss the node can detect.
@@ -42,14 +42,14 @@ impl Unsynced {
     /// The survivors that a step chooses. The other writes are forgotten.
     pub fn chosen(&mut self, survive: Survive) -> Vec<Survivor> {
         let survivors = survivors::select(&self.disk, Kept::Named(survive));
-        self.disk.forget();
+        self.disk.forget_unsynced();
         survivors
     }
 
     /// Draws the survivors of a crash. The other writes are forgotten.
     pub fn survivors(&mut self, seed: u64, node: NodeId, boot: u32, survive: Ratio) -> Vec<Survivor> {
         let survivors = survivors::draw(&self.disk, seed, node, boot, survive);
-        self.disk.forget();
+        self.disk.forget_unsynced();
         survivors
     }
 }

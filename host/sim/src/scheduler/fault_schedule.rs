@@ -98,11 +98,11 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     // Each kind that the scenario asks for gets an entry, even if this seed's mix of faults leaves it out.
     let mut requested = plan.scenario.faults.clone();
     requested.leave_out_switched_off();
-    let mut counts: BTreeMap<_, _> = requested.every().into_iter().map(|(kind, _)| (kind.word(), 0)).collect();
+    let mut counts: BTreeMap<_, _> = requested.intervals_mut().into_iter().map(|(kind, _)| (kind.key(), 0)).collect();
 
     let mixed = mix(&plan.scenario, plan.seed);
     for fault in draw_schedule(&mixed, plan.seed, plan.seed).faults() {
-        *counts.entry(fault.kind.word()).or_default() += 1;
+        *counts.entry(fault.kind.key()).or_default() += 1;
     }
     counts
 }
@@ -113,8 +113,7 @@ pub struct Onsets {
     /// The onsets of each kind of fault.
     pub kinds: BTreeMap<FaultKind, Vec<usize>>,
     /// The crashes that follow a restart at once.
-    // RENAME: repeated_crashes
-    pub again: Vec<usize>,
+    pub repeated_crashes: Vec<usize>,
     /// The number of bursts with more than one kind.
     pub bursts: usize,
 }
@@ -129,7 +128,7 @@ pub fn onsets(plan: &Plan) -> Onsets {
     let mut onsets = Onsets { bursts: schedule.mixed_burst_count(), ..Onsets::default() };
     for Fault { kind, steps } in schedule.faults() {
         if *kind == FaultKind::Crash {
-            onsets.again.extend(steps.clone().skip(1).filter(|index| matches!(act(index), Act::Crash(..))));
+            onsets.repeated_crashes.extend(steps.clone().skip(1).filter(|index| matches!(act(index), Act::Crash(..))));
         }
 
         // In some kinds, the earlier steps only prepare the harm.

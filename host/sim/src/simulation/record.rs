@@ -45,8 +45,7 @@ impl Record {
 
     /// Judges the events of a saved run, without running it.
     #[doc(hidden)]
-    // RENAME: from_events
-    pub fn of_events<'a>(
+    pub fn from_events<'a>(
         header: &Header,
         identity: &[u8],
         events: impl Iterator<Item = (Micros, Event<'a>)>,

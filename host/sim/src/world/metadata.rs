@@ -38,8 +38,7 @@ impl ByteRanges {
 
     /// Returns how many of `bytes` are in the set.
     #[must_use]
-    // RENAME: overlap_len
-    pub fn within(&self, bytes: &Range<u64>) -> u64 {
+    pub fn overlap_len(&self, bytes: &Range<u64>) -> u64 {
         self.overlapping(bytes).map(|range| range.end.min(bytes.end) - range.start.max(bytes.start)).sum()
     }
 
@@ -62,7 +61,7 @@ impl ByteRanges {
     /// # Panics
     /// If the set has a byte at or after the start of this range.
     pub fn push(&mut self, bytes: Range<u64>) {
-        assert_eq!(self.within(&(bytes.start..u64::MAX)), 0, "ranges are added in order");
+        assert_eq!(self.overlap_len(&(bytes.start..u64::MAX)), 0, "ranges are added in order");
         if !bytes.is_empty() {
             self.0.insert(bytes.start, bytes.end);
         }
@@ -87,8 +86,7 @@ impl ByteRanges {
 
 /// The metadata of a file.
 #[derive(Clone, Debug, Default)]
-// RENAME: FileMetadata
-pub struct About {
+pub struct FileMetadata {
     /// The time of its last change, in nanoseconds.
     pub modified: Option<u64>,
     /// The size that it had then, in bytes.
@@ -105,7 +103,7 @@ pub struct About {
     pub doubtful: ByteRanges,
 }
 
-impl About {
+impl FileMetadata {
     /// Puts the bytes before `end` in doubt.
     pub(super) fn suspect_up_to(&mut self, end: u64) {
         self.is_suspect = true;
@@ -117,13 +115,12 @@ impl About {
 #[derive(Clone, Debug, Default)]
 pub struct Metadata {
     /// The metadata of each file, by the number of the file.
-    pub files: BTreeMap<u32, About>,
+    pub files: BTreeMap<u32, FileMetadata>,
     /// The time of the last change of each folder, by its path.
     pub folders: BTreeMap<String, u64>,
     /// The permissions that a new file or folder has after a line of the journal of names, by the number of that line.
     /// They really come from a later line, which a crash can lose.
-    // RENAME: permissions
-    pub rights: BTreeMap<u64, u16>,
+    pub permissions: BTreeMap<u64, u16>,
     /// Whether a fault has changed or moved the disk.
     pub had_fault: bool,
 }
@@ -169,7 +166,7 @@ mod tests {
                 let (size, start, len) = (plain.len() as u64, draw.below(60), draw.below(12));
                 let is_in = |place: u64| (start..start + len).contains(&place);
                 let count = (0..).zip(&plain).filter(|(place, is_hole)| **is_hole && is_in(*place)).count();
-                assert_eq!(holes.within(&(start..start + len)), count as u64, "seed {seed}");
+                assert_eq!(holes.overlap_len(&(start..start + len)), count as u64, "seed {seed}");
                 if draw.below(3) == 0 {
                     holes.push(size..size + len);
                     plain.extend((0..len).map(|_| true));

@@ -67,8 +67,7 @@ impl Turn {
     }
 
     /// Returns the number of the machine's boot, from 1.
-    // RENAME: boot_number
-    pub fn boot(&mut self) -> u32 {
+    pub fn boot_number(&mut self) -> u32 {
         self.context().boot
     }
 
@@ -78,14 +77,12 @@ impl Turn {
     }
 
     /// Returns the arguments for the next command of the operator, the client that changes the members.
-    // RENAME: operator_args
-    pub fn command(&self) -> impl Iterator<Item = &str> {
+    pub fn operator_args(&self) -> impl Iterator<Item = &str> {
         self.operator_args.split('\0')
     }
 
     /// Returns the time on the monotonic clock of the machine, which may drift and never jumps.
-    // RENAME: monotonic_now
-    pub fn steady(&mut self) -> u64 {
+    pub fn monotonic_now(&mut self) -> u64 {
         let world_time = self.world_time;
         self.context().steady.local(world_time)
     }
@@ -99,8 +96,7 @@ impl Turn {
     }
 
     /// Records a change of a connection to a port.
-    // RENAME: record_connection
-    pub fn connection(&mut self, peer: u32, port: u16, change: Connection) -> Result<(), Stop> {
+    pub fn record_connection(&mut self, peer: u32, port: u16, change: Connection) -> Result<(), Stop> {
         let node = self.node();
         self.record_effect(&Effect::Connection { node, peer, port, change })
     }
@@ -154,14 +150,12 @@ impl Turn {
 
     /// Sets whether a sync saves all of each page that was written, also if the file was truncated before a failed
     /// sync.
-    // RENAME: set_saves_whole_pages
-    pub fn save_whole_pages(&mut self, saves: bool) {
+    pub fn set_saves_whole_pages(&mut self, saves: bool) {
         self.context().disk.saves_whole_pages = saves;
     }
 
     /// Sets whether the disk forgets old versions of bytes that are written again and again without a sync.
-    // RENAME: set_forgets_overwritten
-    pub fn forget_overwritten(&mut self, forgets: bool) {
+    pub fn set_forgets_overwritten(&mut self, forgets: bool) {
         // The disk counts the bytes that remain after each clean-up. Without that count, it never cleans up.
         self.context().disk.kept_bytes = if forgets { Some(0) } else { None };
     }
@@ -220,8 +214,7 @@ impl Turn {
     }
 
     /// Records the path of a file as a note.
-    // RENAME: note_file_name
-    pub fn name_file(&mut self, name: &FileName<'_>) {
+    pub fn note_file_name(&mut self, name: &FileName<'_>) {
         let node = self.node();
         let (kind, body) = name.encode();
         self.step.effect(&Effect::Note { node, kind, body: &body });
@@ -234,8 +227,7 @@ impl Turn {
     }
 
     /// Records a *fact* as a note: a line in which the program's Raft library reports a step, such as a vote.
-    // RENAME: note_fact
-    pub fn fact(&mut self, text: &[u8]) {
+    pub fn note_fact(&mut self, text: &[u8]) {
         let node = self.node();
         self.step.effect(&Effect::Note { node, kind: raftbox_observe::facts::NOTE, body: text });
     }
@@ -251,8 +243,7 @@ impl Turn {
     }
 
     /// Whether the failpoint with this number fires, so that the program takes its rare path. Clients have no faults.
-    // RENAME: failpoint_fires
-    pub fn fires(&mut self, failpoint: u32) -> bool {
+    pub fn failpoint_fires(&mut self, failpoint: u32) -> bool {
         is_server(self.node()) && self.chance(failpoint)
     }
 

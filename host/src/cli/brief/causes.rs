@@ -42,7 +42,7 @@ fn failing_seeds(cause: &Cause) -> String {
 }
 
 fn add_command(screen: &mut Screen, cause: &Cause, printer: &SearchPrinter<'_>) {
-    if let Some(command) = printer.about.command(cause.seed) {
+    if let Some(command) = printer.about.reproduction_command(cause.seed) {
         screen.add(format!("  {FAINT}{command}{FAINT:#}\n"));
     }
 }

@@ -70,7 +70,7 @@ fn causes_of(report: &Report<'_>) -> Vec<Cause> {
     failures.retain(|failure| failure.property != EXPECTATION);
 
     let about = About { tested: Tested::of(&plan.scenario), ..About::default() };
-    Summary::of(about, 1, [(plan.seed, failures)]).by_length().into_iter().cloned().collect()
+    Summary::from_failures(about, 1, [(plan.seed, failures)]).causes_by_run_length().into_iter().cloned().collect()
 }
 
 /// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
@@ -159,7 +159,7 @@ fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Erro
         }
         let unobserved = report.rulings.iter().filter(|ruling| matches!(ruling.status, Status::Unobserved(_)));
         let mut names = Vec::from_iter(unobserved.map(|ruling| ruling.property));
-        names.retain(|name| report.scope.off().all(|(property, _)| property != *name));
+        names.retain(|name| report.scope.disabled_properties().all(|(property, _)| property != *name));
         if !names.is_empty() {
             screen.add(screen.marked('·', DOUBT, &format!("inconclusive: {}", names.join(", "))));
         }

@@ -54,7 +54,7 @@ pub(in crate::cli) fn explain_causes(
 ) -> Result<Vec<SeedAccount>, Error> {
     let environment = printer.environment;
     let cases = cases_of_search(built, summary, questions);
-    let all_causes = summary.by_cause();
+    let all_causes = summary.causes_by_frequency();
 
     let mut accounts = Vec::new();
     for cause in &all_causes {
@@ -96,15 +96,17 @@ pub(in crate::cli) fn explain_walk(
 ) -> Result<Option<ShrunkRun>, Error> {
     let FailingWalk { seed, property } = failing_walk;
     let Some(shrunk_run) = ShrunkRun::of_walk(built, failing_walk, explainer)? else {
-        if let Some((first, others)) = summary.by_cause().split_first() {
+        if let Some((first, others)) = summary.causes_by_frequency().split_first() {
             print_causes(printer, &[first], out)?;
             causes::short_list(others, printer).print(out)?;
         }
         return Ok(None);
     };
 
-    let (own, others): (Vec<&Cause>, Vec<&Cause>) =
-        summary.by_cause().into_iter().partition(|cause| cause.first.cause == summary.failures[&seed][0].cause);
+    let (own, others): (Vec<&Cause>, Vec<&Cause>) = summary
+        .causes_by_frequency()
+        .into_iter()
+        .partition(|cause| cause.first.cause == summary.failures[&seed][0].cause);
     for cause in own {
         // The steps end with the message of the shrunk run, so the heading needs none.
         let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
@@ -179,7 +181,7 @@ fn evidence(scope: &Scope) -> Option<String> {
         Some(1) => sentence += " under 1 random fault",
         Some(faults) => sentence += &format!(" under {} random faults", format_thousands(faults)),
     }
-    if let idle @ 1.. = scope.of(Topic::Property).count() - judged.len() {
+    if let idle @ 1.. = scope.items(Topic::Property).count() - judged.len() {
         sentence += &format!("; {idle} had nothing to examine");
     }
     Some(sentence)

@@ -100,7 +100,7 @@ pub(super) fn object(
     is_unknown: bool,
 ) -> Value {
     let report = &judgement.checked.report;
-    let verdict = match (&report.verdict, &judgement.doubt) {
+    let verdict = match (&report.verdict, &judgement.inconclusive_reason) {
         (Verdict::Not(_), _) => "violated",
         (Verdict::Linearizable, Some(doubt)) if doubt.shows_nothing() => "unobserved",
         (Verdict::Unknown(_), _) | (_, Some(_)) => "unknown",

@@ -118,7 +118,7 @@ impl ShrunkRun {
             seed: header.plan.seed,
             scenario_name: printable(&header.plan.scenario.name).into(),
             guest_flag: guest_flag.unwrap_or_default(),
-            release: kept_releases::of(header).and_then(releases::version_if_outdated),
+            release: kept_releases::release_of_run(header).and_then(releases::version_if_outdated),
             is_interrupted,
             seed_account,
             rows,
@@ -236,7 +236,7 @@ fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Resul
     let needed_faults = if shrunk.is_row() {
         Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before))
     } else {
-        nodes.needed(header, explainer.threads, stop)?.map(|needed| needed.words())
+        nodes.find_needed_faults(header, explainer.threads, stop)?.map(|needed| needed.words())
     };
     account.needed = nodes.try_usual_choices(header, needed_faults, stop)?;
     Ok(Some(SeedAccount::new(header, account)))

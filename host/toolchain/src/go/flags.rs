@@ -230,16 +230,14 @@ impl Flags {
     }
 
     /// Whether the tests overlap and share a process, as in `go test`.
-    // RENAME: tests_overlap
     #[must_use]
-    pub fn has_overlap(&self) -> bool {
+    pub fn tests_overlap(&self) -> bool {
         !self.quirks().no_test_overlap
     }
 
     /// Whether seed 0 also runs the tests twice in one process, as plain `go test -count=2` does.
-    // RENAME: repeats_tests
     #[must_use]
-    pub fn repeats(&self) -> bool {
+    pub fn repeats_tests(&self) -> bool {
         !self.quirks().no_repeated_tests && self.count.is_some_and(|count| count > 1)
     }
 }

@@ -99,9 +99,8 @@ impl Tests {
     }
 
     /// Whether a test function is selected. A macro can turn `parses` into a module of tests, such as `parses::case_1`.
-    // RENAME: contains_function
     #[must_use]
-    pub fn has(&self, function: &str) -> bool {
+    pub fn contains_function(&self, function: &str) -> bool {
         let mut suffixes = self.selected.iter().filter_map(|test| test.name.strip_prefix(function));
         suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with("::"))
     }
@@ -156,7 +155,7 @@ impl Tests {
 
     /// Returns the settings of an instance. It drops the user's filters, so a test runs alike however it was selected.
     fn instance_settings(&self, settings: &Settings, group: &[&str]) -> Settings {
-        let mut settings = Settings { listener: None, ..settings.clone() };
+        let mut settings = Settings { output_listener: None, ..settings.clone() };
         settings.args.truncate(1);
         settings.args.extend(LIBTEST_ARGUMENTS.map(Into::into));
 
@@ -357,7 +356,7 @@ impl<'a> SeedReport<'a> {
     /// Appends to the output of the seed. A listener gets the text at once, so that it can show the progress.
     fn print(&mut self, text: String) {
         self.printed += &text;
-        if let Some(listener) = &self.settings.listener {
+        if let Some(listener) = &self.settings.output_listener {
             drop(listener.send(text.into()));
         }
     }
@@ -460,7 +459,7 @@ fn explain_failure(output: &mut String, ending: &Ending, settings: &Settings) ->
     };
     let limit = symptoms::diagnose_test_failure(output, &read_source);
 
-    let mut reason = if let Some(printed_reason) = message(output) {
+    let mut reason = if let Some(printed_reason) = failure_message(output) {
         printed_reason
     } else {
         let ending_text = match ending {
@@ -481,9 +480,8 @@ fn explain_failure(output: &mut String, ending: &Ending, settings: &Settings) ->
 /// Returns the message of a failure in the output of a Rust program.
 ///
 /// In order of priority, that is a report of the simulator, a returned `Err`, an unmet `#[should_panic]`, or a panic.
-// RENAME: failure_message
 #[must_use]
-pub fn message(output: &str) -> Option<String> {
+pub fn failure_message(output: &str) -> Option<String> {
     for prefix in ["raftbox: ", "Error: ", "panic did not contain", "test did not panic"] {
         if let Some(line) = output.lines().find(|line| line.starts_with(prefix)) {
             return Some(line.to_owned());
@@ -500,8 +498,7 @@ pub fn message(output: &str) -> Option<String> {
 ///
 /// # Errors
 /// If `run` fails.
-// RENAME: run_with_syscall_races
-pub fn with_calls(
+pub fn run_with_syscall_races(
     seed: u64,
     settings: &Settings,
     run: &dyn Fn(&Settings) -> Result<Outcome, Failure>,
@@ -513,7 +510,7 @@ pub fn with_calls(
         return Ok(first);
     }
 
-    let interrupt = Plan { at_calls: true, ..settings.interrupt.clone() };
+    let interrupt = Plan { has_io_points: true, ..settings.interrupt.clone() };
     let second = run(&Settings { interrupt, ..settings.clone() })?;
     Ok(if second.ending == Ending::Exit(0) { first } else { second })
 }
@@ -521,9 +518,8 @@ pub fn with_calls(
 /// Whether libtest would run a test of this name, without `#[ignore]`. `args` begins with the name of the program.
 ///
 /// This imitates libtest's filters for the tests that the build has left out, about which the program knows nothing.
-// RENAME: would_select
 #[must_use]
-pub fn selects(args: &[String], name: &str) -> bool {
+pub fn would_select(args: &[String], name: &str) -> bool {
     let mut filters = Vec::new();
     let mut skip_filters = Vec::new();
     let mut words = args.iter().skip(1).map(String::as_str);
@@ -584,7 +580,7 @@ mod tests {
 
     #[test]
     fn filters_apply_to_missing_tests() {
-        let with = |args: &str| selects(&Vec::from_iter(args.split(' ').map(Into::into)), "log::wide");
+        let with = |args: &str| would_select(&Vec::from_iter(args.split(' ').map(Into::into)), "log::wide");
         assert_eq!(["a", "a x wide", "a --test-threads 2", "a --exact log::wide"].map(with), [true; 4]);
         assert_eq!(["a x", "a --skip log", "a --skip=log", "a --exact wide"].map(with), [false; 4]);
     }

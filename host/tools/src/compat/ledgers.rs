@@ -61,7 +61,7 @@ impl AssumedVariants {
 pub(crate) fn add_steps_if_scope_is_missing(tally: &Tally, scope: &mut Scope) {
     if tally.recorded.is_empty() {
         for remark in tally.never_happened() {
-            scope.add(Topic::Step, remark, Item::counted(0).or_else(Absence::Notable, remark));
+            scope.add(Topic::Step, remark, Item::counted(0).if_absent(Absence::Notable, remark));
         }
     }
 }
@@ -108,8 +108,7 @@ impl Before {
     /// Does the same as [`named`](Self::named) for a run of programs, which release 0.1.2 named by a hash of
     /// `old_description`.
     #[doc(hidden)]
-    // RENAME: read_for_programs
-    pub fn of_programs(text: &str, name: &str, old_description: &str) -> Result<Self, usize> {
+    pub fn read_for_programs(text: &str, name: &str, old_description: &str) -> Result<Self, usize> {
         let old_name = sha256(old_description.as_bytes())[..32].to_owned();
         let mut names = RunNames::new(name);
         names.identical.push(old_name.clone());

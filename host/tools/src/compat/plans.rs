@@ -104,7 +104,7 @@ impl Before {
     /// # Errors
     /// The number, from 1, of the first line that is not an entry.
     pub fn read(text: &str, header: &Header) -> Result<Self, usize> {
-        Self::of_run(text, &header.load())
+        Self::read_for_header(text, &header.load())
     }
 }
 

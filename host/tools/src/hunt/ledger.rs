@@ -72,8 +72,7 @@ pub fn short_hash(bytes: &[u8]) -> String {
 /// steps count too, because they can expect facts and answers.
 #[doc(hidden)]
 #[must_use]
-// RENAME: variant_hash
-pub fn variant(scenario: &Scenario, demanded: &Scope) -> String {
+pub fn variant_hash(scenario: &Scenario, demanded: &Scope) -> String {
     let files = Vec::from_iter(scenario.programs().map(|(_, program)| &program.files));
     let parts = (&scenario.expect, scenario.store().step, demanded, files);
     let bytes = serde_json::to_vec(&parts).expect("every field has a JSON form");
@@ -163,8 +162,7 @@ impl Before {
     /// # Errors
     /// The number, from 1, of the first line that is not an entry.
     #[doc(hidden)]
-    // RENAME: read_for_header
-    pub fn of_run(text: &str, header: &Header) -> Result<Self, usize> {
+    pub fn read_for_header(text: &str, header: &Header) -> Result<Self, usize> {
         Self::read_for_names(text, &RunNames::in_all_releases(header, Library::CURRENT))
     }
 
@@ -210,7 +208,7 @@ mod tests {
             Entry { broken, ..entry(&name(&header(guest)), seed, "d") }.line()
         };
         let text = [line("a", 1, true), line("a", 2, false), line("a", 4, true), line("b", 4, false)].concat();
-        let read = |guest: &str| Before::of_run(&text, &header(guest)).unwrap();
+        let read = |guest: &str| Before::read_for_header(&text, &header(guest)).unwrap();
         assert_eq!(read("a"), Before { held: [2].into(), broke: vec![1, 4] });
         assert_eq!(read("b"), Before { held: [4].into(), broke: vec![1] });
         assert_eq!(read("c"), Before { held: [].into(), broke: vec![1] }, "seed 4 passed in its last run");

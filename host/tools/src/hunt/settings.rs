@@ -4,7 +4,7 @@
 use raftbox_event::trace::Keep;
 use raftbox_event::{Effect, Event, NodeId};
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::{SWITCHES, swarm};
+use raftbox_scenario::{WALK_SWITCHES, swarm};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
@@ -45,7 +45,7 @@ pub fn leave_out_refused<E: Engine<Turn>>(engine: &Rc<E>, header: &mut Header) -
     if !header.plan.scenario.faults.walk || refused(Rc::clone(engine), &alone)?.is_some() {
         return Ok(left_out);
     }
-    for (key, values) in header.plan.scenario.draw.iter_mut().filter(|(key, _)| SWITCHES.contains(&key.as_str())) {
+    for (key, values) in header.plan.scenario.draw.iter_mut().filter(|(key, _)| WALK_SWITCHES.contains(&key.as_str())) {
         for value in std::mem::take(values) {
             alone.plan.scenario.draw = BTreeMap::from([(key.clone(), vec![value.clone()])]);
             match refused(Rc::clone(engine), &alone)? {

@@ -24,7 +24,7 @@ use raftbox_scenario::judgement::Known;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::{FaultKind, Scenario};
 use raftbox_sim::engine::Engine;
-use raftbox_sim::scheduler::Met;
+use raftbox_sim::scheduler::FaultHits;
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{IGNORED, Miss, Origin, Remark};
 use raftbox_sim::simulation::Simulation;
@@ -73,7 +73,7 @@ pub struct ScriptResults {
     /// The expectations of the scenario and its steps.
     pub expectations: Expectations,
     /// The messages and syncs that faults have met.
-    pub met: Met,
+    pub met: FaultHits,
     /// The steps of a walk that had an effect, by kind.
     pub walked: Vec<(&'static str, u64)>,
 }
@@ -84,7 +84,7 @@ impl ScriptResults {
         Self {
             misses: simulation.misses().to_vec(),
             expectations: simulation.judge_expectations(),
-            met: simulation.met(),
+            met: simulation.fault_hits(),
             walked: simulation.walk_counts().to_vec(),
         }
     }
@@ -179,7 +179,7 @@ impl Tally {
     pub fn for_plan(plan: &Plan) -> Self {
         let mut tally = Self::default();
         for (name, count) in fault_schedule::count(plan) {
-            let is_possible = FaultKind::named(name).is_some_and(|kind| !plan.scenario.lacks_fault(kind));
+            let is_possible = FaultKind::from_key(name).is_some_and(|kind| !plan.scenario.lacks_request_for(kind));
             if is_possible {
                 tally.drawn.insert(name.to_owned(), count);
             }
@@ -213,7 +213,7 @@ impl Tally {
 
     /// Counts an event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        self.count(observed);
+        self.observe_without_flush(observed);
         self.flush();
     }
 
@@ -230,8 +230,7 @@ impl Tally {
     /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
     #[inline]
     #[doc(hidden)]
-    // RENAME: observe_without_flush
-    pub fn count(&mut self, observed: &Observed<'_>) {
+    pub fn observe_without_flush(&mut self, observed: &Observed<'_>) {
         self.counter.observe(observed);
         let Some(note) = observed.note else { return };
         self.notes += 1;
@@ -255,11 +254,11 @@ impl Tally {
     /// `script`.
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
-        self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
+        self.recorded = Scope::from_rulings(plan, rulings, &checkers.excuses());
         // The properties that were off qualify a pass, so a run with a real violation does not list them.
         let is_acceptable = |ruling: &Ruling| !ruling.is_violated() || Known::accept(&plan.scenario.known, ruling);
         if rulings.iter().all(is_acceptable) {
-            self.recorded.add_off(checkers.off(rulings));
+            self.recorded.add_disabled_properties(checkers.disabled_rules(rulings));
         }
         if let Some(programs) = checkers.programs() {
             self.recorded.add_programs(plan, programs);
@@ -297,7 +296,7 @@ impl Tally {
             let count = if is_invariant { *reports } else { *times_true };
             let complaint = if is_invariant { "never ran" } else { "was never true" };
             let why = format_args!("the assertion \"{name}\" ({kind}) {complaint}");
-            scope.add(Topic::Assertion, name, Item::counted(count).or_else(Absence::Notable, why));
+            scope.add(Topic::Assertion, name, Item::counted(count).if_absent(Absence::Notable, why));
         }
 
         compat::ledgers::add_steps_if_scope_is_missing(self, &mut scope);
@@ -306,7 +305,7 @@ impl Tally {
 
     /// Counts what the output of programs shows. Each rule for logs is a property that must be true in some run.
     fn count_programs(&mut self, scenario: &Scenario, programs: &Programs) {
-        for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
+        for key in scenario.logs().unmatched().chain(scenario.progress_reader().unmatched()) {
             let name = (PropertyKind::Sometimes.word().to_owned(), format!("{LOG_RULE_PREFIX}{key}` matches a line"));
             let times_true = u64::from(programs.has_matched(key));
             self.properties.insert(name, [1, times_true]);

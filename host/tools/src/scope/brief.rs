@@ -25,7 +25,7 @@ impl Scope {
         limits.extend(self.left_out_lines().map(Limit::whole));
 
         if let Some(sentence) = self.unjudged_line() {
-            let properties = Vec::from_iter(self.off().map(|(property, _)| property));
+            let properties = Vec::from_iter(self.disabled_properties().map(|(property, _)| property));
             let names = Some(format!("not judged: {}", properties.join(", ")));
             limits.push(Limit { sentences: vec![sentence], names });
         }
@@ -48,6 +48,6 @@ impl Scope {
     /// Returns the properties whose checkers have examined something.
     #[must_use]
     pub fn judged_properties(&self) -> Vec<&str> {
-        self.of(Topic::Property).filter(|(_, item)| item.count > 0).map(|(name, _)| name).collect()
+        self.items(Topic::Property).filter(|(_, item)| item.count > 0).map(|(name, _)| name).collect()
     }
 }

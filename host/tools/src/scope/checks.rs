@@ -42,8 +42,7 @@ fn absence_of_property(scenario: &Scenario, property: &str) -> Absence {
 impl Scope {
     /// Returns the scope of one run, from the result of each property and the failures that were excused.
     #[must_use]
-    // RENAME: from_rulings
-    pub fn of_run(plan: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
+    pub fn from_rulings(plan: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
         let mut scope = Self { runs: 1, ..Self::default() };
         let once_in_this_seed = || Item { seed: Some(plan.seed), ..Item::counted(1) };
 
@@ -56,7 +55,7 @@ impl Scope {
 
         scope.add_properties(&plan.scenario, rulings);
         for excuse in excuses {
-            scope.add(Topic::Excused, &excuse.ground.to_string(), once_in_this_seed());
+            scope.add(Topic::Excused, &excuse.reason.to_string(), once_in_this_seed());
         }
         scope
     }
@@ -75,7 +74,7 @@ impl Scope {
             if let Some(reason) = ruling.inconclusive() {
                 let remedy = "check the client and the rules for logs, or use a longer `for`";
                 let why = format_args!("{property} was never judged: {reason}; {remedy}");
-                item = item.or_else(absence_of_property(scenario, property), why);
+                item = item.if_absent(absence_of_property(scenario, property), why);
             } else {
                 self.examined.add_ruling(ruling);
             }
@@ -84,25 +83,23 @@ impl Scope {
     }
 
     /// Adds the properties that are off, each with the note or the key that switches it on.
-    // RENAME: add_disabled_properties
-    pub fn add_off(&mut self, properties: Vec<(&str, String)>) {
+    pub fn add_disabled_properties(&mut self, properties: Vec<(&str, String)>) {
         for (property, remedy) in properties {
             self.add(Topic::Off, property, Item::counted(1).because(remedy));
         }
     }
 
     /// Returns the properties that no run could judge, each with the note or the key that switches it on.
-    // RENAME: disabled_properties
-    pub fn off(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn disabled_properties(&self) -> impl Iterator<Item = (&str, &str)> {
         // A property can be off in one seed, and judged in another.
-        let is_judged = |property| self.of(Topic::Property).any(|(name, item)| name == property && item.count > 0);
-        self.of(Topic::Off).filter(move |(name, _)| !is_judged(*name)).map(|(name, item)| (name, item.why.as_str()))
+        let is_judged = |property| self.items(Topic::Property).any(|(name, item)| name == property && item.count > 0);
+        self.items(Topic::Off).filter(move |(name, _)| !is_judged(*name)).map(|(name, item)| (name, item.why.as_str()))
     }
 
     /// Adds whether the expectations of a scenario were judged.
     pub fn add_expectations(&mut self, Expectations { results, not_applicable }: &Expectations) {
         let item = match not_applicable {
-            Some(why) => Item::counted(0).or_else(Absence::Certain, format_args!("the expectations are {why}")),
+            Some(why) => Item::counted(0).if_absent(Absence::Certain, format_args!("the expectations are {why}")),
             None if results.is_empty() => return,
             None => Item::counted(1),
         };
@@ -116,7 +113,7 @@ impl Scope {
              {switch} turns the pauses off, but then a loop that waits may never end",
             printable(location)
         );
-        self.add(Topic::Loop, location, Item::counted(0).or_else(Absence::Notable, why));
+        self.add(Topic::Loop, location, Item::counted(0).if_absent(Absence::Notable, why));
     }
 
     /// Adds the items that only a cluster of programs has. `programs` is the checker that has read their output.
@@ -126,7 +123,7 @@ impl Scope {
         self.add_rules_for_facts(scenario, programs);
         self.add_skipped_checks(scenario, programs);
         self.add_unsent_admin_requests(plan, programs);
-        for location in programs.loops() {
+        for location in programs.paused_loops() {
             self.add_loop(location, "--set loop_pause=0s");
         }
         self.add_actions(scenario, programs);
@@ -144,7 +141,7 @@ impl Scope {
                 _ => Absence::Rare,
             };
             let why = format_args!("`log.{key}` matches no line; compare {rule:?} with the lines that --events prints");
-            let item = Item::counted(has_matched.into()).or_else(absence, why);
+            let item = Item::counted(has_matched.into()).if_absent(absence, why);
             self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
         }
     }
@@ -161,7 +158,7 @@ impl Scope {
         for fact in expected_facts.chain(facts_in_steps).chain(&scenario.faults.once) {
             let mut require = |name: &str, is_known: bool, rule: &str| {
                 let why = format_args!("the fact \"{fact}\" needs {name}, and no line shows any; add or check {rule}");
-                self.add(Topic::LogRule, name, Item::counted(is_known.into()).or_else(Absence::Certain, why));
+                self.add(Topic::LogRule, name, Item::counted(is_known.into()).if_absent(Absence::Certain, why));
             };
 
             for quantity in fact.quantities() {
@@ -228,7 +225,7 @@ impl Scope {
                 let is_drawn = scenario_of_seed.programs().any(|(_, program)| program.admin.contains(entry));
                 let absence = if is_drawn { Absence::Missed } else { Absence::Normal };
                 let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
-                self.add(Topic::Reached, &name, Item::counted(0).or_else(absence, why));
+                self.add(Topic::Reached, &name, Item::counted(0).if_absent(absence, why));
             }
         }
     }
@@ -248,12 +245,12 @@ impl Scope {
             let is_configured_request = has_built_in_client && !OPTIONAL_ACTIONS.contains(&name.as_str());
             let item = if is_configured_request {
                 let remedy = "check that request in [client] against its replies in --events";
-                Item::counted(count).or_else(Absence::Missed, format_args!("{name} never succeeded; {remedy}"))
+                Item::counted(count).if_absent(Absence::Missed, format_args!("{name} never succeeded; {remedy}"))
             } else {
                 let needs_rule = name == SNAPSHOTS && !has_rule("snapshot");
                 let hint =
                     if needs_rule { "; for a server of your own, name that line with `log.snapshot`" } else { "" };
-                Item::counted(count).or_else(Absence::Notable, format_args!("no seed has reached {name}{hint}"))
+                Item::counted(count).if_absent(Absence::Notable, format_args!("no seed has reached {name}{hint}"))
             };
             self.add(Topic::Reached, &name, item);
         }

@@ -10,7 +10,7 @@ use raftbox_event::{
 };
 use raftbox_observe::Observed;
 use raftbox_scenario::FaultKind;
-use raftbox_sim::scheduler::Met;
+use raftbox_sim::scheduler::FaultHits;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The list in which a report has a count.
@@ -120,7 +120,7 @@ const BUCKETS: u64 = 256;
 pub struct Counter {
     numbers: Numbers,
     /// The scheduler's record of the messages and syncs that faults have hit. `None` without a scheduler, as in the page.
-    pub(crate) met: Option<Met>,
+    pub(crate) met: Option<FaultHits>,
     pub(super) has_synced: bool,
     /// Whether a lying disk has answered a sync.
     pub(super) has_lied: bool,

@@ -32,7 +32,7 @@ pub(super) fn enabled_kinds(scenario: &Scenario) -> Vec<(FaultKind, Span)> {
     // A burst only adds faults of other kinds.
     faults.leave_out(FaultKind::Burst);
 
-    let mut kinds = Vec::from_iter(faults.every().into_iter().map(|(kind, interval)| (kind, *interval)));
+    let mut kinds = Vec::from_iter(faults.intervals_mut().into_iter().map(|(kind, interval)| (kind, *interval)));
     if faults.sites.is_some() {
         kinds.push((FaultKind::Sites, Span(0)));
     }
@@ -60,7 +60,7 @@ fn why_window_is_too_short(scenario: &Scenario, interval: Span) -> Option<String
 
 /// Returns why the steps of a kind run, and still change nothing.
 fn why_harmless(scenario: &Scenario, kind: FaultKind) -> Option<&'static str> {
-    if scenario.nodes == 1 && kind.is(FaultTrait::Delay) {
+    if scenario.nodes == 1 && kind.has_trait(FaultTrait::Delay) {
         return Some("it needs two nodes; remove it");
     }
 
@@ -88,7 +88,7 @@ fn why_harmless(scenario: &Scenario, kind: FaultKind) -> Option<&'static str> {
 
 /// Returns why no seed can have a kind, and what to change.
 fn find_obstacle(scenario: &Scenario, kind: FaultKind, interval: Span) -> Option<String> {
-    let why = if scenario.lacks_fault(kind) {
+    let why = if scenario.lacks_request_for(kind) {
         "these programs have no request for it; remove it"
     } else if (1..=scenario.nodes).all(|node| scenario.spares(node, kind)) {
         "each program has it in `without`; remove it there, or switch it off in [faults]"
@@ -114,7 +114,7 @@ struct Diagnosis {
 
 impl Diagnosis {
     fn new(kind: FaultKind, absence: Absence, why: &str) -> Self {
-        Self { absence, message: format!("the fault `{}` never happened: {why}", kind.word()) }
+        Self { absence, message: format!("the fault `{}` never happened: {why}", kind.key()) }
     }
 
     /// Diagnoses a kind without an obstacle in one run. `why_idle` is the reason that the run itself gives.
@@ -140,8 +140,8 @@ impl Diagnosis {
 /// Whether a kind must happen even if the file does not name it. Most kinds of `chaos` need not fit each cluster.
 fn is_required(scenario: &Scenario, kind: FaultKind) -> bool {
     scenario.profile != "chaos"
-        || kind.is(FaultTrait::Required)
-        || (kind == FaultKind::Members && scenario.is_operated())
+        || kind.has_trait(FaultTrait::Required)
+        || (kind == FaultKind::Members && scenario.operator_changes_members())
 }
 
 impl Scope {
@@ -154,7 +154,7 @@ impl Scope {
     /// again.
     pub fn demand_faults(&mut self, scenario: &Scenario, file: OwnFile<'_>, lacks_sites: bool) {
         for (kind, interval) in enabled_kinds(scenario) {
-            if !file.has(&format!("faults.{}", kind.word())) {
+            if !file.has(&format!("faults.{}", kind.key())) {
                 continue;
             }
 
@@ -166,7 +166,7 @@ impl Scope {
                 let why = "it is too rare, or found no target; use a shorter `every`, or remove it";
                 Diagnosis::new(kind, Absence::Rare, why)
             };
-            self.add(Topic::Fault, kind.word(), Item::counted(0).or_else(diagnosis.absence, diagnosis.message));
+            self.add(Topic::Fault, kind.key(), Item::counted(0).if_absent(diagnosis.absence, diagnosis.message));
         }
     }
 
@@ -179,7 +179,7 @@ impl Scope {
         // Go tests that act as the client also pass if they skip themselves.
         if plan.scenario.client.as_ref().is_some_and(|client| client.go_test.is_some()) {
             let why = "the tests of the client never sent a message; check that they run, and do not skip themselves";
-            let item = Item::counted(counter.has_requests.into()).or_else(Absence::Certain, why);
+            let item = Item::counted(counter.has_requests.into()).if_absent(Absence::Certain, why);
             self.add(Topic::Reached, "messages of tests", item);
         }
     }
@@ -194,7 +194,7 @@ impl Scope {
             let why = format_args!(
                 "no step `{kind}` of the walk succeeded; a walk needs the notes `Role`, `Append` and `Commit`"
             );
-            self.add(Topic::Fault, kind, Item::counted(*count).or_else(absence, why));
+            self.add(Topic::Fault, kind, Item::counted(*count).if_absent(absence, why));
         }
     }
 
@@ -213,7 +213,7 @@ impl Scope {
                 let name = format!("boot {boot} of {node}");
                 let has_run = counter.boots.get(&node.program()).is_some_and(|boot_count| *boot_count >= boot);
                 let why = format_args!("the upgrade at {name} never ran; add a crash and a restart");
-                self.add(Topic::Reached, &name, Item::counted(has_run.into()).or_else(absence, why));
+                self.add(Topic::Reached, &name, Item::counted(has_run.into()).if_absent(absence, why));
             }
         }
     }
@@ -233,7 +233,7 @@ impl Scope {
                 "the fault `after` never followed the line {line:?}: no server printed it while the fault waited; \
                  check its text, or run more seeds"
             );
-            self.add(Topic::Reached, &format!("after {line}"), Item::counted(count).or_else(Absence::Notable, why));
+            self.add(Topic::Reached, &format!("after {line}"), Item::counted(count).if_absent(Absence::Notable, why));
         }
     }
 
@@ -244,13 +244,13 @@ impl Scope {
         let misses = misses_by_index(misses, Origin::Chance);
         let had_effect = |onset: &usize| !misses.contains_key(onset);
 
-        let crashes_after_restart = drawn.again.iter().copied().filter(had_effect).count();
+        let crashes_after_restart = drawn.repeated_crashes.iter().copied().filter(had_effect).count();
         self.add_repeats(crashes_after_restart, drawn.bursts);
 
         let mut diagnoses = Vec::new();
         for (kind, interval) in enabled_kinds(scenario) {
             let is_required = is_required(scenario, kind);
-            if !is_required && scenario.lacks_fault(kind) {
+            if !is_required && scenario.lacks_request_for(kind) {
                 continue;
             }
 
@@ -274,7 +274,7 @@ impl Scope {
                 None => Diagnosis::from_run(kind, onsets, why_idle.or(why_missed)),
             };
             let absence = if is_required { diagnosis.absence } else { Absence::Normal };
-            self.add(Topic::Fault, kind.word(), Item::counted(count).or_else(absence, &diagnosis.message));
+            self.add(Topic::Fault, kind.key(), Item::counted(count).if_absent(absence, &diagnosis.message));
 
             // Fault points, which come last, have no time of their own. So they do not make up for a run that is too
             // short for all other kinds.

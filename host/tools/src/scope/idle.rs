@@ -28,13 +28,15 @@ impl Counter {
     pub(super) fn idle_kind(&self, kind: FaultKind) -> Option<&'static str> {
         let has_calls = self.calls_hit(kind) != Some(0);
         let (has_met, why) = match kind {
-            _ if kind.is(FaultTrait::Cut) && !self.has_traffic => {
+            _ if kind.has_trait(FaultTrait::Cut) && !self.has_traffic => {
                 (self.has_blocked, "no message used a link while it was cut, and the servers never talk to each other")
             }
-            _ if kind.is(FaultTrait::Cut) => (self.has_blocked, "no message used a link while it was cut"),
-            _ if kind.is(FaultTrait::Delay) && !self.has_traffic => (false, "no server sent a message to another one"),
+            _ if kind.has_trait(FaultTrait::Cut) => (self.has_blocked, "no message used a link while it was cut"),
+            _ if kind.has_trait(FaultTrait::Delay) && !self.has_traffic => {
+                (false, "no server sent a message to another one")
+            }
             FaultKind::Jam => (self.met.is_none_or(|met| met.has_held), NO_MESSAGE),
-            _ if kind.is(FaultTrait::Delay) => (self.met.is_none_or(|met| met.has_slowed), NO_MESSAGE),
+            _ if kind.has_trait(FaultTrait::Delay) => (self.met.is_none_or(|met| met.has_slowed), NO_MESSAGE),
             FaultKind::Transfer | FaultKind::Members | FaultKind::Compact => {
                 (self.accepted.contains(&kind), "no node accepted such a request")
             }

@@ -21,11 +21,11 @@ impl Scope {
                 _ => (Absence::Rare, "no seed drew one with two kinds; use a shorter `every`"),
             };
             let why = format_args!("the fault `burst` never happened: {why}, or remove it");
-            self.add(Topic::Rate, BURST, Item::counted(0).or_else(absence, why));
+            self.add(Topic::Rate, BURST, Item::counted(0).if_absent(absence, why));
         }
         let mut demand = |key: &str, rate: &Ratio, absence, why: &str| {
             if !rate.is_never() && file.has(key) {
-                self.add(Topic::Rate, key, Item::counted(0).or_else(absence, format_args!("`{key}` never {why}")));
+                self.add(Topic::Rate, key, Item::counted(0).if_absent(absence, format_args!("`{key}` never {why}")));
             }
         };
         let Network { loss, duplicate, reorder, late, corrupt, spike, .. } = network;

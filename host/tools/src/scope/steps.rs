@@ -74,7 +74,7 @@ impl Scope {
                 continue;
             };
             let why = format_args!("{name} ({step}) never had an effect: {why}; change it, or remove it");
-            self.add(Topic::Step, &name, Item::counted(0).or_else(absence, why));
+            self.add(Topic::Step, &name, Item::counted(0).if_absent(absence, why));
         }
     }
 }

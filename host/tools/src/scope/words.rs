@@ -33,7 +33,7 @@ impl Scope {
     }
 
     fn summarize_topic(&self, topic: Topic) -> String {
-        let (happened, absent): (Vec<_>, Vec<_>) = self.of(topic).partition(|(_, item)| item.count > 0);
+        let (happened, absent): (Vec<_>, Vec<_>) = self.items(topic).partition(|(_, item)| item.count > 0);
         if happened.is_empty() {
             return "none".into();
         }
@@ -52,7 +52,7 @@ impl Scope {
     pub(super) fn unjudged_line(&self) -> Option<String> {
         // Unlike a map, a list keeps the groups in the order of their first properties.
         let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
-        for (property, remedy) in self.off() {
+        for (property, remedy) in self.disabled_properties() {
             match groups.iter_mut().find(|(group_remedy, _)| *group_remedy == remedy) {
                 Some((_, properties)) => properties.push(property),
                 None => groups.push((remedy, vec![property])),
@@ -71,7 +71,7 @@ impl Scope {
     #[must_use]
     pub fn exceptions(&self) -> Vec<String> {
         let mut lines = Vec::from_iter(self.build_and_known_lines());
-        lines.extend(self.of(Topic::Excused).map(|(reason, item)| self.excuse_line(reason, item)));
+        lines.extend(self.items(Topic::Excused).map(|(reason, item)| self.excuse_line(reason, item)));
         lines.extend(self.left_out_lines());
         lines.extend(self.unjudged_line());
         lines.extend(self.examined.unjudged_groups());
@@ -93,12 +93,12 @@ impl Scope {
     }
 
     pub(super) fn left_out_lines(&self) -> impl Iterator<Item = String> {
-        self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"))
+        self.items(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"))
     }
 
     pub(super) fn build_and_known_lines(&self) -> impl Iterator<Item = String> {
-        let build_choices = self.of(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
-        let known_failures = self.of(Topic::Known).map(|(name, item)| self.known_failure_line(name, item));
+        let build_choices = self.items(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
+        let known_failures = self.items(Topic::Known).map(|(name, item)| self.known_failure_line(name, item));
         build_choices.chain(known_failures)
     }
 

@@ -49,7 +49,7 @@ pub fn to_explain(summary: &Summary, requested_seed: Option<u64>) -> Vec<(u64, &
         requested_cause = Some(&failure.cause);
     }
 
-    for Cause { seed, first: failure, .. } in summary.by_cause() {
+    for Cause { seed, first: failure, .. } in summary.causes_by_frequency() {
         if requested_cause != Some(&failure.cause)
             && let Some(breach) = &failure.breach
         {
@@ -61,8 +61,10 @@ pub fn to_explain(summary: &Summary, requested_seed: Option<u64>) -> Vec<(u64, &
 }
 
 /// Returns the violations of one run that get an account: the first one of each cause.
-// RENAME: to_explain_in_run
-pub fn of_run<'a>(scenario: &Scenario, failures: &'a [Failure]) -> impl Iterator<Item = &'a Breach> + use<'a> {
+pub fn to_explain_in_run<'a>(
+    scenario: &Scenario,
+    failures: &'a [Failure],
+) -> impl Iterator<Item = &'a Breach> + use<'a> {
     // Later failures can count as consequences of the first one, so begin with one that can get an account.
     let first_explainable = failures.iter().take_while(|failure| failure.breach.is_none()).count();
     let independent_failures = Tested::of(scenario).with_own_causes(&failures[first_explainable..]);
@@ -78,12 +80,11 @@ fn is_shrinkable(failure: &Failure) -> bool {
 ///
 /// That is the best example of the first cause. One bug breaks many properties, so more examples would repeat it.
 #[must_use]
-// RENAME: walk_to_shrink
-pub fn of_walks<'a>(scenario: &Scenario, summary: &'a Summary) -> Option<(u64, &'a str)> {
+pub fn walk_to_shrink<'a>(scenario: &Scenario, summary: &'a Summary) -> Option<(u64, &'a str)> {
     if !scenario.faults.walk {
         return None;
     }
-    let cause = summary.by_cause().into_iter().find(|cause| is_shrinkable(&cause.first))?;
+    let cause = summary.causes_by_frequency().into_iter().find(|cause| is_shrinkable(&cause.first))?;
 
     let shortest_run = Example { event: cause.first.event?, seed: cause.seed };
     let mut best_first = earliest_harm(summary, cause).into_iter().chain([shortest_run]);

@@ -144,7 +144,7 @@ impl LedgerContent {
         let mut last_lines = BTreeMap::new();
         let mut is_outdated = !accepts_undescribed;
         for (line_text, line) in ledger::parse_lines::<Line>(&text).flatten() {
-            if line.entry.run != subject.run {
+            if line.entry.run != subject.run_name {
                 continue;
             }
             if let Some(earlier_search) = &line.search {
@@ -165,7 +165,7 @@ impl LedgerContent {
         // The faults and checks of a skipped seed still count as tested.
         let mut skipped_tally = Tally::default();
         for seed in &seeds.held {
-            if subject.about.has(*seed)
+            if subject.about.shard_contains(*seed)
                 && let Some(Some(line_text)) = last_lines.get(seed)
             {
                 skipped_tally.merge(&Line::parse_outcome(line_text).tally);
@@ -180,8 +180,7 @@ impl LedgerContent {
 ///
 /// # Errors
 /// If the ledger cannot be written.
-// RENAME: record_search_without_program
-pub fn without_program(about: About, ledger: Option<PathBuf>) -> Result<Summary, Error> {
+pub fn record_search_without_program(about: About, ledger: Option<PathBuf>) -> Result<Summary, Error> {
     // In the name of the run, the reason stands for the missing modules.
     let reason = if about.build.is_some() { "failed build" } else { "no tests" };
     let run_name = ledger::name_of(about.name.as_bytes(), reason);
@@ -208,7 +207,7 @@ pub(super) struct LedgerWriter {
 impl LedgerWriter {
     /// Opens the ledger, if there is one, and reads the earlier results of a subject.
     pub(super) fn open(path: Option<PathBuf>, subject: &Searchable<'_>) -> Result<(Self, EarlierResults), Error> {
-        let (writer, content) = Self::open_for_append(path, subject.run.clone(), &subject.before)?;
+        let (writer, content) = Self::open_for_append(path, subject.run_name.clone(), &subject.read_earlier_results)?;
         Ok((writer, content.into_valid_results(subject)))
     }
 
@@ -253,7 +252,7 @@ impl LedgerWriter {
 
         // A search writes the name of each test only once.
         let mut tally = Cow::Borrowed(&outcome.tally);
-        for (name, _) in summary.tally.recorded.of(Topic::TestName) {
+        for (name, _) in summary.tally.recorded.items(Topic::TestName) {
             tally.to_mut().recorded.remove(Topic::TestName, name);
         }
 

@@ -269,8 +269,7 @@ impl Merged<'_> {
 
     /// Returns the flags of each shard that must run again.
     #[must_use]
-    // RENAME: flags_of_unfinished_shards
-    pub fn unfinished(&self) -> Vec<String> {
+    pub fn flags_of_unfinished_shards(&self) -> Vec<String> {
         let mut flags = Vec::new();
         for &range in &self.ranges {
             let ShardedRange { start, end, shard_count } = range;
@@ -315,8 +314,7 @@ impl Merged<'_> {
     }
 
     /// Shows the failures to an observer in the order of their seeds, and returns the summary.
-    // RENAME: summarize
-    pub fn follow(&self, observer: &mut dyn Observer) -> Summary {
+    pub fn summarize(&self, observer: &mut dyn Observer) -> Summary {
         let mut summary = Summary::new(self.about.clone(), self.wanted_seed_count());
         let has_failed_to_build = self.about.build.is_some();
         if has_failed_to_build {
@@ -333,7 +331,7 @@ impl Merged<'_> {
         if summary.seeds < summary.wanted {
             let reason = if self.about.fails_fast && !summary.failed.is_empty() {
                 Stop::FailFast
-            } else if self.unfinished().is_empty() {
+            } else if self.flags_of_unfinished_shards().is_empty() {
                 Stop::Budget
             } else {
                 Stop::Incomplete

@@ -46,30 +46,25 @@ pub struct Searchable<'a> {
     /// Its description.
     pub about: About,
     /// The name of its runs in a ledger.
-    // RENAME: run_name
-    pub run: String,
+    pub run_name: String,
     /// Reads its earlier results from a ledger, or returns the number of a wrong line.
-    // RENAME: read_earlier_results
-    pub before: ReadLedger<'a>,
+    pub read_earlier_results: ReadLedger<'a>,
     /// The files of the host that its programs read. Guests read none.
     pub inputs: Option<Box<dyn Inputs + 'a>>,
     /// Creates the worker of a thread, which runs each seed twice or not.
-    // RENAME: create_worker
-    pub worker: CreateWorker<'a>,
+    pub create_worker: CreateWorker<'a>,
     /// Receives the number of seeds that have started, and the number that will probably follow. Programs choose their
     /// compiler by it.
     pub forecast: Option<Forecast<'a>>,
     /// Describes the run of a seed.
-    // RENAME: describe_run
-    pub story: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
+    pub describe_run: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
 }
 
 impl<'a> Searchable<'a> {
     /// Takes the outcome of its only seed from a run that the caller has made. `None` says that the user has ended that
     /// run.
-    // RENAME: reuse_outcome
-    pub fn reuse(&mut self, outcome: Option<Outcome>) {
-        self.worker = Box::new(move |_twice| {
+    pub fn reuse_outcome(&mut self, outcome: Option<Outcome>) {
+        self.create_worker = Box::new(move |_twice| {
             let outcome = outcome.clone();
             Ok(Box::new(move |_seed| Ok(outcome.clone())))
         });
@@ -79,8 +74,7 @@ impl<'a> Searchable<'a> {
     ///
     /// # Errors
     /// If `create_engine` fails.
-    // RENAME: cluster_worker
-    pub fn judge<E: Engine<Turn> + 'a>(
+    pub fn cluster_worker<E: Engine<Turn> + 'a>(
         create_engine: impl Fn() -> Result<Rc<E>, Abort>,
         header_for_seed: impl Fn(u64) -> Header + 'a,
         twice: bool,
@@ -128,7 +122,7 @@ pub struct About {
     /// Whether each seed runs twice. Format 3 and older lack this field, `variant` and `folder`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub twice: Option<bool>,
-    /// A hash of the keys that decide the result, and are no part of `run`: the scenario's expectations, and the sources of its
+    /// A hash of the keys that decide the result, and are no part of `run_name`: the scenario's expectations, and the sources of its
     /// `files`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
@@ -166,16 +160,14 @@ impl About {
 
     /// Whether a seed belongs to this shard. Of the seeds `10..20`, shard 2 of 4 has 11, 15 and 19.
     #[must_use]
-    // RENAME: shard_contains
-    pub fn has(&self, seed: u64) -> bool {
+    pub fn shard_contains(&self, seed: u64) -> bool {
         let (shard_number, shard_count) = self.shard;
         self.seeds.contains(&seed) && (seed - self.seeds.start) % shard_count + 1 == shard_number
     }
 
     /// Returns the command that repeats a run.
     #[must_use]
-    // RENAME: reproduction_command
-    pub fn command(&self, seed: u64) -> Option<String> {
+    pub fn reproduction_command(&self, seed: u64) -> Option<String> {
         self.command.as_ref().map(|[before, after]| format!("{before}{seed}{after}"))
     }
 }

@@ -121,8 +121,7 @@ impl Summary {
 
     /// Returns the summary of a complete search of `seeds` seeds, of which only the failures are known.
     #[doc(hidden)]
-    // RENAME: from_failures
-    pub fn of(about: About, seeds: u64, failed: impl IntoIterator<Item = (u64, Vec<Failure>)>) -> Self {
+    pub fn from_failures(about: About, seeds: u64, failed: impl IntoIterator<Item = (u64, Vec<Failure>)>) -> Self {
         let mut summary = Self { seeds, ..Self::new(about, seeds) };
         for (seed, failures) in BTreeMap::from_iter(failed) {
             summary.record_failures(seed, &failures);
@@ -176,7 +175,7 @@ impl Summary {
         } else {
             return scope;
         };
-        scope.add(Topic::Reached, "seeds", Item::counted(0).or_else(Absence::Certain, why));
+        scope.add(Topic::Reached, "seeds", Item::counted(0).if_absent(Absence::Certain, why));
         scope
     }
 
@@ -206,10 +205,9 @@ impl Summary {
     /// Returns the different causes of the failures, each with its shortest run. The commonest one comes first.
     #[must_use]
     #[doc(hidden)]
-    // RENAME: causes_by_frequency
-    pub fn by_cause(&self) -> Vec<&Cause> {
+    pub fn causes_by_frequency(&self) -> Vec<&Cause> {
         // An undecided property is no violation, so it comes last however common it is.
-        let mut causes = self.by_length();
+        let mut causes = self.causes_by_run_length();
         causes.shared_sort_by_key(|cause| (cause.first.event.is_none(), Reverse(cause.seeds)));
         causes
     }
@@ -217,15 +215,14 @@ impl Summary {
     /// Returns the same causes, the one with the shortest run first. JSON has them in this order.
     #[must_use]
     #[doc(hidden)]
-    // RENAME: causes_by_run_length
-    pub fn by_length(&self) -> Vec<&Cause> {
+    pub fn causes_by_run_length(&self) -> Vec<&Cause> {
         self.causes.shortest_first()
     }
 
     /// Returns the message with which a `#[test]` fails, or `None` if it passes.
     pub(crate) fn failure_message(&self) -> Option<String> {
         let mut lines = Vec::new();
-        if let Some(Cause { seed, .. }) = self.by_cause().first() {
+        if let Some(Cause { seed, .. }) = self.causes_by_frequency().first() {
             lines.push(format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture"));
         } else if !self.is_well() && !self.is_empty_shard() {
             // An empty shard is no failure: all searches of a test suite use the same number of shards, even those
@@ -266,7 +263,7 @@ impl Summary {
             write!(f, "\n  seed {seed}: {}", self.about.tested.describe(failure))?;
         }
 
-        if let Some(command) = self.about.command(seed) {
+        if let Some(command) = self.about.reproduction_command(seed) {
             write!(f, "\n    {command}")?;
         }
         if cause.seeds > 1 {
@@ -278,7 +275,7 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let causes = self.by_cause();
+        let causes = self.causes_by_frequency();
         if causes.is_empty() {
             return self.write_without_failures(f);
         }

@@ -57,7 +57,7 @@ pub(super) fn settings(scenario: &Scenario) -> Vec<Change> {
     };
     // A program needs a value for each of its placeholders.
     let (node, draw) = (&scenario.node, &scenario.draw);
-    let names = Vec::from_iter(node.keys().chain(draw.keys()).filter(|name| !scenario.passes_on(name)));
+    let names = Vec::from_iter(node.keys().chain(draw.keys()).filter(|name| !scenario.has_placeholder_for(name)));
     let each = Vec::from_iter(names.iter().copied().map(one));
     let mut changes: Vec<Change> = vec![Box::new(move |scenario| each.iter().for_each(|change| change(scenario)))];
     changes.extend(names.into_iter().map(one));

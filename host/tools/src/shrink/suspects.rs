@@ -39,15 +39,13 @@ const ACCOUNT_WINDOW: Micros = 100_000;
 
 /// The server and the times that the account of a failure points to.
 #[derive(Clone, Debug)]
-// RENAME: FailureSite
-pub struct Scene {
+pub struct FailureSite {
     /// The server that has made the wrong step.
     pub node: NodeId,
     /// The time of that step.
     pub at: Micros,
     /// The times of the account's lines.
-    // RENAME: line_times
-    pub shown: Vec<Micros>,
+    pub line_times: Vec<Micros>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,8 +72,7 @@ pub struct SuspectReport {
 impl SuspectReport {
     /// Returns the row `needed` of an account. Without a clear result, it recommends the command that shrinks.
     #[must_use]
-    // RENAME: describe
-    pub fn words(&self, shrink_command: &str) -> String {
+    pub fn describe(&self, shrink_command: &str) -> String {
         let needed = self.descriptions(Relevance::Needed);
         if !needed.is_empty() {
             let pronoun = if needed.len() == 1 { "it" } else { "any one" };
@@ -152,7 +149,7 @@ impl Suspect {
 }
 
 /// Returns the suspects, the likeliest first.
-fn find_suspects(scenario: &Scenario, site: &Scene) -> Vec<Suspect> {
+fn find_suspects(scenario: &Scenario, site: &FailureSite) -> Vec<Suspect> {
     let mut suspects = Vec::new();
     let mut step_time = Some(0);
     for (step_index, Step { when, act }) in scenario.step.iter().enumerate() {
@@ -164,7 +161,7 @@ fn find_suspects(scenario: &Scenario, site: &Scene) -> Vec<Suspect> {
         };
         let Some(at) = step_time.filter(|at| *at <= site.at) else { continue };
 
-        let is_in_account = site.shown.iter().any(|line_at| (at..=at + ACCOUNT_WINDOW).contains(line_at));
+        let is_in_account = site.line_times.iter().any(|line_at| (at..=at + ACCOUNT_WINDOW).contains(line_at));
         let hits_server = match act.target() {
             Some(Target::Node(node)) => node == site.node,
             // The plan does not say which server was the leader.
@@ -191,7 +188,7 @@ pub fn try_out<E: Engine<Turn> + 'static>(
     threads: usize,
     create_engine: Start<'_, E>,
     header: &Header,
-    (breach, site): (&Breach, &Scene),
+    (breach, site): (&Breach, &FailureSite),
     interrupted: &AtomicBool,
 ) -> Result<Option<SuspectReport>, Abort> {
     let events_per_suspect = RUNS_PER_SUSPECT * breach.event.get() + 1;

@@ -1,6 +1,6 @@
 //! The subject of a step: the parts of the cluster that the student should look at.
 
-use crate::mistake::unknown;
+use crate::mistake::describe_unknown;
 use raftbox_event::ClientId;
 use std::fmt;
 use std::str::FromStr;
@@ -70,7 +70,7 @@ impl FromStr for Focus {
                     (focus.logs, focus.entry) = (true, Some(index));
                 }
                 _ if let Some(Ok(client @ 1..)) = part.strip_prefix('C').map(str::parse) => focus.clients.push(client),
-                _ => return Err(unknown("subject", part, &PARTS)),
+                _ => return Err(describe_unknown("subject", part, &PARTS)),
             }
         }
         Ok(focus)

@@ -4,7 +4,7 @@ use crate::Mistake;
 use crate::compat::kept_releases::{self, Release};
 use crate::compat::lesson::LessonFile;
 use crate::compat::stored::{Header, Scenario};
-use crate::{swarm, teaching, whole};
+use crate::{full_name, swarm, teaching};
 
 /// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it draws.
 #[must_use]
@@ -15,13 +15,13 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
 /// Describes the faults and settings that a seed has drawn. The text is empty if the scenario draws none.
 #[must_use]
 pub fn told(scenario: &Scenario, seed: u64) -> String {
-    swarm::told(&scenario.load(), seed)
+    swarm::describe_mix(&scenario.load(), seed)
 }
 
 /// The earlier release whose guests made a run, if there is one.
 #[must_use]
 pub fn release_of(header: &Header) -> Option<&'static Release> {
-    kept_releases::of(&header.load())
+    kept_releases::release_of_run(&header.load())
 }
 
 impl LessonFile {
@@ -30,7 +30,7 @@ impl LessonFile {
     /// # Errors
     /// The first mistake, with its place.
     pub fn check_scenario(&self, variant: Option<&str>, scenario: &Scenario) -> Result<(), Mistake> {
-        let run = variant.map_or_else(|| self.scenario.clone(), |variant| whole(&self.scenario, variant));
+        let run = variant.map_or_else(|| self.scenario.clone(), |variant| full_name(&self.scenario, variant));
         teaching::Lesson::from(self.clone()).check_against(&run, &scenario.load())
     }
 }

@@ -1,7 +1,7 @@
 //! Finds the mistakes in `[operator]`, and in the keys and steps that need it.
 
 use super::{Operator, Replacement};
-use crate::mistake::{Checked, unknown, wrong};
+use crate::mistake::{Checked, describe_unknown, wrong_key};
 use crate::program::client::has_path;
 use crate::program::placeholder::{self, JOINS, MEMBERS, NODES, PEER};
 use crate::step::Task;
@@ -18,15 +18,15 @@ impl Scenario {
         if let Some(learners) = self.learners.filter(|count| self.voters.unwrap_or(1).saturating_add(*count) > machines)
         {
             let most = machines.saturating_sub(self.voters.unwrap_or(1));
-            return wrong(
+            return wrong_key(
                 "learners",
                 format!("learners is {learners}; expected at most {most}, the machines that do not vote"),
             );
         }
         match self.programs().filter(|(_, program)| program.upgrade).collect::<Vec<_>>()[..] {
-            [] if self.faults.upgrade.is_some() => return wrong("faults.upgrade", NO_UPGRADE),
+            [] if self.faults.upgrade.is_some() => return wrong_key("faults.upgrade", NO_UPGRADE),
             [_, (second, _), ..] => {
-                return wrong(format!("{second}.upgrade"), "only one program can have upgrade = true");
+                return wrong_key(format!("{second}.upgrade"), "only one program can have upgrade = true");
             }
             _ => {}
         }
@@ -34,10 +34,10 @@ impl Scenario {
         if operator.program.is_none() && self.client.as_ref().is_none_or(|client| client.protocol.is_none()) {
             let what =
                 "without a built-in client, the operator needs `program`, such as { protocol = \"http\", port = 7000 }";
-            return wrong("operator", what);
+            return wrong_key("operator", what);
         }
         let checked = operator.check_texts(self).and_then(|()| operator.check_keys(self));
-        checked.map_err(|wrong| wrong.within("operator"))
+        checked.map_err(|wrong| wrong.in_table("operator"))
     }
 
     /// Checks that the operator has the request that makes these servers voters or learners, or removes them.
@@ -85,7 +85,10 @@ impl Operator {
         let is_http =
             self.program.as_ref().is_some_and(|one| matches!(one.protocol, Some(Protocol::Http | Protocol::Etcd)));
         if request.trim().is_empty() || is_http && !has_path(request) {
-            return wrong(key, format!("{request:?} is no request; expected for example \"PUT /members/{{node}}\""));
+            return wrong_key(
+                key,
+                format!("{request:?} is no request; expected for example \"PUT /members/{{node}}\""),
+            );
         }
         placeholder::check(key, request, known, "")
     }
@@ -93,7 +96,7 @@ impl Operator {
     fn check_texts(&self, scenario: &Scenario) -> Checked {
         let names_a_server = |key: &str, text: &str| match NODES.iter().any(|name| text.contains(name)) {
             true => Ok(()),
-            false => wrong(key, format!("{key} lacks {{node}}, the number of the server")),
+            false => wrong_key(key, format!("{key} lacks {{node}}, the number of the server")),
         };
         for change in Change::ALL {
             let Some(request) = self.request(change) else { continue };
@@ -111,14 +114,14 @@ impl Operator {
         for (place, text) in self.join.iter().enumerate() {
             let check =
                 |text: &String| placeholder::check(&format!("join.{place}"), text, &known, ", and each name in [draw]");
-            scenario.fillings(text).iter().try_for_each(check)?;
+            scenario.expand_settings(text).iter().try_for_each(check)?;
         }
         let keys = Vec::from_iter(Change::ALL.into_iter().filter(|change| self.can(*change)).map(Change::key));
         match self.already.iter().find(|(key, text)| !keys.contains(&key.as_str()) || text.trim().is_empty()) {
             Some((key, _)) if keys.contains(&key.as_str()) => {
-                wrong(format!("already.{key}"), "this would match every reply")
+                wrong_key(format!("already.{key}"), "this would match every reply")
             }
-            Some((key, _)) => wrong(format!("already.{key}"), unknown("request", key, &keys)),
+            Some((key, _)) => wrong_key(format!("already.{key}"), describe_unknown("request", key, &keys)),
             None => Ok(()),
         }
     }
@@ -126,9 +129,9 @@ impl Operator {
     /// Refuses the first key that lacks another one, or contradicts it.
     fn check_keys(&self, scenario: &Scenario) -> Checked {
         let has_learners = self.can(Change::AddLearner) || self.can(Change::Demote) || scenario.learners > Some(0);
-        let renews = self.adds() && self.can(Change::Remove);
+        let renews = self.adds_servers() && self.can(Change::Remove);
         let has_new_names = renews
-            && (self.reuses_machines() && self.renewal() == Replacement::NewName
+            && (self.reuses_machines() && self.replacement_after_removal() == Replacement::NewName
                 || self.replacements().contains(&Replacement::NewName));
         let mut texts = self
             .join
@@ -184,7 +187,7 @@ impl Operator {
             ),
             ("timeout", self.timeout.is_some_and(|timeout| timeout.0 < 1_000), "expected at least 1ms"),
         ];
-        mistakes.into_iter().find(|(_, is_wrong, _)| *is_wrong).map_or(Ok(()), |(key, _, what)| wrong(key, what))
+        mistakes.into_iter().find(|(_, is_wrong, _)| *is_wrong).map_or(Ok(()), |(key, _, what)| wrong_key(key, what))
     }
 }
 

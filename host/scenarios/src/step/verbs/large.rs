@@ -1,7 +1,7 @@
 //! The keys of large steps.
 
 use super::{Table, misfit};
-use crate::mistake::unknown;
+use crate::mistake::describe_unknown;
 use crate::names::{Name, Survive, Target};
 use crate::step::act::Act;
 use crate::step::large::{Kept, Large, OldMessage, Request, Talk};
@@ -41,7 +41,7 @@ impl Table {
             (Some(_), None) => return Err("\"rest\" needs \"rounds\": otherwise no message is left".into()),
             (None | Some("lose"), _) => false,
             (Some(HOLD), _) => true,
-            (Some(other), _) => return Err(unknown("value of rest", other, &["lose", HOLD])),
+            (Some(other), _) => return Err(describe_unknown("value of rest", other, &["lose", HOLD])),
         };
         Ok(Talk { among: nodes("among", self.among.as_ref())?, rounds: self.rounds, holds })
     }
@@ -69,7 +69,9 @@ impl Table {
             _ => {
                 let known = [&Request::PLAIN.map(Request::word)[..], &["transfer", "members"]].concat();
                 let request = Request::PLAIN.into_iter().find(|request| request.word() == what);
-                request.ok_or_else(|| unknown("request", what, &known)).and_then(|it| fits(&[], &[]).map(|()| it))
+                request
+                    .ok_or_else(|| describe_unknown("request", what, &known))
+                    .and_then(|it| fits(&[], &[]).map(|()| it))
             }
         }
     }

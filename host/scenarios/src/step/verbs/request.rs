@@ -1,7 +1,7 @@
 //! The keys for requests of clients.
 
 use super::{Table, misfit};
-use crate::mistake::unknown;
+use crate::mistake::describe_unknown;
 use crate::names::{Name, Target};
 use crate::step::act::{Act, Ask, Question, READ_MODES};
 use raftbox_abi::note::ReadMode;
@@ -22,7 +22,7 @@ impl Table {
     fn read_mode(&self) -> Result<ReadMode, String> {
         let Some(word) = &self.mode else { return Ok(ReadMode::Log) };
         let found = READ_MODES.into_iter().find(|mode| mode.word() == word);
-        found.ok_or_else(|| unknown("read mode", word, &READ_MODES.map(ReadMode::word)))
+        found.ok_or_else(|| describe_unknown("read mode", word, &READ_MODES.map(ReadMode::word)))
     }
 
     /// The request for a key.
@@ -30,7 +30,7 @@ impl Table {
         let ask = self.ask.as_deref().unwrap_or_default();
         let Some((_, must, may)) = ASKS.iter().find(|(known, ..)| *known == ask) else {
             let known: Vec<_> = ASKS.iter().map(|(known, ..)| *known).collect();
-            return Err(unknown("request", ask, &known));
+            return Err(describe_unknown("request", ask, &known));
         };
         let given: Vec<_> =
             self.given().into_iter().filter(|key| ["value", "expect", "amount", "mode"].contains(key)).collect();

@@ -26,12 +26,12 @@ pub(super) struct Burst {
 impl Burst {
     /// Returns the kinds of a scenario that can be part of a burst, given the nodes that may be damaged permanently.
     pub(super) fn eligible_kinds(scenario: &Scenario, damageable: &[NodeId]) -> Vec<FaultKind> {
-        let mut kinds = Vec::from_iter(scenario.faults.clone().every().into_iter().map(|(kind, _)| kind));
+        let mut kinds = Vec::from_iter(scenario.faults.clone().intervals_mut().into_iter().map(|(kind, _)| kind));
         kinds.retain(|kind| match kind {
             // The steps of `replace` wait for each other, and take longer than a burst.
             FaultKind::Burst | FaultKind::Replace => false,
-            _ if kind.is(FaultTrait::Lasting) => !damageable.is_empty(),
-            _ => !kind.is(FaultTrait::OfPrograms),
+            _ if kind.has_trait(FaultTrait::Lasting) => !damageable.is_empty(),
+            _ => !kind.has_trait(FaultTrait::ProgramsOnly),
         });
         kinds
     }
@@ -51,7 +51,7 @@ impl Burst {
         // Each kind draws its own sort key, so adding or removing a kind does not reorder the others.
         let mut kinds = eligible.to_vec();
         kinds.shared_sort_by_key(|kind| {
-            Draw::new(seed, Concern::Burst, [number, hash(kind.word().as_bytes()), 0]).number()
+            Draw::new(seed, Concern::Burst, [number, hash(kind.key().as_bytes()), 0]).number()
         });
         kinds.truncate(kind_count);
         Self { number, begins_at, length, kinds }

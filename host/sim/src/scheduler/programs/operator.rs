@@ -184,7 +184,7 @@ impl Operator {
         let announces_faults = Window::of(scenario).waits && client_has_admin;
         let has_work = scenario.operator.is_some() || upgrade_program.is_some() || announces_faults;
 
-        let progress = scenario.progress();
+        let progress = scenario.progress_reader();
         let first_voters = scenario.first_standings().filter(|(_, standing)| *standing == Standing::Voter);
         let founders: NodeSet = first_voters.map(|(node, _)| node).collect();
         let logs_have_standings = STANDINGS.iter().any(|(key, _)| progress.has_rule(key));

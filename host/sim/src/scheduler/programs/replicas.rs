@@ -19,7 +19,7 @@ pub(super) struct Replicas {
 impl Replicas {
     /// Returns `None` if the scenario has no rule for applied indexes, or no clients.
     pub(super) fn new(scenario: &Scenario) -> Option<Box<Self>> {
-        let progress = scenario.progress();
+        let progress = scenario.progress_reader();
         if !progress.has_rule(APPLIED) || scenario.client_programs() == 0 {
             return None;
         }

@@ -7,7 +7,7 @@
 
 use raftbox_abi::client::Operation;
 use raftbox_abi::note::ReadMode;
-use raftbox_check::family;
+use raftbox_check::audited_key_kind;
 use raftbox_event::draw::Draw;
 use raftbox_event::{ClientId, NodeId};
 use raftbox_scenario::Clients;
@@ -120,7 +120,7 @@ pub(super) fn with_requested(ask: &Ask, consume: impl FnOnce(Operation<'_>)) {
             consume(Operation::CompareAndSet(key, expected.as_deref().map(str::as_bytes), new.as_bytes()));
         }
         // The auditor expects a `;` after each value.
-        Question::Append(value) if family(key) == Some(b'a') && !value.ends_with(';') => {
+        Question::Append(value) if audited_key_kind(key) == Some(b'a') && !value.ends_with(';') => {
             consume(Operation::Append(key, format!("{value};").as_bytes()));
         }
         Question::Append(value) => consume(Operation::Append(key, value.as_bytes())),

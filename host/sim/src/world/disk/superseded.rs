@@ -41,7 +41,7 @@ impl Disk {
             });
             let bytes =
                 operation.offset..if operation.truncates { u64::MAX } else { operation.offset + operation.len as u64 };
-            if end - operation.start > RECENT && rest.within(&bytes) == 0 {
+            if end - operation.start > RECENT && rest.overlap_len(&bytes) == 0 {
                 self.write_buffer.needed -= std::mem::take(&mut operation.len);
             }
             rest.remove(&bytes);

@@ -53,7 +53,9 @@ impl Operator {
             }
             Job::SetStanding(Standing::Removed) => self.plan_removal(node),
             Job::SetStanding(wanted) if standing.is_member() => Ok(vec![self.plan_change(node, change_to(wanted))?]),
-            Job::SetStanding(wanted) => self.plan_join(node, wanted, self.config.renewal(), 0, is_used),
+            Job::SetStanding(wanted) => {
+                self.plan_join(node, wanted, self.config.replacement_after_removal(), 0, is_used)
+            }
 
             Job::Retire if standing.is_member() => self.plan_retirement(node),
             Job::Retire | Job::Replace(Replacement::NewAddress, _) | Job::Upgrade(_) if is_off || !is_used => {
