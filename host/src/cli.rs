@@ -87,7 +87,7 @@ mod run;
 mod run_files;
 mod scenarios;
 mod schedules;
-mod scope;
+pub(crate) mod scope;
 mod search;
 mod seeds;
 pub mod serve;
@@ -106,7 +106,6 @@ pub use interrupts::{Signal, interrupt, signal};
 #[doc(hidden)]
 pub use {crate::environment::Environment as Surroundings, crate::site::page_data, cargo::wrap_rustc};
 
-pub(crate) use scope::status_line;
 
 use crate::Error;
 use crate::cluster::Changes;

@@ -3,8 +3,6 @@
 //! | file | what it does |
 //! |---|---|
 //! | `run` | the functions that JavaScript calls |
-//! | `page` | the user interface |
-//! | `last_engine` | keeps the engine of the last run, so that the next run can reuse its instances |
 //! | `compat` | recognises the run files of earlier releases |
 //! | [`settings`] | the settings of a run that differ from its scenario |
 //!

@@ -17,14 +17,12 @@
 //! | `maps`, `log_lines` | read entries from EDN or JSON, and from a log |
 //! | `porcupine` | operations of Porcupine, as entries |
 //! | `collections` | sets, lists, queues and locks, as operations on registers |
-//! | `times` | entries in the order of their times |
 //! | `pairing` | entries joined to operations |
 //! | `first_values` | values that keys held before the first operation |
 //! | `judgement` | whether a history shows anything, and the result of its check |
 //! | `contrast` | a wrong answer and the possible ones as texts that keep their difference |
 //! | `stale` | the reads that a weaker promise allows |
 //! | `scope` | the parts of a history that are judged, and those that are left out |
-//! | `reader_tests` | tests that each input is understood, refused, or reported as left out |
 
 mod collections;
 #[doc(hidden)]

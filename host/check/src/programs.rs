@@ -32,7 +32,6 @@
 //! | `lines` | long lines, and lines in a wrong form |
 //! | `left_out` | the parts of a run that no checker has judged |
 //! | `reached` | the counts of what the programs have printed |
-//! | `excuse_tests` | tests that excuses are narrow, and that no line is dropped |
 
 mod calls;
 mod client_checks;

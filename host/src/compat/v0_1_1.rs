@@ -2,7 +2,7 @@
 
 use crate::Error;
 use crate::cli::paint::{BAD, GOOD};
-use crate::cli::status_line;
+use crate::cli::scope::status_line;
 use crate::environment::Environment;
 use raftbox_programs::Failure;
 use raftbox_programs::compat::v0_1_1;

@@ -13,7 +13,6 @@
 //! | [`welcome`] | the first screen, where words arrive by themselves |
 //! | [`sentence`] | says where the write is |
 //! | [`picture`] | all of it as JSON, for the page's script |
-//! | `export` | a chapter, as that script calls it |
 
 pub mod cluster;
 pub mod computer;

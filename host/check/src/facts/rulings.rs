@@ -6,6 +6,10 @@
 //! `RaftFacts` calls [`judge_group`] for each Raft group. That runs the judge, and keeps only the results (*rulings*)
 //! that the facts support. Any other rule is listed as off, with the thing that would switch it on. A violation needs
 //! less support than a pass: a part of the run can prove it.
+//!
+//! Usually one judge sees all nodes of a group *together*. It cannot if two nodes may share an ID, or after an
+//! *override*, in which a user replaces a node's state. Then each *life* of a node, from a start to its stop, is judged
+//! *alone*, by the rules that need no other node.
 
 use super::groups::{FactGroup, NO_OVERRIDE};
 use super::{JudgedFacts, RaftFacts, clues, source, twins};
@@ -111,7 +115,7 @@ impl<'a> FactCoverage<'a> {
     }
 
     /// Returns `Some` if even a violation of this rule proves nothing. The text says what would switch the rule on.
-    fn needed_to_fail(&self, property: &str, needs: Sight) -> Option<&'static str> {
+    fn missing_for_violation(&self, property: &str, needs: Sight) -> Option<&'static str> {
         // Votes alone can break the rule on replies.
         let votes_suffice = property == "saved-before-reply" && self.sight.covers(Sight::HARD_STATE);
         if self.has_large_ids {
@@ -126,7 +130,7 @@ impl<'a> FactCoverage<'a> {
     }
 
     /// Returns `Some` if a pass does not count, because the rule has seen only a part of the run.
-    fn needed_to_pass(&self, property: &str, needs: Sight, status: &Status) -> Option<&'static str> {
+    fn missing_for_pass(&self, property: &str, needs: Sight, status: &Status) -> Option<&'static str> {
         if let Some(facts) = self.missing_facts(needs) {
             Some(facts)
         } else if self.needed_to_judge_syncs.is_some() && DURABILITY_RULES.contains(&property) {
@@ -169,11 +173,13 @@ fn run_judge(result: &mut JudgedFacts, facts: &RaftFacts, group: &FactGroup<'_>)
         if coverage.ignores(property) {
             continue;
         }
-        let needed_to_fail = coverage.needed_to_fail(property, needs);
-        let needed = needed_to_fail.or(coverage.needed_to_pass(property, needs, &status));
+        let missing_for_violation = coverage.missing_for_violation(property, needs);
+        let needed = missing_for_violation.or(coverage.missing_for_pass(property, needs, &status));
 
         let status = match status {
-            Status::Violated(breach) if needed_to_fail.is_none() => translate_breach(*breach, facts, group).into(),
+            Status::Violated(breach) if missing_for_violation.is_none() => {
+                translate_breach(*breach, facts, group).into()
+            }
             _ if UNCONFIRMABLE_RULES.contains(&property) => continue,
             _ if let Some(needed) = needed => {
                 if result.disabled_rules.iter().all(|(listed, _)| *listed != property) {

@@ -9,19 +9,12 @@
 //! |---|---|
 //! | `values` | the values of a key, and the effect of an operation on them |
 //! | `machine` | operations, prepared for the search |
-//! | `part` | the operations that are searched together: those of one key, or all |
-//! | `states` | the states of all keys together, numbered |
 //! | `explanation`, `drawing` | a counterexample as text, and as a picture |
 //! | `index` | numbers for items, found by their hash |
 //! | `search` | the search for an order |
 //! | `order`, `visited` | the order that it builds, and the states that it has tried |
-//! | `entries` | the list of calls and returns from which it takes operations |
-//! | `demand` | the values that the remaining operations can still read |
-//! | `starts`, `lengths` | for a key that grows: the writes that can begin a value, and the answered lengths |
 //! | `pieces` | the search of a long history, piece by piece |
-//! | `unanswered` | the operations without an answer that can matter in a piece |
 //! | `reason` | the operations that contradict an impossible answer |
-//! | `effort` | the limits of the searches for that reason |
 //! | `tests` | comparison with all orders of small histories |
 //! | `initial_tests` | the same, with values before the first operation |
 

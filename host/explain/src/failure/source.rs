@@ -13,6 +13,16 @@
 //! ```
 //!
 //! The stacks part in `vote`, so that function has put the two actions in their order. The deciding call is `vote:81`.
+//!
+//! Two more comparisons skip calls that decide nothing:
+//!
+//! ```text
+//! a fact `commit`     fact:29 ← commit:156     Facts of all kinds pass `fact:29`, so it only reports them.
+//! a fact `vote`       fact:29 ← vote:237       The deciding call of the commit is `commit:156`.
+//!
+//! a wrong log line    save:7 ← vote:30         The two share one call. So the call at index 1 is the first
+//! an earlier line     save:7 ← heartbeat:50    that differs, and the deciding call is `vote:30`.
+//! ```
 
 mod compare;
 mod wanted;

@@ -9,7 +9,6 @@
 //! | `cluster` | the loop of a run |
 //! | `failed` | the failed tests in the output of a client |
 //! | `machine` | a machine with its program: start, turns, crash |
-//! | `undo` | the effect of a crash on files |
 //! | `network` | delivery times of packets, and broken links |
 //! | `sockets` | the connections of a program |
 //! | `context` | the connection between a running program and the cluster |

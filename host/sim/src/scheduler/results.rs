@@ -3,6 +3,10 @@
 //! An event is a *cause*, which the world has applied, or an *effect* of a node. The parts update their state with it,
 //! and schedule its results: a sent message is delivered or lost, a sync completes, an alarm rings.
 //!
+//! A *step* is one act of the scenario, of a random fault or of a person, such as "hold this message". It can wait for
+//! a *fact* about the cluster, such as "S1 leads". A *large step* takes several rounds of messages. The *audit* is the
+//! last phase of a run, in which a client reads every key.
+//!
 //! This code runs for every event. So the most frequent ones take a short path: messages, alarms and notes.
 
 use super::Scheduler;
@@ -10,7 +14,7 @@ use raftbox_event::{Cause, Decision, Effect, Event, Input, MessageName, Micros, 
 use raftbox_observe::Observed;
 
 impl Scheduler {
-    /// Schedules the results of an event. The caller leaves out the steps whose cause was ignored.
+    /// Schedules the results of an event. The caller leaves out a cause that the world has ignored.
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         if self.large_steps.observes_events() {

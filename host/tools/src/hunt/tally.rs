@@ -227,7 +227,7 @@ impl Tally {
         });
     }
 
-    /// Counts an event more quickly. The counts are complete only after `count_run` or `flush`.
+    /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
     #[inline]
     #[doc(hidden)]
     pub fn observe_without_flush(&mut self, observed: &Observed<'_>) {
