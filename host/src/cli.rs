@@ -106,7 +106,6 @@ pub use interrupts::{Signal, interrupt, signal};
 #[doc(hidden)]
 pub use {crate::environment::Environment as Surroundings, crate::site::page_data, cargo::wrap_rustc};
 
-
 use crate::Error;
 use crate::cluster::Changes;
 use crate::site::address::SiteAddress;

@@ -119,7 +119,7 @@ fn files_are_read_from_the_machine_and_written_in_memory() {
 #[test]
 fn deadlocks_and_endless_loops_end_the_run() {
     let deadlock = run(r#"(func (export "_start") (call $sleep (i64.const -1)))"#, 0);
-    assert_eq!((&deadlock.ending, deadlock.time), (&Ending::Deadlock, 0));
+    assert_eq!((&deadlock.ending, deadlock.time.as_nanos()), (&Ending::Deadlock, 0));
     assert_eq!(deadlock.output, b"raftbox: deadlock: the program waits for ever\n");
     let endless = run(r#"(func $spin (loop $l (br $l))) (func (export "_start") (call $spin))"#, 0);
     assert!(matches!(&endless.ending, Ending::Endless(stack) if stack.contains("spin")), "{endless:?}");

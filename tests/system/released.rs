@@ -25,4 +25,9 @@ fn saved_clusters_repeat_without_go() {
         assert_eq!(code, 0, "{run}: {report}");
         assert_replayed(&report);
     }
+
+    // That release stored nanoseconds.
+    let oldest = in_checkout("tests/released/0.1.1/register-cluster.run");
+    let (text, _) = output(&mut raftbox(&["replay", oldest.to_str().unwrap()]));
+    assert!(text.contains("cluster.toml\t10.207s"), "{text}");
 }

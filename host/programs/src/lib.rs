@@ -64,6 +64,7 @@ pub use compat::corrections;
 pub use ending::{Ending, Failure};
 pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};
+pub use nanos::Nanos;
 pub use program::{Compiler, Outcome, Program, Usage, is_optimizing};
 pub use rewrite::bundle::{add_program, custom_sections};
 pub use rewrite::lower::{LOWERING, Workspace, lower};

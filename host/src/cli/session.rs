@@ -257,7 +257,7 @@ impl<'a> Session<'a> {
             writeln!(out, "note: the run wrote {path} only in memory; --keep FOLDER saves its files")?;
         }
 
-        let mut status = status_line(&runner.binary.name, summary.conclusion(), run.time / 1_000);
+        let mut status = status_line(&runner.binary.name, summary.conclusion(), run.time.as_micros());
         if ran_no_test(summary) {
             status += &format!(" {NO_TESTS}");
         }

@@ -57,7 +57,7 @@ pub(crate) fn replay(
         writeln!(out, "{object}")?;
     } else {
         out.write_all(if flags.is_quiet { &[] } else { &run.output })?;
-        writeln!(out, "{}", status_line(&name, conclusion, run.time))?;
+        writeln!(out, "{}", status_line(&name, conclusion, run.time.as_micros()))?;
         match is_same {
             true => writeln!(out, "{GOOD}✓ as recorded{GOOD:#}")?,
             false => writeln!(out, "{BAD}✗ not as recorded{BAD:#}: another version of raftbox made this file")?,

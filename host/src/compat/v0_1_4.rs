@@ -51,7 +51,7 @@ mod tests {
     fn only_a_failure_that_follows_the_pauses_is_excused() {
         let is_excused = |fails: fn(u64, bool) -> bool| {
             let run = |seed, Schedule { free_work, .. }| {
-                Ok((Run::new(Ending::Exit(fails(seed, free_work == 0).into()), Vec::new(), 0, 0), ()))
+                Ok((Run::new(Ending::Exit(fails(seed, free_work == 0).into()), Vec::new()), ()))
             };
             excuse(7, Schedule::USUAL, run).unwrap().is_some()
         };

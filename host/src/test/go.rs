@@ -15,7 +15,7 @@
 use super::count::GoCounter;
 use super::go_output::{failed_tests, note_known_limits, strip_result_line};
 use super::judge::{FailedTests, Judge, send_to_listener};
-use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_programs::{Ending, Failure, Nanos, Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::census::Census;
 use raftbox_toolchain::go::harness::{self, NO_TESTS};
@@ -68,11 +68,11 @@ impl IsolatedTests {
     /// Whether a seed also runs all tests in one instance, after they have passed alone in a total of `elapsed_nanos`.
     ///
     /// Only in one instance can parallel tests overlap, a test disturb a later one, and `-timeout` apply to the total.
-    pub(super) fn needs_shared_rerun(&self, seed: u64, elapsed_nanos: u64, settings: &Settings) -> bool {
+    pub(super) fn needs_shared_rerun(&self, seed: u64, elapsed: Nanos, settings: &Settings) -> bool {
         // As in Go, the last flag wins, and 0 means no timeout.
         let timeouts = settings.args.iter().filter_map(|arg| arg.strip_prefix("-test.timeout="));
         let timeout_nanos = timeouts.rev().find_map(parse_duration_nanos).unwrap_or(0);
-        let exceeds_timeout = timeout_nanos > 0 && elapsed_nanos > timeout_nanos;
+        let exceeds_timeout = timeout_nanos > 0 && elapsed > Nanos::new(timeout_nanos);
 
         let is_shared_seed = seed % SHARED_SEED_PERIOD == FIRST_SHARED_SEED;
         self.tests.len() > 1 && (is_shared_seed || exceeds_timeout)
@@ -201,7 +201,7 @@ struct CombinedRun {
 
 impl CombinedRun {
     fn new() -> Self {
-        Self { run: Run::new(Ending::Exit(0), Vec::new(), 0, 0), failed: FailedTests::new() }
+        Self { run: Run::new(Ending::Exit(0), Vec::new()), failed: FailedTests::new() }
     }
 
     /// Adds a text of raftbox to the output, also for a user who watches it live.

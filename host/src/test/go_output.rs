@@ -161,9 +161,7 @@ mod tests {
     fn a_failed_test_counts_although_its_program_exits_with_code_0() {
         let failed = |result: &str| {
             let output = format!("--- FAIL: TestSum (0.00s)\n    a_test.go:9: wrong\n{result}\n");
-            failed_tests(&Run::new(Ending::Exit(0), output.into_bytes(), 0, 0), &Settings::new("a".to_owned()), &|| {
-                None
-            })
+            failed_tests(&Run::new(Ending::Exit(0), output.into_bytes()), &Settings::new("a".to_owned()), &|| None)
         };
         assert_eq!(failed("FAIL")[0].0, "TestSum");
         assert_eq!(failed("PASS"), [], "a test may print such lines");

@@ -25,8 +25,6 @@ use std::path::Path;
 /// Under `--faults`, no test of the course runs. A failure then has this name in place of a test's name.
 pub(super) const FAULTS_TEST_NAME: &str = "faults";
 
-const NANOS_PER_MICRO: u64 = 1_000;
-
 /// Selects steps for `--faults`. With that flag, a seed draws numbered steps, such as crashes, which replace the tests.
 #[derive(Clone, Debug)]
 pub(crate) enum FaultSteps {
@@ -127,7 +125,7 @@ impl Judge for LabJudge {
         let (run, mut monitor) = program.run_monitored(settings, seed, schedule, monitor)?;
 
         let has_failed = run.ending != Ending::Exit(0);
-        let report = monitor.watcher.finish(run.time / NANOS_PER_MICRO, has_failed);
+        let report = monitor.watcher.finish(run.time.as_micros(), has_failed);
         Ok((run, report))
     }
 

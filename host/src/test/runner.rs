@@ -25,7 +25,7 @@ use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_check::{OWN_PROPERTIES, assertions, reasons};
 use raftbox_course::{Names as RpcFieldNames, Report as LabReport};
 use raftbox_programs::{
-    Ending, Failure as MachineError, Outcome as Run, Program, Schedule, Settings, WrittenFile, interrupt,
+    Ending, Failure as MachineError, Nanos, Outcome as Run, Program, Schedule, Settings, WrittenFile, interrupt,
 };
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::schedule::{Overrides, Variations};
@@ -370,8 +370,8 @@ impl Runner {
         Ok((run, failed, census))
     }
 
-    /// Returns the reruns that a seed needs, after its tests have passed in `elapsed_nanos` of virtual time.
-    fn shared_reruns(&self, seed: u64, elapsed_nanos: u64, settings: &Settings) -> &'static [SharedRerun] {
+    /// Returns the reruns that a seed needs, after its tests have passed in `elapsed` of virtual time.
+    fn shared_reruns(&self, seed: u64, elapsed: Nanos, settings: &Settings) -> &'static [SharedRerun] {
         // Only Go programs of schedule 4 or later have `also_together`.
         if !self.binary.also_together || self.lab_field_names.is_some() {
             return &[];
@@ -381,7 +381,7 @@ impl Runner {
             return &[SharedRerun::EACH_TEST_ONCE, SharedRerun::EACH_TEST_TWICE];
         }
         match &self.isolation {
-            Isolation::PerGoTest(tests) if tests.needs_shared_rerun(seed, elapsed_nanos, settings) => {
+            Isolation::PerGoTest(tests) if tests.needs_shared_rerun(seed, elapsed, settings) => {
                 &[SharedRerun::EACH_TEST_ONCE]
             }
             _ => &[],

@@ -179,7 +179,8 @@ fn judged(report: &Report, failures: &[(String, String)], is_tested: bool) -> Ou
     let _ = writeln!(output, "{}", judges(&report.events, is_tested));
     let _ = writeln!(output, "{} packets, {} MiB of memory", report.packets, report.memory_bytes >> 20);
     let Report { time, packets, memory, memory_bytes, .. } = *report;
-    Outcome { memory, memory_bytes, ..Outcome::new(ending, output.into_bytes(), time, packets) }
+    let time = crate::nanos::Nanos::new(time);
+    Outcome { time, clock_reads: packets, memory, memory_bytes, ..Outcome::new(ending, output.into_bytes()) }
 }
 
 /// Returns the events as text, without the history. Repeated connections take one line.

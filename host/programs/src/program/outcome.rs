@@ -2,6 +2,7 @@
 
 use crate::ending::Ending;
 use crate::files::WrittenFile;
+use crate::nanos::Nanos;
 use crate::schedule::interrupt;
 use raftbox_event::trace::Digest;
 
@@ -12,8 +13,8 @@ pub struct Outcome {
     pub ending: Ending,
     /// Everything that it printed, and the messages of the host.
     pub output: Vec<u8>,
-    /// The virtual time that passed, in nanoseconds.
-    pub time: u64,
+    /// The virtual time that passed.
+    pub time: Nanos,
     /// The number of reads of the clock.
     pub clock_reads: u64,
     /// A hash of its memory at the end, or 0 if the settings do not ask for it.
@@ -35,16 +36,17 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Creates a result without memory and interruptions.
+    /// Creates a result without time, memory and interruptions.
     #[must_use]
-    pub fn new(ending: Ending, output: Vec<u8>, time: u64, clock_reads: u64) -> Self {
-        Self { ending, output, time, clock_reads, ..Self::default() }
+    pub fn new(ending: Ending, output: Vec<u8>) -> Self {
+        Self { ending, output, ..Self::default() }
     }
 
     /// Adds the time, the memory, the loops and the Raft nodes of another instance of the same program, which has run a test.
     pub fn add(&mut self, other: &Self, test: &str) {
         self.raft.extend(other.raft.iter().map(|(_, judged)| (test.to_owned(), judged.clone())));
-        (self.time, self.clock_reads) = (self.time + other.time, self.clock_reads + other.clock_reads);
+        self.time += other.time;
+        self.clock_reads += other.clock_reads;
         self.memory = self.memory.rotate_left(1) ^ other.memory;
         self.memory_bytes = self.memory_bytes.max(other.memory_bytes);
         self.loops.extend(other.loops.iter().cloned());
@@ -55,7 +57,7 @@ impl Outcome {
     #[must_use]
     pub fn digest(&self) -> Digest {
         let Self { ending, time, clock_reads, output, .. } = self;
-        let end = format!("{ending:?} {time} {clock_reads}");
+        let end = format!("{ending:?} {} {clock_reads}", time.as_nanos());
         Digest(xxhash_rust::xxh3::xxh3_128(&[end.as_bytes(), output].concat()))
     }
 }

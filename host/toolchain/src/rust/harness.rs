@@ -344,7 +344,7 @@ impl<'a> SeedReport<'a> {
         Self {
             settings,
             shows_passing_output,
-            total: Outcome::new(Ending::Exit(0), Vec::new(), 0, 0),
+            total: Outcome::new(Ending::Exit(0), Vec::new()),
             printed: String::new(),
             output_sections: String::new(),
             passed: Vec::new(),
@@ -558,7 +558,7 @@ mod tests {
                 output += &event(if fails { "failed" } else { "ok" });
                 code += u32::from(name == "crashes_later");
             }
-            Ok(Outcome::new(Ending::Exit(code), output.into(), 0, 0))
+            Ok(Outcome::new(Ending::Exit(code), output.into()))
         };
         let tests = Tests { selected, shows_output: false, threads_flag: None };
         let (_, failed, census) = tests.run(seed, &Settings::new("a".into()), instance).unwrap();
