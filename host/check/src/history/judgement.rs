@@ -1,7 +1,7 @@
 //! Judges a history: checks it, and says whether the result means anything.
 //!
 //! A history whose answers could not be wrong shows nothing. Neither does one whose answers only fit a first value that
-//! was guessed against the history's own writes. Then there is a [`InconclusiveReason`].
+//! was guessed against the history's own writes. Then there is an [`InconclusiveReason`].
 
 use super::edn::Recorded;
 use super::first_values::first_values;

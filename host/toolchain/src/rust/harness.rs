@@ -515,7 +515,7 @@ pub fn run_with_syscall_races(
     Ok(if second.ending == Ending::Exit(0) { first } else { second })
 }
 
-/// Whether libtest would run a test of this name, without `#[ignore]`. `args` begins with the name of the program.
+/// Whether libtest would run a test of this name that is not ignored. `args` begins with the name of the program.
 ///
 /// This imitates libtest's filters for the tests that the build has left out, about which the program knows nothing.
 #[must_use]

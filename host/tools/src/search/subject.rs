@@ -122,7 +122,7 @@ pub struct About {
     /// Whether each seed runs twice. Format 3 and older lack this field, `variant` and `folder`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub twice: Option<bool>,
-    /// A hash of the keys that decide the result, and are no part of `run_name`: the scenario's expectations, and the sources of its
+    /// A hash of the keys that decide the result, and are no part of `run`: the scenario's expectations, and the sources of its
     /// `files`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
