@@ -37,7 +37,7 @@ use crate::raft::{HardState, Record, Restored, Snapshot, Ticket};
 use checkpoint::Kept;
 pub use checkpoint::{Put, Restore};
 use raftbox_abi::{Imports, boundary};
-use record::{Boot, Place, Stored};
+use record::{Boot, RecordAddress, Stored};
 
 /// The files that hold the log, in turn: one of them counts.
 const LOGS: [u32; 2] = [0, 1];
@@ -85,7 +85,7 @@ pub struct Storage {
     /// The file is durable up to here.
     durable: u64,
     /// The sync of the core's that is under way, and of which generation's file how much will be durable after it.
-    syncing: Option<(Ticket, Place)>,
+    syncing: Option<(Ticket, RecordAddress)>,
     cutting: bool,
 }
 
@@ -171,13 +171,13 @@ impl Storage {
     }
 
     fn put(&mut self, stored: &Stored<'_>) {
-        let place = self.place();
-        self.last = record::encode(&mut self.buffer, place, self.last, self.durable, stored);
+        let address = self.next_address();
+        self.last = record::encode(&mut self.buffer, address, self.last, self.durable, stored);
     }
 
     /// Where the next record goes.
-    fn place(&self) -> Place {
-        Place { generation: self.generation, offset: self.end() }
+    fn next_address(&self) -> RecordAddress {
+        RecordAddress { generation: self.generation, offset: self.end() }
     }
 
     /// Writes the records that wait, in as few writes as the boundary allows: mostly one.
@@ -206,7 +206,7 @@ impl Storage {
     pub fn sync<I: Imports>(&mut self, imports: &mut I, ticket: Ticket) -> Result<(), Fault> {
         assert!(self.syncing.is_none(), "one sync at a time");
         assert!(ticket != CUT, "this ticket is the cut's");
-        self.syncing = Some((ticket, self.place()));
+        self.syncing = Some((ticket, self.next_address()));
         self.write(imports)?;
         if !self.cutting {
             imports.disk_sync(ticket);

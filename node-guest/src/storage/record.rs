@@ -4,7 +4,7 @@
 //!
 //! | at | field | what it is |
 //! |---|---|---|
-//! | 0 | `sum: u64` | XXH64 of everything after it, seeded with the record's place |
+//! | 0 | `sum: u64` | XXH64 of everything after it, seeded with the record's address |
 //! | 8 | `previous: u64` | the `sum` of the record before; 0 in the first |
 //! | 16 | `durable: u64` | the file was durable up to here when this was written |
 //! | 24 | `len: u32` | the length of the payload |
@@ -12,9 +12,10 @@
 //! | 29 | `generation: u24` | of the file, as much of it as fits |
 //! | 32 | payload | and zeros up to a multiple of 8, which belong to nothing |
 //!
-//! The place is the offset and the generation of the file, so that a record is one only where it was written: neither a
-//! misdirected write, nor a value that a client shaped like a record, nor what a file held before it was begun anew, is
-//! taken for it. The first record of a file tells the generation in full, and is seeded without it; where that one is damaged,
+//! The address is the offset and the generation of the file, so a record is valid only where it was written. That rules
+//! out a misdirected write, a value that a client shaped like a record, and the old content of a reused file.
+//!
+//! The first record of a file tells the generation in full, and is seeded without it; where that one is damaged,
 //! the others can still be told for what they are, since each says its own.
 
 use crate::raft::{HardState, Image, Record, Snapshot};
@@ -58,14 +59,14 @@ pub(super) enum Stored<'a> {
     Seal,
 }
 
-/// Where a record is.
+/// The generation of the file that holds a record, and the offset in it. Both seed the checksum of the record.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct RecordAddress {
     pub(super) generation: u64,
     pub(super) offset: u64,
 }
 
-impl Place {
+impl RecordAddress {
     fn seed(self) -> u64 {
         // A file is at most 1 GiB long.
         if self.offset == 0 { 0 } else { (self.generation & GENERATION) << 32 | self.offset }
@@ -123,8 +124,8 @@ impl Header {
     }
 
     /// Whether `record`, the used bytes of a record, is what was written there.
-    pub(super) fn is_sum_of(&self, record: &[u8], place: Place) -> bool {
-        xxh64(&record[8..], place.seed()) == self.sum
+    pub(super) fn is_sum_of(&self, record: &[u8], address: RecordAddress) -> bool {
+        xxh64(&record[8..], address.seed()) == self.sum
     }
 
     /// Reads the payload of `record`; `None` if it is no payload of its kind.
@@ -162,9 +163,15 @@ impl Header {
     }
 }
 
-/// Appends a record to `out` that will lie at `place`, and returns its sum.
-pub(super) fn encode(out: &mut Vec<u8>, place: Place, previous: u64, durable: u64, stored: &Stored<'_>) -> u64 {
-    let offset = place.offset;
+/// Appends a record to `out` that will lie at `address`, and returns its sum.
+pub(super) fn encode(
+    out: &mut Vec<u8>,
+    address: RecordAddress,
+    previous: u64,
+    durable: u64,
+    stored: &Stored<'_>,
+) -> u64 {
+    let offset = address.offset;
     assert!(offset.is_multiple_of(8), "a record starts at a multiple of 8, not at {offset}");
     assert!(durable <= offset, "{durable} bytes cannot be durable where {offset} are written");
     let start = out.len();
@@ -173,13 +180,13 @@ pub(super) fn encode(out: &mut Vec<u8>, place: Place, previous: u64, durable: u6
     out.put_u64(durable);
     out.put_u64(0);
     let kind = put_payload(out, stored);
-    let generation = u32::try_from(place.generation & GENERATION).expect("it has 24 bits");
+    let generation = u32::try_from(address.generation & GENERATION).expect("it has 24 bits");
     let used = out.len();
     let len = u32::try_from(used - start - 32).expect("a payload fits its length field");
     assert!(len <= PAYLOAD_BYTES_MAX, "a payload of {len} bytes would not be found again");
     out[start + 24..start + 28].copy_from_slice(&len.to_le_bytes());
     out[start + 28..start + 32].copy_from_slice(&(generation << 8 | kind).to_le_bytes());
-    let sum = xxh64(&out[start + 8..], place.seed());
+    let sum = xxh64(&out[start + 8..], address.seed());
     out[start..start + 8].copy_from_slice(&sum.to_le_bytes());
     out.resize(start + (used - start).next_multiple_of(8), 0);
     sum

@@ -11,7 +11,7 @@
 //! durable and a record in it says so. If neither is whole, nothing was ever durable, or the disk is damaged; the later one
 //! tells which.
 
-use super::record::{Boot, HEADER_BYTES, Header, Place, Stored};
+use super::record::{Boot, HEADER_BYTES, Header, RecordAddress, Stored};
 use super::{Kept, LOGS, Restore, file_of};
 use crate::fault::Fault;
 use crate::raft::{Position, Record, Restored};
@@ -217,8 +217,8 @@ impl<'a, I: Imports> Window<'a, I> {
             return Ok(Err("what is there is no header"));
         };
         let record = self.slice(offset, header.used_bytes())?;
-        let place = Place { generation: known.unwrap_or(header.generation), offset };
-        Ok(if header.is_sum_of(record, place) { Ok((header, record)) } else { Err("its sum is wrong") })
+        let address = RecordAddress { generation: known.unwrap_or(header.generation), offset };
+        Ok(if header.is_sum_of(record, address) { Ok((header, record)) } else { Err("its sum is wrong") })
     }
 
     /// Decides about a chain that breaks before the end of the file.
