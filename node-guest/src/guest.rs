@@ -246,7 +246,7 @@ impl Node {
         let changes: [Vec<Change>; 3] =
             [each(voters, Change::Voter), each(learners, Change::Learner), each(gone, Change::Remove)];
         let (changes, membership) = (changes.concat(), self.raft.membership());
-        match membership.after(&Step::Simple(changes.clone())) {
+        match membership.after_step(&Step::Simple(changes.clone())) {
             Err(ChangeError::NotSimple { .. }) => Step::Joint { changes, leaves_itself: true },
             _ => Step::Simple(changes),
         }

@@ -1,9 +1,20 @@
-//! To campaign: first ask whether one could win, then for the votes themselves.
+//! The candidate's side of an election. `vote.rs` has the voter's side.
 //!
-//! A pre-candidate asks in its old term, so that a node which cannot win (its log is behind, or the others hear
-//! their leader well) raises nobody's term (thesis 9.6). A candidate has raised its term and voted for itself (5.2).
-//! The two collect answers alike but in states of their own, and with messages of their own: an answer to a pre-vote
-//! promises nothing and is never counted as a vote.
+//! A *campaign* starts when the election timer fires, and has up to two phases:
+//!
+//! 1. A *pre-candidate* asks the voters whether they would elect it, and stays in its old term (thesis 9.6). It loses
+//!    if its log is behind, or if the others still hear from a leader. Such a node then raises nobody's term. The
+//!    setting `pre_vote` enables this phase.
+//! 2. A *candidate* increments its term, votes for itself, and requests the real votes (paper 5.2).
+//!
+//! ```text
+//! follower ──timeout──▶ pre-candidate ──quorum──▶ candidate ──quorum──▶ leader
+//!     ▲                       │ lost                  │ lost
+//!     └───────────────────────┴───────────────────────┘
+//! ```
+//!
+//! Each phase has its own state and its own messages. A granted pre-vote promises nothing, and must never count as a
+//! vote.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +25,15 @@ use super::output::HardState;
 use super::quorum::{Tally, tally};
 use super::{NodeId, Term};
 
-/// The answers to a campaign, one for each voter: a repeated answer is no second vote.
+/// The reason for which a node becomes a candidate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum CampaignCause {
+    ElectionTimeout,
+    /// The leader sent `TimeoutNow`. Voters then consider the request although that leader is alive (thesis 4.2.3).
+    LeadershipTransfer,
+}
+
+/// The replies in one phase of a campaign. They are kept by voter, so that a duplicated reply counts once.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Votes(BTreeMap<NodeId, bool>);
 
@@ -30,29 +49,30 @@ impl Votes {
 }
 
 impl Raft {
-    /// The election timeout passed without a leader. Each campaign, and each try of one, has a fresh timeout, so that
-    /// a split vote is not repeated (5.2).
+    /// Starts a campaign after an election timeout.
+    ///
+    /// Each phase of each campaign draws a new timeout, so that a split vote is unlikely to repeat (paper 5.2).
     pub(super) fn campaign(&mut self, entropy: &mut dyn Entropy) {
         if self.config.pre_vote {
             self.become_pre_candidate(entropy);
         } else {
-            self.become_candidate(entropy, false);
+            self.become_candidate(entropy, CampaignCause::ElectionTimeout);
         }
     }
 
-    /// The answer to a pre-vote of this node, perhaps an old one.
+    /// Counts a reply to a pre-vote for the term `answers`, unless this node no longer asks about that term.
     pub(super) fn on_pre_vote_reply(&mut self, from: NodeId, answers: Term, granted: bool, entropy: &mut dyn Entropy) {
-        let asked = self.term() + 1;
+        let campaign_term = self.term() + 1;
         let State::PreCandidate(votes) = &mut self.state else {
             return;
         };
-        if answers == asked {
+        if answers == campaign_term {
             votes.record(from, granted);
             self.count_pre_votes(entropy);
         }
     }
 
-    /// The answer to a request of this node for a vote in the current term.
+    /// Counts a reply of the current term, unless the election is already decided.
     pub(super) fn on_request_vote_reply(&mut self, from: NodeId, granted: bool) {
         if let State::Candidate(votes) = &mut self.state {
             votes.record(from, granted);
@@ -60,7 +80,8 @@ impl Raft {
         }
     }
 
-    /// A candidate's own vote counts like any other: once it cannot be forgotten. In a cluster of one it decides.
+    /// Counts a candidate's vote for itself, once a sync has made it durable. In a cluster of one, this wins the
+    /// election.
     pub(super) fn count_own_vote(&mut self) {
         let durable = self.persistence.is_durable(self.hard_state);
         let State::Candidate(votes) = &mut self.state else {
@@ -74,38 +95,48 @@ impl Raft {
 
     fn become_pre_candidate(&mut self, entropy: &mut dyn Entropy) {
         assert!(!matches!(self.state, State::Leader(_)), "a leader does not campaign");
-        self.draw_timeout(entropy);
+        self.draw_election_timeout(entropy);
         self.reset_election_timer();
+
+        // A pre-vote writes nothing, so the node's own one counts at once.
         let mut votes = Votes::default();
         votes.record(self.id, true);
-        self.enter(State::PreCandidate(votes));
+        self.enter_state(State::PreCandidate(votes));
+
         let last = self.log.last();
         self.send_to_voters(&Message { term: self.term() + 1, body: Body::PreVote { last } });
+
+        // A sole voter gets no replies, and has won already.
         self.count_pre_votes(entropy);
     }
 
-    /// A new term, and a vote for itself; `transfer` says that its leader wants it so.
-    pub(super) fn become_candidate(&mut self, entropy: &mut dyn Entropy, transfer: bool) {
+    /// Starts an election in the next term (paper 5.2).
+    pub(super) fn become_candidate(&mut self, entropy: &mut dyn Entropy, cause: CampaignCause) {
         assert!(!matches!(self.state, State::Leader(_)), "a leader does not campaign");
-        self.draw_timeout(entropy);
+        self.draw_election_timeout(entropy);
         self.reset_election_timer();
+
+        // The tally starts empty. `count_own_vote` adds this vote when it is durable.
         let term = self.term() + 1;
         self.hard_state = HardState { term, vote: Some(self.id) };
-        self.enter(State::Candidate(Votes::default()));
+        self.enter_state(State::Candidate(Votes::default()));
+
+        // The requests wait for the same sync.
         let last = self.log.last();
+        let transfer = cause == CampaignCause::LeadershipTransfer;
         self.send_to_voters(&Message { term, body: Body::RequestVote { last, transfer } });
     }
 
     fn send_to_voters(&mut self, message: &Message) {
         let others: Vec<NodeId> = self.membership().all_voters().filter(|&id| id != self.id).collect();
         for to in others {
-            self.send_in(to, message.clone());
+            self.send_message(to, message.clone());
         }
     }
 
     fn count_pre_votes(&mut self, entropy: &mut dyn Entropy) {
         match self.tally() {
-            Tally::Won => self.become_candidate(entropy, false),
+            Tally::Won => self.become_candidate(entropy, CampaignCause::ElectionTimeout),
             Tally::Lost => self.become_follower(None),
             Tally::Pending => {}
         }
@@ -114,7 +145,7 @@ impl Raft {
     fn count_votes(&mut self) {
         match self.tally() {
             Tally::Won => self.become_leader(),
-            // Nothing is left to win in this term. The timer runs on, to the next campaign.
+            // The election timer keeps running, and starts the next campaign if no other node wins.
             Tally::Lost => self.become_follower(None),
             Tally::Pending => {}
         }

@@ -1,31 +1,43 @@
-//! What a configuration becomes when members come, go, and change what they are (paper 6, thesis 4).
+//! Changes of membership: the configuration that follows when nodes join, leave, or gain or lose their vote.
 //!
-//! A change is a list of [`Change`]s that take effect together. One that adds or removes at most one voter is *simple*: any
-//! majority of before and any majority of after have a node in common, so it may be made in one step (thesis 4.1). Any
-//! other goes through a *joint* configuration, in which both the voters of before and those of after must agree (paper 6,
-//! thesis 4.3): [`Configuration::entered`] is the way in, [`Configuration::left`] the way out.
+//! Nodes switch to a new configuration at different times. So each quorum of the old one must overlap each quorum of
+//! the new one, or they could elect two leaders in one term (paper 6, figure 10).
 //!
-//! A voter that is to become a learner keeps its vote until the joint configuration is left, since it is one of the voters
-//! of before; until then it is a *learner to be*. Nothing here knows of logs: when a change may be made is the leader's
-//! to say.
+//! A *simple* change adds or removes at most one voter. The majorities then always overlap, so one step is enough
+//! (thesis 4.1). Any other change passes through a *joint* configuration, which needs a majority of both the outgoing
+//! and the incoming voters (thesis 4.3).
+//!
+//! A *learner* receives the log, but has no vote. This example adds the voter S4, and demotes S3 to a learner:
+//!
+//! ```text
+//!                      voters   outgoing   learners   learners_next
+//! before               1 2 3
+//! after enter_joint    1 2 4    1 2 3                 3
+//! after leave_joint    1 2 4               3
+//! ```
+//!
+//! Without the middle row, S1 and S3 would be an old majority, and S2 and S4 a new one. S3 still votes in that row, so
+//! it waits in `learners_next`.
+//!
+//! This file only computes configurations. `leader.rs` decides when a change may be appended to the log.
 
 use std::fmt;
 
 use super::NodeId;
 use super::membership::Configuration;
 
-/// What happens to one node.
+/// A change to one node. All changes of a [`Step`] take effect together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// It gets a vote, whatever it was before.
+    /// Adds the node as a voter, or promotes it.
     Voter(NodeId),
-    /// It has no vote, and receives the log.
+    /// Adds the node as a learner, or demotes it.
     Learner(NodeId),
-    /// It is no member any more.
+    /// Removes the node from the cluster.
     Remove(NodeId),
 }
 
-/// A step from one configuration to the next, as somebody asks for it.
+/// A requested transition from one configuration to the next. It becomes one entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Changes of at most one voter, in one step.
@@ -34,26 +46,26 @@ pub enum Step {
     Joint {
         /// The changes.
         changes: Vec<Change>,
-        /// Whether it is left without being asked to, once it is committed.
+        /// Whether the leader leaves the joint configuration once it is committed, without a [`Step::Leave`].
         leaves_itself: bool,
     },
-    /// Out of the joint configuration.
+    /// Leaves the joint configuration.
     Leave,
 }
 
 /// Why a change cannot be made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeError {
-    /// It would leave nobody to vote.
+    /// The new configuration would have no voters.
     NoVoters,
-    /// There is nobody to vote whom the new voters could agree with.
+    /// The current configuration has no voters, so it cannot be half of a joint one.
     NoVotersBefore,
-    /// It changes so many voters at once that majorities of before and after may have no node in common.
+    /// A simple step changes several voters, so an old and a new majority might not overlap.
     NotSimple {
-        /// How many voters would come or go.
+        /// The number of voters that it adds or removes.
         changed: u32,
     },
-    /// A joint configuration is to be left before anything else is changed.
+    /// The current configuration is joint, and must be left before any other change.
     Joint,
     /// Only a joint configuration can be left.
     NotJoint,
@@ -74,86 +86,96 @@ impl fmt::Display for ChangeError {
 impl std::error::Error for ChangeError {}
 
 impl Configuration {
-    /// After a step.
+    /// Returns the configuration that `step` leads to.
     ///
     /// # Errors
-    /// If there is no such step from here.
-    pub fn after(&self, step: &Step) -> Result<Self, ChangeError> {
+    /// If the step is not allowed from this configuration.
+    pub fn after_step(&self, step: &Step) -> Result<Self, ChangeError> {
         match step {
-            Step::Simple(changes) => self.changed(changes),
-            Step::Joint { changes, leaves_itself } => self.entered(changes, *leaves_itself),
-            Step::Leave => self.left(),
+            Step::Simple(changes) => self.simple_change(changes),
+            Step::Joint { changes, leaves_itself } => self.enter_joint(changes, *leaves_itself),
+            Step::Leave => self.leave_joint(),
         }
     }
 
-    /// After a change of at most one voter, and of any learners.
+    /// Returns the configuration after a change of at most one voter, and of any number of learners.
     ///
     /// # Errors
-    /// If this is a joint configuration, or the change needs one.
-    pub fn changed(&self, changes: &[Change]) -> Result<Self, ChangeError> {
+    /// If this configuration is joint, the change needs a joint one, or no voter would remain.
+    pub fn simple_change(&self, changes: &[Change]) -> Result<Self, ChangeError> {
         if self.is_joint() {
             return Err(ChangeError::Joint);
         }
-        let next = self.with(changes)?;
-        let differs = |these: &[NodeId], those: &[NodeId]| these.iter().filter(|id| !those.contains(id)).count();
-        let (came, went) = (differs(next.voters(), self.voters()), differs(self.voters(), next.voters()));
-        match u32::try_from(came + went) {
+        let next = self.with_changes(changes)?;
+
+        let added = next.voters().iter().filter(|id| !self.voters().contains(id)).count();
+        let removed = self.voters().iter().filter(|id| !next.voters().contains(id)).count();
+        match u32::try_from(added + removed) {
             Ok(0 | 1) => Ok(next),
             changed => Err(ChangeError::NotSimple { changed: changed.unwrap_or(u32::MAX) }),
         }
     }
 
-    /// The joint configuration on the way to what the changes make of this one. One that `leaves_itself` is left as soon as it
-    /// is committed, without being asked to.
+    /// Returns the joint configuration between this one and the result of `changes`: `C_old,new` in the paper.
+    ///
+    /// With `leaves_itself`, the leader leaves it as soon as it is committed.
     ///
     /// # Errors
-    /// If this is joint already, or there is nobody to vote, before or after.
-    pub fn entered(&self, changes: &[Change], leaves_itself: bool) -> Result<Self, ChangeError> {
+    /// If this configuration is already joint, or if either set of voters would be empty.
+    pub fn enter_joint(&self, changes: &[Change], leaves_itself: bool) -> Result<Self, ChangeError> {
         if self.is_joint() {
             return Err(ChangeError::Joint);
         }
         if self.voters.is_empty() {
             return Err(ChangeError::NoVotersBefore);
         }
-        Self { outgoing: self.voters.clone(), leaves_itself, ..self.clone() }.with(changes)
+
+        let joint = Self { outgoing: self.voters.clone(), leaves_itself, ..self.clone() };
+        joint.with_changes(changes)
     }
 
-    /// The configuration that a joint one leads to.
+    /// Returns the configuration that this joint one leads to: `C_new` in the paper.
     ///
     /// # Errors
-    /// If this is not joint.
-    pub fn left(&self) -> Result<Self, ChangeError> {
+    /// If this configuration is not joint.
+    pub fn leave_joint(&self) -> Result<Self, ChangeError> {
         if !self.is_joint() {
             return Err(ChangeError::NotJoint);
         }
+
         let mut next = Self { outgoing: Vec::new(), learners_next: Vec::new(), leaves_itself: false, ..self.clone() };
-        self.learners_next.iter().for_each(|id| put(&mut next.learners, *id));
+        for id in &self.learners_next {
+            insert_sorted(&mut next.learners, *id);
+        }
         Ok(next)
     }
 
-    /// With the changes made to the voters of after, and to the learners.
-    fn with(&self, changes: &[Change]) -> Result<Self, ChangeError> {
+    /// Returns a copy with the changes applied in order. The outgoing voters never change.
+    fn with_changes(&self, changes: &[Change]) -> Result<Self, ChangeError> {
         let mut next = self.clone();
         for change in changes {
+            // The node first loses its present role, so the last change to a node wins.
             let (Change::Voter(id) | Change::Learner(id) | Change::Remove(id)) = *change;
             for members in [&mut next.voters, &mut next.learners, &mut next.learners_next] {
                 members.retain(|member| *member != id);
             }
+
             match change {
-                Change::Voter(_) => put(&mut next.voters, id),
-                Change::Learner(_) if next.outgoing.contains(&id) => put(&mut next.learners_next, id),
-                Change::Learner(_) => put(&mut next.learners, id),
+                Change::Voter(_) => insert_sorted(&mut next.voters, id),
+                Change::Learner(_) if next.outgoing.contains(&id) => insert_sorted(&mut next.learners_next, id),
+                Change::Learner(_) => insert_sorted(&mut next.learners, id),
                 Change::Remove(_) => {}
             }
         }
+
         if next.voters.is_empty() { Err(ChangeError::NoVoters) } else { Ok(next) }
     }
 }
 
-/// Puts a member into a sorted list that it is not in.
-fn put(members: &mut Vec<NodeId>, id: NodeId) {
-    let place = members.partition_point(|member| *member < id);
-    members.insert(place, id);
+/// Inserts `id` into a sorted list that does not contain it.
+fn insert_sorted(members: &mut Vec<NodeId>, id: NodeId) {
+    let index = members.partition_point(|member| *member < id);
+    members.insert(index, id);
 }
 
 #[cfg(test)]
@@ -181,12 +203,12 @@ mod tests {
                 if there { Change::Voter(id) } else { Change::Remove(id) }
             };
             let changes = [1, 2, 3, 4].map(change);
-            if let Ok(next) = one.changed(&changes) {
+            if let Ok(next) = one.simple_change(&changes) {
                 assert_eq!(next, two);
                 assert!(!can_differ(&one, &next), "{one:?} {next:?}");
             }
-            let joint = one.entered(&changes, false).unwrap();
-            let next = joint.left().unwrap();
+            let joint = one.enter_joint(&changes, false).unwrap();
+            let next = joint.leave_joint().unwrap();
             assert_eq!(next, two);
             assert!(!can_differ(&one, &joint) && !can_differ(&joint, &next), "{one:?} {joint:?} {next:?}");
         }
@@ -196,10 +218,11 @@ mod tests {
 
     #[test]
     fn a_demoted_voter_votes_until_the_joint_configuration_is_left() {
-        let joint = Configuration::new([1, 2, 3], []).entered(&[Change::Learner(3), Change::Voter(4)], true).unwrap();
+        let joint =
+            Configuration::new([1, 2, 3], []).enter_joint(&[Change::Learner(3), Change::Voter(4)], true).unwrap();
         assert_eq!((joint.voters(), joint.learners(), joint.learners_next()), (&[1, 2, 4][..], &[][..], &[3][..]));
         assert!(joint.is_voter(3) && joint.leaves_itself());
-        let after = joint.left().unwrap();
+        let after = joint.leave_joint().unwrap();
         assert_eq!((after.voters(), after.learners()), (&[1, 2, 4][..], &[3][..]));
         assert!(!after.is_voter(3) && !after.leaves_itself());
     }

@@ -1,56 +1,55 @@
-//! The knobs of a node, and what makes a set of them sound.
+//! The settings of a node: timeouts, size limits and optional features. The members are in `membership.rs`.
 //!
-//! All are integers, so that a plan can name and vary them. They are read once, at boot. The defaults suit a network
-//! of a few milliseconds.
+//! Each setting is an integer or a flag, so that a scenario can name and vary it. `crate::settings` reads them once, at
+//! boot. The defaults suit a network with a latency of a few milliseconds.
 
 use std::fmt;
 
 use super::entry::Entry;
 use super::{Micros, NodeId};
 
-/// The knobs of one node.
+/// The settings of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// How often a leader tells its followers that it lives.
+    /// The interval between a leader's heartbeats.
     pub heartbeat_us: Micros,
-    /// The shortest election timeout (5.2); also how long a leader counts as alive for a pre-vote (thesis 9.6).
+    /// The shortest election timeout (paper 5.2); also how long a leader counts as alive for a pre-vote (thesis 9.6).
     pub election_min_us: Micros,
     /// The election timeout is drawn below this.
     pub election_max_us: Micros,
     /// Whether a node asks if it could win before it raises its term (thesis 9.6).
     pub pre_vote: bool,
-    /// Whether a new leader appends an empty entry, so that it learns what is committed (paper 8).
+    /// Whether a new leader appends an empty entry, which commits the entries of earlier terms (paper 8).
     pub no_op: bool,
-    /// Whether a leader that has not heard from a quorum for the shortest election timeout leads no more (thesis 6.2).
+    /// Whether a leader steps down if it has not heard from a quorum within `election_min_us` (thesis 6.2).
     pub check_quorum: bool,
-    /// Whether a node that hears its leader leaves requests for votes unread, and so their term too (thesis 4.2.3).
+    /// Whether a node ignores vote requests, including their term, while it hears from a leader (thesis 4.2.3).
     pub sticky_leader: bool,
-    /// Whether a leader that a quorum heard lately answers reads without asking again (thesis 6.4.1).
+    /// Whether a leader that a quorum has recently confirmed may answer reads without asking again (thesis 6.4.1).
     pub lease: bool,
-    /// By how much two clocks may differ in rate, in parts per million: a lease is shorter by that. Nothing checks it.
+    /// The assumed limit of each clock's error in rate, in parts per million. It shortens leases. The node cannot
+    /// verify it.
     pub lease_drift_ppm: u32,
-    /// A leader whose disk has not answered for so long leads no more; 0 if it waits for ever.
+    /// A leader steps down if a sync has been running for this long. With 0, it waits forever.
     pub disk_stall_us: Micros,
-    /// How many appends with entries may be under way to one follower.
+    /// The maximum number of appends with entries, or of snapshot chunks, in flight to one follower.
     pub inflight_max: u32,
-    /// How many entries one append may carry.
+    /// The maximum number of entries in one append.
     pub batch_entries_max: u32,
-    /// How many bytes of entries one append may carry; a single larger entry still goes, alone. Also how many bytes of a
-    /// snapshot one chunk may carry.
+    /// The maximum size of the entries in one append, and of one snapshot chunk. A larger entry is sent alone.
     pub batch_bytes_max: u64,
-    /// How many bytes the log may hold before a leader refuses commands, each entry counted with its overhead.
+    /// The size of the log above which a leader refuses commands. Each entry counts with its overhead.
     ///
-    /// This is a rule of admission, not a capacity: the empty entry of a new leader always fits, and a follower
-    /// takes what its leader admitted.
+    /// The log can still exceed it: a new leader always appends its empty entry, and a follower stores all that it is
+    /// sent.
     pub log_bytes_max: u64,
-    /// How many bytes of entries that are not committed a leader has before it refuses commands, but for one: what it takes
-    /// while it cannot commit, its clients wait for.
+    /// The size of the uncommitted entries above which a leader refuses commands, because their clients would only
+    /// wait. One uncommitted entry of the leader's own term is always allowed.
     pub uncommitted_bytes_max: u64,
-    /// A node takes a snapshot once it applied so many bytes of entries since the last, each counted with its overhead
-    /// (thesis 5.1.3); 0 if it never does by itself.
+    /// The size of the applied entries, with their overhead, that triggers a snapshot (thesis 5.1). With 0, none does.
     pub snapshot_bytes: u64,
-    /// How many of the entries that a snapshot covers stay in the log, at most, and in no more than half of
-    /// `snapshot_bytes`: a follower that lacks no more than these needs no snapshot.
+    /// The number of entries that stay in the log although a snapshot covers them, within half of `snapshot_bytes`. A
+    /// follower that lacks only these needs no snapshot.
     pub snapshot_keep: u32,
 }
 
@@ -78,12 +77,12 @@ impl Default for Config {
     }
 }
 
-/// A knob that cannot be as it is.
+/// A setting with an invalid value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConfigError {
-    /// The knob, by its field name.
+    /// The name of the field.
     pub knob: &'static str,
-    /// What it must be.
+    /// The requirement, for example "above 0".
     pub must: &'static str,
 }
 
@@ -96,32 +95,40 @@ impl fmt::Display for ConfigError {
 impl std::error::Error for ConfigError {}
 
 impl Config {
-    /// Checks that a node with these knobs can work. [`super::Raft::new`] takes only a configuration that passes.
+    /// Checks that a node can work with these settings. [`super::Raft::new`] panics on settings that fail.
     pub fn check(&self) -> Result<(), ConfigError> {
         let require = |holds: bool, knob, must| {
             if holds { Ok(()) } else { Err(ConfigError { knob, must }) }
         };
+
         require(self.heartbeat_us > 0, "heartbeat_us", "above 0")?;
-        // A heartbeat that comes later than the timeout it is meant to prevent would unseat every leader (5.6).
+        // A heartbeat that comes later than the timeout it is meant to prevent would unseat every leader (paper 5.6).
         require(self.election_min_us > self.heartbeat_us, "election_min_us", "above heartbeat_us")?;
-        // With an empty range all nodes would time out together, and split the vote for ever (5.2).
+        // With an empty range all nodes would time out together, and split the vote for ever (paper 5.2).
         require(self.election_max_us > self.election_min_us, "election_max_us", "above election_min_us")?;
-        // Whoever votes while it hears a leader breaks the promise that a lease rests on.
+
+        // A lease relies on followers that refuse votes while they hear from their leader.
         require(!self.lease || self.sticky_leader, "lease", "false without sticky_leader")?;
         require(self.lease_drift_ppm < 1_000_000, "lease_drift_ppm", "below 1000000")?;
+
         require(self.inflight_max > 0, "inflight_max", "above 0")?;
         require(self.batch_entries_max > 0, "batch_entries_max", "above 0")?;
         require(self.batch_bytes_max > 0, "batch_bytes_max", "above 0")?;
-        // A log that may not grow to where a snapshot is due would refuse commands for ever.
+
+        // A log that is full before a snapshot is due would refuse commands forever.
         require(self.snapshot_bytes <= self.log_bytes_max / 2, "snapshot_bytes", "at most half of log_bytes_max")?;
         require(self.log_bytes_max >= Entry::OVERHEAD_BYTES, "log_bytes_max", "at least the overhead of one entry, 64")
     }
 
-    /// How long a lease lasts from when its round began: the shortest election timeout by the slowest clock, told by the
-    /// fastest.
+    /// Returns the duration of a lease, by the leader's clock.
+    ///
+    /// A follower refuses votes for `election_min_us` by its own clock. In the worst case, that clock is fast and the
+    /// leader's is slow. With 150 ms and a drift of 1 %, the lease lasts 150 ms × 0.99 / 1.01 = 147 ms.
     pub(super) fn lease_us(&self) -> Micros {
-        let (million, drift) = (1_000_000, u64::from(self.lease_drift_ppm));
-        self.election_min_us * (million - drift) / (million + drift)
+        const MILLION: u64 = 1_000_000;
+        let slowest_rate = MILLION - u64::from(self.lease_drift_ppm);
+        let fastest_rate = MILLION + u64::from(self.lease_drift_ppm);
+        self.election_min_us * slowest_rate / fastest_rate
     }
 
     /// An election timeout in `[election_min_us, election_max_us)` from one draw.
@@ -132,8 +139,8 @@ impl Config {
     }
 }
 
-/// Whether `id` can be a node.
-pub(super) fn is_node(id: NodeId) -> bool {
+/// Returns whether `id` can name a node. Encodings reserve 0 for "no node".
+pub(super) fn is_valid_node_id(id: NodeId) -> bool {
     id != 0
 }
 

@@ -1,32 +1,33 @@
-//! Entries of the log, and places in it.
+//! The entries of the log, and positions in it.
 //!
-//! An entry does not know its index: its place in the log does. Payloads are shared, so that an entry costs no copy
-//! of its bytes on the way from a proposal to the log, the disk, each follower and the machine.
+//! An entry does not store its index, which follows from its offset in the log. Payloads are reference-counted. So the
+//! core copies no bytes when it passes a command to the log, the disk, each follower and the state machine.
 
 use std::fmt;
 use std::rc::Rc;
 
 use super::membership::Configuration;
-use super::{Index, Micros, Term};
+use super::{Index, Micros, NodeId, Term};
 
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// The term of the leader that made it (5.3).
+    /// The term of the leader that created the entry (paper 5.3).
     pub term: Term,
-    /// What it says.
+    /// The content.
     pub payload: Payload,
 }
 
-/// What an entry says.
+/// The content of an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Payload {
-    /// Nothing: the first entry of a leader, by which it learns what is committed (paper 8).
+    /// The empty first entry of a leader. When it commits, the leader knows that all earlier entries are committed
+    /// (paper 8).
     Noop,
-    /// A command for the replicated machine.
+    /// A command for the replicated state machine.
     Command {
-        /// The time by which all nodes agree that it happened: what the leader's clock read, and never less than in an entry
-        /// before (thesis 6.3: what is expired must expire everywhere alike).
+        /// The leader's clock at the proposal, but never less than in an earlier entry. All nodes expire client
+        /// sessions by this time, so they agree on the result (thesis 6.3).
         at: Micros,
         /// The command.
         bytes: Rc<[u8]>,
@@ -36,10 +37,10 @@ pub enum Payload {
 }
 
 impl Entry {
-    /// What every entry costs beyond its payload, in memory and on disk, rounded up.
+    /// The size of an entry without its payload, in memory and on disk, rounded up.
     pub const OVERHEAD_BYTES: u64 = 64;
 
-    /// What this entry counts for in the bounds of a log and of a batch.
+    /// Returns the size that counts towards the limits of a log and of a batch.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         Self::OVERHEAD_BYTES + self.payload.bytes()
@@ -47,7 +48,7 @@ impl Entry {
 }
 
 impl Payload {
-    /// The time of a command; 0 for what is none.
+    /// Returns the timestamp of a command, or 0 for any other payload.
     #[must_use]
     pub fn at(&self) -> Micros {
         match self {
@@ -62,15 +63,15 @@ impl Payload {
         match self {
             Payload::Noop => 0,
             Payload::Command { bytes, .. } => bytes.len() as u64,
-            Payload::Config(config) => 4 * config.members().count() as u64,
+            Payload::Config(config) => (size_of::<NodeId>() * config.members().count()) as u64,
         }
     }
 }
 
-/// A place in a log, with the term of the entry there. The default is the place before the first entry.
+/// The index and the term of an entry, which together identify it. The default is the position before the first entry.
 ///
-/// The order of the fields is the order of the comparison that elections need: the later term wins, and with equal
-/// terms the longer log (5.4.1).
+/// The order of the fields matters. The derived `Ord` is the paper's "more up to date": the later term wins, and with
+/// equal terms the longer log (paper 5.4.1).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     /// The term of the entry.

@@ -1,4 +1,7 @@
-//! What a node is given: inputs, chance, and what it finds on its disk.
+//! The inputs of the Raft core: events, random numbers, and the state that recovery has read from the disk.
+//!
+//! They come from the *shell*, which connects the core to the clock, the disk, the network and the clients. The shell
+//! names each client request by a *token*. The core does not interpret it, and returns it with the answer.
 
 use std::rc::Rc;
 
@@ -8,88 +11,91 @@ use super::message::Message;
 use super::snapshot::{Image, Snapshot};
 use super::{NodeId, Term, Ticket};
 
-/// What happens to a node.
+/// An event for [`super::Raft::step`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// A message arrived.
     Message {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
         /// The message.
         message: Message,
     },
-    /// The alarm went off. It is believed whatever the clock says, so that a host can force a timeout.
+    /// The node's timer has fired. The core does not check the clock, so a host can force a timeout.
     Alarm,
-    /// Somebody wants a command in the log. Answered at once by an [`super::Output::Proposal`].
+    /// A client proposes a command. An [`super::Output::Proposal`] answers at once.
     Propose {
-        /// Names the proposal in the answer; means nothing to the core.
+        /// Identifies the request in the answer.
         token: u64,
         /// The command.
         command: Rc<[u8]>,
     },
-    /// Somebody wants other members. Answered at once by an [`super::Output::Proposal`].
+    /// A client proposes a change of membership. An [`super::Output::Proposal`] answers at once.
     Reconfigure {
-        /// Names the proposal in the answer; means nothing to the core.
+        /// Identifies the request in the answer.
         token: u64,
         /// The step.
         step: Step,
     },
-    /// Somebody wants that node to lead. Answered at once by an [`super::Output::Proposal`], long before it does.
+    /// A client requests a leadership transfer. An [`super::Output::Proposal`] answers at once, before the transfer
+    /// ends.
     Transfer {
-        /// Names the wish in the answer; means nothing to the core.
+        /// Identifies the request in the answer.
         token: u64,
-        /// Who is to lead.
+        /// The next leader.
         to: NodeId,
     },
-    /// Somebody wants to read what is committed by now. Answered by an [`super::Output::Read`], sooner or later.
+    /// A client requests a linearizable read. An [`super::Output::Read`] answers, possibly in a later step.
     Read {
-        /// Names the read in the answer; means nothing to the core, and is not used twice in a boot.
+        /// Identifies the request in the answer. It must be unique within a boot.
         token: u64,
-        /// Whether the leader's lease is enough; without one it is as if this was not said.
+        /// Whether the leader may rely on its lease. A leader without a valid one uses a read index.
         lease: bool,
     },
-    /// Somebody wants a snapshot now, whatever was applied since the last. Answered at once by an
-    /// [`super::Output::Proposal`], which says that it has begun, or that there is nothing to take.
+    /// A client requests a snapshot. An [`super::Output::Proposal`] answers at once, even if there is nothing to
+    /// compact.
     Compact {
-        /// Names the wish in the answer; means nothing to the core.
+        /// Identifies the request in the answer.
         token: u64,
     },
-    /// The answer to [`super::Output::Check`], at once.
+    /// The result of an [`super::Output::Check`]. It must be the next input after that output.
     Arrived {
-        /// What the snapshot is of.
+        /// The metadata of the received snapshot.
         snapshot: Snapshot,
-        /// What it consists of.
+        /// Its expected size and hashes.
         image: Image,
-        /// Whether what was stored is that.
+        /// Whether the stored bytes match `image`.
         whole: bool,
     },
-    /// The newest snapshot can no longer be read as it was written.
+    /// The shell has found the newest snapshot damaged. The node writes a new one from its state machine.
     Damaged,
-    /// A sync ended. They end in the order in which they were asked for.
+    /// A sync has ended. Syncs end in the order of their requests.
     Synced {
-        /// Which one.
+        /// The ticket from [`super::Output::Sync`].
         ticket: Ticket,
-        /// Whether everything written before it was asked for is now safe.
+        /// Whether all writes before that request are durable.
         result: Result<(), ()>,
     },
 }
 
-/// Chance. Asked when an election timeout is chosen, at boot and at the start of each campaign, and once at boot for the
-/// names of questions.
+/// A source of random numbers.
+///
+/// The core draws an election timeout at boot, and for each phase of a campaign. At boot it also draws the first ID for
+/// its `ReadIndex` requests.
 pub trait Entropy {
     /// The next draw, uniform over all values.
     fn draw(&mut self) -> u64;
 }
 
-/// What recovery read from the disk. The default is an empty disk.
+/// The state that recovery has read from the disk. The default is an empty disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Restored {
     /// The term.
     pub term: Term,
     /// The vote in that term.
     pub vote: Option<NodeId>,
-    /// The newest snapshot; its state is the machine's.
+    /// The newest snapshot. The shell has already loaded it into the state machine.
     pub snapshot: Option<Snapshot>,
-    /// The log behind the snapshot.
+    /// The entries after the snapshot.
     pub log: Log,
 }

@@ -1,9 +1,16 @@
 //! The log in memory.
 //!
-//! A log starts after its *base*: the place before its first entry, 0@0 for a log that was never compacted, and otherwise
-//! the end of a snapshot or a little before it. Indexes are counted from there, without gaps, and terms never fall along it. The log does
-//! not know what is committed or durable: [`super::Raft`] and `Persistence` do. It counts its own bytes, since a
-//! bound on them is what keeps a node within its memory.
+//! The entries follow the log's *base*: the position of the last entry that compaction has dropped. The base is at the
+//! end of the newest snapshot, or before it. In a log that was never compacted, its index and its term are 0.
+//!
+//! ```text
+//! index    1 ... 10 | 11  12  13
+//! term            3 |  3   4   4     the base has index 10 and term 3
+//! slot              |  0   1   2     the offset in the vector of entries
+//! ```
+//!
+//! Indexes have no gaps, and terms never decrease. The log counts its bytes, because a limit on them keeps a node
+//! within its memory. It does not know which entries are committed or durable: [`super::Raft`] and `Persistence` do.
 
 use super::entry::{Entry, Position};
 use super::{Index, Term};
@@ -24,13 +31,13 @@ impl Log {
         Self { base, entries: Vec::new(), bytes: 0 }
     }
 
-    /// The place before the first entry.
+    /// Returns the position just before the first entry.
     #[must_use]
     pub fn base(&self) -> Position {
         self.base
     }
 
-    /// The place of the last entry; the base in an empty log.
+    /// Returns the position of the last entry, or the base if the log is empty.
     #[must_use]
     pub fn last(&self) -> Position {
         match self.entries.last() {
@@ -39,7 +46,7 @@ impl Log {
         }
     }
 
-    /// What the entries count for together.
+    /// Returns the sum of [`Entry::bytes`] over all entries.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.bytes
@@ -50,7 +57,7 @@ impl Log {
         (self.base.index + 1..).zip(&self.entries)
     }
 
-    /// The entries from `first` to `last` with their indexes; all of them must be there.
+    /// Returns the entries `first..=last` with their indexes. Panics if the log lacks any of them.
     pub(crate) fn range(&self, first: Index, last: Index) -> impl Iterator<Item = (Index, &Entry)> {
         let slots = self.slot(first).zip(self.slot(last + 1));
         let Some(entries) = slots.and_then(|(start, end)| self.entries.get(start..end)) else {
@@ -59,13 +66,15 @@ impl Log {
         (first..).zip(entries)
     }
 
-    /// The entry at `index`.
+    /// Returns the entry at `index`, unless it is compacted or beyond the end.
     #[must_use]
     pub fn get(&self, index: Index) -> Option<&Entry> {
         self.entries.get(self.slot(index)?)
     }
 
-    /// The term at `index`, also at the base: what the consistency check of an append compares (5.3).
+    /// Returns the term at `index`.
+    ///
+    /// The base has a term too, because the consistency check needs it for the first entry after a snapshot (paper 7).
     #[must_use]
     pub fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base.index {
@@ -86,68 +95,84 @@ impl Log {
     /// Removes the entry at `from` and all after it.
     pub fn truncate(&mut self, from: Index) {
         let last = self.last();
-        let Some(slot) = self.slot(from).filter(|_| from <= last.index) else {
-            panic!("cannot truncate from {from} a log from {} to {last}", self.base);
+        let slot = match self.slot(from) {
+            Some(slot) if from <= last.index => slot,
+            _ => panic!("cannot truncate from {from} a log from {} to {last}", self.base),
         };
         self.bytes -= self.entries[slot..].iter().map(Entry::bytes).sum::<u64>();
         self.entries.truncate(slot);
     }
 
-    /// Takes away entries from the start, up to and with `last`, but keeps the last of these that are within both bounds.
-    pub(super) fn compact(&mut self, last: Index, keep: u32, keep_bytes: u64) {
-        let slot = self.slot(last + 1).unwrap_or(0).min(self.entries.len());
-        let mut bytes = 0;
-        let fits = |entry: &&Entry| {
-            bytes += entry.bytes();
-            bytes <= keep_bytes
-        };
-        let kept = self.entries[..slot].iter().rev().take(keep as usize).take_while(fits).count();
-        let gone = slot - kept;
-        let Some(end) = gone.checked_sub(1) else { return };
-        self.base = Position { term: self.entries[end].term, index: self.base.index + gone as u64 };
-        self.bytes -= self.entries.drain(..gone).map(|entry| entry.bytes()).sum::<u64>();
+    /// Drops the entries up to and including `last`, except the newest of them that fit both limits.
+    ///
+    /// For example, in a log with the entries 4 to 9, `last = 7` and `keep_entries = 2` drop 4 and 5. The base moves to
+    /// 5.
+    pub(super) fn compact(&mut self, last: Index, keep_entries: u32, keep_bytes: u64) {
+        let covered_count = self.slot(last + 1).unwrap_or(0).min(self.entries.len());
+        let newest_first = self.entries[..covered_count].iter().rev();
+        let drop_count = covered_count - count_within_limits(newest_first, keep_entries, keep_bytes);
+        if drop_count == 0 {
+            return;
+        }
+
+        self.base = Position { term: self.entries[drop_count - 1].term, index: self.base.index + drop_count as u64 };
+        self.bytes -= self.entries.drain(..drop_count).map(|entry| entry.bytes()).sum::<u64>();
     }
 
-    /// Takes away all entries; the log starts after `base` from now on.
+    /// Drops all entries, and restarts the log after `base`.
     pub(super) fn reset(&mut self, base: Position) {
         *self = Self::new(base);
     }
 
-    /// The entries from `from` on that one message may carry: within both bounds, but at least one if there is any.
+    /// Returns the entries for one append, starting at `from`. The result is empty if the log has no such entry.
+    ///
+    /// The first entry may exceed `bytes_max`. Otherwise one large entry would block replication.
     #[must_use]
     pub fn batch(&self, from: Index, entries_max: u32, bytes_max: u64) -> &[Entry] {
         let Some(tail) = self.slot(from).and_then(|slot| self.entries.get(slot..)) else {
             return &[];
         };
-        let mut bytes = 0;
-        let fits = |entry: &&Entry| {
-            bytes += entry.bytes();
-            bytes <= bytes_max
-        };
-        let count = tail.iter().take(entries_max as usize).take_while(fits).count();
+        let count = count_within_limits(tail.iter(), entries_max, bytes_max);
         &tail[..count.max(1).min(tail.len())]
     }
 
-    /// The first index of a term that the log has: what a follower reports of a conflict (5.3).
+    /// Returns the first index after the base whose term is at least `term`.
+    ///
+    /// A follower reports it after a conflict, so that the leader can skip that term (paper 5.3).
     #[must_use]
     pub fn first_of_term(&self, term: Term) -> Index {
         // Terms never fall along the log, so a binary search finds where they reach `term`.
         self.base.index + 1 + self.entries.partition_point(|entry| entry.term < term) as u64
     }
 
-    /// The last index of a term below `limit`, if the log has that term there: where a leader looks next (5.3).
+    /// Returns the last index below `limit` that has this term, if any. After a conflict, the leader probes there.
     #[must_use]
     pub fn last_of_term(&self, term: Term, limit: Index) -> Option<Index> {
-        let after = self.entries.partition_point(|entry| entry.term <= term) as u64;
-        let index = (self.base.index + after).min(limit.checked_sub(1)?);
-        (self.term_at(index) == Some(term)).then_some(index)
+        let count_through_term = self.entries.partition_point(|entry| entry.term <= term) as u64;
+        let index_max = limit.checked_sub(1)?;
+        let index = (self.base.index + count_through_term).min(index_max);
+        if self.term_at(index) == Some(term) { Some(index) } else { None }
     }
 
-    /// Where the entry at `index` is, or would be, among the entries; none at or below the base.
+    /// Converts an index to an offset in `entries`, which may be beyond their end. Returns `None` at or below the base.
     fn slot(&self, index: Index) -> Option<usize> {
         let offset = index.checked_sub(self.base.index + 1)?;
         usize::try_from(offset).ok()
     }
+}
+
+/// Returns the length of the longest prefix of `entries` that fits both limits.
+fn count_within_limits<'a>(entries: impl Iterator<Item = &'a Entry>, entries_max: u32, bytes_max: u64) -> usize {
+    let mut count = 0;
+    let mut bytes = 0;
+    for entry in entries.take(entries_max as usize) {
+        bytes += entry.bytes();
+        if bytes > bytes_max {
+            break;
+        }
+        count += 1;
+    }
+    count
 }
 
 #[cfg(test)]

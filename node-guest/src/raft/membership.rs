@@ -1,13 +1,15 @@
-//! Who the members of the cluster are.
+//! The members of the cluster: one [`Configuration`], and the sequence of them in a node's log.
 //!
-//! A joint configuration (thesis 4.3) has two sets of voters, the incoming and the outgoing, and needs a majority of
-//! each; a simple one has no outgoing voters. Learners receive the log but have no say (thesis 4.2.1). The sets are
-//! small, so they are sorted vectors.
+//! *Voters* elect leaders and count towards commits. *Learners* only receive the log (thesis 4.2.1). A *joint*
+//! configuration has two sets of voters, the incoming and the outgoing, and needs a majority of each (thesis 4.3). A
+//! *simple* one has no outgoing voters. The sets are small, so they are sorted vectors.
+//!
+//! `quorum.rs` counts majorities, and `change.rs` computes the next configuration.
 
 use std::fmt;
 use std::rc::Rc;
 
-use super::config::is_node;
+use super::config::is_valid_node_id;
 use super::{Index, NodeId};
 
 /// The members of a cluster.
@@ -39,18 +41,19 @@ impl Configuration {
             learners_next: Vec::new(),
             leaves_itself: false,
         };
-        assert!(configuration.members().all(is_node), "0 is nobody, and no member");
-        let votes = |id: &NodeId| configuration.is_voter(*id);
-        assert!(!configuration.learners.iter().any(votes), "a voter is not a learner as well");
+
+        assert!(configuration.members().all(is_valid_node_id), "0 is nobody, and no member");
+        let is_voter = |id: &NodeId| configuration.is_voter(*id);
+        assert!(!configuration.learners.iter().any(is_voter), "a voter is not a learner as well");
         configuration
     }
 
-    /// This joint configuration, with the outgoing voters that will be learners, and whether it is left by itself.
+    /// Completes a joint configuration with the values for [`Self::learners_next`] and [`Self::leaves_itself`].
     #[must_use]
     pub fn leading_to(self, learners_next: impl IntoIterator<Item = NodeId>, leaves_itself: bool) -> Self {
         let learners_next = sorted(learners_next.into_iter().collect());
-        let leave = |id: &NodeId| self.outgoing.contains(id) && !self.voters.contains(id);
-        assert!(learners_next.iter().all(leave), "a voter of before is to be a learner");
+        let is_leaving = |id: &NodeId| self.outgoing.contains(id) && !self.voters.contains(id);
+        assert!(learners_next.iter().all(is_leaving), "a voter of before is to be a learner");
         assert!(self.is_joint() || !leaves_itself, "only a joint configuration is left");
         Self { learners_next, leaves_itself, ..self }
     }
@@ -85,7 +88,7 @@ impl Configuration {
         !self.outgoing.is_empty()
     }
 
-    /// Whether this joint configuration is left without being asked to, once it is committed.
+    /// Whether the leader leaves this joint configuration automatically, once it is committed.
     #[must_use]
     pub fn leaves_itself(&self) -> bool {
         self.leaves_itself
@@ -115,68 +118,85 @@ impl fmt::Display for Configuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |ids: &[NodeId]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
         f.write_str(&list(&self.voters))?;
-        for (word, ids) in
-            [("out of", &self.outgoing), ("learners", &self.learners), ("learners to be", &self.learners_next)]
-        {
+
+        let optional_sets =
+            [("out of", &self.outgoing), ("learners", &self.learners), ("learners to be", &self.learners_next)];
+        for (label, ids) in optional_sets {
             if !ids.is_empty() {
-                write!(f, ", {word} {}", list(ids))?;
+                write!(f, ", {label} {}", list(ids))?;
             }
         }
         Ok(())
     }
 }
 
-/// The configurations that a log holds, in order; the last is in force, committed or not (paper 6: "a server always uses
-/// the latest configuration in its log").
+/// The latest configuration that a node knows to be committed, and each later one in its log.
+///
+/// The last one is in force, committed or not (paper 6). The node needs the earlier ones if its log is truncated, and
+/// for a snapshot, which records the members at the commit index.
 #[derive(Clone, Debug)]
 pub(super) struct Memberships {
-    /// Each with the index of its entry; the first is in force where the log begins.
-    kept: Vec<(Index, Rc<Configuration>)>,
+    /// Each configuration with the index of its entry, oldest first. It is never empty.
+    configurations: Vec<(Index, Rc<Configuration>)>,
 }
 
 impl Memberships {
-    /// Before the first change.
-    pub(super) fn new(base: Index, start: Rc<Configuration>) -> Self {
-        Self { kept: vec![(base, start)] }
+    /// Starts with the configuration of a snapshot, or with the cluster's initial one at index 0.
+    pub(super) fn new(index: Index, configuration: Rc<Configuration>) -> Self {
+        Self { configurations: vec![(index, configuration)] }
     }
 
-    /// The one in force at an index that is committed, and the index of its entry.
-    pub(super) fn at(&self, index: Index) -> (Index, &Rc<Configuration>) {
-        let (at, configuration) =
-            self.kept.iter().rfind(|(at, _)| *at <= index).expect("the first is in force where the log begins");
-        (*at, configuration)
+    /// Returns the configuration in force at `index`, with the index of its entry. `index` is at least the commit
+    /// index.
+    pub(super) fn in_force_at(&self, index: Index) -> (Index, &Rc<Configuration>) {
+        let latest = self.configurations.iter().rfind(|(entry_index, _)| *entry_index <= index);
+        let (entry_index, configuration) = latest.expect("the first is in force where the log begins");
+        (*entry_index, configuration)
     }
 
-    /// The one in force, and the index of its entry.
+    /// Returns the configuration in force, with the index of its entry.
     pub(super) fn last(&self) -> (Index, &Rc<Configuration>) {
-        let (index, configuration) = self.kept.last().expect("the first is never taken away");
+        let (index, configuration) = self.configurations.last().expect("the first is never taken away");
         (*index, configuration)
     }
 
-    /// Whether an election may need this node: it votes in the configuration that is committed, or in a later one. One that
-    /// its last configuration leaves out may hold the only log that can win, until that configuration is committed; it then
-    /// campaigns without a vote of its own (thesis 4.2.2).
-    pub(super) fn may_need(&self, id: NodeId) -> bool {
-        self.kept.iter().any(|(_, configuration)| configuration.is_voter(id))
+    /// Returns the configuration in force.
+    pub(super) fn current(&self) -> &Rc<Configuration> {
+        let (_, configuration) = self.last();
+        configuration
     }
 
-    /// An entry at `index` brings another.
+    /// Returns the index of the entry that introduced the configuration in force.
+    pub(super) fn current_index(&self) -> Index {
+        let (index, _) = self.last();
+        index
+    }
+
+    /// Returns whether the node is a voter in the committed configuration, or in a later one.
+    ///
+    /// Until its removal is committed, a node may hold the only log that can win an election. So it still campaigns,
+    /// although its own vote does not count (thesis 4.2.2).
+    pub(super) fn may_campaign(&self, id: NodeId) -> bool {
+        self.configurations.iter().any(|(_, configuration)| configuration.is_voter(id))
+    }
+
+    /// Puts the configuration in force that was appended at `index`.
     pub(super) fn push(&mut self, index: Index, configuration: Rc<Configuration>) {
-        self.kept.push((index, configuration));
+        self.configurations.push((index, configuration));
     }
 
-    /// The log loses `from` and all after it. Returns whether that changed what is in force.
+    /// Drops the configurations from index `from` on. Returns whether that puts an earlier one back in force.
     pub(super) fn truncate(&mut self, from: Index) -> bool {
-        let before = self.kept.len();
-        self.kept.retain(|(index, _)| *index < from);
-        assert!(!self.kept.is_empty(), "what the log begins with is not truncated");
-        self.kept.len() < before
+        let before = self.configurations.len();
+        self.configurations.retain(|(index, _)| *index < from);
+        assert!(!self.configurations.is_empty(), "what the log begins with is not truncated");
+        self.configurations.len() < before
     }
 
-    /// The log is committed up to `index`: what was in force before that is never needed again.
+    /// Forgets all configurations that are committed up to `index`, except the latest. No truncation can restore them.
     pub(super) fn commit(&mut self, index: Index) {
-        let old = self.kept.iter().take_while(|(at, _)| *at <= index).count();
-        self.kept.drain(..old.saturating_sub(1));
+        let committed_count = self.configurations.iter().take_while(|(entry_index, _)| *entry_index <= index).count();
+        self.configurations.drain(..committed_count.saturating_sub(1));
     }
 }
 

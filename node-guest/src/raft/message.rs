@@ -1,7 +1,10 @@
-//! What nodes tell each other.
+//! The messages between nodes: the RPCs of figures 2 and 13, and the extensions of the thesis.
 //!
-//! Messages may be lost, delayed, doubled and reordered; each must make sense on its own, and an answer says what it
-//! answers. How they look on a wire is not known here.
+//! A request and its reply are separate messages. The network may lose, delay, duplicate or reorder them, so a reply
+//! carries all that its receiver needs to interpret it. `crate::wire` encodes them.
+//!
+//! A *round* is a counter that the leader increments with each broadcast of heartbeats. Followers echo it, which proves
+//! that they still accepted the leader after that round began (`read.rs`).
 
 use super::entry::{Entry, Position};
 use super::snapshot::Chunk;
@@ -13,109 +16,109 @@ pub struct Message {
     /// The sender's term. One exception: in a [`Body::PreVote`] it is the term that the sender *would* campaign in,
     /// one above its own, which nobody adopts (thesis 9.6).
     pub term: Term,
-    /// What it says.
+    /// The request or the reply.
     pub body: Body,
 }
 
-/// What a message says.
+/// The kind of a message, with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
-    /// "Would you vote for me in this term?" (thesis 9.6)
+    /// Asks whether the receiver would vote for the sender in the message's term (thesis 9.6).
     PreVote {
-        /// Where the sender's log ends.
+        /// The last entry of the sender's log.
         last: Position,
     },
     /// The answer to a pre-vote. It is never a vote.
     PreVoteReply {
         /// The term of the pre-vote that it answers.
         answers: Term,
-        /// Whether the sender would vote so.
+        /// Whether the sender would grant its vote.
         granted: bool,
     },
-    /// "Vote for me in this term." (5.2)
+    /// Asks for the receiver's vote in the message's term (paper 5.2).
     RequestVote {
-        /// Where the sender's log ends.
+        /// `lastLogIndex` and `lastLogTerm`: the last entry of the sender's log.
         last: Position,
-        /// Whether its leader wants it to campaign: then it is heard even by those who hear that leader (thesis 4.2.3).
+        /// Whether the leader has requested this election. Voters then consider it although that leader is alive
+        /// (thesis 4.2.3).
         transfer: bool,
     },
     /// The answer to a request for a vote; a grant is a vote in the message's term.
     RequestVoteReply {
-        /// Whether the sender voted so.
+        /// Whether the sender has voted for the receiver.
         granted: bool,
     },
-    /// "I lead this term; after `prev`, the log goes on so." Without entries it is a heartbeat, and is otherwise no
-    /// different (5.3).
+    /// Replicates the leader's entries. Without entries it is a heartbeat, which gets the same check (paper 5.3).
     AppendEntries {
-        /// The place before the first of the entries, as it is in the leader's log.
+        /// `prevLogIndex` and `prevLogTerm`: the leader's entry just before `entries`.
         prev: Position,
         /// The entries after it, in order.
         entries: Vec<Entry>,
-        /// What the leader knows to be committed.
+        /// `leaderCommit`: the leader's commit index.
         commit: Index,
-        /// The leader's round: who hears of it can tell that this node led when it began (thesis 6.4).
+        /// The leader's latest round.
         round: u64,
     },
     /// The answer to an append.
     AppendReply {
-        /// What the follower says about it.
+        /// The acknowledgement, or the reason for a rejection.
         verdict: Verdict,
-        /// The latest round of this term that it has heard of.
+        /// The latest round of this term that the follower has received.
         round: u64,
     },
-    /// "What is committed by now?" (thesis 6.4)
+    /// Asks the leader how far a follower must apply the log before it answers a read (thesis 6.4).
     ReadIndex {
-        /// Names the question.
+        /// The ID of the request.
         context: u64,
     },
-    /// "This was committed, and I led, when you asked."
+    /// The leader's answer, after a quorum has confirmed its leadership.
     ReadIndexReply {
-        /// The question.
+        /// The ID of the request.
         context: u64,
         /// The read index.
         index: Index,
     },
-    /// "I lead this term; what you lack is no more in my log: here is a part of the state that it led to" (thesis 5.3).
+    /// A chunk of the leader's snapshot, for a follower that needs compacted entries (figure 13).
     InstallSnapshot(Box<Chunk>),
-    /// "Of that snapshot I have so much."
+    /// Reports the progress of an incomplete snapshot. An `AppendReply` acknowledges a complete one.
     SnapshotReply {
         /// The last index that the snapshot covers.
         last: Index,
-        /// How many of its bytes are here: where the next part begins.
+        /// The number of bytes that the follower has, which is the offset of the next chunk.
         received: u64,
-        /// How many bytes it has.
+        /// The total size of the snapshot in bytes.
         of: u64,
-        /// The latest round of this term that the follower has heard of.
+        /// The latest round of this term that the follower has received.
         round: u64,
     },
-    /// "Campaign at once": the leader hands over (thesis 3.10).
+    /// Tells the target of a leadership transfer to start an election at once (thesis 3.10).
     TimeoutNow,
 }
 
-/// What a follower says about an append.
+/// The result of an append. It extends `success` of figure 2 with the hints for fast backtracking (paper 5.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// My log agrees with yours up to here, and is on my disk up to here.
+    /// The follower's log matches the leader's, and is durable, up to `index`.
     Matched {
         /// The last such index.
         index: Index,
     },
-    /// I have no entry at `prev`.
+    /// The follower's log ends before `prev`.
     Short {
         /// The index of the refused append's `prev`.
         prev: Index,
-        /// Where my log ends.
+        /// The follower's last index.
         last: Index,
     },
-    /// My entry at `prev` has another term.
+    /// The follower's entry at `prev` has another term than the leader's.
     Conflict {
         /// The index of the refused append's `prev`.
         prev: Index,
-        /// The term of my entry there.
+        /// The term of the follower's entry.
         term: Term,
-        /// My first index of that term.
+        /// The follower's first index with that term.
         first: Index,
     },
-    /// You lead an earlier term than mine, which is that of this message.
+    /// The append had an earlier term than the follower, whose term this message carries.
     StaleTerm,
 }

@@ -1,57 +1,67 @@
-//! The Raft algorithm as a pure state machine: an [`Input`] goes in, [`Output`]s come out.
+//! The Raft algorithm as a pure state machine: an [`Input`] goes in, and [`Output`]s come out.
 //!
-//! # The idea
+//! # The algorithm
 //!
-//! A cluster of nodes keeps one log. One node, the leader, puts commands at its end and copies them to the
-//! others; an entry that a majority has on disk is *committed*, and every node applies committed entries in order.
-//! When the leader falls silent, a follower asks the others for their votes in a new *term*; the rules of the vote
-//! make sure that whoever wins already has every committed entry. (Raft paper: Ongaro and Ousterhout 2014; thesis:
-//! Ongaro 2014. Comments cite their sections.)
+//! A cluster of nodes keeps one log. One node, the leader, appends commands and replicates them to the others. When an
+//! entry of the leader is durable on a majority, it is *committed*, together with all entries before it. Every node
+//! applies the committed entries in order. When the leader falls silent, a follower asks for votes in a new *term*. The
+//! voting rules ensure that the winner already has every committed entry.
 //!
-//! The core has no clock, no disk, no network and no chance of its own. Time is an argument, chance is the
-//! [`Entropy`] argument, and everything it wants done is an [`Output`]. The law of use is that of sans-IO libraries:
-//! after each [`Raft::step`], drain [`Raft::poll`] and do what it says, in order.
+//! Comments cite two sources. "Paper" is *In Search of an Understandable Consensus Algorithm (Extended Version)*, by
+//! Ongaro and Ousterhout, 2014. Figures are those of the paper. "Thesis" is Ongaro's dissertation, *Consensus: Bridging
+//! Theory and Practice*, 2014.
+//!
+//! # The core and its shell
+//!
+//! This module, the *core*, has no clock, disk, network or source of random numbers. Its caller, the *shell*
+//! ([`crate::guest`]), passes the time and an [`Entropy`] with each input. After each [`Raft::step`], the shell must
+//! drain [`Raft::poll`], and perform the outputs in order.
 //!
 //! ```text
-//!            Message, Alarm, Propose, Read, Synced               Send, Alarm, Persist, Sync,
-//!   shell ───────────── Input ────────────▶ Raft::step ──▶ poll ── Output ──▶ Apply, Snapshot, Proposal, Read, Note, Halt
+//!         Message, Alarm, Propose, Read, Synced, ...
+//! shell ─────────────────── Input ───────────────────▶ Raft::step
+//! shell ◀────────────────── Output ─────────────────── Raft::poll
+//!         Send, Alarm, Persist, Sync, Apply, Note, ...
 //! ```
 //!
-//! # Who does what
+//! # The files
 //!
-//! | concept | type | file |
+//! The first five files are the basic algorithm of figure 2. Read them first.
+//!
+//! | file | topic | main types |
 //! |---|---|---|
-//! | the node: dispatch, terms, timers, commit | [`Raft`] | `node.rs` |
-//! | to follow: check, append, acknowledge (5.3) | `Follower` | `follower.rs` |
-//! | to campaign: pre-vote (thesis 9.6) and vote (5.2) | `Votes` | `candidate.rs` |
-//! | to judge another's campaign (5.4.1) | [`VoteRefusal`] | `vote.rs` |
-//! | to lead: replicate, repair, commit (5.3, 5.4.2) | `Leader` | `leader.rs` |
-//! | to hand over (thesis 3.10) | `Transfer` | `transfer.rs` |
-//! | what the leader knows of one follower | [`Progress`] | `progress.rs` |
-//! | how much may be under way to it | `Window` | `window.rs` |
-//! | to read without writing (thesis 6.4) | `Rounds`, `Questions` | `read.rs` |
-//! | a state in place of the log that led there (thesis 5) | [`Snapshot`] | `snapshot.rs` |
-//! | which majority is enough, also in a joint configuration | [`Tally`] | `quorum.rs` |
-//! | who the members are | [`Configuration`] | `membership.rs` |
-//! | who they become, in steps that keep quorums together (thesis 4) | [`Change`] | `change.rs` |
-//! | the log in memory | [`Log`], [`Entry`], [`Position`] | `log.rs`, `entry.rs` |
-//! | what is on disk for sure, and what waits for it | `Persistence` | `persistence.rs` |
-//! | what nodes tell each other | [`Message`], [`Body`] | `message.rs` |
-//! | what just changed, for checkers and people | [`Note`], [`Refusal`] | `note.rs`, `refusal.rs` |
-//! | the knobs | [`Config`] | `config.rs` |
+//! | `node.rs` | dispatch, terms, timers, applying entries | [`Raft`] |
+//! | `candidate.rs` | asking for pre-votes and votes (paper 5.2, thesis 9.6) | `Votes` |
+//! | `vote.rs` | granting or denying them (paper 5.4.1) | [`VoteRefusal`] |
+//! | `leader.rs` | replication, backtracking, the commit rule (paper 5.3, 5.4.2) | `Leader`, [`Peer`] |
+//! | `follower.rs` | checking, storing and acknowledging entries (paper 5.3) | `Follower` |
+//! | `log.rs`, `entry.rs` | the log in memory | [`Log`], [`Entry`], [`Position`] |
+//! | `persistence.rs` | syncs, and the messages that wait for them | `Persistence` |
+//! | `progress.rs` | `nextIndex`, `matchIndex` and pipelining | [`Progress`] |
+//! | `window.rs` | flow control for one follower | `Window` |
+//! | `quorum.rs` | simple and joint majorities | [`Tally`] |
+//! | `membership.rs` | voters and learners | [`Configuration`] |
+//! | `change.rs` | changes of membership (paper 6, thesis 4) | [`Change`], [`Step`] |
+//! | `read.rs` | read index and leases (thesis 6.4) | `Rounds`, `PendingReads` |
+//! | `snapshot.rs` | log compaction (paper 7, thesis 5) | [`Snapshot`] |
+//! | `transfer.rs` | leadership transfer (thesis 3.10) | `Transfer` |
+//! | `message.rs` | the messages between nodes | [`Message`], [`Body`] |
+//! | `input.rs`, `output.rs` | the interface to the shell | [`Input`], [`Output`] |
+//! | `note.rs`, `refusal.rs` | reports for checkers and people | [`Note`], [`Refusal`] |
+//! | `config.rs` | timeouts, limits and optional features | [`Config`] |
 //!
-//! # What must be on disk before what is said
+//! # Durability
 //!
-//! A node writes ([`Record`]) at once and asks for a sync ([`Output::Sync`]), one at a time; what gathers meanwhile
-//! shares the next one. Two rules follow from "updated on stable storage before responding to RPCs" (Figure 2):
+//! A node writes each [`Record`] at once, and requests one sync at a time ([`Output::Sync`]). Writes during a sync
+//! share the next one. Figure 2 demands that state is "updated on stable storage before responding to RPCs". Two rules
+//! achieve that:
 //!
-//! 1. No message speaks of a term, or of a vote in it, that could be forgotten: every message waits until the
-//!    current term and vote are durable. A candidate's own vote counts only then, too.
-//! 2. No node claims an entry that it could forget: a follower acknowledges, and a leader counts for itself, only
-//!    the durable part of its log. The leader sends in parallel with its own write (thesis 10.2.1).
+//! 1. Every message waits until the current term and vote are durable. A candidate's own vote counts only then, too.
+//! 2. A follower acknowledges only the durable part of its log, and a leader counts only that part of its own. The
+//!    leader sends entries in parallel with its own write (thesis 10.2.1).
 //!
-//! A failed sync ends the node ([`Output::Halt`]): after it nobody knows what the disk holds, and asking again may
-//! report a success that never was.
+//! A failed sync stops the node ([`Output::Halt`]). The content of the disk is then unknown, and a retry could report
+//! success although the writes are lost.
 
 mod candidate;
 mod change;
@@ -92,17 +102,17 @@ pub use quorum::{Tally, committed, tally};
 pub use refusal::{AppendRefusal, LeadershipRefusal, ProposalRefusal, Refusal, VoteRefusal};
 pub use snapshot::{Chunk, Image, Snapshot};
 
-/// A node, from 1 on. "Nobody" is `None`; 0 stands for it on the wire only.
+/// The ID of a node, starting at 1. The core uses `None` for "no node". Only encodings use 0 for that.
 pub type NodeId = u32;
 
-/// A term: the logical clock of Raft (5.1). 0 is before the first election.
+/// A term: the logical clock of Raft (paper 5.1). It is 0 before the first election.
 pub type Term = u64;
 
-/// A place in the log, from 1 on. 0 is the place before the first entry.
+/// An index in the log. The first entry has index 1.
 pub type Index = u64;
 
-/// A time, or a span of it, in microseconds of this node's own clock.
+/// A time or a duration, in microseconds of this node's own clock.
 pub type Micros = u64;
 
-/// Names one sync, from 1 on, within one boot.
+/// The sequence number of a sync. It starts at 1 in each boot.
 pub type Ticket = u64;

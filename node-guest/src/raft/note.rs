@@ -1,6 +1,9 @@
-//! What just changed in a node, for checkers and people.
+//! *Notes*: a node's reports of its own changes of state.
 //!
-//! A note precedes the effect it describes. Notes change nothing: a run without a reader of notes is the same run.
+//! The simulator does not decode a node's messages or its disk. Its checkers and views learn about roles, logs and
+//! commits from notes, which `crate::notes` encodes for them.
+//!
+//! A note precedes the effect that it describes. Notes never influence the algorithm.
 
 use std::fmt;
 use std::rc::Rc;
@@ -12,16 +15,16 @@ use super::refusal::Refusal;
 use super::snapshot::Image;
 use super::{Index, Micros, NodeId, Term};
 
-/// The part a node plays.
+/// The role of a node (figure 4), with the additional phase of a pre-vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// Follows a leader, or waits for one.
     Follower,
     /// Asks whether it could win an election (thesis 9.6).
     PreCandidate,
-    /// Asks for votes (5.2).
+    /// Asks for votes (paper 5.2).
     Candidate,
-    /// Leads.
+    /// Accepts proposals, and replicates its log.
     Leader,
 }
 
@@ -36,7 +39,7 @@ impl fmt::Display for Role {
     }
 }
 
-/// What just changed.
+/// A change of state in a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Note {
     /// The role, the term or the known leader changed.
@@ -57,16 +60,16 @@ pub enum Note {
         /// The entry.
         entry: Entry,
     },
-    /// Another configuration is in force: because its entry was put in the log, or because a later one left it; and at boot.
+    /// A configuration takes effect: at boot, by an append or a snapshot, or because a later one was truncated.
     Config {
-        /// The index of its entry; before the first change, the place where the log begins.
+        /// The index of its entry, or 0 for the initial configuration.
         index: Index,
         /// The configuration.
         configuration: Rc<Configuration>,
     },
     /// The log lost this index and all after it to a conflict with the leader's.
     Truncate {
-        /// The first index that went.
+        /// The first removed index.
         from: Index,
     },
     /// The log is on disk up to here.
@@ -79,24 +82,24 @@ pub enum Note {
         /// The last such index.
         index: Index,
     },
-    /// A snapshot is durable, and the log lost what it replaces, but for a few entries.
+    /// A snapshot is durable. The log has dropped the covered entries, except those that it keeps for followers.
     Snapshot {
         /// The last entry that it covers.
         last: Position,
     },
-    /// The leader's snapshot took the place of log and machine. Not durable yet.
+    /// The leader's snapshot has replaced the log and the state machine. It is not durable yet.
     Install {
         /// The last entry that it covers.
         last: Position,
-        /// What it consists of.
+        /// Its size and hashes.
         image: Image,
     },
-    /// The leader may answer reads by itself until then, by its own clock (thesis 6.4.1); 0: not any more.
+    /// The leader's lease for reads has changed (thesis 6.4.1).
     Lease {
-        /// The end of the lease.
+        /// The end of the lease by the leader's clock, or 0 if the leader has given it up.
         until: Micros,
     },
-    /// Something was refused, with what was compared.
+    /// The node has refused a request, or stepped down.
     Refused(Refusal),
 }
 

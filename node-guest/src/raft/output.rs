@@ -1,4 +1,7 @@
-//! What a node wants done. Outputs are done in the order in which they come.
+//! The outputs of the Raft core: all its effects on the network, the disk, the timer and the state machine.
+//!
+//! The core's caller, the *shell*, takes them from [`super::Raft::poll`], and must perform them in order. For example,
+//! a sync covers the writes before it, and a read sees the entries that were applied before it.
 
 use std::fmt;
 use std::rc::Rc;
@@ -10,92 +13,91 @@ use super::refusal::ProposalRefusal;
 use super::snapshot::{Image, Snapshot};
 use super::{Index, Micros, NodeId, Term, Ticket};
 
-/// What a node wants done.
+/// An action for the shell.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Send a message. What had to be durable first, is.
+    /// Send a message. The state that it depends on is already durable.
     Send {
-        /// To whom.
+        /// The receiver.
         to: NodeId,
         /// The message.
         message: Message,
     },
-    /// Wake me at this time; replaces the alarm before. Comes only when the time changed, or the alarm went off.
+    /// Set the node's only timer to this time. It is output only if the time has changed, or the timer has fired.
     Alarm(Micros),
-    /// Write this. Writes are kept in order; none is waited for.
+    /// Write this record after the earlier ones, without waiting for the disk.
     Persist(Record),
     /// Make all that was written so far durable, and answer with [`super::Input::Synced`]. Never two at a time.
     Sync(Ticket),
-    /// Write down the machine as it is now, with the log behind it, in place of all that was written. The next sync covers
-    /// it. Never two at a time.
+    /// Write the current state machine and the log after it, replacing all earlier records. The next sync covers it.
+    /// Only one snapshot is written at a time.
     Snapshot(Snapshot),
-    /// Send the part of the newest snapshot that begins at `offset`, as a [`super::Body::InstallSnapshot`] of this term. All
-    /// that had to be durable first, is.
+    /// Read a chunk of the newest snapshot, and send it as a [`super::Body::InstallSnapshot`]. The term is already
+    /// durable.
     SendChunk {
-        /// To whom.
+        /// The receiver.
         to: NodeId,
-        /// In which term.
+        /// The leader's term.
         term: Term,
         /// The leader's round, as in an append.
         round: u64,
-        /// Where the part begins; at or beyond the end, an empty part is sent.
+        /// The byte offset of the chunk. At or beyond the end of the snapshot, the chunk is empty.
         offset: u64,
-        /// How many bytes it has, as far as there are so many; 0 to ask how much is there.
+        /// The maximum size of the chunk. An empty chunk only asks the follower for its progress.
         bytes: u64,
     },
-    /// Keep a part of a snapshot that the leader sends. One that begins at 0 begins anew.
+    /// Store a chunk of the leader's snapshot. A chunk at offset 0 discards the earlier ones.
     Store {
-        /// Where the part begins.
+        /// The byte offset of the chunk.
         offset: u64,
-        /// The part.
+        /// Its bytes.
         data: Rc<[u8]>,
     },
-    /// All parts of a snapshot were stored: see whether they are what the leader has, and answer with
-    /// [`super::Input::Arrived`] before anything else.
+    /// Verify the stored chunks, which are complete. Answer with [`super::Input::Arrived`] before any other input.
     Check {
-        /// What it is of.
+        /// The metadata of the snapshot.
         snapshot: Snapshot,
-        /// What it consists of.
+        /// Its expected size and hashes.
         image: Image,
     },
-    /// What was stored is whole: it is the machine from now on, and is to be written down in place of all that was written.
-    /// The log is empty behind it. The next sync covers it.
+    /// Load the verified snapshot into the state machine, and write it with an empty log, replacing all earlier
+    /// records. The next sync covers it.
     Install {
-        /// What it is of.
+        /// The metadata of the snapshot.
         snapshot: Snapshot,
-        /// What it consists of.
+        /// Its size and hashes.
         image: Image,
     },
-    /// This entry is committed. They come in order, each once per boot.
+    /// Apply this committed entry to the state machine. Entries come in order, each once in a boot.
     Apply {
         /// Its index.
         index: Index,
         /// The entry.
         entry: Entry,
     },
-    /// What became of a proposal.
+    /// The immediate answer to a client's request, other than a read.
     Proposal {
         /// The token it came with.
         token: u64,
         /// The answer.
         outcome: Outcome,
     },
-    /// A read may be answered by the machine as it is, or not at all.
+    /// Answer a read from the current state machine, or refuse it.
     Read {
         /// The token it came with.
         token: u64,
-        /// The last index that was applied; or why this node cannot tell.
+        /// The last applied index, or the reason for the refusal.
         result: Result<Index, ProposalRefusal>,
         /// Whether a lease was enough.
         lease: bool,
     },
-    /// What just changed.
+    /// Report a change of state to the checkers.
     Note(Note),
     /// Stop for good. Nothing comes after it.
     Halt(HaltReason),
 }
 
-/// Something to write.
+/// A record of the write-ahead log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
     /// Term and vote; replaces the one before.
@@ -109,12 +111,12 @@ pub enum Record {
     },
     /// The log loses this index and all after it.
     Truncate {
-        /// The first index that goes.
+        /// The first removed index.
         from: Index,
     },
 }
 
-/// What a node may never forget, besides its log (Figure 2).
+/// The state that must survive a crash, besides the log: `currentTerm` and `votedFor` of figure 2.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     /// The current term.
@@ -132,18 +134,19 @@ impl fmt::Display for HardState {
     }
 }
 
-/// What became of a proposal.
+/// The immediate result of a client's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// It is in the leader's log. It is committed if an [`Output::Apply`] brings this index with this term, and lost
     /// if one brings the index with another term.
     Accepted {
-        /// Where it is.
+        /// The index of the new entry.
         index: Index,
         /// The term it was accepted in.
         term: Term,
     },
-    /// What was asked for has begun, and may come to nothing: only a leader that hands over knows no better.
+    /// A request for a leadership transfer or a snapshot was accepted. It may have no effect, and no further answer
+    /// follows.
     Begun,
     /// It is in no log, and never will be.
     Refused(ProposalRefusal),
@@ -152,10 +155,9 @@ pub enum Outcome {
 /// Why a node stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HaltReason {
-    /// The disk could not make writes durable. Nobody knows what it holds now, and a later sync may report success
-    /// without them, so a node must not go on.
+    /// A sync has failed, so the content of the disk is unknown. A later sync could succeed without the lost writes.
     SyncFailed {
-        /// Which sync.
+        /// The failed sync.
         ticket: Ticket,
     },
 }

@@ -1,10 +1,26 @@
-//! What is on disk for sure, what is on its way there, and which messages wait for it.
+//! Tracks which writes are durable, and holds back the messages that depend on the others.
 //!
-//! One sync is under way at a time. What is written meanwhile waits for the next, so a slow disk makes larger
-//! groups, not a longer queue. Two things are tracked: the hard state (term and vote), and how far the log is
-//! durable. A message that speaks of a hard state waits here for the ticket that covers it. An acknowledgement of
-//! entries does not wait as a message: the follower derives it from the durable index when that grows, so an
-//! acknowledgement of entries that were truncated meanwhile cannot even be formed.
+//! The core does no I/O. It asks its caller, the *shell*, to write and to sync, and records each request here. A
+//! *ticket* is the sequence number of a sync. Three things become durable: the *hard state* (term and vote), the log,
+//! and snapshots.
+//!
+//! One sync runs at a time, and all writes during it share the next one. So a slow disk causes larger batches, not a
+//! longer queue.
+//!
+//! A message waits here until the current hard state is durable. An acknowledgement of entries does not wait for them
+//! as a message, because they could be truncated meanwhile. The follower instead creates it when the durable index
+//! grows:
+//!
+//! ```text
+//! event                             log ends at   running sync covers   durable
+//!                                   5                                   5
+//! append 6 and 7; sync 1 starts     7             7                     5
+//! a new leader replaces entry 7     7             6                     5
+//! sync 1 ends; sync 2 starts        7             7                     6
+//! sync 2 ends                       7                                   7
+//! ```
+//!
+//! Sync 1 has saved the old entry 7, so it must not count for the new one.
 
 use super::entry::Position;
 use super::message::Message;
@@ -13,60 +29,60 @@ use super::note::Note;
 use super::output::{HardState, Output};
 use super::{Index, Micros, NodeId, Ticket};
 
-/// What is durable, and what waits.
+/// The state of a node's writes and syncs.
 #[derive(Clone, Debug)]
 pub(super) struct Persistence {
     /// The ticket of the next sync.
-    next: Ticket,
-    syncing: Option<Syncing>,
+    next_ticket: Ticket,
+    syncing: Option<RunningSync>,
     /// Whether anything was written that no sync covers yet.
     dirty: bool,
     /// The hard state as last written.
     written: HardState,
-    /// The hard state that is on disk for sure.
+    /// The hard state that the last completed sync covered.
     durable: HardState,
-    /// The log is on disk for sure up to here, as it is in memory.
+    /// The last index up to which the log in memory is durable.
     durable_last: Index,
     /// The end of a snapshot that was written, and that no sync covers yet.
     snapshot: Option<Position>,
-    held: Vec<Held>,
+    held: Vec<HeldMessage>,
 }
 
-/// A sync under way, and what will be durable after it.
+/// A sync in progress, and the state that it will make durable.
 #[derive(Clone, Debug)]
-struct Syncing {
+struct RunningSync {
     ticket: Ticket,
-    /// When it was asked for.
-    since: Micros,
+    /// The time at which the node requested it.
+    started_at: Micros,
     hard_state: HardState,
     last: Index,
     snapshot: Option<Position>,
 }
 
-/// A message that waits for a ticket.
+/// A message that waits for the sync with this ticket.
 #[derive(Clone, Debug)]
-struct Held {
+struct HeldMessage {
     ticket: Ticket,
     to: NodeId,
     message: Message,
 }
 
-/// What a sync made durable that was not before.
+/// The state that a sync has made durable. A field is `None` if the sync did not change it.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Completed {
-    /// The hard state, if it is another now.
+pub(super) struct NewlyDurable {
+    /// The new term and vote.
     pub(super) hard_state: Option<HardState>,
-    /// The last durable index, if it is higher now.
+    /// The new last durable index.
     pub(super) last: Option<Index>,
-    /// The end of a snapshot, if one is durable now.
+    /// The last entry of the new snapshot.
     pub(super) snapshot: Option<Position>,
 }
 
 impl Persistence {
-    /// All that recovery read is durable.
+    /// Starts from the state that recovery has read, all of which is durable.
     pub(super) fn new(hard_state: HardState, last: Index) -> Self {
         Self {
-            next: 1,
+            next_ticket: 1,
             syncing: None,
             dirty: false,
             written: hard_state,
@@ -87,7 +103,8 @@ impl Persistence {
         self.durable == hard_state
     }
 
-    /// Notes that the hard state is to be written, if it differs from the one written last.
+    /// Records the hard state as written. Returns whether it has changed, in which case the caller must output the
+    /// write.
     pub(super) fn write_hard_state(&mut self, hard_state: HardState) -> bool {
         let changed = self.written != hard_state;
         self.written = hard_state;
@@ -95,13 +112,14 @@ impl Persistence {
         changed
     }
 
-    /// Notes that an entry was written at the end of the log.
+    /// Records that an entry was written at the end of the log.
     pub(super) fn write_entry(&mut self) {
         self.dirty = true;
     }
 
-    /// Notes that the log was truncated: what stood there is no longer part of what is, or will be, durable, even
-    /// though a sync under way covers it.
+    /// Records that the log has lost the entries from `from` on.
+    ///
+    /// Other entries will take these indexes. Neither a completed sync nor the running one covers them.
     pub(super) fn write_truncate(&mut self, from: Index) {
         self.dirty = true;
         let kept = from - 1;
@@ -111,7 +129,7 @@ impl Persistence {
         }
     }
 
-    /// Notes that a snapshot was written.
+    /// Records that a snapshot up to `last` was written.
     pub(super) fn write_snapshot(&mut self, last: Position) {
         assert!(!self.is_snapshotting(), "one snapshot at a time");
         self.dirty = true;
@@ -123,56 +141,61 @@ impl Persistence {
         self.snapshot.is_some() || self.syncing.as_ref().is_some_and(|syncing| syncing.snapshot.is_some())
     }
 
-    /// Since when a sync has been under way.
+    /// Returns the start time of the running sync, if there is one.
     pub(super) fn syncing_since(&self) -> Option<Micros> {
-        self.syncing.as_ref().map(|syncing| syncing.since)
+        self.syncing.as_ref().map(|syncing| syncing.started_at)
     }
 
-    /// The ticket to ask for now, if something waits for one and none is under way.
+    /// Starts a sync and returns its ticket, if there are new writes and no sync is running. The log ends at `last`.
     pub(super) fn begin_sync(&mut self, last: Index, now: Micros) -> Option<Ticket> {
         if !self.dirty || self.syncing.is_some() {
             return None;
         }
-        let ticket = self.next;
-        self.next += 1;
+
+        let ticket = self.next_ticket;
+        self.next_ticket += 1;
         self.dirty = false;
         let snapshot = self.snapshot.take();
-        self.syncing = Some(Syncing { ticket, since: now, hard_state: self.written, last, snapshot });
+        self.syncing = Some(RunningSync { ticket, started_at: now, hard_state: self.written, last, snapshot });
         Some(ticket)
     }
 
-    /// The sync under way succeeded.
-    pub(super) fn complete(&mut self, ticket: Ticket) -> Completed {
+    /// Records the success of the running sync.
+    pub(super) fn complete(&mut self, ticket: Ticket) -> NewlyDurable {
         let Some(done) = self.syncing.take().filter(|syncing| syncing.ticket == ticket) else {
             panic!("sync {ticket} ended, but is not the one under way");
         };
-        // Every earlier write to the log is covered, and truncates lowered both alike.
+        // The sync covers all earlier writes, and each truncation has lowered both indexes alike.
         assert!(done.last >= self.durable_last, "a sync never makes less durable");
-        let completed = Completed {
-            hard_state: (done.hard_state != self.durable).then_some(done.hard_state),
-            last: (done.last != self.durable_last).then_some(done.last),
-            snapshot: done.snapshot,
-        };
-        self.durable = done.hard_state;
-        self.durable_last = done.last;
+
+        let mut completed = NewlyDurable { hard_state: None, last: None, snapshot: done.snapshot };
+        if done.hard_state != self.durable {
+            self.durable = done.hard_state;
+            completed.hard_state = Some(done.hard_state);
+        }
+        if done.last != self.durable_last {
+            self.durable_last = done.last;
+            completed.last = Some(done.last);
+        }
         completed
     }
 
-    /// The ticket that a message about `current` must wait for, if it is not durable yet. Hard states never recur
-    /// (the term only grows, and the vote is given once in it), so to compare them is to compare writes.
-    pub(super) fn awaited(&self, current: HardState) -> Option<Ticket> {
+    /// Returns the sync that will make the hard state `current` durable, or `None` if it is durable already.
+    ///
+    /// Comparing values is enough, because a hard state never recurs: the term only grows, and has at most one vote.
+    pub(super) fn ticket_to_await(&self, current: HardState) -> Option<Ticket> {
         if current == self.durable {
             return None;
         }
         match &self.syncing {
             Some(syncing) if syncing.hard_state == current => Some(syncing.ticket),
-            _ => Some(self.next),
+            _ => Some(self.next_ticket),
         }
     }
 
     /// Holds a message until a ticket completes.
     pub(super) fn hold(&mut self, ticket: Ticket, to: NodeId, message: Message) {
-        self.held.push(Held { ticket, to, message });
+        self.held.push(HeldMessage { ticket, to, message });
     }
 
     /// Takes out the messages that waited for `ticket`, or an earlier one, in the order in which they were held.
@@ -180,17 +203,20 @@ impl Persistence {
         self.held.extract_if(.., move |held| held.ticket <= ticket).map(|held| (held.to, held.message))
     }
 
-    /// Forgets the held messages: they speak for a role or a term that is over.
+    /// Drops the held messages, because their role or term has ended.
     pub(super) fn drop_held(&mut self) {
         self.held.clear();
     }
 }
 
 impl Raft {
-    /// A sync succeeded: what waited for it is said and done.
+    /// Handles a successful sync: sends the messages that waited for it, and lets the role act on the durable state.
     pub(super) fn on_synced(&mut self, ticket: Ticket) {
-        let (verified_before, asked) = (self.verified_and_durable(), self.persistence.syncing_since());
+        let acknowledgeable_before = self.verified_and_durable();
+        let sync_started_at = self.persistence.syncing_since().unwrap_or(self.now);
         let completed = self.persistence.complete(ticket);
+
+        // The notes come first. The checkers must learn of a durable vote before they see the message that grants it.
         if let Some(hard_state) = completed.hard_state {
             self.note(Note::HardState(hard_state));
         }
@@ -198,29 +224,33 @@ impl Raft {
             self.note(Note::Durable { last });
         }
         if let Some(last) = completed.snapshot {
-            self.compact(last);
+            self.on_snapshot_durable(last);
         }
+
         for (to, message) in self.persistence.release(ticket) {
             self.outputs.push_back(Output::Send { to, message });
         }
-        if completed.hard_state.is_some_and(|durable| durable == self.hard_state && durable.vote.is_some()) {
-            self.await_votes(asked.unwrap_or(self.now));
+        let has_saved_vote = completed.hard_state == Some(self.hard_state) && self.vote().is_some();
+        if has_saved_vote {
+            self.extend_election_timer(sync_started_at);
         }
+
         match self.state {
-            State::Follower(_) => self.acknowledge_beyond(verified_before),
+            State::Follower(_) => self.acknowledge_beyond(acknowledgeable_before),
             State::PreCandidate(_) => {}
             State::Candidate(_) => self.count_own_vote(),
             State::Leader(_) => self.advance_leader_commit(),
         }
     }
 
-    /// The vote of this term is on disk and can be told, `since` some time ago when the sync began. An election takes as long as
-    /// the disks of the others, of which this one's is the best guess: without that, no timeout would be long enough where
-    /// disks are slower than it.
-    fn await_votes(&mut self, since: Micros) {
+    /// Restarts the election timer when this node's vote is durable, and adds the duration of that sync.
+    ///
+    /// The election also waits for the disks of the other voters, and this node's disk is the best estimate of them.
+    /// Without the extra time, no election could finish where a sync takes longer than the timeout.
+    fn extend_election_timer(&mut self, sync_started_at: Micros) {
         if self.leader().is_none() {
-            let disk = self.now.saturating_sub(since);
-            self.deadline = self.now.saturating_add(self.timeout_us).saturating_add(disk);
+            let sync_duration = self.now.saturating_sub(sync_started_at);
+            self.deadline = self.now.saturating_add(self.election_timeout_us).saturating_add(sync_duration);
         }
     }
 }
@@ -247,9 +277,9 @@ mod tests {
         disk.write_entry();
         assert_eq!(disk.begin_sync(2, 0), None);
         disk.write_entry();
-        assert_eq!(disk.complete(1), Completed { hard_state: None, last: Some(1), snapshot: None });
+        assert_eq!(disk.complete(1), NewlyDurable { hard_state: None, last: Some(1), snapshot: None });
         assert_eq!(disk.begin_sync(3, 0), Some(2));
-        assert_eq!(disk.complete(2), Completed { hard_state: None, last: Some(3), snapshot: None });
+        assert_eq!(disk.complete(2), NewlyDurable { hard_state: None, last: Some(3), snapshot: None });
         assert_eq!(disk.begin_sync(3, 0), None);
     }
 
@@ -264,24 +294,24 @@ mod tests {
         disk.write_entry();
         disk.write_truncate(5);
         assert_eq!(disk.durable_last(), 4);
-        assert_eq!(disk.complete(1), Completed { hard_state: None, last: None, snapshot: None });
+        assert_eq!(disk.complete(1), NewlyDurable { hard_state: None, last: None, snapshot: None });
         disk.write_entry();
         assert_eq!(disk.begin_sync(5, 0), Some(2));
-        assert_eq!(disk.complete(2), Completed { hard_state: None, last: Some(5), snapshot: None });
+        assert_eq!(disk.complete(2), NewlyDurable { hard_state: None, last: Some(5), snapshot: None });
     }
 
     #[test]
     fn a_message_waits_for_the_ticket_that_covers_its_hard_state() {
         let mut disk = Persistence::new(hard(1), 0);
-        assert_eq!(disk.awaited(hard(1)), None);
+        assert_eq!(disk.ticket_to_await(hard(1)), None);
         assert!(disk.write_hard_state(hard(2)));
         assert!(!disk.write_hard_state(hard(2)));
-        assert_eq!(disk.awaited(hard(2)), Some(1));
+        assert_eq!(disk.ticket_to_await(hard(2)), Some(1));
         disk.begin_sync(0, 0);
-        assert_eq!(disk.awaited(hard(2)), Some(1));
+        assert_eq!(disk.ticket_to_await(hard(2)), Some(1));
         disk.hold(1, 7, message(2));
         disk.write_hard_state(hard(3));
-        assert_eq!(disk.awaited(hard(3)), Some(2));
+        assert_eq!(disk.ticket_to_await(hard(3)), Some(2));
         disk.hold(2, 8, message(3));
         disk.complete(1);
         assert_eq!(disk.release(1).collect::<Vec<_>>(), [(7, message(2))]);

@@ -1,207 +1,239 @@
-//! What a leader knows, and hopes, of one follower.
+//! The leader's record of how far one follower's log has come. `leader.rs` and `snapshot.rs` update it.
 //!
-//! *Matched* is knowledge: the follower said so, and it never moves back. *Next* is hope: where the next append
-//! starts. While the leader does not know where the two logs agree it *probes*, one append at a time; once an append
-//! was accepted it *replicates*: it sends ahead without waiting, as long as the window of appends under way has room
-//! (thesis 10.2.1). Hope that fails is noticed by a refusal, of an append or of the next heartbeat, which starts at
-//! `next` as all appends do; then the leader probes again.
+//! `matched` is `matchIndex` of figure 2: the follower has acknowledged it, and it never decreases. `next` is
+//! `nextIndex`: the start of the next append, which is only a guess.
 //!
-//! Parts of a snapshot are sent ahead in the same way. The follower answers each of them, and each heartbeat, with how much it
-//! has. If that is less than what was sent before the heartbeat, the rest was lost, and is sent again.
+//! Until the leader knows where the logs match, it *probes* with one append at a time. After an acknowledgement it
+//! *replicates*: it sends further appends without waiting for replies, up to a limit (pipelining, thesis 10.2.2). If
+//! one is lost, the follower rejects the next append or heartbeat, and the leader probes again:
+//!
+//! ```text
+//! event                         mode        matched   next   in flight
+//! the leader sends 5..=7        Probe       0         5      7
+//! 7 is acknowledged             Replicate   7         8
+//! it sends 8, which is lost     Replicate   7         9      8
+//! it sends 9                    Replicate   7         10     8, 9
+//! 9 is rejected                 Probe       7         8
+//! ```
+//!
+//! The chunks of a snapshot are pipelined too. The follower answers each chunk and each heartbeat with the number of
+//! bytes that it has. It also echoes the leader's latest *round*, a counter that grows with each broadcast of
+//! heartbeats. A chunk that is still missing when a later round has arrived counts as lost, and is sent again.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use super::Index;
 
-/// How the leader sends to a follower.
-///
-/// A follower that lacks what the log has no more gets a snapshot, part by part, and nothing else until it has it.
+/// The way in which the leader sends to a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
     /// One append at a time, to find where the logs agree.
     Probe,
-    /// Appends ahead of their answers.
+    /// Several appends at a time, without waiting for their replies.
     Replicate,
-    /// A snapshot, as the follower lacks what the log has no more (thesis 5.3).
+    /// Only chunks of a snapshot, because the follower needs entries that are compacted (paper 7).
     Snapshot {
         /// The last index that it covers.
         last: Index,
-        /// How many of its bytes the follower has, as far as it said.
+        /// The number of bytes that the follower has reported.
         received: u64,
-        /// How many there are; not known before the follower has answered.
+        /// The total size in bytes. The core learns it from the follower's first reply.
         of: Option<u64>,
     },
 }
 
-/// What a leader knows of one follower.
+/// The state of replication to one follower.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Progress {
     mode: Mode,
     matched: Index,
     next: Index,
     /// Messages without an answer, oldest first.
-    inflight: VecDeque<Sent>,
-    /// Whether it was sent a snapshot and has not caught up since.
-    behind: bool,
+    inflight: VecDeque<InFlight>,
+    /// Whether the follower has needed a snapshot, and has not reached the commit index since.
+    is_catching_up: bool,
 }
 
-/// An append with entries, or a part of a snapshot, that is under way.
+/// An append with entries, or a snapshot chunk, that the follower has not acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Sent {
-    /// The last index of the append; of a part, how many bytes there are up to its end.
+pub(super) struct InFlight {
+    /// The last index of an append, or the byte offset just after a chunk.
     pub(super) end: u64,
-    /// How many bytes it has.
+    /// The size of the entries, or of the chunk.
     pub(super) bytes: u64,
     /// The leader's round in which it was sent.
     pub(super) round: u64,
 }
 
 impl Progress {
-    /// Of a follower of which nothing is known; the first probe starts at `next` (5.3: just after the last entry).
+    /// Returns the progress of a follower whose log is unknown. The first probe starts at `next`.
     pub(super) fn new(next: Index) -> Self {
-        Self { mode: Mode::Probe, matched: 0, next, inflight: VecDeque::new(), behind: false }
+        Self { mode: Mode::Probe, matched: 0, next, inflight: VecDeque::new(), is_catching_up: false }
     }
 
-    /// How the leader sends.
+    /// Returns the way in which the leader sends to this follower.
     #[must_use]
     pub fn mode(&self) -> Mode {
         self.mode
     }
 
-    /// The follower has the leader's log on disk up to here.
+    /// Returns the last index up to which the follower's log is known to be durable, and to match the leader's.
     #[must_use]
     pub fn matched(&self) -> Index {
         self.matched
     }
 
-    /// The next append starts here.
+    /// Returns the index at which the next append starts.
     #[must_use]
     pub fn next(&self) -> Index {
         self.next
     }
 
-    /// How many appends, or parts of a snapshot, are under way.
+    /// Returns the number of appends or chunks in flight.
     #[must_use]
     pub fn inflight(&self) -> usize {
         self.inflight.len()
     }
 
-    /// How many bytes are under way.
+    /// Returns the total size of the appends or chunks in flight.
     pub(super) fn inflight_bytes(&self) -> u64 {
         self.inflight.iter().map(|sent| sent.bytes).sum()
     }
 
-    /// Whether another append with entries may go now, if so many and so many bytes may be under way. To probe is to have a
-    /// window of one. If nothing is under way, something may always go.
-    pub(super) fn has_room(&self, inflight_max: u32, bytes: u64) -> bool {
-        let window = match self.mode {
+    /// Returns whether the leader may send another append with entries.
+    ///
+    /// Only the bytes already in flight count against `window_bytes`. So even a small window lets one append through.
+    pub(super) fn has_room(&self, inflight_max: u32, window_bytes: u64) -> bool {
+        let appends_max = match self.mode {
             Mode::Probe => 1,
             Mode::Replicate => inflight_max as usize,
             Mode::Snapshot { .. } => 0,
         };
-        self.inflight.len() < window && self.inflight_bytes() < bytes
+        self.inflight.len() < appends_max && self.inflight_bytes() < window_bytes
     }
 
-    /// An append went that starts at `next`, or a part of a snapshot.
-    pub(super) fn sent(&mut self, sent: Sent) {
+    /// Records a chunk, or an append that starts at `next`. While it replicates, the leader assumes that it will
+    /// arrive.
+    pub(super) fn record_sent(&mut self, sent: InFlight) {
         self.inflight.push_back(sent);
         if self.mode == Mode::Replicate {
             self.next = sent.end + 1;
         }
     }
 
-    /// The follower matched up to `index`. Returns whether that is news.
+    /// Handles an acknowledgement up to `index`. Returns whether `matched` has advanced.
     pub(super) fn accept(&mut self, index: Index) -> bool {
         // An answer that was overtaken by a later one must not move anything back.
         if index < self.matched {
             return false;
         }
-        let news = index > self.matched;
+
+        let has_advanced = index > self.matched;
         self.matched = index;
-        // A follower may have verified more than its disk holds yet, so hope beyond `index` is kept.
+        // Later entries may be in flight, or waiting for the follower's sync. So `next` does not move back.
         self.next = self.next.max(index + 1);
+
         match self.mode {
+            // The follower does not have the snapshot's entries on disk yet.
             Mode::Snapshot { last, .. } if index < last => {}
             Mode::Probe | Mode::Snapshot { .. } => {
                 self.mode = Mode::Replicate;
                 self.inflight.clear();
             }
-            Mode::Replicate => self.arrived(index),
+            Mode::Replicate => self.release_inflight(index),
         }
-        news
+        has_advanced
     }
 
-    /// What ends up to there is no longer under way.
-    fn arrived(&mut self, end: u64) {
+    /// Forgets the messages in flight that end at or before `end`.
+    fn release_inflight(&mut self, end: u64) {
         let done = self.inflight.iter().take_while(|sent| sent.end <= end).count();
         self.inflight.drain(..done);
     }
 
-    /// The follower refused an append after `prev` and the leader would try `retry` next. Returns whether the
-    /// refusal is of any use, or old.
+    /// Handles the rejection of the append after index `prev`, and moves `next` back towards `retry`.
+    ///
+    /// Returns whether the leader should probe. A stale rejection changes nothing.
     pub(super) fn reject(&mut self, prev: Index, retry: Index) -> bool {
-        // Up to what matched, the refusal is older than an acceptance; from `next` on, older than a refusal that moved
-        // `next` back. While probing, only the last probe counts.
-        let old = prev <= self.matched || prev >= self.next || self.mode == Mode::Probe && prev + 1 != self.next;
-        // Nothing was appended that could be refused while a snapshot is sent.
-        if old || matches!(self.mode, Mode::Snapshot { .. }) {
+        // A rejection is stale if an acknowledgement has covered `prev`, or another rejection has moved `next` back to
+        // it or further. While the leader probes, only the reply to its latest probe counts.
+        let is_superseded = prev <= self.matched || prev >= self.next;
+        let is_stale = is_superseded || (self.mode == Mode::Probe && prev + 1 != self.next);
+
+        // No appends are sent during a snapshot transfer, so a rejection is from before it.
+        if is_stale || matches!(self.mode, Mode::Snapshot { .. }) {
             return false;
         }
+
         self.mode = Mode::Probe;
         self.inflight.clear();
-        // At least one step back, so that the search ends; never into what matched.
+        // Go back at least one entry, so that the search ends, but not into the entries that are known to match.
         self.next = retry.clamp(self.matched + 1, prev);
         true
     }
 
-    /// The follower gets a snapshot up to `last`, from its first byte on.
-    pub(super) fn install(&mut self, last: Index) {
+    /// Starts to send the snapshot that ends at `last`, from its first byte.
+    pub(super) fn begin_snapshot(&mut self, last: Index) {
         self.mode = Mode::Snapshot { last, received: 0, of: None };
         self.inflight.clear();
         self.next = last + 1;
-        self.behind = true;
+        self.is_catching_up = true;
     }
 
-    /// The next part of the snapshot, of `most` bytes, if one may go now: where it begins and ends. The first one goes alone, as
-    /// its answer tells how many bytes there are, and how many the follower has from before.
-    pub(super) fn next_part(&self, most: u64, inflight_max: u32, bytes: u64) -> Option<(u64, u64)> {
-        let Mode::Snapshot { received, of, .. } = self.mode else { return None };
-        let window = if of.is_some() { inflight_max as usize } else { 1 };
-        let begin = self.inflight.back().map_or(received, |sent| sent.end);
-        let end = (begin + most).min(of.unwrap_or(u64::MAX));
-        let room = self.inflight.len() < window && self.inflight_bytes() < bytes;
-        (room && begin < end).then_some((begin, end))
+    /// Returns the byte range of the next chunk, if any bytes are left and another chunk may be in flight.
+    pub(super) fn next_chunk(&self, chunk_bytes: u64, inflight_max: u32, window_bytes: u64) -> Option<Range<u64>> {
+        let Mode::Snapshot { received, of: total, .. } = self.mode else { return None };
+
+        // The first chunk goes alone. Its reply gives the total size, and the bytes that the follower already has.
+        let chunks_max = if total.is_some() { inflight_max as usize } else { 1 };
+        let has_room = self.inflight.len() < chunks_max && self.inflight_bytes() < window_bytes;
+
+        let start = self.inflight.back().map_or(received, |sent| sent.end);
+        let end = (start + chunk_bytes).min(total.unwrap_or(u64::MAX));
+        if has_room && start < end { Some(start..end) } else { None }
     }
 
-    /// The follower says that it has `received` bytes of the `of` bytes of the snapshot up to `last`, and that it has heard of a
-    /// round. Returns whether something was lost, which is sent again.
-    pub(super) fn received(&mut self, last: Index, (received, of): (u64, u64), round: u64) -> bool {
-        let known = match &mut self.mode {
-            Mode::Snapshot { last: sent, received: known, of: size } if *sent == last => {
-                *size = Some(of);
-                std::mem::replace(known, received)
-            }
+    /// Handles the report that the follower has `received` of the `total` bytes of the snapshot that ends at `last`.
+    ///
+    /// Returns whether a chunk was lost. A report about another snapshot changes nothing.
+    pub(super) fn on_snapshot_reply(&mut self, last: Index, received: u64, total: u64, round: u64) -> bool {
+        let received_before = match self.mode {
+            Mode::Snapshot { last: current, received: before, .. } if current == last => before,
             _ => return false,
         };
-        self.arrived(received);
-        // What was sent before a message that did arrive is not on its way any more.
-        let lost = self.inflight.front().is_some_and(|sent| sent.round < round);
-        // It restarted, or its disk damaged what it had: it begins anew.
-        if lost || received < known {
+        self.mode = Mode::Snapshot { last, received, of: Some(total) };
+        self.release_inflight(received);
+
+        // A chunk counts as lost if a message of a later round has overtaken it.
+        let has_lost_chunk = self.inflight.front().is_some_and(|sent| sent.round < round);
+        // A follower starts again after a restart, or if it has found the snapshot damaged.
+        let has_started_again = received < received_before;
+        if has_lost_chunk || has_started_again {
+            // With nothing in flight, the next chunk starts at `received`.
             self.inflight.clear();
         }
-        lost
+        has_lost_chunk
     }
 
-    /// The leader has committed up to `commit`: a follower that has all of that has caught up.
-    pub(super) fn catch_up(&mut self, commit: Index) {
-        self.behind &= self.matched < commit;
+    /// Ends the catch-up after a snapshot, if the follower has reached the leader's commit index.
+    pub(super) fn update_catching_up(&mut self, commit: Index) {
+        if self.matched >= commit {
+            self.is_catching_up = false;
+        }
     }
 
-    /// Up to where the log can go without another snapshot for this follower, if it was sent one and has not caught up since.
-    pub(super) fn catches_up_from(&self) -> Option<Index> {
-        let from = if let Mode::Snapshot { last, .. } = self.mode { last } else { self.matched };
-        self.behind.then_some(from)
+    /// Returns the last index that the leader can compact without forcing another snapshot on this follower.
+    ///
+    /// Only a follower that is catching up after a snapshot sets such a limit.
+    pub(super) fn compaction_limit(&self) -> Option<Index> {
+        if !self.is_catching_up {
+            return None;
+        }
+        match self.mode {
+            Mode::Snapshot { last, .. } => Some(last),
+            Mode::Probe | Mode::Replicate => Some(self.matched),
+        }
     }
 }
 
@@ -213,20 +245,20 @@ mod tests {
         let mut progress = Progress::new(matched + 1);
         progress.accept(matched);
         for last in matched + 1..next {
-            progress.sent(sent(last));
+            progress.record_sent(sent(last));
         }
         progress
     }
 
-    fn sent(end: u64) -> Sent {
-        Sent { end, bytes: 10, round: 1 }
+    fn sent(end: u64) -> InFlight {
+        InFlight { end, bytes: 10, round: 1 }
     }
 
     #[test]
     fn a_probe_waits_for_its_answer() {
         let mut progress = Progress::new(5);
         assert!(progress.has_room(8, 1000));
-        progress.sent(sent(7));
+        progress.record_sent(sent(7));
         assert!(!progress.has_room(8, 1000));
         assert_eq!(progress.next(), 5);
         assert!(progress.accept(7));
@@ -265,10 +297,10 @@ mod tests {
     #[test]
     fn a_snapshot_is_all_that_is_sent_until_it_is_there() {
         let mut progress = replicating(3, 9);
-        progress.install(20);
+        progress.begin_snapshot(20);
         assert_eq!((progress.next(), progress.has_room(8, 1000)), (21, false));
-        assert!(!progress.received(20, (100, 300), 1));
-        assert!(!progress.received(15, (50, 300), 1), "it is of another snapshot");
+        assert!(!progress.on_snapshot_reply(20, 100, 300, 1));
+        assert!(!progress.on_snapshot_reply(15, 50, 300, 1), "it is of another snapshot");
         assert!(!progress.reject(20, 5));
         // Acknowledges an append of before.
         assert!(progress.accept(5));
@@ -280,8 +312,8 @@ mod tests {
     /// Sends as many parts of 100 bytes as may go in a round, and returns where they end.
     fn parts(progress: &mut Progress, round: u64) -> Vec<u64> {
         let mut ends = Vec::new();
-        while let Some((begin, end)) = progress.next_part(100, 3, 1000) {
-            progress.sent(Sent { end, bytes: end - begin, round });
+        while let Some(Range { start, end }) = progress.next_chunk(100, 3, 1000) {
+            progress.record_sent(InFlight { end, bytes: end - start, round });
             ends.push(end);
         }
         ends
@@ -290,34 +322,34 @@ mod tests {
     #[test]
     fn parts_of_a_snapshot_are_sent_ahead_and_again_only_if_they_are_lost() {
         let mut progress = replicating(3, 9);
-        progress.install(20);
+        progress.begin_snapshot(20);
         assert_eq!(parts(&mut progress, 1), [100], "the first goes alone");
-        assert!(!progress.received(20, (100, 450), 1));
+        assert!(!progress.on_snapshot_reply(20, 100, 450, 1));
         assert_eq!(parts(&mut progress, 1), [200, 300, 400]);
-        assert!(!progress.received(20, (200, 450), 1));
+        assert!(!progress.on_snapshot_reply(20, 200, 450, 1));
         assert_eq!(parts(&mut progress, 2), [450]);
         // The part up to 300 was lost. That is certain once the follower has heard of a later round.
-        assert!(!progress.received(20, (200, 450), 1));
+        assert!(!progress.on_snapshot_reply(20, 200, 450, 1));
         assert!(parts(&mut progress, 2).is_empty());
-        assert!(progress.received(20, (200, 450), 2));
+        assert!(progress.on_snapshot_reply(20, 200, 450, 2));
         assert_eq!(parts(&mut progress, 2), [300, 400, 450]);
         // The follower has lost what it had.
-        assert!(!progress.received(20, (0, 450), 2));
+        assert!(!progress.on_snapshot_reply(20, 0, 450, 2));
         assert_eq!(parts(&mut progress, 2), [100, 200, 300]);
     }
 
     #[test]
     fn a_follower_that_got_a_snapshot_needs_the_log_behind_it_until_it_has_caught_up() {
         let mut progress = replicating(3, 9);
-        assert_eq!(progress.catches_up_from(), None);
-        progress.install(20);
-        assert_eq!(progress.catches_up_from(), Some(20));
+        assert_eq!(progress.compaction_limit(), None);
+        progress.begin_snapshot(20);
+        assert_eq!(progress.compaction_limit(), Some(20));
         progress.accept(22);
-        progress.catch_up(23);
-        assert_eq!(progress.catches_up_from(), Some(22));
+        progress.update_catching_up(23);
+        assert_eq!(progress.compaction_limit(), Some(22));
         progress.accept(23);
-        progress.catch_up(23);
-        assert_eq!(progress.catches_up_from(), None);
+        progress.update_catching_up(23);
+        assert_eq!(progress.compaction_limit(), None);
     }
 
     #[test]

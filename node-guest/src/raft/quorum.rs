@@ -1,73 +1,101 @@
-//! Which majority is enough: to win a vote, and to commit an entry.
+//! Quorums: whether enough voters agree to win an election, or to commit an entry.
 //!
-//! Pure functions of a configuration and of what is known of each voter; they know nothing of Raft. In a joint
-//! configuration both majorities must agree (thesis 4.3); an empty set of voters, as the outgoing one of a simple
-//! configuration, agrees with everything.
+//! These are pure functions of a configuration, and of one value for each voter. Candidates count votes with them.
+//! Leaders count acknowledged entries, confirmations of reads, and live followers.
+//!
+//! During a change of membership, a *joint* configuration has two sets of voters: the outgoing and the incoming. A
+//! quorum then needs a majority of each set (paper 6, thesis 4.3). For a change from S1, S2, S3 to S3, S4, S5:
+//!
+//! ```text
+//! voter           S1  S2  S3  S4  S5
+//! matched index    9   8   7   4   2
+//!
+//! outgoing         9   8   7            two of three have index 8
+//! incoming                 7   4   2    two of three have index 4
+//! ```
+//!
+//! The quorum has index 4, the lower of the two. Three of all five nodes have index 7, but that is not enough. S4 and
+//! S5 lack it, and they are a majority of the incoming voters.
+//!
+//! An empty set of voters agrees with everything. So a simple configuration, which has no outgoing voters, needs no
+//! special case.
 
 use super::membership::Configuration;
 use super::{Index, NodeId};
 
-/// How a vote stands.
+/// The state of an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tally {
     /// A majority said yes.
     Won,
     /// A majority can no longer say yes.
     Lost,
-    /// It depends on those who have not answered.
+    /// The result depends on the voters that have not answered.
     Pending,
 }
 
-/// How a vote stands, given each voter's answer so far.
+/// Counts an election. `answer` returns whether a voter has granted its vote, or `None` if it has not replied.
 pub fn tally(config: &Configuration, answer: impl Fn(NodeId) -> Option<bool>) -> Tally {
-    match (majority_tally(config.voters(), &answer), majority_tally(config.outgoing(), &answer)) {
+    let incoming = majority_tally(config.voters(), &answer);
+    let outgoing = majority_tally(config.outgoing(), &answer);
+    match (incoming, outgoing) {
         (Tally::Won, Tally::Won) => Tally::Won,
         (Tally::Lost, _) | (_, Tally::Lost) => Tally::Lost,
         _ => Tally::Pending,
     }
 }
 
-/// The highest index that a quorum holds, given the highest index that each voter holds.
+/// Returns the highest index that a quorum holds. `matched` returns the highest index that one voter holds.
+///
+/// A leader may commit that index only if its entry has the current term (paper 5.4.2).
 pub fn committed(config: &Configuration, matched: impl Fn(NodeId) -> Index) -> Index {
-    majority_committed(config.voters(), &matched).min(majority_committed(config.outgoing(), &matched))
+    let incoming = majority_committed(config.voters(), &matched);
+    let outgoing = majority_committed(config.outgoing(), &matched);
+    incoming.min(outgoing)
 }
 
-/// The least number of voters that is more than half of them. Where there are none, nobody need agree.
+/// Returns the smallest number that is more than half of the voters, or 0 if there are none.
 fn majority(voters: &[NodeId]) -> usize {
     if voters.is_empty() { 0 } else { voters.len() / 2 + 1 }
 }
 
+/// Counts an election in one set of voters.
 fn majority_tally(voters: &[NodeId], answer: &impl Fn(NodeId) -> Option<bool>) -> Tally {
     let count = |wanted| voters.iter().filter(|&&id| answer(id) == wanted).count();
-    let (yes, open) = (count(Some(true)), count(None));
-    if yes >= majority(voters) {
+    let granted = count(Some(true));
+    let unanswered = count(None);
+
+    if granted >= majority(voters) {
         Tally::Won
-    } else if yes + open >= majority(voters) {
+    } else if granted + unanswered >= majority(voters) {
         Tally::Pending
     } else {
         Tally::Lost
     }
 }
 
-/// How many voters most clusters have at most.
-const FEW: usize = 9;
+/// The largest set of voters that is counted without an allocation.
+const STACK_VOTERS_MAX: usize = 9;
 
-/// The highest index that a majority has reached. Each voter is looked up once.
+/// Returns the highest index that a majority of one set of voters has reached. It calls `matched` once for each voter.
 fn majority_committed(voters: &[NodeId], matched: &impl Fn(NodeId) -> Index) -> Index {
     if voters.is_empty() {
         return Index::MAX;
     }
-    let (mut few, mut many) = ([0; FEW], Vec::new());
-    let reached = match few.get_mut(..voters.len()) {
-        Some(few) => few,
-        None => {
-            many.resize(voters.len(), 0);
-            many.as_mut_slice()
-        }
+
+    let mut on_stack = [0; STACK_VOTERS_MAX];
+    let mut on_heap = Vec::new();
+    let reached = if voters.len() <= STACK_VOTERS_MAX {
+        &mut on_stack[..voters.len()]
+    } else {
+        on_heap.resize(voters.len(), 0);
+        on_heap.as_mut_slice()
     };
     for (index, id) in reached.iter_mut().zip(voters) {
         *index = matched(*id);
     }
+
+    // In [2, 4, 7, 8, 9], the last three voters are a majority, and each of them has reached 7.
     reached.sort_unstable();
     reached[voters.len() - majority(voters)]
 }

@@ -1,31 +1,48 @@
-//! To read without writing: linearizable reads that leave no entry in the log (thesis 6.4).
+//! Linearizable reads that add no entry to the log (thesis 6.4).
 //!
-//! The machine of a leader may be behind without its knowing, if another leads by now. So before it answers from there, a
-//! leader makes sure of two things: that it knows all that was committed before it led, which it does once an entry of its
-//! own is committed; and that it still led when the read was asked. The place that is committed then is the *read index*; a
-//! machine that has applied the log up to there may answer.
+//! The *shell*, which drives the core, names each read by a *token*. This file decides when the state machine is recent
+//! enough for that read, and then outputs [`Output::Read`]. It never sees keys or values.
 //!
-//! # That it still led
+//! # Read index
 //!
-//! Every append carries the number of a *round*, and every answer to one tells the latest round that its sender has heard
-//! of in this term. A read waits for a round that begins after it was asked; once a quorum has heard of that, nobody else
-//! can have led before. Reads that come while a round is under way share the next one, so there is never more than one
-//! beside the heartbeats, which are rounds as well.
+//! A leader may have been replaced without knowing it, so its state machine may be stale. It answers a read only when:
 //!
-//! # By lease
+//! 1. It has committed an entry of its own term. Its commit index then covers all commits of earlier leaders.
+//! 2. A quorum has confirmed that it was still the leader after the read arrived.
 //!
-//! With a lease the answer comes at once (thesis 6.4.1). Whoever heard of a round does not vote for another for the shortest
-//! election timeout ([`Config::sticky_leader`](super::Config::sticky_leader)), so once a quorum did, nobody else is elected
-//! for so long from when the round began: less what clocks may differ by in that time, which is a bound that somebody must
-//! promise ([`Config::lease_drift_ppm`](super::Config::lease_drift_ppm)). What would vote against the promise must not
-//! happen: a node that boots keeps it as if it had just heard a leader, and a leader that told another to campaign, whose
-//! campaign is heard by all (thesis 3.10), has no lease in this term any more.
+//! The commit index at the read's arrival, or else at that first commit, is the *read index*. Any state machine that
+//! has applied the log up to there may answer.
 //!
-//! # At a follower
+//! The confirmation uses *rounds*. Each broadcast of heartbeats starts one, and each append carries its number. Each
+//! reply echoes the latest round that the follower has received in this term. A read waits until a quorum has echoed a
+//! round that began after its arrival. With three nodes, and S1 as the leader:
 //!
-//! A follower asks its leader for a read index, waits until it has applied the log up to there, and answers by itself. What
-//! it asks has a name of its own ([`Raft::context`]), which no boot before has used, so that no answer to an older question
-//! is taken for one to this.
+//! ```text
+//! event at S1       last round   confirmed
+//!                   7            7
+//! read A arrives    8            7           A waits for round 8, which starts at once
+//! read B arrives    8            7           round 8 began too early for B, so B waits for round 9
+//! read C arrives    8            7           C shares round 9
+//! S2 echoes 8       9            8           S1 and S2 are a quorum: A is answered, and round 9 starts
+//! S3 echoes 9       9            9           B and C are answered
+//! ```
+//!
+//! So reads add at most one round at a time to the regular heartbeats.
+//!
+//! # Leases
+//!
+//! A leader with a *lease* answers at once (thesis 6.4.1). A follower that receives a round refuses votes for the
+//! minimum election timeout ([`Config::sticky_leader`](super::Config::sticky_leader)). So no other leader is elected
+//! for that long after the start of a confirmed round. The lease is a little shorter, to allow for clock drift. The
+//! operator must guarantee that bound ([`Config::lease_drift_ppm`](super::Config::lease_drift_ppm)).
+//!
+//! Two cases need care. A node that boots refuses votes as if it had just heard from a leader. And a leadership
+//! transfer overrides the refusal (thesis 3.10), so it ends the lease for the rest of the term.
+//!
+//! # Reads at a follower
+//!
+//! A follower asks its leader for a read index, applies the log up to there, and then answers by itself. Each request
+//! has an ID, its *context*. Each boot draws its first context, so that a late reply is not mistaken for a new one.
 
 use std::collections::VecDeque;
 
@@ -37,257 +54,323 @@ use super::quorum::committed;
 use super::refusal::{ProposalRefusal, Refusal};
 use super::{Index, Micros, NodeId};
 
-/// How many reads may wait at a node; the oldest gives way.
+/// The maximum number of reads that wait for a confirmation at one node. A further read evicts the oldest.
 const WAITING_MAX: usize = 1024;
 
-/// Who wants to read.
+/// The maximum number of unconfirmed rounds whose start time a leader remembers.
+const UNCONFIRMED_ROUNDS_MAX: usize = 64;
+
+/// The origin of a read that waits at the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reader {
-    /// Whoever asked this node, by the token that names it.
-    Here(u64),
-    /// A follower, and how it names what it asked.
-    Follower(NodeId, u64),
+    /// A client of this node, with the token of its read.
+    Local(u64),
+    /// A follower that sent `ReadIndex`.
+    Follower { id: NodeId, context: u64 },
 }
 
-/// A read that waits.
+/// A read that waits at the leader.
 #[derive(Clone, Copy, Debug)]
-struct Waiting {
+struct WaitingRead {
     reader: Reader,
-    /// What was committed when it was asked; none before the leader has committed an entry of its own.
+    /// The read index. It is `None` until the leader has committed an entry of its own term.
     index: Option<Index>,
-    /// A quorum must have heard of this round.
+    /// The round that a quorum must echo.
     round: u64,
 }
 
-/// What a leader knows about who has heard of it, and the reads that wait for that.
+/// A leader's heartbeat rounds, and the reads and the lease that depend on them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rounds {
-    /// The last one that began; from 1 on.
+    /// The latest round that has begun. The first round of a term is 1.
     last: u64,
-    /// A quorum heard of this one.
+    /// The latest round that a quorum has echoed.
     confirmed: u64,
-    /// Those that began and are not confirmed, with the time.
-    begun: VecDeque<(u64, Micros)>,
-    /// When the confirmed one began.
-    since: Option<Micros>,
-    waiting: VecDeque<Waiting>,
-    /// Until when it has a lease.
-    lease: Option<Micros>,
-    /// Whether it told another to campaign.
+    /// The rounds after `confirmed`, oldest first.
+    unconfirmed: VecDeque<RoundStart>,
+    /// The start time of the confirmed round, from which a lease counts.
+    confirmed_began_at: Option<Micros>,
+    /// The reads, in the order of their arrival.
+    waiting: VecDeque<WaitingRead>,
+    /// The end of the lease, by this node's clock.
+    lease_until: Option<Micros>,
+    /// Whether the leader has sent `TimeoutNow`, which rules out a lease for the rest of the term.
     handed_over: bool,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct RoundStart {
+    round: u64,
+    began_at: Micros,
+}
+
 impl Rounds {
-    /// The last one that began.
+    /// Returns the latest round that has begun.
     pub(super) fn last(&self) -> u64 {
         self.last
     }
+
+    /// Removes and returns the reads that have both a read index and a confirmed round.
+    fn take_ready_reads(&mut self) -> Vec<WaitingRead> {
+        let is_ready = |read: &mut WaitingRead| read.round <= self.confirmed && read.index.is_some();
+        let mut ready = Vec::new();
+        while let Some(read) = self.waiting.pop_front_if(is_ready) {
+            ready.push(read);
+        }
+        ready
+    }
+
+    /// Returns whether no round is in progress, and a read waits for one that has not begun.
+    fn needs_next_round(&self) -> bool {
+        self.confirmed == self.last && self.waiting.iter().any(|read| read.round > self.last)
+    }
 }
 
-/// What a follower asked its leader.
+/// The reads that wait at a follower: first for their read index, and then for the log to be applied up to it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Questions {
-    /// The latest round of this term that it has heard of.
-    pub(super) round: u64,
-    asked: VecDeque<(u64, u64)>,
-    /// The tokens of those that were answered, with the index that they wait for.
-    answered: Vec<(Index, u64)>,
+pub(super) struct PendingReads {
+    awaiting_index: VecDeque<ForwardedRead>,
+    awaiting_apply: Vec<IndexedRead>,
+}
+
+/// A read for which the follower has sent `ReadIndex`.
+#[derive(Clone, Copy, Debug)]
+struct ForwardedRead {
+    context: u64,
+    token: u64,
+}
+
+/// A read for which the leader has returned a read index.
+#[derive(Clone, Copy, Debug)]
+struct IndexedRead {
+    index: Index,
+    token: u64,
 }
 
 impl Raft {
-    /// Somebody wants to read what is committed by now.
+    /// Starts a client's read. With `lease`, a leader that holds a valid lease answers at once.
     pub(super) fn on_read(&mut self, token: u64, lease: bool) {
         match &mut self.state {
             State::Leader(leader) => {
-                if lease && leader.rounds.lease.is_some_and(|until| self.now < until) {
+                if lease && leader.rounds.lease_until.is_some_and(|until| self.now < until) {
                     return self.output(Output::Read { token, result: Ok(self.commit), lease });
                 }
-                self.await_round(Reader::Here(token));
+                self.await_round(Reader::Local(token));
             }
-            // A lease is the leader's own.
+            // Only a leader has a lease, so a follower redirects a read that asks for one.
             State::Follower(follower) if !lease && follower.leader().is_some() => {
-                let context = self.contexts;
-                self.contexts = self.contexts.wrapping_add(1);
+                let context = self.next_read_context;
+                self.next_read_context = self.next_read_context.wrapping_add(1);
                 let leader = follower.leader().expect("it was just looked at");
-                let asked = &mut follower.questions.asked;
-                asked.push_back((context, token));
-                let oldest = if asked.len() > WAITING_MAX { asked.pop_front() } else { None };
+
+                let queue = &mut follower.pending_reads.awaiting_index;
+                queue.push_back(ForwardedRead { context, token });
+                let evicted = if queue.len() > WAITING_MAX { queue.pop_front() } else { None };
+
                 self.send(leader, Body::ReadIndex { context });
-                if let Some((_, token)) = oldest {
-                    self.refuse_read(token);
+                if let Some(read) = evicted {
+                    self.refuse_read(read.token);
                 }
             }
             _ => self.refuse_read(token),
         }
     }
 
-    /// A follower wants to know what is committed.
+    /// Handles a follower's request for a read index.
     pub(super) fn on_read_index(&mut self, from: NodeId, context: u64) {
         if let State::Leader(_) = self.state {
-            self.await_round(Reader::Follower(from, context));
+            self.await_round(Reader::Follower { id: from, context });
         }
     }
 
-    /// The leader says what was committed when this node asked.
+    /// Handles the leader's reply with the read index for the request `context`.
     pub(super) fn on_read_index_reply(&mut self, context: u64, index: Index) {
         let State::Follower(follower) = &mut self.state else {
             return;
         };
-        let Questions { asked, answered, .. } = &mut follower.questions;
-        if let Some(at) = asked.iter().position(|(asked, _)| *asked == context) {
-            let (_, token) = asked.remove(at).expect("it was found");
-            answered.push((index, token));
+
+        // A duplicate, or the reply for an evicted read, matches no request.
+        let PendingReads { awaiting_index, awaiting_apply } = &mut follower.pending_reads;
+        if let Some(position) = awaiting_index.iter().position(|read| read.context == context) {
+            let read = awaiting_index.remove(position).expect("it was found");
+            awaiting_apply.push(IndexedRead { index, token: read.token });
         }
-        self.answer_applied();
+        self.answer_applied_reads();
     }
 
-    /// Answers what waited for the log to be applied.
-    pub(super) fn answer_applied(&mut self) {
+    /// Answers a follower's reads whose read index has been applied.
+    pub(super) fn answer_applied_reads(&mut self) {
         let commit = self.commit;
         let State::Follower(follower) = &mut self.state else {
             return;
         };
-        if follower.questions.answered.is_empty() {
+        if follower.pending_reads.awaiting_apply.is_empty() {
             return;
         }
-        let ready: Vec<_> = follower.questions.answered.extract_if(.., |(index, _)| *index <= commit).collect();
-        for (_, token) in ready {
+
+        let ready: Vec<_> = follower.pending_reads.awaiting_apply.extract_if(.., |read| read.index <= commit).collect();
+        for IndexedRead { token, .. } in ready {
             self.output(Output::Read { token, result: Ok(commit), lease: false });
         }
     }
 
-    /// A read waits for a round that begins now or, if one is under way, after that.
+    /// Queues a read at the leader until the next round is confirmed.
     fn await_round(&mut self, reader: Reader) {
         let index = self.read_index();
         let State::Leader(leader) = &mut self.state else {
             panic!("only a leader confirms reads");
         };
+
+        // A round in progress proves nothing for this read: its replies may have been sent before the read arrived.
         let rounds = &mut leader.rounds;
-        let idle = rounds.confirmed == rounds.last;
-        rounds.waiting.push_back(Waiting { reader, index, round: rounds.last + 1 });
-        let oldest = if rounds.waiting.len() > WAITING_MAX { rounds.waiting.pop_front() } else { None };
-        if let Some(Waiting { reader: Reader::Here(token), .. }) = oldest {
+        let is_idle = rounds.confirmed == rounds.last;
+        rounds.waiting.push_back(WaitingRead { reader, index, round: rounds.last + 1 });
+
+        let evicted = if rounds.waiting.len() > WAITING_MAX { rounds.waiting.pop_front() } else { None };
+        if let Some(WaitingRead { reader: Reader::Local(token), .. }) = evicted {
             self.refuse_read(token);
         }
-        if idle {
+
+        // If a round is in progress, `confirm_rounds` or the heartbeat timer starts the next one.
+        if is_idle {
             self.heartbeat_all();
         }
     }
 
-    /// What is committed, if this leader can know it.
+    /// Returns the commit index, once an entry of this term is committed. Until then, it may be too low (paper 8).
     fn read_index(&self) -> Option<Index> {
-        (self.log.term_at(self.commit) == Some(self.term())).then_some(self.commit)
+        if self.log.term_at(self.commit) == Some(self.term()) { Some(self.commit) } else { None }
     }
 
-    /// A round begins: whatever is sent from now on tells of it.
+    /// Starts a round. All appends and snapshot chunks carry its number until the next one starts.
     pub(super) fn begin_round(&mut self) {
-        let now = self.now;
-        if let State::Leader(leader) = &mut self.state {
-            let rounds = &mut leader.rounds;
-            rounds.last += 1;
-            rounds.begun.push_back((rounds.last, now));
-            // Nobody answers; the oldest would make the shortest lease.
-            if rounds.begun.len() > 64 {
-                rounds.begun.pop_front();
-            }
+        let State::Leader(leader) = &mut self.state else {
+            return;
+        };
+        let rounds = &mut leader.rounds;
+        rounds.last += 1;
+        rounds.unconfirmed.push_back(RoundStart { round: rounds.last, began_at: self.now });
+
+        // The list grows while no quorum replies. The oldest round would give the shortest lease, so it goes first.
+        if rounds.unconfirmed.len() > UNCONFIRMED_ROUNDS_MAX {
+            rounds.unconfirmed.pop_front();
         }
     }
 
-    /// The number of the round under way; 0 for who does not lead.
-    pub(super) fn round(&self) -> u64 {
+    /// Returns the latest round that has begun, or 0 if this node does not lead.
+    pub(super) fn current_round(&self) -> u64 {
         match &self.state {
             State::Leader(leader) => leader.rounds.last,
             _ => 0,
         }
     }
 
-    /// Whether a quorum is known to have heard of a round.
+    /// Returns whether this node leads, and a quorum has echoed `round`.
     pub(super) fn has_confirmed(&self, round: u64) -> bool {
         matches!(&self.state, State::Leader(leader) if round <= leader.rounds.confirmed)
     }
 
-    /// Looks how far a quorum has heard of rounds: answers what waited for that, and begins the next if there is more.
+    /// Finds the latest round that a quorum has echoed, and answers the reads that waited for it.
+    ///
+    /// It also extends the lease, and starts another round if the remaining reads need one.
     pub(super) fn confirm_rounds(&mut self) {
         let read_index = self.read_index();
         let State::Leader(leader) = &self.state else {
             return;
         };
-        let last = leader.rounds.last;
-        let heard = |id| if id == self.id { last } else { leader.find(id).map_or(0, |at| leader.peers()[at].round) };
-        let confirmed = committed(self.membership(), heard);
+
+        // Rounds are counted like log indexes: the result is the highest number that a quorum has reached.
+        let acknowledged_round = |id| match leader.peer_index(id) {
+            Some(peer_index) => leader.peers()[peer_index].acknowledged_round,
+            None if id == self.id => leader.rounds.last,
+            None => 0,
+        };
+        let confirmed = committed(self.membership(), acknowledged_round);
         let State::Leader(leader) = &mut self.state else {
             unreachable!("it leads");
         };
         let rounds = &mut leader.rounds;
         rounds.confirmed = rounds.confirmed.max(confirmed);
+
+        // Reads that arrived before the first commit of this term get their read index here.
         if let Some(index) = read_index {
-            rounds.waiting.iter_mut().for_each(|waiting| _ = waiting.index.get_or_insert(index));
-        }
-        let confirmed = rounds.confirmed;
-        let done = |waiting: &mut Waiting| waiting.round <= confirmed && waiting.index.is_some();
-        let mut ready = Vec::new();
-        while let Some(waiting) = rounds.waiting.pop_front_if(done) {
-            ready.push(waiting);
-        }
-        let next = rounds.waiting.iter().any(|waiting| waiting.round > rounds.last) && rounds.confirmed == rounds.last;
-        for Waiting { reader, index, .. } in ready {
-            let index = index.expect("it is ready");
-            match reader {
-                Reader::Here(token) => self.output(Output::Read { token, result: Ok(self.commit), lease: false }),
-                Reader::Follower(to, context) => self.send(to, Body::ReadIndexReply { context, index }),
+            for read in &mut rounds.waiting {
+                read.index.get_or_insert(index);
             }
         }
+
+        // A leader applies entries as it commits them, so its own state machine has reached every read index.
+        let ready = rounds.take_ready_reads();
+        let needs_next_round = rounds.needs_next_round();
+        for WaitingRead { reader, index, .. } in ready {
+            let index = index.expect("it is ready");
+            match reader {
+                Reader::Local(token) => self.output(Output::Read { token, result: Ok(self.commit), lease: false }),
+                Reader::Follower { id, context } => self.send(id, Body::ReadIndexReply { context, index }),
+            }
+        }
+
         self.extend_lease();
-        if next {
+        if needs_next_round {
             self.heartbeat_all();
         }
     }
 
-    /// The lease runs from when the last confirmed round began.
+    /// Extends the lease, counting from the start of the latest confirmed round.
+    ///
+    /// Counting from the replies would be unsafe. A follower's promise starts when it receives the heartbeat, and its
+    /// reply can be delayed.
     fn extend_lease(&mut self) {
-        let (own, span) = (self.read_index().is_some(), self.config.lease_us());
+        let has_committed_in_term = self.read_index().is_some();
+        let lease_us = self.config.lease_us();
         let State::Leader(leader) = &mut self.state else {
             return;
         };
+
         let rounds = &mut leader.rounds;
-        while let Some((_, at)) = rounds.begun.pop_front_if(|(round, _)| *round <= rounds.confirmed) {
-            rounds.since = Some(at);
+        while let Some(start) = rounds.unconfirmed.pop_front_if(|start| start.round <= rounds.confirmed) {
+            rounds.confirmed_began_at = Some(start.began_at);
         }
-        if !self.config.lease || rounds.handed_over || !own {
+
+        if !self.config.lease || rounds.handed_over || !has_committed_in_term {
             return;
         }
-        let Some(until) = rounds.since.map(|since| since.saturating_add(span)) else { return };
-        if rounds.lease.is_none_or(|lease| lease < until) {
-            rounds.lease = Some(until);
+        let Some(began_at) = rounds.confirmed_began_at else { return };
+        let until = began_at.saturating_add(lease_us);
+        if rounds.lease_until.is_none_or(|lease| lease < until) {
+            rounds.lease_until = Some(until);
             self.note(Note::Lease { until });
         }
     }
 
-    /// Another was told to campaign, and will be heard: this leader has no lease any more.
+    /// Ends the lease for the rest of this term, because the leader transfers its leadership or steps down.
     pub(super) fn give_up_lease(&mut self) {
         let State::Leader(leader) = &mut self.state else {
             return;
         };
         leader.rounds.handed_over = true;
-        if leader.rounds.lease.take().is_some() {
+        if leader.rounds.lease_until.take().is_some() {
             self.note(Note::Lease { until: 0 });
         }
     }
 
-    /// The role or the term is over, and with it whatever waited for it.
+    /// Refuses the waiting reads of this node's clients, when its role or term ends. Requests of followers get no
+    /// reply.
     pub(super) fn refuse_reads(&mut self) {
         self.give_up_lease();
+
         let tokens: Vec<u64> = match &mut self.state {
             State::Leader(leader) => {
-                let here = |waiting: Waiting| match waiting.reader {
-                    Reader::Here(token) => Some(token),
-                    Reader::Follower(..) => None,
+                let local_token = |read: WaitingRead| match read.reader {
+                    Reader::Local(token) => Some(token),
+                    Reader::Follower { .. } => None,
                 };
-                leader.rounds.waiting.drain(..).filter_map(here).collect()
+                leader.rounds.waiting.drain(..).filter_map(local_token).collect()
             }
             State::Follower(follower) => {
-                let Questions { asked, answered, .. } = &mut follower.questions;
-                asked.drain(..).map(|(_, token)| token).chain(answered.drain(..).map(|(_, token)| token)).collect()
+                let forwarded = follower.pending_reads.awaiting_index.drain(..).map(|read| read.token);
+                let indexed = follower.pending_reads.awaiting_apply.drain(..).map(|read| read.token);
+                forwarded.chain(indexed).collect()
             }
             State::PreCandidate(_) | State::Candidate(_) => Vec::new(),
         };
@@ -296,9 +379,10 @@ impl Raft {
         }
     }
 
+    /// Refuses a read, and names the leader if that is another node.
     fn refuse_read(&mut self, token: u64) {
         let why = ProposalRefusal::NotLeader { hint: self.leader().filter(|leader| *leader != self.id) };
-        self.refused(Refusal::Proposal { token, why });
+        self.note_refusal(Refusal::Proposal { token, why });
         self.output(Output::Read { token, result: Err(why), lease: false });
     }
 }

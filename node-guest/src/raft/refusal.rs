@@ -1,7 +1,8 @@
-//! Every refusal a node can give, with the values that it compared.
+//! The reasons for which a node refuses a vote, an append or a proposal, or steps down.
 //!
-//! A refusal is where Raft's safety shows; a person who sees one wants to know *which two numbers* decided it. Each
-//! reason's `Display` is that sentence, in the voice of the node that refuses.
+//! Most safety rules of Raft show as refusals. So each reason carries the values that the node compared, and the node
+//! reports it in a [`super::Note::Refused`]. `Display` explains it in the voice of that node. Likewise, `mine` is the
+//! value of the refusing node, and `theirs` that of the sender.
 
 use std::fmt;
 
@@ -9,37 +10,37 @@ use super::change::ChangeError;
 use super::entry::Position;
 use super::{Index, Micros, NodeId, Term};
 
-/// What was refused, to whom, and why.
+/// A refused request, with its origin and the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Refusal {
     /// A pre-vote (thesis 9.6).
     PreVote {
-        /// Who asked.
+        /// The sender.
         candidate: NodeId,
-        /// Why not.
+        /// The reason.
         why: VoteRefusal,
     },
-    /// A vote (5.2, 5.4.1).
+    /// A vote (paper 5.2, 5.4.1).
     Vote {
-        /// Who asked.
+        /// The sender.
         candidate: NodeId,
-        /// Why not.
+        /// The reason.
         why: VoteRefusal,
     },
-    /// An append (5.1, 5.3).
+    /// An append (paper 5.1, 5.3).
     Append {
-        /// Who sent it.
+        /// The sender.
         leader: NodeId,
-        /// Why not.
+        /// The reason.
         why: AppendRefusal,
     },
-    /// To lead on.
+    /// The leader steps down.
     Leadership(LeadershipRefusal),
-    /// A proposal.
+    /// A client's proposal or read.
     Proposal {
         /// The token it came with.
         token: u64,
-        /// Why not.
+        /// The reason.
         why: ProposalRefusal,
     },
 }
@@ -54,11 +55,11 @@ pub enum VoteRefusal {
         /// The voter's term.
         mine: Term,
     },
-    /// The one vote of the term is given away.
+    /// The voter has voted for another candidate in this term.
     AlreadyVoted {
         /// The term.
         term: Term,
-        /// Who has the vote.
+        /// That candidate.
         vote: NodeId,
     },
     /// The candidate's log is less up to date than the voter's.
@@ -77,29 +78,28 @@ pub enum VoteRefusal {
     },
     /// A leader that the voter heard before this boot, or in an earlier term, may have a lease (thesis 6.4.1).
     Promised {
-        /// For how long yet.
+        /// The time until that lease has certainly expired.
         left_us: Micros,
     },
 }
 
-/// Why a leader leads no more, though nobody else does.
+/// Why a leader steps down without having seen a higher term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeadershipRefusal {
-    /// Those that were heard lately are no quorum: another leader may be there, and clients are better served elsewhere
-    /// (thesis 6.2).
+    /// No quorum has replied recently. There may be another leader, which clients should look for (thesis 6.2).
     QuorumSilent {
-        /// How many voters were heard, itself included.
+        /// The number of voters that have replied, including the leader.
         heard: u32,
-        /// Of how many.
+        /// The number of all voters.
         voters: u32,
-        /// How long it listened.
+        /// The period in which a reply counts.
         within_us: Micros,
     },
-    /// Its disk does not answer: what it is asked it could not keep.
+    /// A sync hangs, so the leader cannot store new commands.
     DiskStalled {
-        /// How long the sync has been under way.
+        /// The time since the sync began.
         for_us: Micros,
-        /// How long it may be.
+        /// The limit for that time.
         bound_us: Micros,
     },
 }
@@ -140,14 +140,14 @@ pub enum ProposalRefusal {
         /// The leader of the current term, if known.
         hint: Option<NodeId>,
     },
-    /// The leader hands over, and takes nothing new meanwhile.
+    /// A leadership transfer is in progress (thesis 3.10).
     Transferring {
-        /// To whom.
+        /// Its target.
         to: NodeId,
     },
     /// Only a voter can lead.
     NoVoter {
-        /// Who was to lead.
+        /// The target of the requested transfer.
         node: NodeId,
     },
     /// Another change is under way: its entry is not committed yet. Two at once could lead to quorums that have no node in
@@ -158,8 +158,8 @@ pub enum ProposalRefusal {
         /// The commit index.
         commit: Index,
     },
-    /// This leader has committed nothing of its own term yet, so that it cannot know of a change that an earlier leader
-    /// made; without this rule two changes of different terms can lead to quorums that have no node in common.
+    /// The leader has not committed an entry of its term, so an earlier leader's change may still commit. The quorums
+    /// of the two changes might not overlap.
     NothingCommitted {
         /// The term.
         term: Term,
@@ -168,28 +168,28 @@ pub enum ProposalRefusal {
     },
     /// There is no such step from the configuration in force.
     Change(ChangeError),
-    /// A learner that is to vote lacks too much of the log: with it in the quorum, nothing could be committed until it has
-    /// caught up (thesis 4.2.1).
+    /// A learner is too far behind for a promotion. A quorum that needs it could commit nothing until it has caught up
+    /// (thesis 4.2.1).
     LearnerBehind {
         /// The learner.
         learner: NodeId,
-        /// How far its log is known to be.
+        /// The last index that it has acknowledged.
         matched: Index,
-        /// How far it would have to be.
+        /// The index that it must reach.
         needed: Index,
     },
-    /// The log has no room for it.
+    /// The log has no room for the command.
     LogFull {
-        /// What the log would hold with it.
+        /// The size of the log with the command.
         bytes: u64,
-        /// What it may hold.
+        /// The limit for that size.
         bound: u64,
     },
     /// Too much of the log is not committed.
     Uncommitted {
-        /// How much would be with it.
+        /// The size of the uncommitted entries with the command.
         bytes: u64,
-        /// How much may be.
+        /// The limit for that size.
         bound: u64,
     },
 }
@@ -219,8 +219,7 @@ impl fmt::Display for VoteRefusal {
                 write!(f, "my vote of term {term} is with {vote}")
             }
             VoteRefusal::LogBehind { theirs, mine } if theirs.term == mine.term => {
-                let (term, theirs, mine) = (mine.term, theirs.index, mine.index);
-                write!(f, "its log ends at {theirs}, mine at {mine}, both in term {term}")
+                write!(f, "its log ends at {}, mine at {}, both in term {}", theirs.index, mine.index, mine.term)
             }
             VoteRefusal::LogBehind { theirs, mine } => {
                 write!(f, "its last log term {} is below mine {}", theirs.term, mine.term)

@@ -1,85 +1,107 @@
-//! How many bytes may be under way to one follower: as many as the link between them carries in time.
+//! Flow control: the *window* limits the bytes that a leader has in flight to one follower.
 //!
-//! Appends, parts of a snapshot and heartbeats share a link, and arrive in the order in which they were sent. A leader that
-//! sends more than a link carries keeps its own heartbeats from the follower, which then campaigns. It does not know what a
-//! link carries, but it sees how long a heartbeat waits behind the other messages: by how much its answer takes longer than the
-//! fastest one did. A wait that is longer than the time between two heartbeats halves the window, and a short one doubles it if it
-//! was in use. So a transfer over a slow link takes as long as it takes, and no time is set in which it must be over.
+//! Appends, snapshot chunks and heartbeats queue on the same link. If a leader sends more than the link carries, its
+//! heartbeats arrive late, and the follower starts an election.
+//!
+//! The leader does not know the bandwidth, so it times its heartbeats. A heartbeat has a number, its *round*, which the
+//! reply echoes. The *queueing delay* is the round-trip time minus the shortest one so far. A delay above the heartbeat
+//! interval halves the window, and a delay of at most half the interval doubles it. A window that is mostly unused
+//! stays as it is. With an interval of 50 ms, and a shortest round trip of 10 ms:
+//!
+//! ```text
+//! round trip   queueing delay   window
+//!    26 ms         16 ms        16 KiB -> 32 KiB
+//!    42 ms         32 ms        stays at 32 KiB
+//!    90 ms         80 ms        32 KiB -> 16 KiB
+//! ```
+//!
+//! So a transfer adapts to a slow link, and needs no timeout.
 
 use super::Micros;
 
-/// The window to a follower of which nothing is known.
-const FIRST: u64 = 16 * 1024;
-const LEAST: u64 = 1024;
-const MOST: u64 = 1024 * 1024;
+/// The window before the first measurement.
+const INITIAL_BYTES: u64 = 16 * 1024;
+const MIN_BYTES: u64 = 1024;
+const MAX_BYTES: u64 = 1024 * 1024;
 
-/// How many bytes may be under way to one follower.
+/// The limit for the bytes in flight to one follower, and the measurements that adjust it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Window {
     bytes: u64,
-    /// Whether at least half of it was in use since the last measurement.
-    used: bool,
+    /// Whether at least half of the window was in flight since the last measurement or loss.
+    was_used: bool,
     /// The shortest time that a heartbeat and its answer took.
-    fastest: Micros,
-    /// The round of the heartbeat whose answer is awaited, and when it was sent.
-    measured: Option<(u64, Micros)>,
+    min_round_trip: Micros,
+    /// The heartbeat that is being timed. There is one at a time.
+    timed_heartbeat: Option<Heartbeat>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Heartbeat {
+    round: u64,
+    sent_at: Micros,
 }
 
 impl Default for Window {
     fn default() -> Self {
-        Self { bytes: FIRST, used: false, fastest: Micros::MAX, measured: None }
+        Self { bytes: INITIAL_BYTES, was_used: false, min_round_trip: Micros::MAX, timed_heartbeat: None }
     }
 }
 
 impl Window {
-    /// How many bytes may be under way.
+    /// Returns the number of bytes that may be in flight.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// How many bytes one message may carry: half of the window, so that the link has work while an answer is on its way.
+    /// Returns the size limit of one message. It is half of the window, so that the link stays busy while a reply
+    /// returns.
     pub(super) fn message_bytes(&self) -> u64 {
         self.bytes / 2
     }
 
-    /// So many bytes are under way.
-    pub(super) fn under_way(&mut self, bytes: u64) {
-        self.used |= bytes >= self.bytes / 2;
+    /// Records the total number of bytes in flight, after the leader has sent a message.
+    pub(super) fn record_inflight(&mut self, bytes: u64) {
+        self.was_used |= bytes >= self.bytes / 2;
     }
 
-    /// The heartbeat of a round is sent now.
-    pub(super) fn asked(&mut self, round: u64, now: Micros) {
-        self.measured.get_or_insert((round, now));
+    /// Starts to time this heartbeat, unless an earlier one is still being timed.
+    pub(super) fn on_heartbeat_sent(&mut self, round: u64, now: Micros) {
+        self.timed_heartbeat.get_or_insert(Heartbeat { round, sent_at: now });
     }
 
-    /// An answer came from a follower that has heard of `round`. Heartbeats are sent every `interval`.
-    pub(super) fn answered(&mut self, round: u64, now: Micros, interval: Micros) {
-        let Some((asked, at)) = self.measured.take_if(|(asked, _)| *asked <= round) else { return };
-        // The answer to that heartbeat was lost, and this one tells nothing of it.
-        if asked < round {
+    /// Adjusts the window if this reply echoes the round of the timed heartbeat. `interval` is the heartbeat interval.
+    pub(super) fn on_reply(&mut self, round: u64, now: Micros, interval: Micros) {
+        let Some(heartbeat) = self.timed_heartbeat.take_if(|heartbeat| heartbeat.round <= round) else { return };
+        if heartbeat.round < round {
+            // The timed heartbeat or its reply was lost, so there is nothing to measure.
             return;
         }
-        let took = now.saturating_sub(at);
-        self.fastest = self.fastest.min(took);
-        let waited = took - self.fastest;
-        if !std::mem::take(&mut self.used) {
+
+        let round_trip = now.saturating_sub(heartbeat.sent_at);
+        self.min_round_trip = self.min_round_trip.min(round_trip);
+        let queueing_delay = round_trip - self.min_round_trip;
+
+        // The delay says nothing about the size of a window that was mostly unused.
+        if !std::mem::take(&mut self.was_used) {
             return;
         }
-        if waited > interval {
-            // So few bytes are not the cause: the way itself takes longer than before.
-            if self.bytes == LEAST {
-                self.fastest = took;
+
+        if queueing_delay > interval {
+            // The smallest window is not the cause of the delay: the latency of the link itself has grown.
+            if self.bytes == MIN_BYTES {
+                self.min_round_trip = round_trip;
             }
-            self.bytes = (self.bytes / 2).max(LEAST);
-        } else if waited <= interval / 2 {
-            self.bytes = (self.bytes * 2).min(MOST);
+            self.bytes = (self.bytes / 2).max(MIN_BYTES);
+        } else if queueing_delay <= interval / 2 {
+            self.bytes = (self.bytes * 2).min(MAX_BYTES);
         }
     }
 
-    /// Something was lost: perhaps because the link drops what it cannot carry.
-    pub(super) fn lost(&mut self) {
-        if std::mem::take(&mut self.used) {
-            self.bytes = (self.bytes / 2).max(LEAST);
+    /// Halves a window that was in use, because an overloaded link may have dropped the message.
+    pub(super) fn on_loss(&mut self) {
+        if std::mem::take(&mut self.was_used) {
+            self.bytes = (self.bytes / 2).max(MIN_BYTES);
         }
     }
 }
@@ -94,18 +116,18 @@ mod tests {
     /// after so many heartbeats.
     fn adapted(window: &mut Window, latency: Micros, bandwidth: u64, heartbeats: u64) -> u64 {
         for _ in 0..heartbeats {
-            window.under_way(window.bytes());
-            let round = window.measured.map_or(1, |(round, _)| round + 1);
-            window.asked(round, 0);
-            window.answered(round, latency + window.bytes() * 1_000_000 / bandwidth, INTERVAL);
+            window.record_inflight(window.bytes());
+            let round = window.timed_heartbeat.map_or(1, |heartbeat| heartbeat.round + 1);
+            window.on_heartbeat_sent(round, 0);
+            window.on_reply(round, latency + window.bytes() * 1_000_000 / bandwidth, INTERVAL);
         }
         window.bytes()
     }
 
     fn idle(latency: Micros) -> Window {
         let mut window = Window::default();
-        window.asked(1, 0);
-        window.answered(1, latency, INTERVAL);
+        window.on_heartbeat_sent(1, 0);
+        window.on_reply(1, latency, INTERVAL);
         window
     }
 
@@ -117,38 +139,38 @@ mod tests {
                 let waits = window * 1_000_000 / bandwidth;
                 assert!((INTERVAL / 4..=INTERVAL).contains(&waits), "{bandwidth} a second: {window}, {waits}");
             }
-            assert_eq!(adapted(&mut idle(latency), latency, 1 << 40, 20), MOST);
-            assert_eq!(adapted(&mut idle(latency), latency, 100, 1), FIRST / 2);
+            assert_eq!(adapted(&mut idle(latency), latency, 1 << 40, 20), MAX_BYTES);
+            assert_eq!(adapted(&mut idle(latency), latency, 100, 1), INITIAL_BYTES / 2);
         }
     }
 
     #[test]
     fn a_window_that_is_not_in_use_stays() {
         let mut window = idle(500);
-        window.under_way(FIRST / 2 - 1);
+        window.record_inflight(INITIAL_BYTES / 2 - 1);
         for (round, took) in [(2, 400_000), (3, 500)] {
-            window.asked(round, 0);
-            window.answered(round, took, INTERVAL);
+            window.on_heartbeat_sent(round, 0);
+            window.on_reply(round, took, INTERVAL);
         }
-        assert_eq!(window.bytes(), FIRST);
+        assert_eq!(window.bytes(), INITIAL_BYTES);
     }
 
     #[test]
     fn only_the_answer_to_the_heartbeat_itself_is_measured() {
         let mut window = idle(500);
-        window.under_way(FIRST);
-        window.asked(5, 0);
-        window.answered(4, 300_000, INTERVAL);
-        assert_eq!(window.measured, Some((5, 0)));
-        window.answered(6, 300_000, INTERVAL);
-        assert_eq!((window.measured, window.bytes()), (None, FIRST));
+        window.record_inflight(INITIAL_BYTES);
+        window.on_heartbeat_sent(5, 0);
+        window.on_reply(4, 300_000, INTERVAL);
+        assert_eq!(window.timed_heartbeat, Some(Heartbeat { round: 5, sent_at: 0 }));
+        window.on_reply(6, 300_000, INTERVAL);
+        assert_eq!((window.timed_heartbeat, window.bytes()), (None, INITIAL_BYTES));
     }
 
     #[test]
     fn a_way_that_becomes_longer_is_not_taken_for_a_full_one() {
         let mut window = idle(500);
         adapted(&mut window, 500, 1 << 40, 20);
-        assert_eq!(adapted(&mut window, 200_000, 1 << 40, 11), LEAST);
-        assert_eq!(adapted(&mut window, 200_000, 1 << 40, 20), MOST);
+        assert_eq!(adapted(&mut window, 200_000, 1 << 40, 11), MIN_BYTES);
+        assert_eq!(adapted(&mut window, 200_000, 1 << 40, 20), MAX_BYTES);
     }
 }

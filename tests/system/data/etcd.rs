@@ -187,9 +187,9 @@ fn memberships_change_as_those_of_etcd_do() {
         let changes: Vec<Change> = case.input.split_whitespace().map(change).collect();
         let before = state.configuration.clone().unwrap_or_else(|| Configuration::new([], []));
         let changed = match case.command.as_str() {
-            "simple" => before.changed(&changes),
-            "enter-joint" => before.entered(&changes, case.argument("autoleave") == Some(&["true".to_owned()])),
-            "leave-joint" => before.left(),
+            "simple" => before.simple_change(&changes),
+            "enter-joint" => before.enter_joint(&changes, case.argument("autoleave") == Some(&["true".to_owned()])),
+            "leave-joint" => before.leave_joint(),
             other => panic!("{}: there is no command {other}", case.place),
         };
         let number = state.commands;
