@@ -35,7 +35,7 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
     let found = run_in(guest, "test --seeds 0..5", 1);
     assert_has(
         &found,
-        &["raftbox hunt deep --guest . --seeds 0..5", "testing the guest mine", "raftbox show", "> 205 |"],
+        &["raftbox hunt deep --guest . --seeds 0..5", "testing the guest mine", "raftbox show", "> 318 |"],
     );
     assert!(!found.contains(warning) && !found.contains("chaos"), "{found}");
     assert_has(&run_in(guest, "replay", 1), &["✗ commit-rule by event"]);

@@ -81,7 +81,7 @@ fn the_new_node_violates_nothing_until_it_gets_a_bug() {
     assert_figure_has_ballots(&folder);
 
     let source = "node/src/raft.rs";
-    folder.write(source, folder.read(source).replace(" && previous >= self.last_entry()", ""));
+    folder.write(source, folder.read(source).replace("last >= self.last_entry()", "last >= Position::default()"));
     let (text, code) = folder.command("conformance @node --only election-restriction --only denied-vote");
     assert!(code == 1 && text.matches("  rule: ").count() == 2, "{text}");
 

@@ -50,7 +50,7 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
 
 #[test]
 fn the_tests_of_a_new_node_find_a_commit_beyond_the_append() {
-    let folder = new_node("raft.rs", "commit.min(index)", "commit.min(self.last())");
+    let folder = new_node("raft.rs", "commit.min(index)", "commit.min(self.last_index())");
     let (text, code) = folder.command("hunt deep --seeds 0..200 --guest @my-raft --fail-fast");
     assert!(code == 1 && text.contains("commit-is-durable") && text.contains("batch_bytes = "), "{text}");
 }
