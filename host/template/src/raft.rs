@@ -7,8 +7,8 @@
 //! 3. It sends the `outbox` as soon as those writes are durable.
 //! 4. It calls `advance_commit`, and applies the log up to `commit`.
 //!
-//! Comments cite Diego Ongaro's paper and thesis, which are at <https://raft.github.io>. Figure 2 of the paper
-//! summarizes the rules.
+//! Comments cite the extended Raft paper by Ongaro and Ousterhout, and Ongaro's thesis (<https://raft.github.io>).
+//! Figure 2 of the paper summarizes the rules.
 
 use crate::message::{Entry, Kind, Message, Position};
 use raftbox_abi::Imports;
@@ -126,7 +126,7 @@ impl Raft {
     pub fn receive(&mut self, from: u32, message: Message) {
         let Message { kind, term, previous, last, entries } = message;
 
-        // Without this rule, a node that was cut off would depose a good leader (thesis, 4.2.3).
+        // A vote request must not depose a live leader (thesis, 4.2.3). A higher term in a reply still does (9.6).
         if matches!(kind, Kind::RequestVote) && self.sticky_leader && self.has_live_leader() {
             return;
         }

@@ -156,7 +156,7 @@ impl Raft {
     /// Otherwise returns the reason for observers, and the reply for the leader. The reply has a hint that lets the
     /// leader skip many entries at once. `leader.rs` has an example.
     fn append_refusal(&self, prev: Position) -> Option<(AppendRefusal, Verdict)> {
-        // Entries below the base are compacted, and so committed. Every leader has them too (paper 5.4.3).
+        // Entries below the base are compacted, and so committed. This leader has them too (paper 5.4.3).
         if prev.index < self.log.base().index {
             return None;
         }

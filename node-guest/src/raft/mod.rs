@@ -53,7 +53,7 @@
 //! # Durability
 //!
 //! A node writes each [`Record`] at once, and requests one sync at a time ([`Output::Sync`]). Writes during a sync
-//! share the next one. Figure 2 demands that state is "updated on stable storage before responding to RPCs". Two rules
+//! share the next one. In figure 2, a node replies only when its term, vote and log are durable. Two rules
 //! achieve that:
 //!
 //! 1. Every message waits until the current term and vote are durable. A candidate's own vote counts only then, too.

@@ -37,7 +37,7 @@
 //! operator must guarantee that bound ([`Config::lease_drift_ppm`](super::Config::lease_drift_ppm)).
 //!
 //! Two cases need care. A node that boots refuses votes as if it had just heard from a leader. And a leadership
-//! transfer overrides the refusal (thesis 3.10), so it ends the lease for the rest of the term.
+//! transfer overrides the refusal (thesis 4.2.3), so it ends the lease (thesis 6.4.1) for the rest of the term.
 //!
 //! # Reads at a follower
 //!

@@ -36,7 +36,7 @@
 //!
 //! # Installing it
 //!
-//! If the follower's log contains the snapshot's last entry, it installs nothing, and keeps its log. Otherwise the
+//! A follower that has the snapshot's last entry keeps its log and, unlike in the paper, saves nothing. Otherwise the
 //! snapshot replaces the whole log (figure 13). The commit index never moves back. Like an entry, a snapshot is
 //! acknowledged when it is durable.
 

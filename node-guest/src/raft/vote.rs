@@ -39,7 +39,7 @@ impl Raft {
 
     /// Returns whether to ignore a vote request because a leader is alive, and notes the refusal if so.
     ///
-    /// Without this rule, a node that is cut off, or does not know of its removal, could depose one leader after
+    /// Without this rule, a removed node, which receives no more heartbeats, could depose one leader after
     /// another (thesis 4.2.3).
     pub(super) fn ignores_vote(&mut self, candidate: NodeId) -> bool {
         if !self.config.sticky_leader {
