@@ -16,7 +16,8 @@ use crate::{Breach, Missing, Status};
 /// The violations that a checker has found, and its evidence.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Finding {
-    /// The number of steps that the checker has compared with its rule.
+    /// The number of steps that the checker has compared with its rule, including those that keep it. With 0, the
+    /// property is reported as not judged.
     pub(super) examined: usize,
     violation: Option<Box<Kept>>,
     provisional: Option<Box<Kept>>,

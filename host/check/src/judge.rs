@@ -22,7 +22,9 @@
 //! - A struct with the field `finding`, which keeps the first violation and counts the examined steps.
 //! - The method `observe`, which gets each step with the model *after* that step, and `status`, for the result.
 //!
-//! A rule that reads a frequent transition must also be listed in [`Rules::observe`].
+//! A rule that reads a frequent transition must also be listed in [`Rules::observe`]. A rule also judges the facts of
+//! real servers, unless `GUEST_ONLY_RULES` in `facts/rulings.rs` lists it. Test it with a script in
+//! `tests/scripts/check`: once where it fires, and once where it stays silent.
 
 use crate::compat::violation::Kept;
 use crate::finding::Finding;

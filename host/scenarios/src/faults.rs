@@ -41,11 +41,11 @@ const INTERVAL_MIN: Span = Span(1_000);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultTrait {
     /// It hits machines, and the `without` of a program can spare its own. If the kind hits several machines at once,
-    /// its schedule asks `Scenario::spares` for each.
+    /// its schedule asks `Scenario::spares` for each. Otherwise the first step of the fault must target the machine.
     Machine,
     /// It cuts links.
     Cut,
-    /// It delays messages between nodes. No event shows that.
+    /// It delays messages between nodes. No event shows that. In a run of one node, it counts as never happening.
     Delay,
     /// Its damage stays, so it hits only the nodes within `budget`.
     Lasting,

@@ -6,7 +6,7 @@
 //! | file | content |
 //! |---|---|
 //! | `survivors` | chooses the unsynced writes that survive a crash |
-//! | `damage` | performs the steps that damage a disk |
+//! | `damage` | performs the steps that damage a disk, or make all its syncs slow |
 //! | `sync_steps` | performs the steps that stall, complete or fail a sync |
 //! | `sync_overrides` | remembers the decisions of these steps |
 

@@ -12,7 +12,8 @@
 //!
 //! Each fault has its own generator, keyed by its kind and its number. So a new kind shifts no draw of the others.
 //! Within one fault, the order of the draws must stay. To add a kind, write a method like `draw_pauses`, and call it at
-//! the end of `draw_schedule`.
+//! the end of `draw_schedule`. The mix of a seed has other draws, which a new kind can shift: give it a draw of its own
+//! in `vary_intervals` of [`swarm`](super::swarm).
 //!
 //! | file | content |
 //! |---|---|
