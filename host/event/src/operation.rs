@@ -113,7 +113,7 @@ pub enum Operation<'a> {
         program: Option<u8>,
     },
     /// The machine gets a new IP address.
-    Moves,
+    ChangesAddress,
     /// The machine runs the program with this index from its next start on.
     Upgrades(u8),
     /// The operator's machine gets these arguments at its next start. A zero byte separates them.
@@ -157,7 +157,7 @@ impl<'a> Operation<'a> {
             Self::ShutsDown => ([5, 0, 0, 0], ""),
             Self::SwitchesOn => ([6, 0, 0, 0], ""),
             Self::Installs { number, joins_as, program } => ([7, number, place(joins_as), program.unwrap_or(NONE)], ""),
-            Self::Moves => ([8, 0, 0, 0], ""),
+            Self::ChangesAddress => ([8, 0, 0, 0], ""),
             Self::Upgrades(program) => ([9, program, 0, 0], ""),
             Self::Runs(text) => ([10, 0, 0, 0], text),
             Self::Refuses(text) => ([11, 0, 0, 0], text),
@@ -188,7 +188,7 @@ impl<'a> Operation<'a> {
             7 if first > 0 => {
                 Self::Installs { number: first, joins_as: standing(second), program: (third != NONE).then_some(third) }
             }
-            8 => Self::Moves,
+            8 => Self::ChangesAddress,
             9 => Self::Upgrades(first),
             10 => Self::Runs(text),
             11 => Self::Refuses(text),
@@ -218,7 +218,7 @@ impl<'a> Operation<'a> {
             Self::Installs { number, .. } => {
                 ("", format!(" gets a new server with an empty disk and the number {number}"))
             }
-            Self::Moves => ("", " gets a new address".into()),
+            Self::ChangesAddress => ("", " gets a new address".into()),
             Self::Upgrades(_) => ("the operator upgrades ", String::new()),
             Self::Runs(words) => return format!("the operator's program starts with: {}", words.replace('\0', " ")),
             Self::Refuses(why) => ("", format!(" does not accept the operator's request: {why}")),
@@ -239,7 +239,7 @@ mod tests {
     #[test]
     fn each_operation_survives_its_cause() {
         let installs = |joins_as, program| Operation::Installs { number: 13, joins_as, program };
-        let plain = [Operation::Reserves, Operation::ShutsDown, Operation::SwitchesOn, Operation::Moves];
+        let plain = [Operation::Reserves, Operation::ShutsDown, Operation::SwitchesOn, Operation::ChangesAddress];
         let all = [
             Operation::Stands(Standing::Voter, None),
             Operation::Stands(Standing::Learner, Some(Standing::Removed)),

@@ -60,7 +60,7 @@ impl Incident {
             Topic::Starts | Topic::Restarts { .. } | Topic::Clock if entry.at == 0 => return None,
             Topic::Starts | Topic::Restarts { .. } => Category::Restart,
             Topic::Stops(_) | Topic::Signal(_) | Topic::Exits | Topic::ShutDown => Category::Stop,
-            Topic::Members { .. } | Topic::Moves => Category::Members,
+            Topic::Members { .. } | Topic::NewAddress => Category::Members,
             Topic::Pauses | Topic::Resumes => Category::Pause,
             Topic::Disk => Category::Disk,
             Topic::Network { .. } => Category::Network,

@@ -121,7 +121,7 @@ impl Roster {
         match operation {
             Operation::IsBusy(is) => self.is_busy = is,
             Operation::FaultsBegin => self.faults_began = Some(at),
-            Operation::Installs { .. } | Operation::Moves => self.edition += 1,
+            Operation::Installs { .. } | Operation::ChangesAddress => self.edition += 1,
             _ => {}
         }
         let Some(server) = self.servers.get_mut(node_index(node)) else { return };
@@ -136,7 +136,7 @@ impl Roster {
                 let (standing, installs) = (Standing::Spare, server.installs + 1);
                 *server = Server { standing, or: None, number, moves, joins_as, program, installs, ..*server };
             }
-            Operation::Moves => server.moves = server.moves.wrapping_add(1),
+            Operation::ChangesAddress => server.moves = server.moves.wrapping_add(1),
             Operation::Upgrades(program) => server.program = Some(program),
             _ => {}
         }

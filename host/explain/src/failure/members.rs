@@ -33,7 +33,7 @@ pub(super) fn add_last_changes(chain: &mut Chain<'_>, machines: &[NodeId]) {
 fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
     let incident = chain
         .incidents(EventNumber::FIRST..EventNumber::MAX)
-        .rfind(|incident| incident.node == node && incident.topic == Topic::Moves)?;
+        .rfind(|incident| incident.node == node && incident.topic == Topic::NewAddress)?;
     let (traffic, moved) = (&chain.evidence.traffic, incident.event_number());
     let is_unaware = |peer: &NodeId| {
         let life = chain.life_start(*peer, EventNumber::MAX);

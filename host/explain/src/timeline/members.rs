@@ -107,7 +107,7 @@ impl Members {
                     clause = Some("it has its founding flags".into());
                 }
             }
-            Operation::Moves => {
+            Operation::ChangesAddress => {
                 explanation = Some(self.roster.server(node).address().map(|part| part.to_string()).join("."));
             }
             Operation::Upgrades(_) => words.extend(self.version(node).map(|name| format!(" to {}", printable(name)))),
@@ -132,7 +132,7 @@ impl Members {
         }
         let topic = match operation {
             Operation::ShutsDown => Topic::ShutDown,
-            Operation::Moves => Topic::Moves,
+            Operation::ChangesAddress => Topic::NewAddress,
             _ => Topic::Members { names_all: matches!(operation, Operation::Confirms(_)) },
         };
         let sentence = story.add('◇', tone, words).about(node, topic);

@@ -39,7 +39,7 @@ impl Sentence {
             Topic::Network { .. } | Topic::Disk | Topic::Starts | Topic::Restarts { .. } | Topic::Resumes => {
                 (OutlineRole::Recovery, self.headline())
             }
-            Topic::ShutDown | Topic::Members { .. } | Topic::Moves => (OutlineRole::Reaction, self.headline()),
+            Topic::ShutDown | Topic::Members { .. } | Topic::NewAddress => (OutlineRole::Reaction, self.headline()),
             Topic::Leadership { .. } | Topic::State | Topic::Other => return None,
         })
     }

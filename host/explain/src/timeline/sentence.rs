@@ -84,7 +84,7 @@ pub(crate) enum Topic {
         names_all: bool,
     },
     /// A server gets a new address.
-    Moves,
+    NewAddress,
     /// A node reports another change of its state.
     State,
     /// Output, connections, clients and totals.

@@ -116,7 +116,7 @@ mod tests {
         roster.apply(0, 2, Operation::Installs { number: 12, joins_as: None, program: None });
         views.iter_mut().for_each(|view| view.update(&roster));
         assert_eq!(views[0].take_hosts_change(), None);
-        roster.apply(0, 2, Operation::Moves);
+        roster.apply(0, 2, Operation::ChangesAddress);
         views.iter_mut().for_each(|view| view.update(&roster));
         let reached = |view: &Addresses| {
             [[10, 0, 0, 2], [10, 0, 0, 12], [10, 1, 0, 12], [10, 0, 0, 22]]

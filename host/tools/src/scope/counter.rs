@@ -339,7 +339,7 @@ impl Counter {
                 });
             }
             Operation::Installs { .. } if self.started.remove(&node) => self.add(Happening::Reinstall),
-            Operation::Moves => self.add(Happening::AddressChange),
+            Operation::ChangesAddress => self.add(Happening::AddressChange),
             Operation::Upgrades(_) => self.add(Happening::Upgrade),
             _ => {}
         }

@@ -1,12 +1,12 @@
 //! The operator: a simulated administrator of a cluster of programs. It changes, replaces and upgrades servers.
 //!
-//! Steps give it two kinds of work. A *job* concerns one machine, and becomes a list of [`Move`]s when it begins. Jobs
+//! Steps give it two kinds of work. A *job* concerns one machine, and becomes a list of [`Stage`]s when it begins. Jobs
 //! run one at a time. An *errand* is a single request of any text, and does not wait for jobs. The operator reaches a
 //! server by a *call*: one run of a client program on its own machine.
 //!
 //! ```text
 //! step    upgrade S2
-//! moves   record the new program, terminate the old one, pause, start, wait until S2 has caught up
+//! stages  record the new program, terminate the old one, pause, start, wait until S2 has caught up
 //! ```
 //!
 //! The operator never blocks. While it has work, the scheduler *polls* it every 10 ms, and whenever a call ends.
@@ -16,17 +16,17 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | `plan` | the moves of a job, or the reason to ignore it |
-//! | `moves` | performs a move |
+//! | `plan` | the stages of a job, or the reason to ignore it |
+//! | `stages` | performs a stage |
 //! | `calls` | starts calls, and handles their replies |
 //! | `lists` | compares the members that each server lists with the confirmed ones |
 //! | `reports` | derives the members from the servers' logs, if the operator does not change them |
 
 mod calls;
 mod lists;
-mod moves;
 mod plan;
 mod reports;
+mod stages;
 
 use crate::scheduler::disks::Disks;
 use crate::scheduler::nodes::Nodes;
@@ -34,7 +34,6 @@ use crate::scheduler::queue::Item;
 use crate::scheduler::script::{Script, StepId, Targets};
 use crate::scheduler::timeline::Timeline;
 use calls::{Call, Errand};
-use moves::{Move, MoveState};
 use plan::Job;
 use raftbox_event::{Cause, Change, Event, Micros, NodeId, Operation, SERVERS_MAX, Standing};
 use raftbox_observe::Observed;
@@ -44,6 +43,7 @@ use raftbox_observe::roster::Roster;
 use raftbox_scenario::step::{Act, Ask, Question, Task};
 use raftbox_scenario::{Scenario, Window};
 use reports::Reports;
+use stages::{Stage, StageState};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The time between two polls of an operator that waits for something.
@@ -148,14 +148,14 @@ pub(super) struct Operator {
     // The current job, or the last one.
     job_step: StepId,
     job_node: NodeId,
-    moves: VecDeque<Move>,
-    /// The state of the first of the moves, once that has begun.
-    move_state: Option<MoveState>,
+    stages: VecDeque<Stage>,
+    /// The state of the first of the stages, once that has begun.
+    stage_state: Option<StageState>,
 
     // Calls.
     call: Option<Call>,
     last_called: NodeId,
-    /// The last server that it has called during this move because that server was the leader.
+    /// The last server that it has called during this stage because that server was the leader.
     last_called_leader: Option<NodeId>,
     /// The earliest time of its next call. Errands do not wait for that.
     next_call_at: Micros,
@@ -268,15 +268,15 @@ impl Operator {
 
     /// Goes on with the current job, or begins the next one, or checks the member lists. Returns whether it has acted.
     fn advance_jobs(&mut self, context: &mut Context<'_>) -> bool {
-        if let Some(current_move) = self.moves.front().copied() {
-            let is_done = self.advance_move(current_move, context);
+        if let Some(current_stage) = self.stages.front().copied() {
+            let is_done = self.advance_stage(current_stage, context);
             if is_done {
-                self.end_move();
+                self.end_stage();
             }
             return is_done;
         }
 
-        // The job has no move left, and the roster does not know that yet.
+        // The job has no stage left, and the roster does not know that yet.
         if self.roster.is_busy {
             context.timeline.apply(Operation::IsBusy(false).on(self.job_node));
             return true;
@@ -284,10 +284,10 @@ impl Operator {
 
         let Some(PendingJob { step, node, job }) = self.jobs.pop_front() else { return self.request_list(context) };
         match self.plan(node, job, context.nodes[node].has_booted()) {
-            Ok(moves) => {
+            Ok(stages) => {
                 self.job_step = step;
                 self.job_node = node;
-                self.moves = moves.into();
+                self.stages = stages.into();
                 context.timeline.apply(Operation::IsBusy(true).on(node));
             }
             Err(reason) => context.script.report_ignored(step, &reason),
@@ -349,9 +349,9 @@ impl Operator {
         }
 
         // An operator that changes the members knows them. It needs the line only if a server joins by itself.
-        if self.moves.front() == Some(&Move::AwaitJoin) && node == self.job_node && standing == Standing::Voter {
+        if self.stages.front() == Some(&Stage::AwaitJoin) && node == self.job_node && standing == Standing::Voter {
             timeline.apply(Operation::Confirms(Change::Add).on(node));
-            self.end_move();
+            self.end_stage();
         }
     }
 }

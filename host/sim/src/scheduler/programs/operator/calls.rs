@@ -3,7 +3,7 @@
 //! A *call* is one run of a client program on the operator's machine. The request is in its arguments, the reply is its
 //! output, and exit code 0 means success. One call runs at a time. The operator kills a program that takes too long.
 
-use super::moves::Move;
+use super::stages::Stage;
 use super::{Context, Operator};
 use crate::scheduler::script::StepId;
 use crate::scheduler::timeline::Timeline;
@@ -210,10 +210,10 @@ impl Operator {
 
         match purpose {
             Purpose::Change(change) if has_succeeded || (!has_timed_out && self.says_already_done(&reply, change)) => {
-                assert_eq!(self.moves.front(), Some(&Move::Change(change)), "a change waits for its request");
+                assert_eq!(self.stages.front(), Some(&Stage::Change(change)), "a change waits for its request");
                 timeline.apply(Operation::Confirms(change).on(self.job_node));
                 self.next_call_at = timeline.now();
-                self.end_move();
+                self.end_stage();
             }
             Purpose::Change(change) => {
                 timeline.apply(Operation::Refuses(&short_reply).on(server));
@@ -248,8 +248,8 @@ impl Operator {
         if self.config.gives_up == Some(true) && is_safe && !self.is_healed {
             timeline.apply(Operation::GivesUp(change).on(self.job_node));
             self.abandoned_change = Some(BTreeMap::new());
-            self.moves.clear();
-            self.end_move();
+            self.stages.clear();
+            self.end_stage();
         }
     }
 }

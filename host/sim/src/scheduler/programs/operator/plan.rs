@@ -1,10 +1,10 @@
-//! Turns a job of the operator into moves, in the order that a careful administrator would use.
+//! Turns a job of the operator into stages, in the order that a careful administrator would use.
 //!
 //! The steps of a file can ask for anything, and shrinking removes some of them. So each job is checked when it begins,
 //! against the *standing* of its server: voter, learner, spare or removed. A machine is *used* if it has ever run.
 
 use super::Operator;
-use super::moves::{Move, Others};
+use super::stages::{Others, Stage};
 use raftbox_event::{Change, Micros, NodeId, Operation, Standing};
 use raftbox_observe::roster::{NUMBER_STEP, NUMBERS_MAX, Server, change_to};
 use raftbox_scenario::Replacement;
@@ -31,13 +31,13 @@ impl Job {
     }
 }
 
-/// Moves, or the reason why the operator does not make them.
-type Planned = Result<Vec<Move>, String>;
+/// The stages of a job, or the reason why the operator ignores it.
+type Planned = Result<Vec<Stage>, String>;
 
-const SHUT_DOWN: [Move; 2] = [Move::Settle(Others::MostVoters), Move::ShutDown];
+const SHUT_DOWN: [Stage; 2] = [Stage::Settle(Others::MostVoters), Stage::ShutDown];
 
 impl Operator {
-    /// Returns the moves of a job.
+    /// Returns the stages of a job.
     pub(super) fn plan(&self, node: NodeId, job: Job, is_used: bool) -> Planned {
         if self.abandoned_change.is_some() {
             return Err("the operator has given up a change, so it does not know the members".into());
@@ -64,8 +64,8 @@ impl Operator {
             Job::Retire => Ok(SHUT_DOWN.into()),
 
             Job::Replace(Replacement::NewAddress, downtime) => {
-                let new_address = Move::Record(Operation::Moves);
-                Ok(vec![Move::ShutDown, Move::Pause(downtime), new_address, Move::Start, Move::CatchUp])
+                let new_address = Stage::Record(Operation::ChangesAddress);
+                Ok(vec![Stage::ShutDown, Stage::Pause(downtime), new_address, Stage::Start, Stage::CatchUp])
             }
             Job::Replace(method, downtime) if standing.is_member() => {
                 Ok([self.plan_removal(node)?, self.plan_join(node, standing, method, downtime, is_used)?].concat())
@@ -74,8 +74,8 @@ impl Operator {
 
             Job::Upgrade(downtime) => match self.upgrade_program {
                 Some(new_program) if program != Some(new_program) => {
-                    let upgrade = Move::Record(Operation::Upgrades(new_program));
-                    Ok(vec![upgrade, Move::Terminate, Move::Pause(downtime), Move::Start, Move::CatchUp])
+                    let upgrade = Stage::Record(Operation::Upgrades(new_program));
+                    Ok(vec![upgrade, Stage::Terminate, Stage::Pause(downtime), Stage::Start, Stage::CatchUp])
                 }
                 _ => Err(format!("S{node} is upgraded already")),
             },
@@ -86,7 +86,7 @@ impl Operator {
         self.roster.those(self.group, Server::votes).len()
     }
 
-    fn plan_change(&self, node: NodeId, change: Change) -> Result<Move, String> {
+    fn plan_change(&self, node: NodeId, change: Change) -> Result<Stage, String> {
         if !self.config.can(change) {
             return Err(format!("[operator] has no `{}`", change.key()));
         }
@@ -97,7 +97,7 @@ impl Operator {
         if change == Change::Remove && !loses_vote && !self.config.removes_learners() {
             return Err("`remove` names only the voters, so it cannot remove a learner".into());
         }
-        Ok(Move::Change(change))
+        Ok(Stage::Change(change))
     }
 
     fn plan_removal(&self, node: NodeId) -> Planned {
@@ -111,13 +111,13 @@ impl Operator {
     /// Shuts a member down and removes it. The removal comes first if the others need its vote for that.
     fn plan_retirement(&self, node: NodeId) -> Planned {
         let removal = self.plan_change(node, Change::Remove)?;
-        let mut moves = Vec::from(SHUT_DOWN);
+        let mut stages = Vec::from(SHUT_DOWN);
         if self.roster.server(node).votes() && self.voter_count() < 3 {
-            moves.insert(0, removal);
+            stages.insert(0, removal);
         } else {
-            moves.push(removal);
+            stages.push(removal);
         }
-        Ok(moves)
+        Ok(stages)
     }
 
     /// Puts a new server on a machine without a member, and adds it.
@@ -140,14 +140,14 @@ impl Operator {
         let number = if is_used { self.successor_number(node, method)? } else { old_number };
 
         // Clear the machine.
-        let mut moves = Vec::new();
+        let mut stages = Vec::new();
         if is_used {
-            moves.extend(SHUT_DOWN);
+            stages.extend(SHUT_DOWN);
             // A server that has missed the removal would take the empty disk for the old member, and count its vote.
             if number == old_number {
-                moves.extend([Move::Settle(Others::AllMembers), Move::ShutDownRemoved]);
+                stages.extend([Stage::Settle(Others::AllMembers), Stage::ShutDownRemoved]);
             }
-            moves.extend([Move::Wipe, Move::Pause(downtime)]);
+            stages.extend([Stage::Wipe, Stage::Pause(downtime)]);
         }
 
         // Install the new server. Once any server is upgraded, new ones get the upgraded program.
@@ -156,7 +156,7 @@ impl Operator {
         let upgraded_program = self.upgrade_program.filter(is_in_use);
         let starts_as_founder =
             method == Replacement::FoundingFlags && self.founders.has(node) && NodeId::from(number) == node;
-        moves.push(Move::Record(if starts_as_founder {
+        stages.push(Stage::Record(if starts_as_founder {
             Operation::Installs { number, joins_as: None, program: upgraded_program }
         } else {
             let first_standing = changes.first().map_or(wanted, |change| change.result());
@@ -165,15 +165,15 @@ impl Operator {
 
         // Start it, and make it a member.
         if joining.is_empty() {
-            joining = vec![Move::Record(Operation::Requests(Change::Add)), Move::Start, Move::AwaitJoin];
+            joining = vec![Stage::Record(Operation::Requests(Change::Add)), Stage::Start, Stage::AwaitJoin];
         } else if self.config.add_first {
-            joining.insert(1, Move::Start);
+            joining.insert(1, Stage::Start);
         } else {
-            joining.insert(0, Move::Start);
+            joining.insert(0, Stage::Start);
         }
-        moves.extend(joining);
-        moves.push(Move::CatchUp);
-        Ok(moves)
+        stages.extend(joining);
+        stages.push(Stage::CatchUp);
+        Ok(stages)
     }
 
     /// Returns the number that names the next server on a used machine.

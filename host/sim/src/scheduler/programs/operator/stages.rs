@@ -1,7 +1,7 @@
-//! Performs the moves of the operator, a simulated administrator.
+//! Performs the stages of the operator, a simulated administrator.
 //!
-//! A *job*, such as the replacement of a server, is a list of *moves* on one machine. The operator cannot block, so
-//! each poll advances the first move again, until that is done. Some moves wait for servers to apply entries. The
+//! A *job*, such as the replacement of a server, is a list of *stages* on one machine. The operator cannot block, so
+//! each poll advances the first stage again, until that is done. Some stages wait for servers to apply entries. The
 //! operator knows about that only if the servers print their applied indexes. Otherwise it waits for a fixed time.
 
 use super::{Context, Operator};
@@ -12,7 +12,7 @@ use raftbox_observe::roster::Server;
 
 /// A part of a job. It concerns the machine of that job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Move {
+pub(super) enum Stage {
     /// Ask for a change until a server confirms it.
     Change(Change),
     /// Wait for the line which says that the server has joined.
@@ -32,21 +32,21 @@ pub(super) enum Move {
     Record(Operation<'static>),
 }
 
-/// The other servers for which a move waits.
+/// The other servers for which a stage waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Others {
     MostVoters,
     AllMembers,
 }
 
-/// The state of a move that has begun.
+/// The state of a stage that has begun.
 #[derive(Clone, Debug)]
-pub(super) struct MoveState {
-    /// The start of the move, or the time of its SIGTERM.
+pub(super) struct StageState {
+    /// The start of the stage, or the time of its SIGTERM.
     since: Micros,
-    /// The highest applied index of each Raft group, when the move began.
+    /// The highest applied index of each Raft group, when the stage began.
     goal: Goal,
-    /// The boot of the machine, when the move began.
+    /// The boot of the machine, when the stage began.
     boot: u32,
     last_signal: Option<Signal>,
 }
@@ -57,29 +57,29 @@ impl Operator {
         2 * self.timeout
     }
 
-    /// Begins a move or goes on with it, and returns whether it is done.
-    pub(super) fn advance_move(&mut self, current_move: Move, context: &mut Context<'_>) -> bool {
-        if let Move::Change(change) = current_move
-            && self.move_state.is_none()
+    /// Begins a stage or goes on with it, and returns whether it is done.
+    pub(super) fn advance_stage(&mut self, current_stage: Stage, context: &mut Context<'_>) -> bool {
+        if let Stage::Change(change) = current_stage
+            && self.stage_state.is_none()
         {
             return self.begin_change(change, context);
         }
 
-        let mut state = self.move_state.take().unwrap_or_else(|| self.new_move_state(context));
-        let is_done = self.continue_move(current_move, &mut state, context);
-        self.move_state = Some(state);
+        let mut state = self.stage_state.take().unwrap_or_else(|| self.new_move_state(context));
+        let is_done = self.continue_stage(current_stage, &mut state, context);
+        self.stage_state = Some(state);
         is_done
     }
 
-    pub(super) fn end_move(&mut self) {
-        self.moves.pop_front();
-        self.move_state = None;
+    pub(super) fn end_stage(&mut self) {
+        self.stages.pop_front();
+        self.stage_state = None;
         self.last_called_leader = None;
     }
 
-    fn new_move_state(&self, context: &Context<'_>) -> MoveState {
+    fn new_move_state(&self, context: &Context<'_>) -> StageState {
         let boot = context.nodes[self.job_node].boot;
-        MoveState { since: context.timeline.now(), goal: self.progress.goal(), boot, last_signal: None }
+        StageState { since: context.timeline.now(), goal: self.progress.goal(), boot, last_signal: None }
     }
 
     /// Records that a change begins, as soon as that is safe. Returns `true` only if the job is given up instead.
@@ -93,56 +93,56 @@ impl Operator {
             return is_late;
         }
 
-        self.move_state = Some(self.new_move_state(context));
+        self.stage_state = Some(self.new_move_state(context));
         context.timeline.apply(Operation::Requests(change).on(self.job_node));
         self.poll_after(1, context.timeline);
         false
     }
 
-    fn continue_move(&mut self, current_move: Move, state: &mut MoveState, context: &mut Context<'_>) -> bool {
+    fn continue_stage(&mut self, current_stage: Stage, state: &mut StageState, context: &mut Context<'_>) -> bool {
         let node = self.job_node;
         let now = context.timeline.now();
         let is_off = self.roster.server(node).is_off;
-        match current_move {
-            // A reply or a printed line ends these moves.
-            Move::Change(change) => {
+        match current_stage {
+            // A reply or a printed line ends these stages.
+            Stage::Change(change) => {
                 self.request_change(change, context);
                 return false;
             }
-            Move::AwaitJoin => return false,
+            Stage::AwaitJoin => return false,
 
             // A machine that is off needs neither a shutdown, nor the wait before it.
-            Move::Settle(Others::MostVoters) | Move::ShutDown if is_off => {}
+            Stage::Settle(Others::MostVoters) | Stage::ShutDown if is_off => {}
 
-            Move::Settle(others) => return self.settle(others, state, context),
-            Move::CatchUp => {
+            Stage::Settle(others) => return self.settle(others, state, context),
+            Stage::CatchUp => {
                 let has_caught_up = self.sees_progress(state) && self.servers_beyond(&state.goal, 0).has(node);
                 return has_caught_up || now >= state.since + self.patience();
             }
-            Move::Pause(duration) => return now >= state.since + duration,
-            Move::Terminate => return self.terminate(state, context),
+            Stage::Pause(duration) => return now >= state.since + duration,
+            Stage::Terminate => return self.terminate(state, context),
 
-            // These moves are done at once.
-            Move::ShutDown => shut_down(node, context),
-            Move::ShutDownRemoved => {
+            // These stages are done at once.
+            Stage::ShutDown => shut_down(node, context),
+            Stage::ShutDownRemoved => {
                 for removed in self.roster.those(self.group, |server| server.is_removed() && !server.is_off).iter() {
                     shut_down(removed, context);
                 }
             }
-            Move::Wipe => context.timeline.apply(Cause::Disk { node, fault: DiskFault::Wiped }),
-            Move::Start => {
+            Stage::Wipe => context.timeline.apply(Cause::Disk { node, fault: DiskFault::Wiped }),
+            Stage::Start => {
                 if is_off {
                     context.timeline.apply(Operation::SwitchesOn.on(node));
                 }
                 context.boot(node);
             }
-            Move::Record(operation) => context.timeline.apply(operation.on(node)),
+            Stage::Record(operation) => context.timeline.apply(operation.on(node)),
         }
         true
     }
 
-    /// Returns whether [`Move::Settle`] is done. If the others still lag behind after the faults, the job ends here.
-    fn settle(&mut self, others: Others, state: &MoveState, context: &mut Context<'_>) -> bool {
+    /// Returns whether [`Stage::Settle`] is done. If the others still lag behind after the faults, the job ends here.
+    fn settle(&mut self, others: Others, state: &StageState, context: &mut Context<'_>) -> bool {
         let sees_progress = self.sees_progress(state);
         let outlasts_faults = sees_progress || others == Others::AllMembers;
         let patience_from = if outlasts_faults { self.heals_at.max(state.since) } else { state.since };
@@ -168,7 +168,7 @@ impl Operator {
     }
 
     /// Sends the next signal if it is due, and returns whether the program has ended.
-    fn terminate(&self, state: &mut MoveState, context: &mut Context<'_>) -> bool {
+    fn terminate(&self, state: &mut StageState, context: &mut Context<'_>) -> bool {
         let server = &context.nodes[self.job_node];
         if !server.is_alive() || server.boot != state.boot {
             return true;
@@ -189,11 +189,11 @@ impl Operator {
 
     fn give_up_job(&mut self, reason: &str, context: &mut Context<'_>) {
         context.script.report_skipped(self.job_step, reason);
-        self.moves.clear();
+        self.stages.clear();
     }
 
-    /// Whether any server had printed an applied index when the move began.
-    fn sees_progress(&self, state: &MoveState) -> bool {
+    /// Whether any server had printed an applied index when the stage began.
+    fn sees_progress(&self, state: &StageState) -> bool {
         self.progress.has_rule(APPLIED) && !state.goal.is_empty()
     }
 
