@@ -410,7 +410,7 @@ impl Programs {
             }
             ClientLine::Undecided { property, why } => self.client_checks.undecided(property, &why),
             // `Replicas` has already taken a `State` line as the state of that server.
-            ClientLine::State { .. } | ClientLine::Sends { .. } => {}
+            ClientLine::State { .. } | ClientLine::Sends { .. } | ClientLine::Answer { .. } => {}
         }
     }
 

@@ -1,8 +1,9 @@
-//! The actions of the operator of a cluster of programs, and its findings about the members.
+//! The actions of the operator of a cluster of programs, and its findings about the members. Levers, orders and moves
+//! are recorded in the same way.
 //!
 //! Each is an [input](crate::Input::Operate) about one machine. So a replay, the checkers and the page know the members without an operator.
 
-use crate::{Endpoint, Event, Input, NodeId};
+use crate::{Endpoint, Event, Input, Lever, NodeId, Order};
 
 /// The membership of a server in its cluster, also called its *place*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,6 +85,21 @@ impl Change {
     }
 }
 
+/// A moment of a *move*: a short sequence of faults that leads to one situation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MoveStage {
+    /// The cluster is steady, and the first fault follows.
+    Begins,
+    /// The move has reached its situation, and ends.
+    Reaches,
+    /// It has waited for a state in vain, and ends.
+    Misses,
+}
+
+impl MoveStage {
+    const ALL: [Self; 3] = [Self::Begins, Self::Reaches, Self::Misses];
+}
+
 /// An action or a finding about one machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation<'a> {
@@ -126,7 +142,18 @@ pub enum Operation<'a> {
     Lists(Option<(u8, Standing)>),
     /// The random faults begin, because the fact or the setup that they waited for has come.
     FaultsBegin,
+    /// The server's Raft library gets a lever. For a transfer, the text is the library's ID of the successor.
+    Pulls(Lever, &'a str),
+    /// The built-in client on this machine gets an order.
+    Orders(Order),
+    /// From now on the built-in clients choose only reads and do not finish, or they go on as usual.
+    HoldsClients(bool),
+    /// The move with this name begins or ends. The machine is the leader at its start.
+    Move(MoveStage, &'a str),
 }
+
+/// The first byte in the binary form of an order, which has no text.
+const ORDERS: u8 = 17;
 
 /// Stands for a missing value in the binary form.
 const NONE: u8 = u8::MAX;
@@ -167,6 +194,13 @@ impl<'a> Operation<'a> {
             }
             Self::FaultsBegin => ([14, 0, 0, 0], ""),
             Self::GivesUp(change) => ([15, change as u8, 0, 0], ""),
+            Self::Pulls(lever, successor_id) => {
+                let [kind, argument] = lever.encode();
+                ([16, kind, argument, 0], successor_id)
+            }
+            Self::Orders(order) => return [vec![ORDERS, 0, 0, 0], order.encode()].concat(),
+            Self::HoldsClients(holds) => ([18, holds.into(), 0, 0], ""),
+            Self::Move(stage, name) => ([19, stage as u8, 0, 0], name),
         };
         [&head, text.as_bytes()].concat()
     }
@@ -175,6 +209,10 @@ impl<'a> Operation<'a> {
     #[inline(never)]
     pub(crate) fn decode(bytes: &'a [u8]) -> Option<Self> {
         let (&[kind, first, second, third], text) = bytes.split_first_chunk()?;
+        if kind == ORDERS {
+            return Order::decode(text).map(Self::Orders);
+        }
+
         let (text, standing) = (str::from_utf8(text).ok()?, |place: u8| Standing::ALL.get(usize::from(place)).copied());
         let change = Change::ALL.get(usize::from(first)).copied();
         Some(match kind {
@@ -196,6 +234,9 @@ impl<'a> Operation<'a> {
             13 => Self::Lists(standing(second).map(|standing| (first, standing))),
             14 => Self::FaultsBegin,
             15 => Self::GivesUp(change?),
+            16 => Self::Pulls(Lever::decode([first, second])?, text),
+            18 => Self::HoldsClients(first != 0),
+            19 => Self::Move(*MoveStage::ALL.get(usize::from(first))?, text),
             _ => return None,
         })
     }
@@ -227,6 +268,13 @@ impl<'a> Operation<'a> {
             Self::Lists(None) => ("", " lists the right members".into()),
             Self::Lists(Some((number, standing))) => ("", format!(" lists server {number} as {}", standing.words())),
             Self::FaultsBegin => return "the random faults begin".into(),
+            Self::Pulls(lever, _) => return lever.describe_pull(name),
+            Self::Orders(order) => ("raftbox asks ", format!(" to {order}")),
+            Self::HoldsClients(true) => return "the clients only read, unless raftbox asks for more".into(),
+            Self::HoldsClients(false) => return "the clients choose their operations again".into(),
+            Self::Move(MoveStage::Begins, name) => return format!("the move {name} begins"),
+            Self::Move(MoveStage::Reaches, name) => return format!("the move {name} has reached its situation"),
+            Self::Move(MoveStage::Misses, name) => return format!("the move {name} ends before its situation"),
         };
         format!("{before}{name}{after}")
     }
@@ -235,6 +283,7 @@ impl<'a> Operation<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Access, Work};
 
     #[test]
     fn each_operation_survives_its_cause() {
@@ -256,11 +305,17 @@ mod tests {
             Operation::Lists(None),
             Operation::Lists(Some((23, Standing::Spare))),
             Operation::FaultsBegin,
+            Operation::Pulls(Lever::Transfer(2), "node-2"),
+            Operation::Pulls(Lever::Stall(Work::Saving), ""),
+            Operation::Orders(Order { id: 4, server: 2, key: 1, access: Access::Cas(u64::MAX, 7), insists: true }),
+            Operation::HoldsClients(true),
+            Operation::Move(MoveStage::Reaches, "catch-up"),
         ];
         for operation in plain.into_iter().chain(all) {
             assert_eq!(Operation::of(&Event::Cause(operation.on(3))), Some((3, operation)));
         }
-        for damaged in [&[3, 9, 0, 0][..], &[99, 0, 0, 0], &[1], &[10, 0, 0, 0, 0xff], &[7, 0, 0, 0]] {
+        for damaged in [&[3, 9, 0, 0][..], &[99, 0, 0, 0], &[1], &[10, 0, 0, 0, 0xff], &[7, 0, 0, 0], &[17, 0, 0, 0, 1]]
+        {
             assert_eq!(Operation::decode(damaged), None);
         }
     }

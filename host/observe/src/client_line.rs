@@ -4,7 +4,7 @@
 
 pub mod etcd;
 
-use raftbox_event::{Endpoint, NodeId, is_client};
+use raftbox_event::{Effect, Endpoint, Event, NodeId, is_client};
 use std::fmt;
 use std::str::FromStr;
 
@@ -21,6 +21,7 @@ pub const DEFAULT_DELETE: &str = "default delete";
 const MISTAKE: &str = "mistake in [client]: ";
 const SENDS: &str = "admin sends to ";
 const REQUEST: &str = "request ";
+const ANSWER: &str = "answer to order ";
 const SUCCEEDS: &str = " succeeds at ";
 const FAILS: &str = " fails at ";
 const STATE: &str = "state of ";
@@ -38,6 +39,8 @@ pub enum ClientLine {
     Sends { server: NodeId, request: String },
     /// A server has replied to an administrative request.
     Request { name: String, succeeds: bool, server: NodeId, reply: String },
+    /// The [order](raftbox_event::Order) with this id has ended. The text is written like `answer` of the step `request`.
+    Answer { id: u32, text: String },
     /// A server has replied to the request for its state.
     State { server: NodeId, state: String },
     /// The result for one of the [`CHECKS`].
@@ -58,6 +61,7 @@ impl fmt::Display for ClientLine {
             Self::Request { name, succeeds, server, reply } => {
                 write!(f, "{REQUEST}{name}{}S{server}: {reply}", if *succeeds { SUCCEEDS } else { FAILS })
             }
+            Self::Answer { id, text } => write!(f, "{ANSWER}{id}: {text}"),
             Self::Undecided { property, why } => write!(f, "{property}{IS_UNDECIDED}{why}"),
             Self::State { server, state } => write!(f, "{STATE}S{server}: {state}"),
             Self::Check { property, holds, text } => {
@@ -77,6 +81,7 @@ impl FromStr for ClientLine {
         mistake
             .or_else(sends)
             .or_else(|| request(line))
+            .or_else(|| answer(line).map(|(id, text)| Self::Answer { id, text: text.into() }))
             .or_else(|| state(line))
             .or_else(|| check(line))
             .ok_or(OtherLine)
@@ -87,6 +92,22 @@ impl FromStr for ClientLine {
 #[must_use]
 pub fn is_sending(node: NodeId, line: &str) -> bool {
     is_client(node) && line.starts_with(SENDS)
+}
+
+/// Returns the id and the text of a [`ClientLine::Answer`], if an event prints one.
+#[inline]
+#[must_use]
+pub fn answer_in<'a>(event: &Event<'a>) -> Option<(u32, &'a str)> {
+    let Event::Effect(Effect::Printed { node, line }) = *event else { return None };
+    if !is_client(node) || !line.starts_with(ANSWER.as_bytes()) {
+        return None;
+    }
+    answer(str::from_utf8(line).ok()?)
+}
+
+fn answer(line: &str) -> Option<(u32, &str)> {
+    let (id, text) = line.strip_prefix(ANSWER)?.split_once(": ")?;
+    Some((id.parse().ok()?, text))
 }
 
 fn request(line: &str) -> Option<ClientLine> {
@@ -136,6 +157,7 @@ mod tests {
             (ClientLine::Sends { server: 1, request: "PUT /a: b".into() }, "admin sends to S1: PUT /a: b"),
             (request(true, ""), "request POST /a succeeds at S2: "),
             (request(false, "it succeeds at S1: go"), "request POST /a fails at S2: it succeeds at S1: go"),
+            (ClientLine::Answer { id: 7, text: "not swapped".into() }, "answer to order 7: not swapped"),
             (ClientLine::State { server: 3, state: "index: 7".into() }, "state of S3: index: 7"),
             (ClientLine::Undecided { property: REPLIES, why: "a".into() }, "client-replies is undecided: a"),
             (check(true), "etcd-watch holds: a: b"),

@@ -7,7 +7,7 @@ mod printed;
 pub use printed::{in_line, in_line_of_0_1_5};
 
 use raftbox_abi::note::{EntryKind, Role};
-use raftbox_event::{Effect, Event, NodeId};
+use raftbox_event::{Effect, Event, Lever, NodeId};
 
 /// The kind of the note. Run files store it.
 pub const NOTE: u32 = 0x5246_0001;
@@ -50,6 +50,36 @@ pub struct Start<'a> {
     pub queues_replies: bool,
     /// Whether it is a tap, which reports all kinds of facts.
     pub is_tap: bool,
+    /// The levers of that tap.
+    pub levers: Levers,
+}
+
+/// The kinds of [levers](Lever) that a tap can perform. Its fact `start` lists them, as in `levers=snapshot,transfer`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Levers {
+    /// It can take a snapshot, and trim the log.
+    pub snapshot: bool,
+    /// It can hand the leadership over.
+    pub transfer: bool,
+    /// It can let applying and saving wait.
+    pub stall: bool,
+}
+
+impl Levers {
+    fn read(list: &str) -> Self {
+        let has = |wanted| list.split(',').any(|word| word == wanted);
+        Self { snapshot: has("snapshot"), transfer: has("transfer"), stall: has("stall") }
+    }
+
+    /// Whether the tap can perform a lever.
+    #[must_use]
+    pub fn has(self, lever: Lever) -> bool {
+        match lever {
+            Lever::Snapshot | Lever::Compact => self.snapshot,
+            Lever::Transfer(_) => self.transfer,
+            Lever::Stall(_) | Lever::Resume(_) => self.stall,
+        }
+    }
 }
 
 /// A change of a node. A list of nodes has their IDs, with commas between them.
@@ -96,6 +126,34 @@ pub enum Change<'a> {
 
 const ROLES: [Role; 5] = [Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader, Role::Learner];
 
+/// The kinds of facts, as their lines name them.
+pub const KINDS: [&str; 18] = [
+    "start",
+    "term",
+    "follower",
+    "pre-candidate",
+    "candidate",
+    "leader",
+    "learner",
+    "append",
+    "truncate",
+    "snapshot",
+    "install",
+    "members",
+    "vote",
+    "ack",
+    "heard",
+    "commit",
+    "apply",
+    "override",
+];
+
+/// Returns the kind of the fact with this text: its third word.
+#[must_use]
+pub fn kind_of(text: &str) -> Option<&str> {
+    text.split_ascii_whitespace().nth(2)
+}
+
 /// The fields of a fact that have not been read yet.
 struct Fields<'a>(Vec<(&'a str, &'a str)>);
 
@@ -140,6 +198,7 @@ impl<'a> Fields<'a> {
             ends_with_committed_change: self.choice("committed-change", &["false", "true"])? == 1,
             queues_replies: self.choice("replies", &["sent", "queued"])? == 1,
             is_tap: self.text("tap").is_some(),
+            levers: Levers::read(self.text("levers").unwrap_or_default()),
         })
     }
 

@@ -53,6 +53,12 @@ impl NodeSet {
     pub fn filter(self, mut keeps: impl FnMut(NodeId) -> bool) -> Self {
         self.iter().filter(|node| keeps(*node)).collect()
     }
+
+    /// Returns the next of these nodes after a node. The first one follows the last.
+    #[must_use]
+    pub fn after(self, node: NodeId) -> Option<NodeId> {
+        self.iter().find(|later| *later > node).or_else(|| self.iter().next())
+    }
 }
 
 impl FromIterator<NodeId> for NodeSet {

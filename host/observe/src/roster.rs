@@ -90,6 +90,8 @@ pub struct Roster {
     servers: [Server; SERVERS_MAX as usize],
     /// Whether the operator is in the middle of a task.
     pub is_busy: bool,
+    /// Whether the built-in clients only read, and wait with their final operations.
+    pub holds_clients: bool,
     /// The number of changes of addresses so far.
     pub edition: u32,
     /// The time at which the random faults began, if the operator has announced it.
@@ -99,7 +101,7 @@ pub struct Roster {
 impl Default for Roster {
     fn default() -> Self {
         let servers = [1, 2, 3, 4, 5, 6, 7, 8, 9].map(Server::founder);
-        Self { servers, is_busy: false, edition: 0, faults_began: None }
+        Self { servers, is_busy: false, holds_clients: false, edition: 0, faults_began: None }
     }
 }
 
@@ -120,6 +122,7 @@ impl Roster {
     pub fn apply(&mut self, at: Micros, node: NodeId, operation: Operation<'_>) {
         match operation {
             Operation::IsBusy(is) => self.is_busy = is,
+            Operation::HoldsClients(holds) => self.holds_clients = holds,
             Operation::FaultsBegin => self.faults_began = Some(at),
             Operation::Installs { .. } | Operation::ChangesAddress => self.edition += 1,
             _ => {}
