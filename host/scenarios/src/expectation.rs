@@ -113,8 +113,8 @@ impl Expect {
     /// Says why the facts do not apply to these nodes, if they do not.
     fn why_not_applicable(&self, facts: &Facts, waited: &[Quantity]) -> Option<String> {
         let asked = || waited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
-        if asked().any(|quantity| facts.lacks_rule(quantity)) {
-            return Some("this needs the rule `log.commit`".into());
+        if let Some(source) = asked().find_map(|quantity| facts.lacks_source(quantity)) {
+            return Some(format!("this needs {source}"));
         }
         let note = asked().find_map(|quantity| facts.lacks(quantity));
         Some(match (note, self.no_op) {

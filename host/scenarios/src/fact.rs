@@ -12,11 +12,13 @@ mod quantity;
 mod subject;
 
 use crate::compat::stored::Carried;
+use crate::mistake::describe_unknown;
 use crate::names::{Name, Target};
 pub use facts::Facts;
 pub use quantity::{OfNode, Quantity, Value};
 use raftbox_event::as_text;
 use raftbox_event::{ClientId, Endpoint, NodeId};
+use raftbox_observe::facts::KINDS;
 use std::fmt;
 use std::str::FromStr;
 use subject::{Operand, QuantityRef};
@@ -44,6 +46,8 @@ enum Relation {
     Prints,
     /// `S1 does something rare`: The program has just done something at which the fault `rare` aims.
     DoesRare,
+    /// `S1 reports install`: The server's tap, or a line that it prints, has just reported a fact of this kind.
+    Reports,
 }
 
 /// The text of each relation. Those with two characters come first, since their first character alone is a relation
@@ -69,6 +73,7 @@ const BETWEEN: [(&str, Relation); 4] = [
 const HAS_PRINTED: &str = " has printed ";
 const PRINTS: &str = " prints ";
 const DOES_RARE: &str = " does something rare";
+const REPORTS: &str = " reports ";
 
 /// A statement about a run, true or false at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -149,6 +154,7 @@ impl Fact {
             Relation::Has | Relation::Reaches | Relation::Misses | Relation::VotedFor => self.relates(facts),
             Relation::HasPrinted | Relation::Prints => self.has_printed(facts),
             Relation::DoesRare => facts.rare.map(Quantity::Lines) == Some(self.subject.quantity(facts)),
+            Relation::Reports => self.has_reported(facts),
         };
         (is, so)
     }
@@ -187,11 +193,21 @@ impl Fact {
         }
     }
 
+    fn has_reported(&self, facts: &Facts) -> bool {
+        match (self.subject.quantity(facts), &self.value) {
+            (Quantity::Lines(program), Operand::Value(Value::Text(kind))) => facts.has_reported(program, kind),
+            _ => false,
+        }
+    }
+
     /// The current values on both sides, for a report of a fact that is not true.
     #[must_use]
     pub fn actual(&self, facts: &Facts) -> String {
         let (is, so) = self.ask(facts);
-        if matches!(self.relation, Relation::Reaches | Relation::Misses | Relation::VotedFor | Relation::DoesRare) {
+        if matches!(
+            self.relation,
+            Relation::Reaches | Relation::Misses | Relation::VotedFor | Relation::DoesRare | Relation::Reports
+        ) {
             return so.to_string();
         }
         if self.printed().is_some() {
@@ -208,13 +224,28 @@ impl Fact {
         }
     }
 
+    fn names_follower(&self) -> bool {
+        let other = match &self.value {
+            Operand::Target(target) => Some(*target),
+            Operand::Quantity(other) => other.decided(),
+            Operand::Value(_) => None,
+        };
+        self.subject.decided().into_iter().chain(other).any(Target::is_follower)
+    }
+
     /// # Errors
     /// If the fact is about printed lines, and the nodes are Raft guests, which print none.
     pub(crate) fn check_kind(&self, has_programs: bool) -> Result<(), String> {
+        if !has_programs && self.names_follower() {
+            return Err(format!("{self}: only programs have the node \"follower\""));
+        }
+
         let is_printed = |quantity| matches!(quantity, Quantity::Lines(_));
         match has_programs || !self.quantities().any(is_printed) {
             true => Ok(()),
-            false if self.relation == Relation::DoesRare => Err(format!("{self}: only programs have this fact")),
+            false if matches!(self.relation, Relation::DoesRare | Relation::Reports) => {
+                Err(format!("{self}: only programs have this fact"))
+            }
             false => Err(format!("{self}: only programs print lines, and these nodes are Raft guests")),
         }
     }
@@ -244,6 +275,9 @@ impl fmt::Display for Fact {
         if self.relation == Relation::DoesRare {
             return write!(f, "{}{DOES_RARE}", self.subject.node());
         }
+        if self.relation == Relation::Reports {
+            return write!(f, "{}{REPORTS}{}", self.subject.node(), self.value);
+        }
         let (sign, _) = RELATIONS.iter().find(|(_, known)| *known == self.relation).expect("the table has all");
         write!(f, "{} {sign} {}", self.subject, self.value)
     }
@@ -266,6 +300,14 @@ impl FromStr for Fact {
         if let Some(program) = text.trim().strip_suffix(DOES_RARE) {
             let subject = QuantityRef::lines_of(program).map_err(wrong)?;
             return Ok(Self::of(subject, Relation::DoesRare, Operand::Value(Value::Number(0))));
+        }
+        if let Some((program, kind)) = text.trim().split_once(REPORTS)
+            && let Ok(subject) = QuantityRef::lines_of(program)
+        {
+            if !KINDS.contains(&kind) {
+                return Err(wrong(describe_unknown("kind of fact", kind, &KINDS)));
+            }
+            return Ok(Self::of(subject, Relation::Reports, Operand::Value(Value::Text(kind.into()))));
         }
         let at = text.find(['=', '!', '<', '>']);
         let between = BETWEEN.iter().find_map(|(words, relation)| Some((*relation, text.split_once(words)?)));
@@ -330,6 +372,8 @@ mod tests {
             "crashed has printed ready",
             "S1 prints it has printed it",
             "S1 does something rare",
+            "follower reports install",
+            "commit of follower = commit of leader",
         ];
         for text in written {
             assert_eq!(text.parse::<Fact>().unwrap().to_string(), text);
@@ -372,6 +416,7 @@ mod tests {
         assert!(wrong("role of S1 < role of S2").contains("use = or !="));
         assert!(wrong("S3 has the log of C1").contains("\"C1\" is not a node such as S1"));
         assert!(wrong("commit of S1 ! 3").contains("expected a quantity"));
+        assert!(wrong("S1 reports instal").contains("did you mean install?"));
         assert!(wrong("time without a leader = long").contains("a time with its unit"));
         assert!(wrong("server has printed ready").contains("\"server\" is not a program such as S1 or C1"));
         assert!(wrong("lines printed by x > 3").contains("\"x\" is not a program such as S1 or C1"));

@@ -26,6 +26,7 @@
 
 use super::fact::Fact;
 use super::mistake::{Checked, describe_unknown, wrong_key};
+use super::moves::{MOVES, Move};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Size, Span, Spans};
 use serde::{Deserialize, Serialize};
@@ -49,8 +50,10 @@ pub enum FaultTrait {
     Delay,
     /// Its damage stays, so it hits only the nodes within `budget`.
     Lasting,
-    /// It is a request to a Raft guest. Programs have such a kind only if their operator has the request.
+    /// It is a request to a Raft guest. Programs have such a kind only if their operator has the request, or by a lever.
     Request,
+    /// In a cluster of programs, the tap of their Raft library performs it.
+    Lever,
     /// Only programs have it. It draws its own random numbers, so it changes no other fault of a seed. A `burst` never
     /// includes it.
     ProgramsOnly,
@@ -221,17 +224,17 @@ faults! {
     swap: Recurring = Swap(22) [Lasting, Required],
     /// The fault points of a guest fire, or the failpoints of a Go server.
     sites: Sites = Sites(0) [],
-    /// A client of guests asks the leader to hand over to another node.
-    transfer: Rare = Transfer(23) [Request],
+    /// The leader is asked to hand over to another node: by a client of guests, or by a lever of a server's tap.
+    transfer: Rare = Transfer(23) [Request, Lever],
     /// A client, or the operator of programs, asks to make nodes voters or learners, or to remove them.
     members: Rare = Members(24) [Request],
     /// A member is removed, and joins again with an empty disk. Guests need three voters, and omit it in runs with
     /// `members`.
     replace: Recurring = Replace(25) [Request],
-    /// A client of guests asks a node to take a snapshot.
-    compact: Compactions = Compact(26) [Request],
-    /// Two or three other kinds of the run happen at nearly the same time: any but `sites`, `replace` and those of
-    /// programs.
+    /// A node is asked in the same way to take a snapshot. A server mostly trims its log too.
+    compact: Compactions = Compact(26) [Request, Lever],
+    /// Two or three other kinds of the run happen at nearly the same time: any but `sites`, `replace`, levers and
+    /// those of programs.
     burst: Bursts = Burst(27) [],
     /// For programs: A program gets SIGKILL, and restarts. Its machine stays on, so its writes stay and its connections
     /// close.
@@ -252,6 +255,12 @@ faults! {
     /// For programs: A random server crashes as soon as it does something that no server has done in this run, such as
     /// the first rename of a file. `crash = false` switches this off too.
     rare: Recurring = Rare(35) [ProgramsOnly, Machine],
+    /// For programs: A server waits before it applies entries, or before it saves a snapshot. It needs a lever of its
+    /// tap.
+    lag: Recurring = Lag(36) [ProgramsOnly, Machine, Lever],
+    /// For programs: A move, which is a sequence of faults that waits for states. It needs facts and a client. With
+    /// `swarm`, one seed in four has moves, and hardly any other fault.
+    moves: Moves = Moves(37) [ProgramsOnly],
 }
 
 impl FaultKind {
@@ -359,6 +368,14 @@ kinds! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         at: Vec<Size>,
     }
+    /// Moves. One runs at a time, and the others wait for it.
+    Moves {
+        /// The longest time for which a move waits for one state.
+        patience: Span,
+        /// The names of the moves. Default: all.
+        #[serde(default = "all_moves")]
+        only: Vec<String>,
+    }
     /// Faults that happen close together.
     Bursts {
         /// The longest time in which the faults of a burst begin.
@@ -391,6 +408,10 @@ impl FaultTable for Sites {
 
 const fn never() -> Ratio {
     Ratio::NEVER
+}
+
+fn all_moves() -> Vec<String> {
+    MOVES.map(|known| known.name.to_owned()).into()
 }
 
 const fn default_groups() -> u32 {
@@ -507,6 +528,9 @@ impl Faults {
             return wrong_key("after", "expected parts of lines, such as lines = [\"election won\"]");
         }
 
+        if let Some(why) = self.moves.iter().flat_map(|moves| &moves.only).find_map(|name| Move::named(name).err()) {
+            return wrong_key("moves", why);
+        }
         if let Some(ClockFaults { drift, .. }) = self.clock
             && drift > DRIFT_MAX
         {

@@ -9,6 +9,10 @@ use raftbox_event::{ClientId, Endpoint, MessageName, NodeId};
 use std::fmt;
 use std::str::FromStr;
 
+/// The numbers that stand for roles in a step of programs. `step/roles.rs` explains them.
+pub(crate) const LEADER: NodeId = NodeId::MAX;
+pub(crate) const FOLLOWER: NodeId = NodeId::MAX - 1;
+
 /// The name of a node or client in a file: `S1`, `C1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name(pub Endpoint);
@@ -52,6 +56,15 @@ pub enum Target {
     Crashed,
 }
 
+impl Target {
+    /// Whether it is `follower`: the next voter after the leader of programs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_follower(self) -> bool {
+        self == Self::Node(FOLLOWER)
+    }
+}
+
 impl FromStr for Target {
     type Err = String;
 
@@ -59,6 +72,7 @@ impl FromStr for Target {
         match (text, text.parse()) {
             ("leader", _) => Ok(Self::Leader),
             ("crashed", _) => Ok(Self::Crashed),
+            ("follower", _) => Ok(Self::Node(FOLLOWER)),
             (_, Ok(Name(Endpoint::Node(node)))) => Ok(Self::Node(node)),
             _ => Err(format!("is {text:?}; expected a node such as \"S1\", \"leader\" or \"crashed\"")),
         }
@@ -68,6 +82,7 @@ impl FromStr for Target {
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Node(FOLLOWER) => f.write_str("follower"),
             Self::Node(node) => write!(f, "S{node}"),
             Self::Leader => f.write_str("leader"),
             Self::Crashed => f.write_str("crashed"),

@@ -12,6 +12,7 @@ mod describe;
 #[doc(hidden)]
 pub mod encode;
 mod large;
+mod roles;
 mod verbs;
 
 use super::Scenario;

@@ -19,6 +19,7 @@
 //! The nodes are either *guests*, Raft nodes written for raftbox, or *programs*, ordinary servers. Programs can have an
 //! *operator*, which sends the requests that change their members.
 
+use crate::moves::{EACH_LEADS, Move};
 use crate::{FaultKind, FaultTrait, Network, Scenario, Setting};
 use raftbox_abi::hash;
 use raftbox_event::draw::{Concern, Draw};
@@ -46,11 +47,21 @@ const MEMBER_FAULT_SPEEDUP_IF_QUIET: u64 = 4;
 /// erase its traces.
 const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
 
+/// The remainders of the seeds that have moves, modulo [`MOVE_SEED_PERIOD`]. Those seeds leave out most other faults,
+/// because a move needs a steady cluster. They are not drawn, so that each small search has its share. One is even and
+/// one is odd, because the rules of a disk alternate.
+const MOVE_SEEDS: [u64; 2] = [2, 5];
+const MOVE_SEED_PERIOD: u64 = 8;
+/// The fewest servers with which a cluster survives the moves that cut one off.
+const MOVE_SERVERS_MIN: u32 = 3;
+/// The share of the other seeds that end with the move `each-leads`.
+const ENDS_WITH_EACH_LEADING: Ratio = Ratio { times: 1, of: 2 };
+
 /// The setting that says how long a log gets before a node takes a snapshot. Seeds also draw it with `at` of the random
 /// fault `compact`.
 pub(crate) const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 
-/// The random faults that ask a Raft guest for something. Programs have only `members` and `replace`, with an operator.
+/// The random faults that ask a Raft guest for something. Programs need an operator or a lever for them.
 pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "transfer"];
 
 /// One millisecond, in the unit of a [`Span`]. Each drawn interval is a multiple of it.
@@ -64,6 +75,7 @@ enum Purpose {
     ProgramFault = 2,
     Voters = 3,
     Operator = 4,
+    Moves = 5,
 }
 
 /// Returns the random numbers for one choice. `id` distinguishes the choices with the same purpose.
@@ -99,6 +111,7 @@ fn pick<T>(mut draw: Draw, values: &[T]) -> Option<&T> {
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
+    remove_impossible_moves(&mut mixed);
     if scenario.faults.swarm {
         vary_faults(&mut mixed, seed);
     }
@@ -125,10 +138,29 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     mixed
 }
 
+/// Removes the moves that the scenario rules out, and the kind `moves` if none remains.
+fn remove_impossible_moves(scenario: &mut Scenario) {
+    let Some(mut moves) = scenario.faults.moves.take() else { return };
+    let has_cast = scenario.main_group().len() >= MOVE_SERVERS_MIN && scenario.client_programs() > 0;
+    if !has_cast || scenario.faults.is_off(FaultKind::Moves) {
+        return;
+    }
+
+    moves.only.retain(|name| Move::named(name).is_ok_and(|known| known.is_allowed_in(scenario)));
+    // With stale reads, the client asks each server at the end anyway.
+    if scenario.has_stale_reads() {
+        moves.only.retain(|name| name != EACH_LEADS.name);
+    }
+    if !moves.only.is_empty() {
+        scenario.faults.moves = Some(moves);
+    }
+}
+
 /// Picks one value for each setting with a list of values, and puts it into `[node]`.
 fn draw_settings(mixed: &mut Scenario, seed: u64) {
     // A log size of the fault `compact` overrides `[node]`.
     if let Some(compact) = &mixed.faults.compact
+        && !mixed.has_programs()
         && let Some(size) = pick(swarm_draw(seed, Purpose::SnapshotBytes, 0), &compact.at)
     {
         mixed.node.insert(SNAPSHOT_BYTES.into(), Setting::Text(size.to_string()));
@@ -180,15 +212,18 @@ fn vary_faults(mixed: &mut Scenario, seed: u64) {
     // A browser runs no programs, so it needs no code for their operator.
     let has_operator = !cfg!(target_family = "wasm") && mixed.operator_changes_members();
     let is_quiet = has_operator && operator_draw(seed, "quiet").happens(QUIET);
-    let left_out = if is_quiet { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
+    let has_moves = keep_moves_in_some_seeds(mixed, seed);
+    let left_out = if is_quiet || has_moves { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
 
     // With an operator, the client's administrative requests are left out like faults.
     if has_operator && let Some(client) = &mut mixed.client {
         client.admin.retain(|admin| !operator_draw(seed, &admin.request).happens(left_out));
     }
 
-    // A quiet seed makes its own choice among all kinds.
-    if is_quiet {
+    // Such seeds make their own choice among all kinds.
+    if has_moves {
+        make_room_for_moves(mixed, seed);
+    } else if is_quiet {
         make_quiet(mixed, seed);
     } else {
         for kind in unwanted_kinds {
@@ -219,6 +254,11 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
 
     let mut unwanted_kinds = Vec::new();
     for (kind, interval) in mixed.faults.intervals_mut() {
+        // Moves follow each other without a pause, in the seeds that have them.
+        if kind == FaultKind::Moves {
+            continue;
+        }
+
         // Bursts and the kinds of programs take no number, so the other draws are the same with and without them.
         let mut draw = if kind == FaultKind::Burst {
             Draw::new(draws.seed, Concern::Burst, [0; 3])
@@ -246,6 +286,38 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
     unwanted_kinds
 }
 
+/// Returns whether the seed has moves during its faults. Any other seed keeps at most the move that follows them.
+fn keep_moves_in_some_seeds(mixed: &mut Scenario, seed: u64) -> bool {
+    let Some(moves) = &mut mixed.faults.moves else { return false };
+    let is_move_seed = MOVE_SEEDS.contains(&(seed % MOVE_SEED_PERIOD));
+    if is_move_seed && moves.only.iter().any(|name| name != EACH_LEADS.name) {
+        return true;
+    }
+
+    let keeps_last_move = swarm_draw(seed, Purpose::Moves, 0).happens(ENDS_WITH_EACH_LEADING);
+    moves.only.retain(|name| keeps_last_move && name == EACH_LEADS.name);
+    if moves.only.is_empty() {
+        mixed.faults.moves = None;
+    }
+    false
+}
+
+/// Leaves out most kinds of faults other than moves.
+fn make_room_for_moves(mixed: &mut Scenario, seed: u64) {
+    let kinds: Vec<FaultKind> = mixed.faults.intervals_mut().into_iter().map(|(kind, _)| kind).collect();
+    for kind in kinds {
+        let is_left_out = swarm_draw(seed, Purpose::Moves, hash(kind.key().as_bytes())).happens(LEFT_OUT_IF_QUIET);
+        if is_left_out && kind != FaultKind::Moves {
+            mixed.faults.leave_out(kind);
+        }
+    }
+
+    // `rare` is a crash too.
+    if mixed.faults.crash.is_none() {
+        mixed.faults.rare = None;
+    }
+}
+
 /// Whether a kind of fault changes the members.
 fn is_member_fault(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::Members | FaultKind::Replace)
@@ -266,7 +338,7 @@ fn make_quiet(mixed: &mut Scenario, seed: u64) {
     let kinds: Vec<FaultKind> = mixed.faults.intervals_mut().into_iter().map(|(kind, _)| kind).collect();
     for kind in kinds {
         let stays = match kind {
-            FaultKind::Members | FaultKind::Replace | FaultKind::Upgrade => true,
+            FaultKind::Members | FaultKind::Replace | FaultKind::Upgrade | FaultKind::Moves => true,
             // The operator gives up only if the leader refuses a change or does not reply.
             FaultKind::Leader if operator.gives_up == Some(true) => true,
             _ => !operator_draw(seed, kind.key()).happens(LEFT_OUT_IF_QUIET),
@@ -321,8 +393,12 @@ pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
                 phrases.push(format!("{name} {ratio}"));
             }
         }
+        let only_ends_with_move = mixed.faults.moves.take_if(|moves| moves.only == [EACH_LEADS.name]).is_some();
         for (kind, interval) in mixed.faults.intervals_mut() {
             phrases.push(format!("{} every {interval}", kind.key()));
+        }
+        if only_ends_with_move {
+            phrases.push(format!("the move {}", EACH_LEADS.name));
         }
     }
 
@@ -434,6 +510,30 @@ mod tests {
         let busy = impatient.iter().filter(|seed| !quiet.contains(seed)).count();
         assert!((15..35).contains(&impatient.len()) && busy <= 2, "{busy} of {impatient:?}");
         assert_eq!(seeds(&format!("{table}gives_up = false"), gives_up), [0; 0]);
+    }
+
+    #[test]
+    fn one_seed_in_four_has_moves_and_the_others_keep_their_faults() {
+        let file = "profile = 'chaos'\nprogram.go = '.'\nclient.protocol = 'http'\n";
+        let plain = Scenario::read("a", file, None).unwrap();
+        let with_moves =
+            Scenario::read("a", &format!("{file}faults.moves = {{ every = '1s', patience = '2s' }}"), None).unwrap();
+
+        let mut move_seeds = Vec::new();
+        let mut endings = 0;
+        for seed in 0..200 {
+            let mut mixed = mix(&with_moves, seed);
+            let names = mixed.faults.moves.take().map(|moves| moves.only).unwrap_or_default();
+            endings += usize::from(names.iter().any(|name| name == EACH_LEADS.name));
+            if names.len() > 1 {
+                assert!(mixed.faults.intervals_mut().len() < 6, "seed {seed}");
+                move_seeds.push(seed);
+            } else {
+                assert_eq!(mixed, mix(&plain, seed));
+            }
+        }
+        assert_eq!((move_seeds.len(), &move_seeds[..3]), (50, &[2, 5, 10][..]));
+        assert!((105..145).contains(&endings), "{endings}");
     }
 
     #[test]

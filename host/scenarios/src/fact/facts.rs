@@ -12,12 +12,14 @@ use raftbox_event::units::Span;
 use raftbox_event::{
     Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, Operation as Operating, node_index,
 };
-use raftbox_observe::Observed;
+use raftbox_observe::client_line::answer_in;
 use raftbox_observe::links::Cuts;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
+use raftbox_observe::members::NodeSet;
 use raftbox_observe::nodes::{Node, Nodes, State};
 use raftbox_observe::rarity::Rarity;
-use raftbox_observe::roster::Roster;
+use raftbox_observe::roster::{Roster, Server};
+use raftbox_observe::{Observed, facts};
 
 /// Counters of a node.
 #[derive(Clone, Copy, Debug, Default)]
@@ -55,6 +57,9 @@ pub struct Facts {
     /// Whether indexes count only the entries that clients asked for.
     only_requested: bool,
     notes: NoteKinds,
+    /// Whether any server has reported an entry of its log, and one that it applies.
+    has_append_facts: bool,
+    has_apply_facts: bool,
     /// Whether a leader appended an empty entry.
     own_entries: bool,
     /// The nodes that steps call `leader` and `crashed` now.
@@ -66,6 +71,8 @@ pub struct Facts {
     /// The actions of programs, if a fact asks for a rare one, and the program that has just had one.
     rarity: Option<Rarity>,
     pub(super) rare: Option<Endpoint>,
+    /// The kinds of facts that steps wait for, each with the server that has just reported one.
+    reported: Vec<(String, Option<Endpoint>)>,
     /// The logs of programs, which take the place of notes.
     logs: Option<Logs>,
     /// The terms that `log.term` has reported beyond those of the roles.
@@ -75,6 +82,8 @@ pub struct Facts {
     cuts: Cuts,
     /// The members of programs.
     roster: Roster,
+    /// The machines of their main Raft group.
+    group: NodeSet,
 }
 
 impl Facts {
@@ -92,27 +101,33 @@ impl Facts {
             at: 0,
             only_requested: false,
             notes: NoteKinds::default(),
+            has_append_facts: false,
+            has_apply_facts: false,
             own_entries: false,
             decided: [1; 2],
             lines: Map::default(),
             printed: Vec::new(),
             rarity: None,
             rare: None,
+            reported: Vec::new(),
             logs: None,
             terms: Map::default(),
             elected: None,
             cuts: Cuts::default(),
             roster: Roster::default(),
+            group: NodeSet::first(nodes),
         }
     }
 
-    /// Looks for the lines and the rare moments of programs that these facts ask for.
+    /// Looks for the lines, the reports and the rare moments of programs that these facts ask for.
     #[must_use]
     #[doc(hidden)]
     pub fn reading<'a>(mut self, facts: impl Iterator<Item = &'a Fact>) -> Self {
         for fact in facts {
             if fact.relation == Relation::DoesRare {
                 self.rarity.get_or_insert_default();
+            } else if fact.relation == Relation::Reports {
+                self.reported.push((fact.value.to_string(), None));
             } else if let Some(text) = fact.printed()
                 && self.printed.iter().all(|(known, ..)| known != text)
             {
@@ -128,6 +143,12 @@ impl Facts {
         Self { logs, ..self }
     }
 
+    /// Sets the machines of the main Raft group of programs.
+    #[doc(hidden)]
+    pub fn with_group(self, group: NodeSet) -> Self {
+        Self { group, ..self }
+    }
+
     /// The node that last became the leader.
     #[doc(hidden)]
     pub fn elected(&self) -> Option<NodeId> {
@@ -136,6 +157,11 @@ impl Facts {
 
     /// Translates an event of a program into the note or the crash that a guest would have, and processes that.
     fn translate(&mut self, observed: &Observed<'_>) {
+        self.observe_order(observed.event);
+        if let Some((node, text)) = facts::text(observed.event) {
+            self.observe_report(node, facts::kind_of(text).unwrap_or_default());
+        }
+
         let Some(logs) = &mut self.logs else { return };
         if let Some((node, operation)) = Operating::of(observed.event) {
             self.roster.apply(observed.at, node, operation);
@@ -158,6 +184,36 @@ impl Facts {
         }
     }
 
+    /// Follows the last order of each built-in client, as [`Self::asks`] follows the requests of other clients.
+    fn observe_order(&mut self, event: &Event<'_>) {
+        let Some(Endpoint::Client(client)) = event.node().map(Endpoint::of_node) else { return };
+        if let Some((_, Operating::Orders(order))) = Operating::of(event) {
+            self.asked.retain(|(id, _)| *id != client);
+            self.asked.push((client, Asked { operation: order.id.into(), answer: None }));
+        } else if let Some((id, text)) = answer_in(event) {
+            self.answered(client, id.into(), || Some(text.into()));
+        }
+    }
+
+    /// Processes a fact of this kind, which a server's tap or its output reports.
+    fn observe_report(&mut self, node: NodeId, kind: &str) {
+        for (_, reporter) in self.reported.iter_mut().filter(|(wanted, _)| wanted == kind) {
+            *reporter = Some(Endpoint::of_node(node));
+        }
+
+        // `Nodes` takes the logs from the facts. Here they only count as the notes that a guest would write.
+        self.has_append_facts |= kind == "append";
+        self.has_apply_facts |= kind == "apply";
+        if let ("install", Some(counts)) = (kind, self.counts.get_mut(node_index(node))) {
+            counts.installed += 1;
+        }
+    }
+
+    /// Whether a server has reported a fact of this kind in the last turn.
+    pub(super) fn has_reported(&self, server: Endpoint, kind: &str) -> bool {
+        self.reported.iter().any(|(wanted, reporter)| wanted == kind && *reporter == Some(server))
+    }
+
     /// Sets whether indexes count only the entries that clients asked for. A scenario with `no_op = false` needs that for nodes
     /// whose leaders append entries of their own nevertheless.
     #[must_use]
@@ -173,6 +229,8 @@ impl Facts {
     /// The note that this quantity needs, if the nodes do not write it.
     pub(crate) fn lacks(&self, quantity: Quantity) -> Option<&'static str> {
         let (kind, note) = match quantity {
+            Quantity::Entry(..) | Quantity::Node(OfNode::Log, _) if self.has_append_facts => return None,
+            Quantity::Node(OfNode::Applied, _) if self.has_apply_facts => return None,
             Quantity::Winner(_)
             | Quantity::Elections
             | Quantity::Leaderless
@@ -192,12 +250,21 @@ impl Facts {
         self.notes.lacks(kind).then_some(note)
     }
 
-    /// Whether the nodes are programs, and nothing tells raftbox this quantity. A browser runs no programs.
-    pub(crate) fn lacks_rule(&self, quantity: Quantity) -> bool {
-        let Some(logs) = self.logs.as_ref().filter(|_| !cfg!(target_family = "wasm")) else { return false };
-        matches!(quantity, Quantity::Node(OfNode::Commit, _))
-            && !self.notes.has(kind::COMMIT)
-            && logs.rule_usage().all(|(key, ..)| key != "commit")
+    /// If the nodes are programs and nothing tells raftbox this quantity, names what would. A browser runs no programs.
+    pub(crate) fn lacks_source(&self, quantity: Quantity) -> Option<&'static str> {
+        let logs = self.logs.as_ref().filter(|_| !cfg!(target_family = "wasm"))?;
+        let (is_known, source) = match quantity {
+            Quantity::Node(OfNode::Commit, _) => {
+                let has_rule = logs.rule_usage().any(|(key, ..)| key == "commit");
+                (self.notes.has(kind::COMMIT) || has_rule, "the rule `log.commit`")
+            }
+            Quantity::Entry(..) | Quantity::Node(OfNode::Log | OfNode::Installed, _) => {
+                (self.has_append_facts, "a tap, or printed facts about the log")
+            }
+            Quantity::Node(OfNode::Applied, _) => (self.has_apply_facts, "the fact `apply`"),
+            _ => return None,
+        };
+        if is_known { None } else { Some(source) }
     }
 
     /// Converts a log index to the one that facts use. With `only_requested`, that counts only the entries of clients.
@@ -256,6 +323,7 @@ impl Facts {
     pub fn end_turn(&mut self) {
         self.printed.iter_mut().for_each(|(.., now)| *now = None);
         self.rare = None;
+        self.reported.iter_mut().for_each(|(_, reporter)| *reporter = None);
     }
 
     fn prints(&mut self, program: Endpoint, line: &[u8]) {
@@ -354,9 +422,19 @@ impl Facts {
         self.decided = [leader, crashed];
     }
 
+    /// The server that steps call `follower`: the next voter of its group after the leader, from the last one back to S1.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn follower(&self) -> NodeId {
+        let [leader, _] = self.decided;
+        let voters = self.roster.those(self.group, Server::votes);
+        voters.after(leader).unwrap_or(leader)
+    }
+
     /// The node that a step with this target means now.
     pub(super) fn target(&self, target: Target) -> NodeId {
         match target {
+            _ if target.is_follower() => self.follower(),
             Target::Node(node) => node,
             Target::Leader => self.decided[0],
             Target::Crashed => self.decided[1],

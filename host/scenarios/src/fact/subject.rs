@@ -35,16 +35,16 @@ impl From<Quantity> for QuantityRef {
     }
 }
 
-/// Reads `leader` or `crashed`.
+/// Reads `leader`, `follower` or `crashed`.
 fn decided(text: &str) -> Option<Target> {
-    text.parse().ok().filter(|target| !matches!(target, Target::Node(_)))
+    text.parse().ok().filter(|target: &Target| target.is_follower() || !matches!(target, Target::Node(_)))
 }
 
 impl QuantityRef {
     /// The last index of a node's log.
     pub(super) fn log_of(target: Target) -> Self {
         match target {
-            Target::Node(node) => Quantity::Node(OfNode::Log, node).into(),
+            Target::Node(node) if !target.is_follower() => Quantity::Node(OfNode::Log, node).into(),
             decided => Self { quantity: Quantity::Node(OfNode::Log, ANY), decided: Some(decided) },
         }
     }
@@ -61,6 +61,11 @@ impl QuantityRef {
     /// Returns the quantity. S1 stands in for the nodes `leader` and `crashed`.
     pub(super) fn of_any(self) -> Quantity {
         self.quantity
+    }
+
+    /// Returns the name of its node, if the run decides which one that is.
+    pub(super) fn decided(self) -> Option<Target> {
+        self.decided
     }
 
     /// The quantity now.

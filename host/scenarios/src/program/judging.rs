@@ -17,7 +17,7 @@ use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
 use raftbox_check::programs::{Clients, OperatorSettings, Programs, Starts};
-use raftbox_event::{Endpoint, NodeId};
+use raftbox_event::{Endpoint, Lever, NodeId};
 use raftbox_observe::logs::progress::{self, Progress};
 use raftbox_observe::logs::{self, Logs};
 use std::collections::BTreeMap;
@@ -161,12 +161,23 @@ impl Scenario {
         }
     }
 
-    /// Whether events show each fault. No event shows that a message or a sync waits.
+    /// Whether events show each fault. No event shows that a message or a sync waits, and the checkers skip levers.
     fn events_show_all_faults(&self) -> bool {
-        let mut hidden_kinds = FaultKind::all_with(FaultTrait::Delay).chain([FaultKind::Stall]);
+        let mut hidden_kinds =
+            FaultKind::all_with(FaultTrait::Delay).chain([FaultKind::Stall, FaultKind::Lag, FaultKind::Moves]);
         let has_hidden_fault = hidden_kinds.any(|kind| self.faults.has(kind));
 
-        let is_hidden = |act: &Act| matches!(act, Act::Hold(_) | Act::Delay(..) | Act::Stall(_) | Act::Disk(..));
+        let is_hidden = |act: &Act| {
+            matches!(
+                act,
+                Act::Hold(_)
+                    | Act::Delay(..)
+                    | Act::Stall(_)
+                    | Act::Disk(..)
+                    | Act::Pull(_, Lever::Stall(_))
+                    | Act::Move { .. }
+            )
+        };
         let has_hidden_step = self.step.iter().any(|step| is_hidden(&step.act));
         !has_hidden_fault && !has_hidden_step
     }

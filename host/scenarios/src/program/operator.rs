@@ -24,7 +24,7 @@ mod check;
 use super::Program;
 use crate::keyword::keywords;
 use crate::step::{Act, Task};
-use crate::{FaultKind, FaultTrait, Scenario};
+use crate::{FaultKind, Scenario};
 use raftbox_event::units::Span;
 use raftbox_event::{Change, NodeId, Standing};
 use raftbox_observe::members::NodeSet;
@@ -251,7 +251,8 @@ impl Scenario {
         match kind {
             FaultKind::Members => !self.operator_changes_members(),
             FaultKind::Replace => self.operator.as_ref().is_none_or(|operator| operator.replacements().is_empty()),
-            _ => kind.has_trait(FaultTrait::Request),
+            // Only a run shows whether a tap has the lever of any other kind.
+            _ => false,
         }
     }
 

@@ -189,16 +189,15 @@ impl Scenario {
         for kind in FaultKind::all_with(FaultTrait::Request) {
             if self.faults.has(kind) && self.lacks_request_for(kind) {
                 let key = kind.key();
-                let reason = match kind {
-                    FaultKind::Members | FaultKind::Replace => {
-                        format!(
-                            "the fault {key} needs a table [operator] with the requests that add and remove a server"
-                        )
-                    }
-                    _ => format!("only Raft guests have the fault {key}; `admin` in [client] sends such requests"),
-                };
+                let reason =
+                    format!("the fault {key} needs a table [operator] with the requests that add and remove a server");
                 unused.add(&format!("faults.{key}"), &reason);
             }
+        }
+
+        unused.add("faults.compact.at", "only Raft guests have a setting for the size of their log");
+        if self.client_programs() == 0 {
+            unused.add("faults.moves", "moves wait for commits, so they need a table [client]");
         }
 
         if self.faults.is_off(FaultKind::Crash) && self.faults.rare.is_some() {
@@ -208,9 +207,10 @@ impl Scenario {
 
     /// Finds a table `[operator]` whose requests to change or list the members are never sent.
     fn find_idle_operator(&self, unused: &mut UnusedKeys) {
-        let serves_fault =
-            FaultKind::all_with(FaultTrait::Request).any(|kind| self.faults.has(kind) && !self.lacks_request_for(kind));
-        let serves_step = self.has_step(|act| matches!(act, Act::Request(..) | Act::Operate(_)));
+        let serves_fault = [FaultKind::Members, FaultKind::Replace]
+            .into_iter()
+            .any(|kind| self.faults.has(kind) && !self.lacks_request_for(kind));
+        let serves_step = self.has_step(Act::is_for_operator);
         let lists_members = self.operator.as_ref().is_some_and(|operator| operator.list.is_some());
         if !serves_fault && !serves_step && !lists_members {
             unused.add("operator", "no fault or step uses it; add members = { every = \"2s\" } to [faults]");
@@ -253,7 +253,7 @@ impl Scenario {
     fn find_guest_facts(&self, unused: &mut UnusedKeys) {
         let mut check_fact = |key: &str, fact: &Fact| {
             if !fact.quantities().all(|quantity| self.programs_report(quantity)) {
-                let known = "facts about programs know roles, terms, elections, commits and printed lines, and with an operator the members";
+                let known = "facts about programs know roles, terms, elections, logs, commits, snapshots, answers and printed lines, and with an operator the members";
                 unused.add(key, &format!("\"{fact}\" needs Raft guests; {known}"));
             }
         };
@@ -281,7 +281,10 @@ impl Scenario {
                 has_log_rule || self.operator_changes_members()
             }
             Quantity::Node(OfNode::Term | OfNode::Role | OfNode::Leader | OfNode::Commit, _) => true,
-            Quantity::Node(..) | Quantity::Entry(..) | Quantity::Answer(_) => false,
+            // A tap or printed facts report these.
+            Quantity::Node(OfNode::Log | OfNode::Applied | OfNode::Installed, _) | Quantity::Entry(..) => true,
+            Quantity::Answer(client) => self.registers_of(client).is_some(),
+            Quantity::Node(..) => false,
             Quantity::Winner(_) | Quantity::Elections | Quantity::Leaderless | Quantity::Lines(_) => true,
         }
     }

@@ -2,12 +2,13 @@
 
 use super::large::Large;
 use crate::fact::Fact;
+use crate::moves::Move;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use crate::{Replacement, Scenario};
 use raftbox_abi::note::ReadMode;
 use raftbox_check::audited_key_kind;
 use raftbox_event::units::Span;
-use raftbox_event::{Alteration, ClientId, Endpoint, MessageName, NodeId};
+use raftbox_event::{Alteration, ClientId, Endpoint, Lever, MessageName, NodeId};
 
 /// The action of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,6 +71,17 @@ pub enum Act {
     Large(Large),
     /// The operator of programs gets a task. It also performs a [`Question::Members`].
     Operate(Task),
+    /// The Raft library of a program gets a lever. A [`Question::Transfer`] and a [`Question::Compact`] are levers too.
+    Pull(Target, Lever),
+    /// A cluster of programs makes a move, when the earlier ones have ended.
+    Move {
+        /// The move.
+        what: &'static Move,
+        /// Its chosen follower. If that server leads, the next voter takes its place.
+        follower: Target,
+        /// The longest time for which it waits for one state.
+        patience: Span,
+    },
 }
 
 /// A task for the operator of programs.
@@ -236,9 +248,6 @@ impl Ask {
 
     /// Checks the key and the values. Keys of the auditor take only operations that it can check.
     fn check(&self, keys: u32) -> Result<(), String> {
-        if let Question::Transfer(_) | Question::Compact | Question::Members { .. } = self.what {
-            return Ok(());
-        }
         let (key, long) = (&self.key, |text: &String| text.len() > TEXT_MAX);
         if key.is_empty() || long(key) {
             return Err(format!("expected a key of 1 to {TEXT_MAX} bytes"));
@@ -310,9 +319,17 @@ impl Act {
             | Self::Disk(node, _)
             | Self::Stall(Syncs::Of(node))
             | Self::Complete(Syncs::Of(node))
-            | Self::Fail(Syncs::Of(node)) => Some(node),
+            | Self::Fail(Syncs::Of(node))
+            | Self::Pull(node, _) => Some(node),
             _ => None,
         }
+    }
+
+    /// Whether the operator performs it, in a cluster of programs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_for_operator(&self) -> bool {
+        matches!(self, Self::Operate(_) | Self::Request(_, Ask { what: Question::Members { .. }, .. }, _))
     }
 
     /// The servers that a task of the operator, or a request for other members, names by their machines.
@@ -342,7 +359,9 @@ impl Act {
                 Some("the operator asks each member until one confirms the change; remove `node` and `answer`")
             }
             Self::Large(_) => Some("only Raft guests take large steps; use crashes and partitions instead"),
-            Self::Request(..) => Some("only Raft guests take these requests; for programs, use the step \"send\""),
+            Self::Request(_, Ask { what: Question::Transfer(_) | Question::Compact, answer: Some(_), .. }, _) => {
+                Some("a lever has no answer; wait for its result, for example with once = \"S2 reports snapshot\"")
+            }
             _ => None,
         }
     }
@@ -353,17 +372,37 @@ impl Act {
         if let Some(why) = self.needs_guests().filter(|_| scenario.has_programs()) {
             return Err(why.into());
         }
+        if scenario.has_programs() {
+            // S1 stands in for the roles, because each cluster has it.
+            return self.with_roles(1, 1).check_names(scenario);
+        }
+
+        match self {
+            Self::Terminate(_) | Self::Kill(_) => Err("only programs get signals; use \"crash\"".into()),
+            Self::Operate(_) => Err("only programs have an operator".into()),
+            Self::Pull(..) => {
+                Err("only programs have levers; a guest takes \"compact\", and its disk can stall".into())
+            }
+            Self::Move { .. } => Err("only programs have moves; guests have large steps".into()),
+            _ if self.has_role() => {
+                Err("only programs have \"follower\", and \"leader\" in a list; name a node such as \"S1\"".into())
+            }
+            _ => self.check_names(scenario),
+        }
+    }
+
+    /// Checks that its nodes, clients and keys exist.
+    fn check_names(&self, scenario: &Scenario) -> Result<(), String> {
         let (nodes, clients) = (scenario.nodes, scenario.client_count());
         let name = |name: &Name| name.check(nodes, clients);
         let target = |target: &Target| match target {
-            Target::Node(node) => name(&Name(Endpoint::Node(*node))),
-            Target::Leader | Target::Crashed => Ok(()),
+            Target::Node(node) if !(target.is_follower() && scenario.has_programs()) => {
+                name(&Name(Endpoint::Node(*node)))
+            }
+            _ => Ok(()),
         };
         let links = |from: &[Name], to: &[Name]| from.iter().chain(to).try_for_each(name);
         match self {
-            Self::Terminate(_) | Self::Kill(_) if !scenario.has_programs() => {
-                Err("only programs get signals; use \"crash\"".into())
-            }
             Self::Crash(node, _)
             | Self::Terminate(node)
             | Self::Kill(node)
@@ -376,7 +415,9 @@ impl Act {
             | Self::Elect(node)
             | Self::Stall(Syncs::Of(node))
             | Self::Complete(Syncs::Of(node))
-            | Self::Fail(Syncs::Of(node)) => target(node),
+            | Self::Fail(Syncs::Of(node))
+            | Self::Pull(node, _)
+            | Self::Move { follower: node, .. } => target(node),
             Self::Disk(node, damage) => {
                 let other = damage.other().unwrap_or(*node);
                 [node, &other].into_iter().try_for_each(target)?;
@@ -402,7 +443,6 @@ impl Act {
             }
             Self::SplitVote(nodes) => nodes.iter().try_for_each(target).and_then(|()| check_candidates(nodes)),
             Self::Expect(fact) => fact.check(nodes, clients),
-            Self::Operate(_) if !scenario.has_programs() => Err("only programs have an operator".into()),
             Self::Operate(task) => task.target().iter().try_for_each(target),
             Self::Large(large) => {
                 let mut last = 1;
@@ -417,7 +457,11 @@ impl Act {
                 let meant = ask.nodes();
                 meant.iter().try_for_each(|id| name(&Name(Endpoint::Node(*id))))?;
                 twice(meant.iter()).map_or(Ok(()), |id| Err(format!("S{id} is named twice")))?;
-                ask.check(scenario.clients.keys)
+                match ask.what {
+                    Question::Transfer(_) | Question::Compact | Question::Members { .. } => Ok(()),
+                    _ if scenario.has_programs() => scenario.access_of(*client, ask).map(drop),
+                    _ => ask.check(scenario.clients.keys),
+                }
             }
         }
     }

@@ -10,12 +10,14 @@ mod request;
 use super::act::{Act, Ask, Damage, Later, Mail, Question, Syncs, Task};
 use super::describe::Words;
 use super::encode::{Pack, Reader};
+use super::roles::LinkEnd;
 use super::{Step, When};
 use crate::fact::Fact;
 use crate::mistake::describe_unknown;
+use crate::moves::Move;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
-use raftbox_event::{Alteration, Endpoint, MessageName};
+use raftbox_event::{Alteration, Endpoint, Lever, MessageName, Work};
 use serde::{Deserialize, Serialize};
 
 /// Defines the keys of a step besides `at`, `after` and `do`.
@@ -76,8 +78,8 @@ macro_rules! keys {
 keys! {
     node: Target,
     effect: CrashPoint,
-    from: Vec<Name>,
-    to: Vec<Name>,
+    from: Vec<LinkEnd>,
+    to: Vec<LinkEnd>,
     groups: Vec<Vec<Name>>,
     with: u32,
     jump: Jump,
@@ -166,13 +168,15 @@ const VERBS: &[Verb] = &[
     Verb("duplicate", &["message"], &["by", "until"], Table::duplicate),
     // One byte of the message changes. Messages of clients have no checksum, so that can violate `linearizability`.
     Verb("alter", &["message", "offset", "xor"], &[], Table::alter),
-    // The node's disk answers no sync until `complete`. With `sync`, it stalls from that sync on.
-    Verb("stall", &[], &["sync", "node"], |it| it.syncs().map(Act::Stall)),
-    // The disk answers its syncs again.
-    Verb("complete", &[], &["sync", "node"], |it| it.syncs().map(Act::Complete)),
+    // The node's disk answers no sync until `complete`. With `sync`, it stalls from that sync on. With `what`, a server
+    // waits instead before `"applying"` entries, or before `"saving"` a snapshot.
+    Verb("stall", &[], &["sync", "node", "what"], |it| it.stall(Act::Stall, Lever::Stall)),
+    // The disk answers its syncs again, or the work `what` goes on.
+    Verb("complete", &[], &["sync", "node", "what"], |it| it.stall(Act::Complete, Lever::Resume)),
     // This sync fails, or the next sync of the node.
     Verb("fail", &[], &["sync", "node"], |it| it.syncs().map(Act::Fail)),
-    // The client sends a request after its previous one. Without `node`, it chooses a node.
+    // The client sends a request after its previous one. Without `node`, it chooses a node. The built-in client of servers
+    // sends it at once, by default to the leader.
     Verb(
         "request",
         &["client", "ask", "key"],
@@ -183,11 +187,11 @@ const VERBS: &[Verb] = &[
     Verb("elect", &["node"], &[], |it| Ok(Act::Elect(it.node()))),
     // The nodes ask for votes at the same time, and none of them wins.
     Verb("split-vote", &["nodes"], &[], |it| Ok(Act::SplitVote(it.nodes.clone().unwrap_or_default()))),
-    // A client, by default C1, asks the leader to hand over to the node.
+    // A client, by default C1, asks the leader to hand over to the node. For servers, a lever does that.
     Verb("transfer", &["node"], &["client", "answer"], Table::transfer),
     // A client, or the operator of programs, asks for these voters and learners, and for the removal of those that are `gone`.
     Verb("members", &[], &["voters", "learners", "gone", "client", "node", "answer"], Table::members),
-    // A client asks the node to take a snapshot.
+    // A client asks the node to take a snapshot. For servers, a lever does that, and trims the log too.
     Verb("compact", &["node"], &["client", "answer"], Table::compact),
     // A saved byte changes. With only `node`, raftbox picks a byte whose damage the node can detect. If `disk.rot`
     // names files, it picks a byte in those instead.
@@ -246,6 +250,11 @@ const VERBS: &[Verb] = &[
     Verb("send", &["request"], &["node"], |it| {
         Ok(Act::Operate(Task::Send(it.request.clone().unwrap_or_default(), it.node)))
     }),
+    // For programs: A lever lets the server take a snapshot. It keeps as much of its log as its own settings say.
+    Verb("snapshot", &["node"], &[], |it| Ok(Act::Pull(it.node(), Lever::Snapshot))),
+    // For programs: The move `what` begins when the earlier ones have ended. It chooses the follower `node`, and waits at
+    // most the time `by` for each state.
+    Verb("move", &["what", "by"], &["node"], Table::sequence),
 ];
 
 /// Checks whether a key is missing or unknown.
@@ -302,7 +311,7 @@ impl Table {
     /// `from` and `to`, which need each other.
     fn both_ends(&self) -> Result<Option<Ends>, String> {
         match (&self.from, &self.to) {
-            (Some(from), Some(to)) => Ok(Some((from.clone(), to.clone()))),
+            (Some(from), Some(to)) => Ok(Some((LinkEnd::names(from), LinkEnd::names(to)))),
             (None, None) => Ok(None),
             _ => Err(format!("the step {:?} takes both \"from\" and \"to\", or neither", self.r#do)),
         }
@@ -320,6 +329,28 @@ impl Table {
 
     fn syncs(&self) -> Result<Syncs, String> {
         self.either("a \"sync\"", "a \"node\"", [self.sync.map(Syncs::One), self.node.map(Syncs::Of)])
+    }
+
+    /// Returns the act on a disk, or with `what` the lever for that work.
+    fn stall(&self, on_disk: fn(Syncs) -> Act, lever: fn(Work) -> Lever) -> Result<Act, String> {
+        let Some(word) = &self.what else { return self.syncs().map(on_disk) };
+        let Some(work) = Work::ALL.into_iter().find(|work| work.word() == word) else {
+            return Err(describe_unknown("work", word, &Work::ALL.map(Work::word)));
+        };
+        match self.syncs()? {
+            Syncs::Of(node) => Ok(Act::Pull(node, lever(work))),
+            Syncs::One(_) => Err(format!("the step {:?} takes a \"what\" only with a \"node\"", self.r#do)),
+        }
+    }
+
+    /// Returns the act of the verb `move`.
+    fn sequence(&self) -> Result<Act, String> {
+        Ok(Act::Move {
+            what: Move::named(self.what.as_deref().unwrap_or_default())?,
+            // A move never chooses the leader, so this means the voter after it.
+            follower: self.node.unwrap_or(Target::Leader),
+            patience: self.by.unwrap_or_default(),
+        })
     }
 
     fn later(&self) -> Result<Later, String> {
@@ -430,6 +461,12 @@ fn verb_of(act: &Act) -> &'static str {
         Act::Operate(Task::Replace(..)) => "replace",
         Act::Operate(Task::Upgrade(..)) => "upgrade",
         Act::Operate(Task::Send(..)) => "send",
+        Act::Pull(_, Lever::Snapshot) => "snapshot",
+        Act::Pull(_, Lever::Compact) => "compact",
+        Act::Pull(_, Lever::Transfer(_)) => "transfer",
+        Act::Pull(_, Lever::Stall(_)) => "stall",
+        Act::Pull(_, Lever::Resume(_)) => "complete",
+        Act::Move { .. } => "move",
         Act::Release(..) => "release",
         Act::Hold(_) => "hold",
         Act::Deliver(_) => "deliver",
@@ -472,6 +509,12 @@ impl Table {
             Act::Disk(node, damage) => self.set_damage(node, damage),
             Act::Large(large) => self.set_large(large),
             Act::Operate(task) => self.set_task(task),
+            Act::Pull(node, lever) => self.set_lever(node, lever),
+            Act::Move { what, follower, patience } => {
+                self.what = Some(what.name.into());
+                self.node = Some(follower).filter(|follower| *follower != Target::Leader);
+                self.by = Some(patience);
+            }
             Act::Expect(that) => self.that = Some(that),
             Act::Hold(messages) => self.set_messages(messages),
             Act::Deliver(one) | Act::Drop(one) => self.message = Some(Message(one)),
@@ -497,6 +540,15 @@ impl Table {
         }
     }
 
+    fn set_lever(&mut self, node: Target, lever: Lever) {
+        self.node = Some(node);
+        match lever {
+            Lever::Snapshot | Lever::Compact => {}
+            Lever::Transfer(successor) => self.node = Some(Target::Node(successor)),
+            Lever::Stall(work) | Lever::Resume(work) => self.what = Some(work.word().into()),
+        }
+    }
+
     fn set_task(&mut self, task: Task) {
         self.node = task.target();
         match task {
@@ -510,7 +562,7 @@ impl Table {
     fn set_messages(&mut self, messages: Mail) {
         match messages {
             Mail::One(one) => self.message = Some(Message(one)),
-            Mail::Links(from, to) => (self.from, self.to) = (Some(from), Some(to)),
+            Mail::Links(from, to) => (self.from, self.to) = (Some(LinkEnd::list(from)), Some(LinkEnd::list(to))),
         }
     }
 
@@ -537,6 +589,10 @@ impl Table {
     pub(super) fn sentence(&self) -> String {
         if self.r#do == "members" {
             return self.membership();
+        }
+        if let ("move", Some(name)) = (self.r#do.as_str(), &self.what) {
+            let follower = self.node.map(|node| format!(" with {node}")).unwrap_or_default();
+            return format!("move {name}{follower}");
         }
         let both_ways = self.from.is_some() && self.from == self.to;
         self.words().into_iter().fold(self.r#do.clone(), |sentence, (key, words)| match key {

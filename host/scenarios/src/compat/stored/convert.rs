@@ -58,7 +58,10 @@ macro_rules! keys {
 /// The keys after release 0.1.3, with one `keys!` for each table. Their order is part of a digest, so a new one goes to
 /// the end.
 fn later_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
-    vec![keys!(scenario: excuses learners operator known), keys!(scenario.faults: walk upgrade unsafe_replace rare)]
+    vec![
+        keys!(scenario: excuses learners operator known),
+        keys!(scenario.faults: walk upgrade unsafe_replace rare lag moves),
+    ]
 }
 
 /// The keys of a program's table after release 0.1.3. A new one goes to the end here too.

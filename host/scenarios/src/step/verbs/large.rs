@@ -5,6 +5,7 @@ use crate::mistake::describe_unknown;
 use crate::names::{Name, Survive, Target};
 use crate::step::act::Act;
 use crate::step::large::{Kept, Large, OldMessage, Request, Talk};
+use crate::step::roles::LinkEnd;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_observe::members::NodeSet;
 
@@ -90,7 +91,8 @@ impl Table {
     }
 
     fn old_message(&self) -> Result<OldMessage, String> {
-        let (from, to) = (single("from", self.from.as_ref())?, single("to", self.to.as_ref())?);
+        let from = single("from", self.from.as_deref().map(LinkEnd::names).as_ref())?;
+        let to = single("to", self.to.as_deref().map(LinkEnd::names).as_ref())?;
         match (self.step, self.nth.unwrap_or(1)) {
             (Some(step @ 1..), nth @ 1..) => Ok(OldMessage { from, to, step, nth }),
             _ => Err("\"step\" and \"nth\" count from 1".into()),
@@ -128,7 +130,9 @@ impl Table {
             Large::Reboot(_, Kept::Named(survive)) => self.survive = Some(survive).filter(|it| *it != Survive::None),
             Large::Reboot(_, Kept::Listed(bits)) => self.keep = Some(Kept::numbers(bits).collect()),
             Large::Redeliver(OldMessage { from, to, step, nth }, _) => {
-                (self.node, self.from, self.to) = (None, names(NodeSet::only(from)), names(NodeSet::only(to)));
+                self.node = None;
+                self.from = names(NodeSet::only(from)).map(LinkEnd::list);
+                self.to = names(NodeSet::only(to)).map(LinkEnd::list);
                 (self.step, self.nth) = (Some(step), Some(nth).filter(|nth| *nth > 1));
             }
             Large::Calm(among) => self.among = names(among),

@@ -1,0 +1,105 @@
+//! *Moves*: short sequences of faults that lead a cluster of programs into one situation.
+//!
+//! A random fault begins and ends at drawn times, so some situations are rare. A move waits for states instead: "cut a
+//! follower off, wait until the leader has a snapshot, heal, wait until the follower has installed it". Correct servers
+//! survive each move. So a move can miss a bug, but it cannot cause one.
+//!
+//! A move is a list of [`Instruction`]s about the servers of its *cast*, which [`Who`] names. The scheduler of
+//! `raftbox-sim` interprets it. The recipes of `--harm` are such lists too.
+//!
+//! | file | content |
+//! |---|---|
+//! | `instruction` | the instructions: actions, and states to wait for |
+//! | `catalog` | the moves of the profile `chaos` |
+
+mod catalog;
+mod instruction;
+
+pub use catalog::{EACH_LEADS, FOLLOWER_LEADS, MOVES};
+pub use instruction::{Action, Instruction, Request, State, Who};
+
+use crate::mistake::describe_unknown;
+use crate::{FaultKind, Scenario};
+use raftbox_event::Lever;
+
+/// A sequence of faults with one aim.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Move {
+    /// Its name in files and reports.
+    pub name: &'static str,
+    /// The situation that it leads to. The account of a failure quotes this.
+    pub sentence: &'static str,
+    /// Whether its damage stays in the data of its follower. [`FOLLOWER_LEADS`] then follows it, to show that data.
+    pub affects_follower: bool,
+    /// Its instructions, in parts that several moves can share.
+    parts: &'static [&'static [Instruction]],
+}
+
+impl Move {
+    /// Returns the move with this name.
+    ///
+    /// # Errors
+    /// If there is none. The message has the names of all moves, or the similar one.
+    pub fn named(name: &str) -> Result<&'static Self, String> {
+        let names = MOVES.map(|known| known.name);
+        MOVES.into_iter().find(|known| known.name == name).ok_or_else(|| describe_unknown("move", name, &names))
+    }
+
+    /// Returns its instructions.
+    pub fn instructions(&self) -> impl Iterator<Item = Instruction> {
+        self.parts.iter().copied().flatten().copied()
+    }
+
+    fn actions(&self) -> impl Iterator<Item = Action> {
+        self.instructions().filter_map(|instruction| match instruction {
+            Instruction::Do(action) => Some(action),
+            Instruction::Await(_) => None,
+        })
+    }
+
+    /// Returns the levers that it pulls. The successor in a transfer is not known yet, and is 0.
+    pub fn levers(&self) -> impl Iterator<Item = Lever> {
+        self.actions().filter_map(|action| match action {
+            Action::Pull(_, lever) => Some(lever),
+            Action::TransferTo(_) => Some(Lever::Transfer(0)),
+            _ => None,
+        })
+    }
+
+    /// Whether a scenario allows all kinds of faults in it, on each server.
+    ///
+    /// A file switches a kind off if its servers need not survive it. A move must not bring that kind back.
+    pub(crate) fn is_allowed_in(&self, scenario: &Scenario) -> bool {
+        let is_allowed = |kind: FaultKind| {
+            !scenario.faults.is_off(kind) && (1..=scenario.nodes).all(|node| !scenario.spares(node, kind))
+        };
+        self.actions().filter_map(Action::fault_kind).all(is_allowed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_guide_has_each_move_with_its_sentence() {
+        for Move { name, sentence, .. } in MOVES {
+            assert!(crate::GUIDE.contains(&format!("| `{name}` | {sentence} |")), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_move_does_not_bring_back_a_fault_that_the_file_has_ruled_out() {
+        let allowed = |keys: &str| {
+            let scenario = Scenario::read("a", &format!("profile = 'chaos'\nprogram.go = '.'\n{keys}"), None).unwrap();
+            Vec::from_iter(MOVES.into_iter().filter(|known| known.is_allowed_in(&scenario)).map(|known| known.name))
+        };
+        assert_eq!(allowed("").len(), MOVES.len());
+
+        let without_crashes = allowed("faults.crash = false");
+        assert!(without_crashes.contains(&"catch-up") && !without_crashes.contains(&"crash-in-apply"));
+        assert_eq!(allowed("program.without = ['crash']"), without_crashes);
+        assert!(!allowed("faults.compact = false").contains(&"catch-up"));
+        assert!(!allowed("faults.transfer = false").contains(&"each-leads"));
+    }
+}

@@ -1,0 +1,248 @@
+//! The moves of the profile `chaos`. The comment on each names the mistake that it exposes.
+
+use super::Action::{
+    CompleteSyncs, Crash, CutOff, DeliverReplies, Heal, HoldClients, HoldReplies, Pull, Restart, Send, StallDisk,
+    TransferTo,
+};
+use super::Instruction::{self, Await, Do};
+use super::Move;
+use super::Request::{Delete, EarlySwap, InsistOnAll, ReadAll, Swap, WriteAll, WriteNext};
+use super::State::{
+    Answers, Appends, Applies, CaughtUp, Commits, DiskIsIdle, Elected, Forwarded, GetsRequest, HasSnapshot, Installs,
+    Leads, LongTime, ReplyIsHeld, RequestEnds, RequestsEnd, Syncs, Waits,
+};
+use super::Who::{Chosen, Followers, Leader, Rest, Successor};
+use crate::step::Survive;
+use raftbox_event::Lever::{Compact, Resume, Snapshot, Stall};
+use raftbox_event::Work::{Applying, Saving};
+
+/// All moves.
+pub const MOVES: [&Move; 10] = [
+    &LATE_REPLIES,
+    &SHORT_REIGN,
+    &LAGGING_LEADER,
+    &LATE_FORWARD,
+    &CATCH_UP,
+    &SLOW_SNAPSHOT,
+    &CRASH_IN_APPLY,
+    &LONELY_START,
+    &FOLLOWER_LEADS,
+    &EACH_LEADS,
+];
+
+/// Each key gets a value, and nothing else changes it.
+const FILL_KEYS: &[Instruction] =
+    &[Do(HoldClients), Do(Send(Leader, WriteAll)), Await(RequestsEnd), Await(CaughtUp(Chosen))];
+
+/// A read without a quorum, or one that counts the replies to earlier heartbeats.
+const LATE_REPLIES: Move = Move {
+    name: "late-replies",
+    sentence: "A leader's disk stalls, it is cut off, and old replies reach it after its successor has committed.",
+    affects_follower: false,
+    parts: &[&[
+        // A leader that waits for a sync does not step down. A slow clock would do that too, but also break a sound lease.
+        Do(HoldClients),
+        Do(StallDisk(Leader)),
+        Do(Send(Leader, WriteNext)),
+        Await(Appends(Leader)),
+        Do(HoldReplies(Followers)),
+        Await(ReplyIsHeld(Followers)),
+        Do(CutOff(Leader)),
+        // From here on, each value of the old leader is stale.
+        Await(Elected),
+        Do(Send(Successor, WriteAll)),
+        Await(Commits(Successor)),
+        Await(RequestsEnd),
+        Do(Send(Leader, ReadAll)),
+        Await(GetsRequest(Leader)),
+        // The first reply keeps it from stepping down when its disk answers. The others seem to confirm the reads.
+        Do(DeliverReplies(Chosen)),
+        Do(CompleteSyncs(Leader)),
+        Await(DiskIsIdle(Leader)),
+        Do(DeliverReplies(Rest)),
+        Await(RequestsEnd),
+    ]],
+};
+
+/// A new leader that answers before it knows what is committed, or that takes a lost leadership for a refusal.
+const SHORT_REIGN: Move = Move {
+    name: "short-reign",
+    sentence: "A new leader gets requests, and is deposed before its first commit.",
+    affects_follower: false,
+    parts: &[&[
+        // The followers do not know yet that the last of these writes is committed.
+        Do(Send(Leader, WriteAll)),
+        Await(RequestsEnd),
+        Do(CutOff(Leader)),
+        Await(Elected),
+        Do(CutOff(Successor)),
+        Do(Send(Successor, ReadAll)),
+        Do(Send(Successor, WriteNext)),
+        Await(Elected),
+        Await(Commits(Successor)),
+        Await(Answers(Successor)),
+    ]],
+};
+
+/// A read that does not wait for the state machine.
+const LAGGING_LEADER: Move = Move {
+    name: "lagging-leader",
+    sentence: "A follower becomes the leader, and gets reads before it has applied the last writes.",
+    affects_follower: false,
+    parts: &[
+        FILL_KEYS,
+        &[
+            Do(Pull(Chosen, Stall(Applying))),
+            Do(Send(Leader, WriteAll)),
+            Await(RequestsEnd),
+            Await(Waits(Chosen)),
+            Do(TransferTo(Chosen)),
+            Await(Leads(Chosen)),
+            Do(Send(Chosen, ReadAll)),
+            Await(RequestsEnd),
+        ],
+    ],
+};
+
+/// A follower that forwards a write again, although the first copy may have had an effect.
+const LATE_FORWARD: Move = Move {
+    name: "late-forward",
+    sentence: "A follower forwards a write, and the leader's reply is late while another client changes that key.",
+    affects_follower: false,
+    parts: &[
+        FILL_KEYS,
+        &[
+            Do(Pull(Leader, Stall(Applying))),
+            Do(Send(Chosen, WriteNext)),
+            Await(Forwarded),
+            // This succeeds only after the first copy, so a second copy brings an old value back.
+            Do(Send(Leader, Swap)),
+            Await(RequestEnds),
+            Do(Pull(Leader, Resume(Applying))),
+            Await(RequestsEnd),
+            Do(Send(Leader, InsistOnAll)),
+            Await(RequestsEnd),
+        ],
+    ],
+};
+
+/// A restore that keeps old data, or a snapshot that lacks some.
+const CATCH_UP: Move = Move {
+    name: "catch-up",
+    sentence: "A follower misses writes and a delete, and catches up by a snapshot.",
+    affects_follower: true,
+    parts: &[
+        FILL_KEYS,
+        &[
+            Do(CutOff(Chosen)),
+            // TCP delivers the first entries after the cut has healed, so the important ones come later.
+            Do(Send(Leader, WriteAll)),
+            Await(RequestsEnd),
+            Do(Send(Leader, WriteAll)),
+            Await(RequestsEnd),
+            Do(Send(Leader, WriteAll)),
+            Await(RequestsEnd),
+            Do(Send(Leader, Delete)),
+            Await(RequestsEnd),
+            Await(CaughtUp(Rest)),
+            // The follower can depose the leader when it returns. So no other server may have its entries either.
+            Do(Pull(Leader, Compact)),
+            Do(Pull(Rest, Compact)),
+            Await(HasSnapshot(Leader)),
+            Await(HasSnapshot(Rest)),
+            Do(Heal),
+            Await(Installs(Chosen)),
+        ],
+    ],
+};
+
+/// A snapshot that reads the live data, and so has later entries than its index says.
+const SLOW_SNAPSHOT: Move = Move {
+    name: "slow-snapshot",
+    sentence: "A follower applies writes while it saves a snapshot, and then restarts from that snapshot.",
+    affects_follower: true,
+    parts: &[
+        FILL_KEYS,
+        &[
+            Do(Pull(Chosen, Stall(Saving))),
+            Do(Pull(Chosen, Snapshot)),
+            Await(Waits(Chosen)),
+            Do(Send(Leader, EarlySwap)),
+            Await(RequestsEnd),
+            Do(Send(Leader, Swap)),
+            Await(RequestsEnd),
+            Await(CaughtUp(Chosen)),
+            Do(Pull(Chosen, Resume(Saving))),
+            Await(HasSnapshot(Chosen)),
+            Do(Crash(Chosen)),
+            Do(Restart(Chosen, None)),
+            Await(CaughtUp(Chosen)),
+        ],
+    ],
+};
+
+const BEGIN_APPLYING: &[Instruction] = &[Do(Send(Leader, WriteNext)), Await(Applies(Chosen))];
+/// The writes so far survive, and the later ones never happen.
+const INTERRUPT: &[Instruction] =
+    &[Do(Crash(Chosen)), Do(Restart(Chosen, Some(Survive::All))), Await(RequestsEnd), Await(CaughtUp(Chosen))];
+
+/// A state machine on disk that saves its index and its data apart.
+const CRASH_IN_APPLY: Move = Move {
+    name: "crash-in-apply",
+    sentence: "A follower loses power while it applies an entry: at its first, its second and its third sync.",
+    affects_follower: true,
+    parts: &[
+        FILL_KEYS,
+        BEGIN_APPLYING,
+        INTERRUPT,
+        BEGIN_APPLYING,
+        &[Await(Syncs(Chosen, 1))],
+        INTERRUPT,
+        BEGIN_APPLYING,
+        &[Await(Syncs(Chosen, 2))],
+        INTERRUPT,
+    ],
+};
+
+/// A server that gives up on its peers, and founds a cluster of its own or answers from its old data.
+const LONELY_START: Move = Move {
+    name: "lonely-start",
+    sentence: "A follower restarts, finds no other server for a long time, and then gets requests.",
+    affects_follower: false,
+    parts: &[&[
+        Do(Crash(Chosen)),
+        Do(CutOff(Chosen)),
+        Do(Restart(Chosen, None)),
+        Await(LongTime),
+        Do(Send(Chosen, ReadAll)),
+        Do(Send(Chosen, WriteNext)),
+        Await(RequestsEnd),
+    ]],
+};
+
+/// Clients see only the data of leaders, unless followers answer reads.
+const LEAD_AND_ANSWER: &[Instruction] = &[
+    Do(HoldClients),
+    Await(CaughtUp(Chosen)),
+    Do(TransferTo(Chosen)),
+    Await(Leads(Chosen)),
+    Do(Send(Chosen, InsistOnAll)),
+    Await(Answers(Chosen)),
+    Await(RequestsEnd),
+];
+
+/// It shows the data that another move has damaged.
+pub const FOLLOWER_LEADS: Move = Move {
+    name: "follower-leads",
+    sentence: "A follower becomes the leader, and answers for all keys.",
+    affects_follower: false,
+    parts: &[LEAD_AND_ANSWER],
+};
+
+/// It shows the data that any fault has damaged. It runs once for each voter, when the fault window has ended.
+pub const EACH_LEADS: Move = Move {
+    name: "each-leads",
+    sentence: "After the faults, each voter leads in turn, and answers for all keys.",
+    affects_follower: false,
+    parts: &[LEAD_AND_ANSWER],
+};
