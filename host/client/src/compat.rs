@@ -45,6 +45,8 @@ pub struct Quirks {
     // Until release 0.1.5.
     /// The HTTP status 410 of a read is a rejection, not a missing key.
     pub(crate) gone_is_rejection: bool,
+    /// The client sends no compare-and-sets whose repetition shows.
+    pub(crate) no_traps: bool,
 }
 
 impl Quirks {
@@ -73,6 +75,7 @@ impl Quirks {
             unexplained_refusals: before_0_1_5,
 
             gone_is_rejection: before_0_1_6,
+            no_traps: before_0_1_6,
         }
     }
 }

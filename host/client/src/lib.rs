@@ -20,6 +20,7 @@
 //! | `config`, `plan` | the settings from the user's cluster file, and the facts about the run |
 //! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
 //! | `worker`, `readers` | the connections that send them, and those that read at one server each |
+//! | `orders`, `traps` | operations that steps ask for, and those whose repetition shows |
 //! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
 //! | `operation` | operations and the meanings of replies, in any protocol |
 //! | `dialect` | the user's additions to a protocol |
@@ -41,6 +42,7 @@ mod http;
 mod lock;
 mod operation;
 mod operator;
+mod orders;
 mod plan;
 mod protocol;
 mod readers;
@@ -49,6 +51,7 @@ mod reply_heuristics;
 mod rpc;
 #[cfg(test)]
 mod tests;
+mod traps;
 mod worker;
 mod workload;
 
@@ -155,6 +158,8 @@ struct Client<'a> {
 
     /// The number of workers, including the readers.
     worker_count: u64,
+    /// The number of orders so far. Each has had a worker of its own.
+    order_count: u64,
     delete_attempts_left: u32,
     /// A stack of the reads that precede the final operations. It is empty unless the user allows stale reads.
     audit_reads: Vec<AuditRead>,
@@ -191,6 +196,7 @@ impl<'a> Client<'a> {
             background: BackgroundRequests::new(&config, &plan, seed, process.now()),
             etcd: if checks_etcd { Some(Etcd::new(&config, &plan, seed)) } else { None },
             worker_count: 0,
+            order_count: 0,
             delete_attempts_left: if config.tries_default_delete() { DELETE_ATTEMPTS_MAX } else { 0 },
             audit_reads,
             last_request_id: plan.first_number(),
@@ -215,7 +221,10 @@ impl<'a> Client<'a> {
         let mut idle_since = None;
 
         loop {
+            self.take_orders(&mut workers)?;
             self.advance_workers(&mut workers)?;
+            workers.retain(|worker| !worker.is_finished());
+
             let now = self.process.now();
             if self.workload.is_done() || (!self.has_workers() && self.is_healed()) {
                 // An operation that is under way is left without a result.
@@ -284,9 +293,11 @@ impl<'a> Client<'a> {
         Ok(())
     }
 
-    /// Whether the final operations can begin. They wait for the operator's last change, for up to 1/4 of `settle`.
+    /// Whether the final operations can begin. They wait for the operator's last change and for the last move, for up
+    /// to 1/4 of `settle`.
     fn is_healed(&self) -> bool {
-        let delay = if self.plan.roster.is_busy { self.plan.settle / 4 } else { Nanos::ZERO };
+        let roster = &self.plan.roster;
+        let delay = if roster.is_busy || roster.holds_clients { self.plan.settle / 4 } else { Nanos::ZERO };
         self.process.now() >= START + self.plan.heals_after + delay
     }
 
@@ -328,6 +339,7 @@ impl<'a> Client<'a> {
         if let Some(roster) = self.process.roster() {
             self.background.forget_replaced_servers(&self.plan, roster);
             self.plan.roster = *roster;
+            self.workload.hold(roster.holds_clients);
         }
 
         let seed = self.process.seed();

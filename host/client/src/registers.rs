@@ -14,6 +14,7 @@
 //! cases: see `config_error` and `inconclusive_reason`.
 
 use crate::operation::{Action, Operation, Reply, excerpt};
+use crate::traps::Traps;
 use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
 use crate::{Config, reply_heuristics};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
@@ -122,6 +123,9 @@ pub(crate) struct Registers {
     has_cas: bool,
     has_delete: bool,
     has_rushes: bool,
+    /// Whether it chooses only reads.
+    is_held: bool,
+    traps: Option<Traps>,
     /// False only in saved runs of old releases, which check less.
     is_strict: bool,
     /// The most bytes that follow the number in a value.
@@ -161,6 +165,7 @@ pub(crate) struct Registers {
 impl Registers {
     /// Creates a workload whose values follow `last_number`.
     pub(crate) fn new(config: &Config, seed: u64, last_number: u64) -> Self {
+        let has_traps = config.protocol.has_cas() && !config.dialect.quirks.no_traps;
         Self {
             rng: RandomStream::new(seed, Purpose::Program),
             key_count: config.keys,
@@ -168,6 +173,8 @@ impl Registers {
             has_cas: config.protocol.has_cas(),
             has_delete: config.dialect.delete.as_ref().is_some_and(|request| !request.is_empty()),
             has_rushes: false,
+            is_held: false,
+            traps: if has_traps { Traps::draw(seed, config.keys) } else { None },
             is_strict: config.dialect.is_strict(),
             padding_max: config.padding,
 
@@ -209,7 +216,15 @@ impl Registers {
         let is_burst = self.burst_operations_left > 0;
         self.burst_operations_left = self.burst_operations_left.saturating_sub(1);
         let key = if is_burst { self.burst_key } else { self.random_key() };
-        Operation { key, action: self.random_action(key, is_burst) }
+        if self.is_held {
+            return Operation { key, action: Action::Read };
+        }
+
+        let mut operation = Operation { key, action: self.random_action(key, is_burst) };
+        if let Some(traps) = &mut self.traps {
+            operation.action = traps.replace(operation, self.known_values[key as usize].newest, &mut self.last_number);
+        }
+        operation
     }
 
     fn random_action(&mut self, key: u32, is_burst: bool) -> Action {
@@ -485,7 +500,7 @@ impl Generator for Registers {
         if has_failed {
             self.burst_operations_left = 0;
         }
-        if is_healed {
+        if is_healed || self.is_held {
             return Pause { duration: self.rng.duration_within(PAUSE), starts_burst: false };
         }
 
@@ -509,6 +524,23 @@ impl Generator for Registers {
         self.has_delete = true;
     }
 
+    fn hold(&mut self, is_held: bool) {
+        self.is_held = is_held;
+        if is_held {
+            self.rush_successes_left = 0;
+        }
+    }
+
+    fn can_send(&self, operation: Operation) -> bool {
+        let has_request = match operation.action {
+            Action::Read | Action::Write(_) => true,
+            Action::Cas(..) => self.has_cas,
+            Action::Delete => self.has_delete,
+            Action::Acquire(_) => false,
+        };
+        has_request && operation.key < self.key_count
+    }
+
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
         if self.is_probing() {
             return (Operation { key: self.probe_key(), action: Action::Read }, None);
@@ -524,6 +556,9 @@ impl Generator for Registers {
 
     fn complete(&mut self, operation: Operation, final_step: Option<u32>, reply: &Reply, text: &str) -> Outcome {
         self.tally_mut(operation.action).last_reply = Some(text.to_owned());
+        if let Some(traps) = &mut self.traps {
+            traps.complete(operation);
+        }
         if let Action::Write(_) = operation.action {
             let failures = &mut self.failed_writes[operation.key as usize];
             *failures = if *reply == Reply::Done { 0 } else { *failures + 1 };

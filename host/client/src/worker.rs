@@ -2,6 +2,7 @@
 
 use crate::dialect::Envelope;
 use crate::operation::{Action, Operation, Reply};
+use crate::orders::OpenOrder;
 use crate::readers::Contact;
 use crate::workload::Completion;
 use crate::{Client, Config, Etcd, REPLY_BYTES_MAX, describe_errno, report};
@@ -36,6 +37,10 @@ pub(crate) enum Task {
     TryDelete,
     /// It is one of the [readers](super::readers).
     Reader(Contact),
+    /// It sends an [order](super::orders) to its server.
+    Order(OpenOrder),
+    /// Its order has ended.
+    Finished,
 }
 
 /// A worker has one connection, and one operation at a time.
@@ -55,6 +60,10 @@ pub(crate) struct Worker {
 impl Worker {
     pub(crate) fn new(process: u64, server: usize, task: Task) -> Self {
         Self { process, server, idle: None, stage: Stage::Pausing, until: Nanos::ZERO, task }
+    }
+
+    pub(crate) fn is_finished(&self) -> bool {
+        self.task == Task::Finished
     }
 
     fn is_resting_reader(&self) -> bool {
@@ -98,6 +107,7 @@ impl Client<'_> {
             Err(SyscallError::Failed(errno)) => (Reply::Unknown, describe_errno(errno).into(), Contact::None),
             Err(stop) => return Err(stop),
         };
+        let was_sent = matches!(worker.stage, Stage::Asking(..));
         match std::mem::replace(&mut worker.stage, Stage::Pausing) {
             Stage::Pausing => {}
             Stage::Connecting(socket) => worker.idle = Some(socket),
@@ -105,6 +115,13 @@ impl Client<'_> {
                 worker.idle = Some(socket);
                 self.complete(worker, &request, &reply, &text)?;
             }
+        }
+        if let Task::Order(open) = worker.task {
+            self.disconnect(worker);
+            let (task, pause) = self.end_attempt(open, &reply, was_sent)?;
+            worker.task = task;
+            worker.until = now + pause;
+            return Ok(false);
         }
         if let Task::Reader(_) = worker.task {
             if contact == Contact::None {
@@ -132,7 +149,9 @@ impl Client<'_> {
                 return report(self.process, &ClientLine::Request { name, succeeds, server, reply });
             }
             // Followers may refuse all reads, so this says nothing about the cluster file.
-            Task::Reader(_) if !matches!(reply, Reply::Value(_)) => {
+            Task::Reader(_) | Task::Order(_)
+                if operation.action == Action::Read && !matches!(reply, Reply::Value(_)) =>
+            {
                 return self.print(worker, "fail", operation, &Value::Null, Some(text));
             }
             _ => {}
@@ -226,6 +245,11 @@ impl Client<'_> {
                         Task::Workload => self.workload.next(self.is_healed() && self.audit_reads.is_empty()),
                         Task::Audit(key) => (Operation { key, action: Action::Read }, None),
                         Task::TryDelete => (Operation { key: self.config.keys, action: Action::Delete }, None),
+                        Task::Order(open) => {
+                            worker.until = now.saturating_add(open.timeout(timeout));
+                            (open.operation(), None)
+                        }
+                        Task::Finished => unreachable!("the client drops such a worker"),
                         Task::Reader(last) => {
                             worker.until = now.saturating_add(timeout);
                             (self.readers.next(last), None)

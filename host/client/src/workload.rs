@@ -66,6 +66,14 @@ pub(crate) trait Generator: Send {
     /// Lets the workload delete keys, because a server has accepted the default request for that.
     fn allow_deletes(&mut self) {}
 
+    /// Sets whether it chooses only reads, because a *move* of the scheduler decides the changes.
+    fn hold(&mut self, _is_held: bool) {}
+
+    /// Whether the servers have a request for an operation that a step asks for.
+    fn can_send(&self, _operation: Operation) -> bool {
+        false
+    }
+
     /// Adjusts the pause of a *reader*, which is a worker that only reads, after a successful read.
     fn reader_pause(&self, usual: Nanos) -> Nanos {
         usual
