@@ -14,7 +14,7 @@ use crate::compat::Version;
 use crate::ending::Ending;
 use crate::net::tcp::Address;
 use crate::process::{Ended, Execution, Process};
-use raftbox_event::NodeId;
+use raftbox_event::{NodeId, Order};
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::ProgramBoot;
 use std::pin::Pin;
@@ -74,6 +74,11 @@ impl NativeProcess {
     /// Returns the current membership of the servers.
     pub fn roster(&self) -> Option<&Roster> {
         self.0.kernel.machine.as_ref()?.roster()
+    }
+
+    /// Returns the operations that steps have asked for since the last call.
+    pub fn take_orders(&mut self) -> Vec<Order> {
+        self.0.kernel.machine.as_mut().map(|machine| machine.take_orders()).unwrap_or_default()
     }
 
     /// Writes to the standard output.

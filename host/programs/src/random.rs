@@ -44,6 +44,8 @@ pub enum Purpose {
     Readers = 16,
     /// The variations: legal but rare behaviour, such as a reused port.
     Unusual = 17,
+    /// The built-in client's operations whose repetition shows.
+    Traps = 18,
 }
 
 /// A stream of random numbers.

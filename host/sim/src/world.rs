@@ -27,10 +27,12 @@
 //! | [`in_flight`] | messages that were sent and not yet delivered |
 //! | [`injector`] | faults within a turn |
 //! | `program` | serves users' programs during their turns |
+//! | `inbox` | the levers and orders that wait for such a program |
 //! | `metadata` | the times, holes and damage of those programs' files |
 
 pub mod disk;
 pub mod in_flight;
+mod inbox;
 pub mod injector;
 #[cfg(any(test, feature = "wasmtime"))]
 pub mod metadata;
@@ -47,7 +49,7 @@ use raftbox_abi::client::Attempt;
 use raftbox_event::clock::Clock;
 use raftbox_event::{
     Alteration, Cause, ClientId, DiskFault, Effect, Encoder, Endpoint, Input, MessageName, Micros, Moot, NodeId,
-    Operation, Signal, Survivor,
+    Operation, Order, Signal, Survivor,
 };
 pub use raftbox_scenario::setup::{Boots, Setup};
 use std::rc::Rc;
@@ -345,6 +347,7 @@ impl<E: Engine<Turn>> World<E> {
             Input::Wake { node, boot, alarm } => self.wake(node, boot, alarm),
             Input::Synced { node, boot, sync, status } => self.complete_sync(node, boot, sync, status),
             Input::Signal { node, signal } => self.signal(node, signal),
+            Input::Operate { node, operation: Operation::Orders(order) } => self.give_order(node, order),
             _ => Ok(self.apply_without_turn(cause)),
         }
     }
@@ -501,6 +504,21 @@ impl<E: Engine<Turn>> World<E> {
         }
     }
 
+    /// Gives an order to the built-in client, and wakes it before its alarm.
+    #[cold]
+    fn give_order(&mut self, node: NodeId, order: Order) -> Result<Applied, Abort> {
+        let index = match self.require_up(node) {
+            Ok(index) => index,
+            Err(reason) => return Ok(Err(reason)),
+        };
+
+        self.context(index).inbox.orders.push(order);
+        if self.slots[index].state == State::Up {
+            self.run_turn(index, Call::Wake)?;
+        }
+        Ok(Ok(()))
+    }
+
     /// Gives a node its turn: calls its guest once, and records the effects.
     fn run_turn(&mut self, index: usize, call: Call<'_>) -> Result<(), Abort> {
         let slot = &mut self.slots[index];
@@ -581,6 +599,10 @@ impl<E: Engine<Turn>> World<E> {
                 self.context(index).steady.set(now, 0, ppm);
             }
             Input::Disk { node, fault } => self.apply_disk_fault(node, fault)?,
+            Input::Operate { node, operation: Operation::Pulls(lever, successor_id) } => {
+                let index = self.require_up(node)?;
+                self.context(index).inbox.add_lever(lever, successor_id);
+            }
             // The operator of programs prepares its next command, or records a change of the servers.
             Input::Operate { operation: Operation::Runs(args), .. } => args.clone_into(&mut self.turn().operator_args),
             Input::Operate { node, operation } => {

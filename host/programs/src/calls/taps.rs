@@ -1,8 +1,10 @@
-//! The functions by which the tap of a Raft library reports [facts](raftbox_observe::facts).
+//! The functions by which the tap of a Raft library reports [facts](raftbox_observe::facts), and learns of
+//! [levers](raftbox_event::Lever). A test has no machine, and so no levers.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process};
 use crate::memory::GuestPtr;
 use crate::process::Process;
+use raftbox_event::Work;
 use wasmtime::Linker;
 
 /// Defines the functions. They take no virtual time, and no fault is injected during them.
@@ -27,5 +29,37 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "tap_reads", |mut caller: Caller<'_>, begins: u32| {
         caller.data_mut().kernel.interrupter.is_muted = begins != 0;
     })?;
+
+    linker.func_wrap(RAFTBOX, "lever", lever)?;
+    linker.func_wrap(RAFTBOX, "lever_performed", |mut caller: Caller<'_>, number: u32| {
+        if let Some(machine) = &mut caller.data_mut().kernel.machine {
+            machine.note_lever(number as usize);
+        }
+    })?;
+    linker.func_wrap(RAFTBOX, "lever_stalls", |mut caller: Caller<'_>, work_index: u32| {
+        let machine = caller.data_mut().kernel.machine.as_mut();
+        let work = Work::ALL.get(work_index as usize);
+        u32::from(machine.zip(work).is_some_and(|(machine, work)| machine.must_wait(*work)))
+    })?;
     Ok(())
+}
+
+/// Writes the lever with this number to a buffer, and returns its length. Returns 0 if nobody has pulled it yet.
+///
+/// The first byte is its kind, as in [`raftbox_event::Lever::encode`]. For a transfer, the library's ID of the successor follows.
+fn lever(mut caller: Caller<'_>, number: u32, buf_ptr: u32, buf_len: u32) -> u32 {
+    let (mut memory, process) = memory_and_process(&mut caller);
+    let Some(machine) = &mut process.kernel.machine else { return 0 };
+    let Some((lever, successor_id)) = machine.lever(number as usize) else { return 0 };
+
+    let [kind, _] = lever.encode();
+    let mut bytes = [&[kind], successor_id.as_bytes()].concat();
+    // A part of an ID could name another server, so an ID that does not fit is left out.
+    if bytes.len() > buf_len as usize {
+        bytes.truncate(1);
+    }
+    match memory.write(GuestPtr::new(buf_ptr), &bytes) {
+        Ok(()) => u32::try_from(bytes.len()).expect("the bytes fit the buffer"),
+        Err(_) => 0,
+    }
 }

@@ -24,7 +24,7 @@ use crate::kernel::machine::{DiskSpace, HostsChange, Machine};
 use crate::nanos::Nanos;
 use crate::net::tcp::{self, Ip};
 use crate::net::{Network, Stack};
-use raftbox_event::{Connection, Micros, NodeId, Signal};
+use raftbox_event::{Connection, Lever, Micros, NodeId, Order, Signal, Work};
 use raftbox_observe::facts;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::DiskRules;
@@ -424,6 +424,22 @@ impl Machine for SimulatedMachine {
 
     fn failpoint_fires(&mut self, site: u32) -> bool {
         self.turn().failpoint_fires(site)
+    }
+
+    fn lever(&mut self, number: usize) -> Option<(Lever, &str)> {
+        self.turn().lever(number)
+    }
+
+    fn note_lever(&mut self, number: usize) {
+        self.turn().note_lever(number);
+    }
+
+    fn must_wait(&mut self, work: Work) -> bool {
+        self.turn().must_wait(work)
+    }
+
+    fn take_orders(&mut self) -> Vec<Order> {
+        self.turn().take_orders()
     }
 
     fn take_signal(&mut self) -> Option<Signal> {

@@ -17,7 +17,7 @@ use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::nanos::Nanos;
 use crate::net::Network;
-use raftbox_event::Signal;
+use raftbox_event::{Lever, Order, Signal, Work};
 use raftbox_observe::roster::Roster;
 use std::any::Any;
 use std::ops::Range;
@@ -163,6 +163,24 @@ pub(crate) trait Machine: Any + Send {
     /// Decides whether a failpoint fires now. That is a line which the program has marked for faults, with gofail.
     fn failpoint_fires(&mut self, _site: u32) -> bool {
         false
+    }
+
+    /// Returns the lever with this number in this boot, from 0. A transfer has the library's ID of the successor.
+    fn lever(&mut self, _number: usize) -> Option<(Lever, &str)> {
+        None
+    }
+
+    /// Records that the program has performed the lever with this number.
+    fn note_lever(&mut self, _number: usize) {}
+
+    /// Whether a lever lets this work wait now.
+    fn must_wait(&mut self, _work: Work) -> bool {
+        false
+    }
+
+    /// Returns the orders for the built-in client that have arrived since the last call.
+    fn take_orders(&mut self) -> Vec<Order> {
+        Vec::new()
     }
 
     /// Returns the signal that has arrived since the last call.

@@ -17,8 +17,8 @@ use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, NAMES_FILE, SyncScope, SyncedBytes,
-    is_client, is_server,
+    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, Lever, NAMES_FILE, Order, SyncScope,
+    SyncedBytes, Work, is_client, is_server,
 };
 use raftbox_observe::roster::Roster;
 
@@ -230,6 +230,34 @@ impl Turn {
     pub fn note_fact(&mut self, text: &[u8]) {
         let node = self.node();
         self.step.effect(&Effect::Note { node, kind: raftbox_observe::facts::NOTE, body: text });
+    }
+
+    /// Returns the lever with this number in this boot, from 0. A transfer has the library's ID of the successor.
+    pub fn lever(&mut self, number: usize) -> Option<(Lever, &str)> {
+        let pulled = self.context().inbox.levers.get(number)?;
+        Some((pulled.lever, &pulled.successor_id))
+    }
+
+    /// Records as a note that the program has performed the lever with this number, unless a note says so already.
+    pub fn note_lever(&mut self, number: usize) {
+        let node = self.node();
+        let Some(pulled) = self.context().inbox.levers.get_mut(number) else { return };
+        if !std::mem::replace(&mut pulled.is_performed, true) {
+            let encoded = pulled.lever.encode();
+            self.step.effect(&Lever::note(node, &encoded));
+        }
+    }
+
+    /// Whether a lever lets some work wait now. The program asks right before that work, so the lever has an effect.
+    pub fn must_wait(&mut self, work: Work) -> bool {
+        let Some(number) = self.context().inbox.stalling_lever(work) else { return false };
+        self.note_lever(number);
+        true
+    }
+
+    /// Returns the orders that have arrived since the last call.
+    pub fn take_orders(&mut self) -> Vec<Order> {
+        std::mem::take(&mut self.context().inbox.orders)
     }
 
     /// Returns the seed for the remaining choices of the program, if the run has got another one since the last call.

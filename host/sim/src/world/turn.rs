@@ -19,6 +19,7 @@
 use crate::engine::{Host, PANIC, Stop};
 use crate::world::disk::Disk;
 use crate::world::in_flight::InFlight;
+use crate::world::inbox::Inbox;
 use crate::world::injector::{Injector, Site};
 use raftbox_abi::boundary::{
     FILE_BYTES_MAX, FILE_MAX, NOTE_BYTES_MAX, TRANSFER_BYTES_MAX, TURN_BYTES_MAX, TURN_EFFECTS_MAX, status,
@@ -71,6 +72,8 @@ pub struct NodeContext {
     events_in_second: u32,
     /// For a program: whether `stream` has changed, and the program does not know it yet.
     pub(super) is_reseeded: bool,
+    /// For a program: the levers and orders of this boot.
+    pub(super) inbox: Inbox,
 }
 
 impl NodeContext {
@@ -91,6 +94,7 @@ impl NodeContext {
             counted_second: 0,
             events_in_second: 0,
             is_reseeded: false,
+            inbox: Inbox::default(),
         }
     }
 
@@ -122,13 +126,14 @@ impl NodeContext {
         )
     }
 
-    /// Starts the next boot. Resets the random stream, the call counter, the alarms and `has_exited`.
+    /// Starts the next boot. Resets the random stream, the call counter, the alarms, `has_exited` and the inbox.
     pub fn start(&mut self, seed: u64) {
         self.boot += 1;
         self.calls = 0;
         self.alarms = 0;
         self.alarm_set = false;
         self.has_exited = false;
+        self.inbox = Inbox::default();
 
         // Each boot has its own stream. `is_reseeded` reports only a change within a boot.
         self.reseed(seed);
