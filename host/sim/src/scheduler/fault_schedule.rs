@@ -25,11 +25,13 @@
 //! | `requests` | for guests: leadership transfers, membership changes and snapshots |
 //! | `aimed` | for programs: faults that aim at the leader, at a majority or at a moment |
 //! | `changes` | for programs: the tasks of the operator |
+//! | `levers` | for programs: the actions of their Raft libraries, and moves |
 
 mod aimed;
 mod bursts;
 mod changes;
 mod disks;
+mod levers;
 mod links;
 mod nodes;
 mod requests;
@@ -81,6 +83,8 @@ fn draw_schedule(scenario: &Scenario, seed: u64, damage_seed: u64) -> Schedule<'
         schedule.draw_signals();
         schedule.draw_aimed_faults();
         schedule.draw_operator_tasks();
+        schedule.draw_levers();
+        schedule.draw_moves();
     }
     schedule
 }

@@ -361,6 +361,11 @@ impl Messages {
         self.overrides.postponed_steps()
     }
 
+    /// Whether a message waits at the end of a held link.
+    pub(super) fn is_held(&self, name: MessageName) -> bool {
+        self.overrides.waits_on_link(name)
+    }
+
     /// Whether a held link has ever kept a message.
     pub(super) fn has_held(&self) -> bool {
         self.overrides.has_held()

@@ -9,9 +9,15 @@
 //! | `failpoints` | switches the programs' failpoints on and off, and kills servers there |
 //! | `replicas` | finds the servers that have not caught up |
 //! | `operator` | the simulated administrator, which changes, replaces and upgrades servers |
+//! | `direction` | passes steps to the next three, which share the state of the servers |
+//! | `levers`, `orders`, `move_queue` | the actions of Raft libraries, requests at chosen servers, and moves |
 
+mod direction;
 mod failpoints;
+mod levers;
+mod move_queue;
 mod operator;
+mod orders;
 mod replicas;
 mod starts;
 
@@ -21,6 +27,7 @@ use super::rot_files::RotFiles;
 use super::script::{Script, StepId, StepResult, Targets};
 use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
+pub(super) use direction::Direction;
 use failpoints::Failpoints;
 use operator::{Assignment, Context, Operator};
 use raftbox_event::{Micros, NodeId};
@@ -50,12 +57,13 @@ pub(super) struct Programs {
     replicas: Option<Box<Replicas>>,
     rot_files: Option<Box<RotFiles>>,
     operator: Option<Box<Operator>>,
+    direction: Option<Box<Direction>>,
     /// Whether the fault window has ended.
     is_healed: bool,
 }
 
 impl Programs {
-    pub(super) fn new(scenario: &Scenario, seed: u64, quirks: Quirks) -> Self {
+    pub(super) fn new(scenario: &Scenario, seed: u64, script: &Script, quirks: Quirks) -> Self {
         if !are_run_in(scenario) {
             return Self::default();
         }
@@ -65,6 +73,7 @@ impl Programs {
             replicas: Replicas::new(scenario),
             rot_files: RotFiles::new(scenario),
             operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
+            direction: Direction::new(scenario, script),
             is_healed: false,
         }
     }
@@ -86,7 +95,7 @@ impl Programs {
         &mut self,
         observed: &Observed<'_>,
         targets: Targets,
-        script: &Script,
+        script: &mut Script,
         timeline: &mut Timeline,
     ) {
         if !CAN_RUN {
@@ -107,6 +116,9 @@ impl Programs {
         }
         if let Some(operator) = &mut self.operator {
             operator.observe(observed, timeline);
+        }
+        if let Some(direction) = &mut self.direction {
+            direction.observe(observed, script);
         }
     }
 
@@ -213,19 +225,36 @@ impl Programs {
         }
     }
 
-    /// Drops the operator's tasks that have not begun.
-    pub(super) fn drop_operator_tasks(&mut self, script: &mut Script, timeline: &mut Timeline) {
-        if let Some(operator) = self.operator_mut() {
-            operator.drop_pending_tasks(script, timeline);
-        }
+    // Levers, orders and moves.
+
+    #[inline]
+    pub(super) fn has_direction(&self) -> bool {
+        CAN_RUN && self.direction.is_some()
+    }
+
+    pub(super) fn direction_mut(&mut self) -> Option<&mut Direction> {
+        if CAN_RUN { self.direction.as_deref_mut() } else { None }
     }
 
     // The end.
+
+    /// Drops the operator's tasks that have not begun, and reports the requests that have no answer.
+    pub(super) fn end_run(&mut self, script: &mut Script, timeline: &mut Timeline) {
+        if let Some(operator) = self.operator_mut() {
+            operator.drop_pending_tasks(script, timeline);
+        }
+        if let Some(direction) = self.direction_mut() {
+            direction.end_run(script);
+        }
+    }
 
     pub(super) fn end_fault_window(&mut self, script: &mut Script, timeline: &mut Timeline) {
         self.is_healed = true;
         if let Some(operator) = self.operator_mut() {
             operator.end_fault_window(script, timeline);
+        }
+        if let Some(direction) = self.direction_mut() {
+            direction.end_fault_window(script, timeline);
         }
     }
 

@@ -62,7 +62,7 @@ impl Scheduler {
         if !self.is_healed {
             self.script.update_facts(observed, targets);
         }
-        self.programs.observe(observed, targets, &self.script, &mut self.timeline);
+        self.programs.observe(observed, targets, &mut self.script, &mut self.timeline);
 
         if !self.programs.awaits_setup() && self.script.begin_faults_if_ready(observed.at, &mut self.timeline) {
             self.programs.announce_faults(&mut self.timeline);

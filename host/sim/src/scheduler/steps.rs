@@ -9,12 +9,15 @@
 //! it.
 
 use super::large_steps::{Context, Directive};
+use super::programs::Direction;
 use super::script::{Origin, Position, StepId, StepResult, Targets, require};
 use super::{Scheduler, links};
 use raftbox_event::crash_point::CrashPoint;
 use raftbox_event::{Endpoint, MessageName, NodeId, Signal};
 use raftbox_observe::members::NodeSet;
+use raftbox_scenario::fact::Facts;
 use raftbox_scenario::step::{Act, Mail, Survive, Target};
+use std::borrow::Cow;
 use std::collections::VecDeque;
 
 impl Scheduler {
@@ -38,7 +41,7 @@ impl Scheduler {
             }
         }
 
-        let result = self.check_leader_is_known(&act).and_then(|()| self.dispatch(step, &act));
+        let result = self.resolve_roles(&act).and_then(|act| self.dispatch(step, &act));
         // A large step has its result only when it ends.
         if !matches!(act, Act::Large(_)) {
             self.record_result(step, result);
@@ -73,7 +76,7 @@ impl Scheduler {
             return Ok(());
         }
 
-        let targets = self.targets();
+        let targets = Targets { follower: self.follower(), ..self.targets() };
         let node = |target: &Target| targets.resolve(*target);
         let Self { timeline, script, nodes, messages, disks, workload, elections, large_steps, programs, .. } = self;
         let network = messages.network();
@@ -125,7 +128,11 @@ impl Scheduler {
             Act::Complete(syncs) => disks.complete(*syncs, step, targets, nodes, timeline)?,
             Act::Fail(syncs) => disks.fail(*syncs, step, targets, nodes, timeline)?,
 
-            // Requests. In a cluster of programs, the operator sends them.
+            // Requests. In a cluster of programs, they go to the operator, to a lever or to the built-in client.
+            _ if let Some(direction) = programs.direction_mut().filter(|_| Direction::performs(act)) => {
+                direction.perform(step, act, targets, nodes, timeline)?;
+            }
+            Act::Pull(..) | Act::Move { .. } => return Err("only programs take this step".into()),
             Act::Request(client, request, target) if !nodes.are_programs() => {
                 if let Some(reply) = act.expects() {
                     script.expect_reply(step, *client, reply);
@@ -144,18 +151,43 @@ impl Scheduler {
     }
 
     /// Returns the nodes that steps call `leader` and `crashed` at this moment. Both are S1 until they are known.
+    ///
+    /// This runs for each event, so it leaves out the follower, which only [`Self::dispatch`] needs.
     pub(super) fn targets(&self) -> Targets {
         let leader = if self.nodes.are_programs() { self.script.logged_leader() } else { self.workload.leader() };
-        Targets { leader: leader.unwrap_or(1), crashed: self.nodes.last_crashed().unwrap_or(1) }
+        Targets { leader: leader.unwrap_or(1), follower: 1, crashed: self.nodes.last_crashed().unwrap_or(1) }
     }
 
-    /// Rejects an act on the leader of programs, as long as their logs have named none.
-    fn check_leader_is_known(&self, act: &Act) -> StepResult {
+    fn follower(&self) -> NodeId {
+        self.script.facts().map_or(1, Facts::follower)
+    }
+
+    /// Returns an act with servers in place of the roles in its lists. It is rejected as long as the logs of programs
+    /// have named no leader.
+    fn resolve_roles<'a>(&self, act: &'a Act) -> Result<Cow<'a, Act>, String> {
         let target = if let Act::Operate(task) = act { task.target() } else { act.target() };
-        if self.nodes.are_programs() && target == Some(Target::Leader) && self.script.logged_leader().is_none() {
-            return Err("no server has logged that it leads; `log.leader` names such a line".into());
+        if !self.nodes.are_programs() || (target != Some(Target::Leader) && !act.has_role()) {
+            return Ok(Cow::Borrowed(act));
         }
-        Ok(())
+
+        match self.script.logged_leader() {
+            Some(leader) => Ok(Cow::Owned(act.with_roles(leader, self.follower()))),
+            None => Err("no server has logged that it leads; `log.leader` names such a line".into()),
+        }
+    }
+
+    /// Lets the moves of programs go on. Returns whether they have made any work ready.
+    #[inline(never)]
+    pub(super) fn advance_moves(&mut self) -> bool {
+        let Self { timeline, script, nodes, messages, programs, .. } = self;
+        let Some(direction) = programs.direction_mut() else { return false };
+        let Some((step, act)) = direction.advance_moves(&|name| messages.is_held(name), nodes, script, timeline) else {
+            return timeline.has_ready();
+        };
+
+        // A move heals and repairs without looking, so many of its acts find nothing to do.
+        _ = self.dispatch(step, &act);
+        true
     }
 
     fn crash_within_turn(&mut self, node: NodeId, point: CrashPoint, step: StepId) -> StepResult {

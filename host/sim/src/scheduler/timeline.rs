@@ -56,6 +56,10 @@ impl Timeline {
         self.ready.push_back(Action::Order(injection));
     }
 
+    pub(super) fn has_ready(&self) -> bool {
+        !self.ready.is_empty()
+    }
+
     #[inline]
     pub(super) fn pop_ready(&mut self) -> Option<Action> {
         self.ready.pop_front()

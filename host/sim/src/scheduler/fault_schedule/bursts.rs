@@ -30,6 +30,8 @@ impl Burst {
         kinds.retain(|kind| match kind {
             // The steps of `replace` wait for each other, and take longer than a burst.
             FaultKind::Burst | FaultKind::Replace => false,
+            // A library can lack a lever, and the burst would then be a single fault.
+            _ if kind.has_trait(FaultTrait::Lever) && scenario.has_programs() => false,
             _ if kind.has_trait(FaultTrait::Lasting) => !damageable.is_empty(),
             _ => !kind.has_trait(FaultTrait::ProgramsOnly),
         });

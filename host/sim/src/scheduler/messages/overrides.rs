@@ -216,6 +216,10 @@ impl Overrides {
         true
     }
 
+    pub(super) fn waits_on_link(&self, name: MessageName) -> bool {
+        self.held_links.get(&(name.from, name.to)).is_some_and(|link| link.messages.contains(&name))
+    }
+
     pub(super) fn is_link_held(&self, link: Link) -> bool {
         self.held_links.contains_key(&link)
     }

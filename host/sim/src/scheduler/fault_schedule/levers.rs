@@ -1,0 +1,85 @@
+//! Draws the random faults of programs that act inside their Raft library, and their moves.
+//!
+//! A seed draws them without knowing the library. If its tap lacks a lever, the step is ignored.
+
+use super::schedule::{HALF, Schedule, random_index};
+use raftbox_event::draw::Draw;
+use raftbox_event::units::Ratio;
+use raftbox_event::{Lever, Work};
+use raftbox_scenario::moves::{EACH_LEADS, FOLLOWER_LEADS, Move};
+use raftbox_scenario::step::{Act, Ask, Question, Target};
+use raftbox_scenario::{FaultKind, Moves};
+
+/// The share of snapshots that trim the log. After the others, a restart finds entries that its snapshot has too.
+const TRIMS: Ratio = Ratio { times: 3, of: 4 };
+
+impl Schedule<'_> {
+    pub(super) fn draw_levers(&mut self) {
+        let faults = &self.scenario.faults;
+        if let Some(spec) = &faults.transfer {
+            self.recur(FaultKind::Transfer, spec.every, |schedule, at, draw| {
+                let transfer = Question::Transfer(schedule.random_node(draw));
+                schedule.act_at(at, Act::Request(1, Ask::new("", transfer), None));
+            });
+        }
+
+        if let Some(spec) = &faults.compact {
+            self.recur(FaultKind::Compact, spec.every, |schedule, at, draw| {
+                let node = schedule.random_target(draw);
+                let compaction = Act::Request(1, Ask::new("", Question::Compact), Some(node));
+                schedule.act_at(at, if draw.happens(TRIMS) { compaction } else { Act::Pull(node, Lever::Snapshot) });
+            });
+        }
+
+        if let Some(spec) = &faults.lag {
+            self.recur(FaultKind::Lag, spec.every, |schedule, at, draw| {
+                let node = schedule.random_target(draw);
+                let work = if draw.happens(HALF) { Work::Applying } else { Work::Saving };
+                schedule.act_at(at, Act::Pull(node, Lever::Stall(work)));
+                // Saving can only wait if there is something to save.
+                if work == Work::Saving && faults.compact.is_some() {
+                    schedule.act_at(at, Act::Pull(node, Lever::Snapshot));
+                }
+                schedule.end_at(at + draw.within(spec.lasts.range()), Act::Pull(node, Lever::Resume(work)));
+            });
+        }
+    }
+
+    /// Draws the moves in rounds. Each round has each move once, so that a short run has as many kinds as possible.
+    pub(super) fn draw_moves(&mut self) {
+        let Some(Moves { every, patience, only }) = &self.scenario.faults.moves else { return };
+        let allowed = Vec::from_iter(only.iter().filter_map(|name| Move::named(name).ok()));
+        let act = |what, follower| Act::Move { what, follower, patience: *patience };
+
+        // `follower-leads` shows the result of other moves. Alone, it is a move like any other.
+        let mut drawn = allowed.clone();
+        drawn.retain(|what| **what != EACH_LEADS);
+        if drawn.len() > 1 {
+            drawn.retain(|what| **what != FOLLOWER_LEADS);
+        }
+
+        let mut round = Vec::new();
+        let mut next_move = |draw: &mut Draw| {
+            if round.is_empty() {
+                round.clone_from(&drawn);
+            }
+            round.swap_remove(random_index(draw, round.len()))
+        };
+        if !drawn.is_empty() {
+            self.recur(FaultKind::Moves, *every, |schedule, at, draw| {
+                let what: &'static Move = next_move(draw);
+                let follower = schedule.random_target(draw);
+                schedule.act_at(at, act(what, follower));
+                if what.affects_follower && allowed.contains(&&FOLLOWER_LEADS) {
+                    schedule.act_at(at, act(&FOLLOWER_LEADS, follower));
+                }
+            });
+        }
+
+        // This move waits for the end of the fault window by itself.
+        if allowed.contains(&&EACH_LEADS) {
+            let at = self.scenario.faults.from.0 + 1;
+            self.add_fault(FaultKind::Moves, &mut |schedule| schedule.act_at(at, act(&EACH_LEADS, Target::Leader)));
+        }
+    }
+}

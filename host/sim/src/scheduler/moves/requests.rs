@@ -1,0 +1,113 @@
+//! Turns the requests of moves into *orders*, the operations that the built-in client sends on demand.
+
+use raftbox_event::{Access, NodeId, Order};
+use raftbox_scenario::moves::Request;
+
+/// The first value that a move writes, and the first id of its orders. The client's own values begin at 1, and those of
+/// the next client at 1,000,000. The order of a step has the step's number.
+const FIRST_NUMBER: u32 = 900_000;
+
+/// The keys and the values of all moves of a run. No value is written twice.
+#[derive(Clone, Debug)]
+pub struct Requests {
+    /// The number of registers. It is 0 if the client takes no orders.
+    key_count: u32,
+    current_key: u32,
+    /// The last value that was sent for the current key.
+    current_value: u64,
+    /// The value that the next `Swap` will write.
+    swap_value: u64,
+    last_value: u64,
+    next_id: u32,
+}
+
+impl Requests {
+    /// Begins with the first key. `key_count` is `None` if the client takes no orders.
+    #[must_use]
+    pub fn new(key_count: Option<u32>) -> Self {
+        let first_value = u64::from(FIRST_NUMBER);
+        Self {
+            key_count: key_count.unwrap_or(0),
+            current_key: 0,
+            current_value: first_value,
+            swap_value: first_value + 1,
+            last_value: first_value + 1,
+            next_id: FIRST_NUMBER,
+        }
+    }
+
+    /// Returns the orders for a request to a server.
+    pub(super) fn orders(&mut self, request: Request, server: NodeId) -> Vec<Order> {
+        let insists = matches!(request, Request::InsistOnAll | Request::Swap);
+        let mut orders = Vec::new();
+        for (key, access) in self.accesses(request) {
+            orders.push(Order { id: self.next_id, server, key, access, insists });
+            self.next_id += 1;
+        }
+        orders
+    }
+
+    fn accesses(&mut self, request: Request) -> Vec<(u32, Access)> {
+        if self.key_count == 0 {
+            return Vec::new();
+        }
+
+        let all_keys = 0..self.key_count;
+        let access = match request {
+            Request::ReadAll | Request::InsistOnAll => return all_keys.map(|key| (key, Access::Read)).collect(),
+            Request::WriteAll => return all_keys.map(|key| (key, self.write(key))).collect(),
+            Request::WriteNext => {
+                self.current_key = (self.current_key + 1) % self.key_count;
+                self.write(self.current_key)
+            }
+            Request::Delete => Access::Delete,
+            Request::EarlySwap => Access::Cas(self.swap_value, self.new_value()),
+            Request::Swap => {
+                let access = Access::Cas(self.current_value, self.swap_value);
+                self.current_value = self.swap_value;
+                self.swap_value = self.new_value();
+                access
+            }
+        };
+        vec![(self.current_key, access)]
+    }
+
+    fn write(&mut self, key: u32) -> Access {
+        let value = self.new_value();
+        if key == self.current_key {
+            self.current_value = value;
+        }
+        Access::Write(value)
+    }
+
+    fn new_value(&mut self) -> u64 {
+        self.last_value += 1;
+        self.last_value
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pair_of_swaps_leaves_another_value_if_it_is_applied_twice() {
+        let mut requests = Requests::new(Some(3));
+        let [first, early, swap] = [Request::WriteNext, Request::EarlySwap, Request::Swap]
+            .map(|request| requests.orders(request, 1)[0].access);
+        let apply = |value, access: &Access| match *access {
+            Access::Write(new) => new,
+            Access::Cas(old, new) if old == value => new,
+            _ => value,
+        };
+
+        let once = [first, early, swap].iter().fold(0, apply);
+        let twice = [early, swap].iter().fold(once, apply);
+        assert_eq!((Access::Cas(once, twice), Access::Cas(apply(0, &first), once)), (early, swap));
+    }
+
+    #[test]
+    fn another_client_gets_no_orders() {
+        assert_eq!(Requests::new(None).orders(Request::WriteNext, 1), []);
+    }
+}

@@ -1,0 +1,220 @@
+//! Follows the instructions of one move, and remembers the faults that it must repair.
+
+use super::requests::Requests;
+use super::waiting::{Context, Outlook, Wait};
+use super::{Cast, Servers};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Lever, MessageName, NodeId, Order};
+use raftbox_observe::client_line::answer_in;
+use raftbox_observe::members::NodeSet;
+use raftbox_scenario::moves::{Action, Instruction, State};
+use raftbox_scenario::step::{Act, Mail, Name, Survive, Syncs, Target};
+use std::collections::VecDeque;
+
+/// One thing that the owner of a [`Runner`] must do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Command {
+    /// Perform the act of a step. It can have nothing to act on, such as the healing of links that work.
+    Act(Act),
+    /// Give this order to the built-in client.
+    Order(Order),
+    /// Let the built-in clients only read, or go on as usual.
+    HoldClients(bool),
+}
+
+/// The result of [`Runner::advance`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Progress {
+    /// The owner must do this, and then call again.
+    Command(Command),
+    /// A new wait has begun. The owner must call again.
+    WaitBegins,
+    /// The state is not true yet.
+    Waits,
+    /// The move has reached its end.
+    Reached,
+    /// The move cannot reach its end.
+    Missed,
+}
+
+/// A move under way.
+#[derive(Clone, Debug)]
+pub struct Runner {
+    instructions: VecDeque<Instruction>,
+    cast: Cast,
+    /// The commands of the current action.
+    commands: VecDeque<Command>,
+    wait: Option<Wait>,
+    /// The commands that end the faults so far. Most do nothing if the move has ended that fault itself.
+    repairs: Vec<Command>,
+    /// The ids of the orders that have no answer yet.
+    open_orders: Vec<u32>,
+    /// The servers that have sent a client something in the last turn.
+    answering: NodeSet,
+}
+
+fn names(nodes: NodeSet) -> Vec<Name> {
+    nodes.iter().map(|node| Name(Endpoint::Node(node))).collect()
+}
+
+fn heal_all_links() -> Act {
+    Act::Heal(Vec::new(), Vec::new())
+}
+
+impl Runner {
+    /// Begins a move.
+    pub fn new(instructions: impl IntoIterator<Item = Instruction>, cast: Cast) -> Self {
+        Self {
+            instructions: instructions.into_iter().collect(),
+            cast,
+            commands: VecDeque::new(),
+            wait: None,
+            repairs: Vec::new(),
+            open_orders: Vec::new(),
+            answering: NodeSet::EMPTY,
+        }
+    }
+
+    /// Processes the next event.
+    pub fn observe(&mut self, event: &Event<'_>) {
+        match *event {
+            // A decision is in the middle of a turn. Each other cause begins one.
+            Event::Cause(Cause::Decide { .. }) => {}
+            Event::Cause(_) => self.answering = NodeSet::EMPTY,
+            Event::Effect(Effect::Sent { message, .. }) => {
+                if let (Endpoint::Node(server), Endpoint::Client(_)) = (message.from, message.to) {
+                    self.answering = NodeSet::only(server);
+                }
+            }
+            Event::Effect(_) => {
+                if let Some((id, _)) = answer_in(event) {
+                    self.open_orders.retain(|open| *open != id);
+                }
+            }
+        }
+
+        if let Some(wait) = &mut self.wait {
+            wait.observe(event);
+        }
+    }
+
+    /// Takes the next step of the move.
+    ///
+    /// `is_patience_over` says whether the current wait has lasted too long. `is_held` says whether a message waits at
+    /// the end of its link.
+    pub fn advance(
+        &mut self,
+        servers: &Servers,
+        requests: &mut Requests,
+        is_patience_over: bool,
+        is_held: &dyn Fn(MessageName) -> bool,
+    ) -> Progress {
+        if let Some(wait) = &self.wait {
+            let open_orders = self.open_orders.len();
+            let context = Context { answering: self.answering, open_orders, is_patience_over, is_held };
+            match wait.check(servers, &mut self.cast, &context) {
+                Outlook::True => self.wait = None,
+                Outlook::NotYet if !is_patience_over => return Progress::Waits,
+                Outlook::NotYet | Outlook::Never => return Progress::Missed,
+            }
+        }
+
+        loop {
+            if let Some(command) = self.commands.pop_front() {
+                return Progress::Command(command);
+            }
+            match self.instructions.pop_front() {
+                Some(Instruction::Do(action)) => self.prepare(action, servers, requests),
+                Some(Instruction::Await(state)) => return self.begin_wait(state, servers),
+                None => return Progress::Reached,
+            }
+        }
+    }
+
+    fn begin_wait(&mut self, state: State, servers: &Servers) -> Progress {
+        self.wait = Some(Wait::begin(state, servers, self.open_orders.len()));
+        Progress::WaitBegins
+    }
+
+    /// Returns the commands that end all faults of the move, the latest fault first.
+    pub fn into_repairs(self) -> impl Iterator<Item = Command> {
+        self.repairs.into_iter().rev()
+    }
+
+    /// Queues the commands of an action, and notes their repairs.
+    fn prepare(&mut self, action: Action, servers: &Servers, requests: &mut Requests) {
+        let cast = self.cast.clone();
+        let targets = |who| cast.servers(who).iter().map(Target::Node);
+        let leader = names(NodeSet::only(cast.leader));
+        match action {
+            Action::CutOff(who) => self.cut_off(cast.servers(who), servers),
+            Action::Heal => self.act(heal_all_links()),
+            Action::HoldReplies(who) => {
+                let senders = names(cast.servers(who));
+                self.fault(Act::Hold(Mail::Links(senders.clone(), leader.clone())), Act::Release(senders, leader));
+            }
+            Action::DeliverReplies(who) => {
+                let senders = names(cast.servers(who));
+                self.act(Act::Heal(senders.clone(), leader.clone()));
+                self.act(Act::Release(senders.clone(), leader.clone()));
+                self.act(Act::Cut(senders, leader));
+            }
+
+            Action::StallDisk(who) => {
+                targets(who).for_each(|node| self.fault(Act::Stall(Syncs::Of(node)), Act::Complete(Syncs::Of(node))));
+            }
+            Action::CompleteSyncs(who) => targets(who).for_each(|node| self.act(Act::Complete(Syncs::Of(node)))),
+            Action::Pause(who) => targets(who).for_each(|node| self.fault(Act::Pause(node), Act::Resume(node))),
+            Action::Resume(who) => targets(who).for_each(|node| self.act(Act::Resume(node))),
+            // A move can miss only while it waits. No move of `chaos` waits between a crash and its restart.
+            Action::Crash(who) => targets(who).for_each(|node| self.act(Act::Crash(node, None))),
+            Action::Restart(who, survive) => targets(who).for_each(|node| self.act(Act::Restart(node, survive))),
+            Action::LoseUnsynced(who) => {
+                for node in targets(who) {
+                    self.act(Act::Crash(node, None));
+                    self.act(Act::Complete(Syncs::Of(node)));
+                    self.act(Act::Restart(node, Some(Survive::None)));
+                }
+            }
+
+            Action::Pull(who, lever @ Lever::Stall(work)) => {
+                targets(who).for_each(|node| self.fault(Act::Pull(node, lever), Act::Pull(node, Lever::Resume(work))));
+            }
+            Action::Pull(who, lever) => targets(who).for_each(|node| self.act(Act::Pull(node, lever))),
+            Action::TransferTo(who) => cast.servers(who).iter().for_each(|node| self.transfer_to(node, servers)),
+
+            Action::HoldClients => {
+                self.commands.push_back(Command::HoldClients(true));
+                self.repairs.push(Command::HoldClients(false));
+            }
+            Action::Send(who, request) => {
+                for order in cast.servers(who).iter().flat_map(|server| requests.orders(request, server)) {
+                    self.open_orders.push(order.id);
+                    self.commands.push_back(Command::Order(order));
+                }
+            }
+        }
+    }
+
+    fn act(&mut self, act: Act) {
+        self.commands.push_back(Command::Act(act));
+    }
+
+    fn fault(&mut self, act: Act, repair: Act) {
+        self.act(act);
+        self.repairs.push(Command::Act(repair));
+    }
+
+    fn cut_off(&mut self, side: NodeSet, servers: &Servers) {
+        self.act(heal_all_links());
+        let others = servers.all() - side;
+        if !side.is_empty() && !others.is_empty() {
+            self.fault(Act::Partition(vec![names(side), names(others)]), heal_all_links());
+        }
+    }
+
+    fn transfer_to(&mut self, successor: NodeId, servers: &Servers) {
+        if let Some(leader) = servers.leader().filter(|leader| *leader != successor) {
+            self.act(Act::Pull(Target::Node(leader), Lever::Transfer(successor)));
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! The parts that direct servers from inside and through their client: levers, orders and moves.
+//!
+//! They share the state of the [`Servers`]. That costs time for each fact, so a run without such a step has none of this.
+
+use super::levers::Levers;
+use super::move_queue::{MoveQueue, QueuedMove};
+use super::orders::{self, Orders};
+use crate::scheduler::moves::{Command, Servers};
+use crate::scheduler::nodes::Nodes;
+use crate::scheduler::script::{Script, StepId, StepResult, Targets};
+use crate::scheduler::timeline::Timeline;
+use raftbox_event::{Endpoint, Lever, MessageName, Operation};
+use raftbox_observe::Observed;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::step::{Act, Question, Target};
+
+/// The client that sends the requests of moves.
+const CLIENT_OF_MOVES: u32 = 1;
+
+#[derive(Clone, Debug)]
+pub(in crate::scheduler) struct Direction {
+    servers: Servers,
+    levers: Levers,
+    orders: Orders,
+    moves: MoveQueue,
+    /// Whether the running move wants the clients to only read.
+    move_holds_clients: bool,
+    /// The last state that the clients were told.
+    are_clients_held: bool,
+}
+
+impl Direction {
+    /// Whether it performs an act, in a cluster of programs.
+    pub(in crate::scheduler) fn performs(act: &Act) -> bool {
+        matches!(act, Act::Pull(..) | Act::Move { .. } | Act::Request(..)) && !act.is_for_operator()
+    }
+
+    /// Returns `None` if no step needs it.
+    pub(super) fn new(scenario: &Scenario, script: &Script) -> Option<Box<Self>> {
+        if !script.steps().any(|step| Self::performs(&step.act)) {
+            return None;
+        }
+        Some(Box::new(Self {
+            servers: Servers::new(scenario),
+            levers: Levers::default(),
+            orders: Orders::new(scenario, script.steps()),
+            moves: MoveQueue::new(scenario),
+            move_holds_clients: false,
+            are_clients_held: false,
+        }))
+    }
+
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, script: &mut Script) {
+        self.servers.observe(observed);
+        self.levers.observe(observed.event);
+        self.orders.observe(observed.event, script);
+        self.moves.observe(observed.event);
+    }
+
+    /// Performs an act for which [`Self::performs`] is true.
+    pub(in crate::scheduler) fn perform(
+        &mut self,
+        step: StepId,
+        act: &Act,
+        targets: Targets,
+        nodes: &Nodes,
+        timeline: &mut Timeline,
+    ) -> StepResult {
+        let (node, lever) = match *act {
+            Act::Move { what, follower, patience } => {
+                let follower = targets.resolve(follower);
+                self.moves.add(QueuedMove { step, what, follower, patience: patience.0 }, timeline);
+                return Ok(());
+            }
+            Act::Pull(target, lever) => (targets.resolve(target), lever),
+            Act::Request(client, ref ask, target) => {
+                let server = targets.resolve(target.unwrap_or(Target::Leader));
+                match ask.what {
+                    Question::Compact => (server, Lever::Compact),
+                    Question::Transfer(successor) => {
+                        (self.servers.leader().ok_or("no server reports that it leads")?, Lever::Transfer(successor))
+                    }
+                    _ => {
+                        orders::give(client, self.orders.order(step, client, ask, server)?, nodes, timeline)?;
+                        self.orders.await_answer(step);
+                        return Ok(());
+                    }
+                }
+            }
+            _ => unreachable!("other parts perform the other acts"),
+        };
+        self.levers.pull(node, lever, &self.servers, timeline)
+    }
+
+    /// Lets the moves go on. Returns their next act with its step, for the scheduler to perform.
+    ///
+    /// If they need no act, but have put causes on the timeline, the scheduler applies those and calls again.
+    pub(in crate::scheduler) fn advance_moves(
+        &mut self,
+        is_held: &dyn Fn(MessageName) -> bool,
+        nodes: &Nodes,
+        script: &mut Script,
+        timeline: &mut Timeline,
+    ) -> Option<(StepId, Act)> {
+        while let Some((step, command)) = self.moves.next_command(&self.servers, is_held, script, timeline) {
+            match command {
+                Command::Act(act) => return Some((step, act)),
+                Command::HoldClients(holds) => self.move_holds_clients = holds,
+                Command::Order(order) => {
+                    // The order wakes the client, which must know by then that it is held.
+                    self.inform_clients(timeline);
+                    // Without a client, the move waits for the answer in vain, and reports that.
+                    _ = orders::give(CLIENT_OF_MOVES, order, nodes, timeline);
+                }
+            }
+        }
+        self.inform_clients(timeline);
+        None
+    }
+
+    fn inform_clients(&mut self, timeline: &mut Timeline) {
+        let are_held = self.move_holds_clients || self.moves.has_last_move();
+        if are_held != self.are_clients_held {
+            self.are_clients_held = are_held;
+            timeline.apply(Operation::HoldsClients(are_held).on(Endpoint::Client(CLIENT_OF_MOVES).program()));
+        }
+    }
+
+    pub(super) fn end_fault_window(&mut self, script: &mut Script, timeline: &mut Timeline) {
+        self.moves.end_fault_window(&self.servers, script, timeline);
+        self.levers.end_stalls(&self.servers, timeline);
+    }
+
+    pub(super) fn end_run(&mut self, script: &mut Script) {
+        self.orders.report_unanswered(script);
+    }
+}

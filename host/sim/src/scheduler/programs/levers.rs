@@ -1,0 +1,69 @@
+//! Pulls *levers*: the actions of the Raft library inside a server, which its tap performs.
+
+use crate::scheduler::moves::Servers;
+use crate::scheduler::script::{StepResult, require};
+use crate::scheduler::timeline::Timeline;
+use raftbox_event::{Cause, Event, Lever, NodeId, Operation, Work};
+
+/// The stalls in force.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Levers {
+    stalls: Vec<(NodeId, Work)>,
+}
+
+impl Levers {
+    /// A stall ends with the boot of its server.
+    pub(super) fn observe(&mut self, event: &Event<'_>) {
+        if let Event::Cause(Cause::Boot { node, .. }) = event {
+            self.stalls.retain(|(stalled, _)| stalled != node);
+        }
+    }
+
+    pub(super) fn pull(
+        &mut self,
+        node: NodeId,
+        lever: Lever,
+        servers: &Servers,
+        timeline: &mut Timeline,
+    ) -> StepResult {
+        if !servers.node(node).state.is_up() {
+            return Err(format!("S{node} is down"));
+        }
+        let machine = servers.machine(node);
+        if machine.id.is_none() {
+            return Err(format!("S{node} has started no Raft node with a tap"));
+        }
+        if !machine.levers.has(lever) {
+            return Err(format!("the Raft library of S{node} has no such lever"));
+        }
+
+        let mut successor_id = "";
+        match lever {
+            Lever::Snapshot | Lever::Compact => {}
+            Lever::Transfer(successor) => {
+                require(successor != node, "that server leads already")?;
+                let id = servers.machine(successor).id.as_deref();
+                successor_id = id.ok_or_else(|| format!("S{successor} has started no Raft node"))?;
+            }
+            Lever::Stall(work) => {
+                require(!self.stalls.contains(&(node, work)), "that work stalls already")?;
+                self.stalls.push((node, work));
+            }
+            Lever::Resume(work) => {
+                require(self.stalls.contains(&(node, work)), "that work does not stall")?;
+                self.stalls.retain(|stall| *stall != (node, work));
+            }
+        }
+        timeline.apply(Operation::Pulls(lever, successor_id).on(node));
+        Ok(())
+    }
+
+    /// Ends the stalls of all servers that still run.
+    pub(super) fn end_stalls(&mut self, servers: &Servers, timeline: &mut Timeline) {
+        for (node, work) in self.stalls.drain(..) {
+            if servers.node(node).state.is_up() {
+                timeline.apply(Operation::Pulls(Lever::Resume(work), "").on(node));
+            }
+        }
+    }
+}
