@@ -19,7 +19,7 @@ func (r *raft) raftboxStart() {
 	}
 	line := n.start(raftboxNumber(r.shardID), raftboxID(r.replicaID), "dragonboat", r.term, l.inmem.savedTo, logTerm, l.processed)
 	n.vote = raftboxID(r.vote)
-	line.text("vote", n.vote).text("replies", "queued").report()
+	line.text("vote", n.vote).text("replies", "queued").text("levers", "snapshot,transfer,stall").report()
 	r.raftboxMembers()
 	r.raftboxState()
 }

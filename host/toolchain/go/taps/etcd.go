@@ -2,13 +2,17 @@
 
 package raft
 
-import "reflect"
+import (
+	"reflect"
+	"strconv"
+)
 
 type raftboxTap struct {
 	raftboxNode
 	// The library learns these before it has its term.
 	snapshot         uint64
 	voters, outgoing string
+	levers           raftboxLevers
 }
 
 // raftboxStart gets and returns the term of the last entry, which the library has just read.
@@ -19,7 +23,7 @@ func (r *raft) raftboxStart(logTerm uint64) uint64 {
 	if r.raftLog.raftboxEndsWithCommittedChange() {
 		line = line.text("committed-change", "true")
 	}
-	line.text("vote", n.vote).text("replies", "queued").report()
+	line.text("vote", n.vote).text("replies", "queued").text("levers", "transfer").report()
 	n.uses(n.voters, n.outgoing)
 	r.raftboxState()
 	return logTerm
@@ -84,5 +88,17 @@ func (r *raft) raftboxReceives(isAck, isVote, rejects bool, from, term, index ui
 		r.raftLog.raftbox.hearsAck(raftboxID(from), term, index)
 	} else if isVote && !rejects && from != r.id {
 		r.raftLog.raftbox.hearsVote(raftboxID(from), term)
+	}
+}
+
+// raftboxPerformsLevers runs at a tick, where the program may call the node. Snapshots and applying belong to the program.
+func (rn *RawNode) raftboxPerformsLevers() {
+	levers := &rn.raft.raftLog.raftbox.levers
+	for lever, ok := levers.next(); ok; lever, ok = levers.next() {
+		successor, err := strconv.ParseUint(lever.successor, 10, 64)
+		if lever.kind == raftboxTransfer && err == nil && rn.raft.state == StateLeader {
+			lever.performed()
+			rn.TransferLeader(successor)
+		}
 	}
 }

@@ -46,7 +46,7 @@ func (r *Raft) raftboxStart() {
 	if index == 1 && r.configurations.latestIndex == 1 {
 		line = line.text("voters", raftboxVoters(r.configurations.latest))
 	}
-	line.report()
+	line.text("levers", "snapshot,transfer,stall").report()
 	r.raftboxMembers()
 	r.raftboxRole()
 	r.raftbox.commits(r.commitIndex)

@@ -9,9 +9,10 @@
 use crate::core::sm::CommandPayload;
 use crate::engine::Command;
 use crate::raft_state::LogStateReader;
-use crate::raftbox_reporter::{Reporter, unseen};
+use crate::raftbox_reporter::{Lever, Levers, Reporter, unseen};
 use crate::{AsyncRuntime, CommittedLeaderId, LogId, NodeId, RaftLogId, RaftState, RaftTypeConfig, ServerState, Vote};
 use std::fmt::Arguments;
+use std::time::Duration;
 
 type State<C> = RaftState<
     <C as RaftTypeConfig>::NodeId,
@@ -58,6 +59,9 @@ pub(crate) struct Tap {
     term: u64,
     role: String,
     members: String,
+    levers: Levers,
+    /// The lever that waits for the snapshot under way.
+    snapshot_lever: Option<Lever>,
 }
 
 impl Tap {
@@ -77,7 +81,7 @@ impl Tap {
         let voted = if vote.is_committed() { String::new() } else { format!("vote={}", named(vote)) };
         let (last, log_term) = place(state.last_log_id());
         let snapshot = place(state.snapshot_last_log_id().max(state.last_purged_log_id())).0;
-        let log = format!("index={last} log-term={log_term} snapshot={snapshot}");
+        let log = format!("index={last} log-term={log_term} snapshot={snapshot} levers=snapshot,stall");
         self.report(format_args!("start tap=openraft replies=queued term={} {voted} {log}", self.term));
         self.has::<C>(id, state);
         self.report(format_args!("commit index={}", place(state.committed()).0));
@@ -157,5 +161,48 @@ impl Tap {
         if let (index @ 1.., _) = place(last) {
             self.report(format_args!("heard from={from} term={} index={index}", self.term));
         }
+    }
+}
+
+// The levers. This version has no call that transfers the leadership.
+
+const SNAPSHOT: u8 = 0;
+const COMPACT: u8 = 1;
+
+pub(crate) const APPLYING: u32 = 0;
+pub(crate) const SAVING: u32 = 1;
+
+#[link(wasm_import_module = "raftbox")]
+extern "C" {
+    /// Returns 1 while a lever lets this work wait.
+    fn lever_stalls(work: u32) -> u32;
+}
+
+/// Lets the task wait before some work, as a slow machine could.
+pub(crate) async fn waits<C: RaftTypeConfig>(work: u32) {
+    // SAFETY: the host only looks at its own state.
+    while unsafe { lever_stalls(work) } != 0 {
+        C::AsyncRuntime::sleep(Duration::from_millis(2)).await;
+    }
+}
+
+impl Tap {
+    /// Whether raftbox has asked for a snapshot since the last tick.
+    pub(crate) fn wants_snapshot(&mut self) -> bool {
+        let mut is_wanted = false;
+        while let Some(lever) = self.levers.take() {
+            if matches!(lever.kind, SNAPSHOT | COMPACT) {
+                self.snapshot_lever = Some(lever);
+                is_wanted = true;
+            }
+        }
+        is_wanted
+    }
+
+    /// Reports the lever of a finished snapshot. Returns the last index to purge, if that lever trims the log.
+    pub(crate) fn ends_snapshot<N: NodeId>(&mut self, last: Option<&LogId<N>>) -> Option<u64> {
+        let lever = self.snapshot_lever.take()?;
+        lever.performed();
+        last.filter(|_| lever.kind == COMPACT).map(|last| last.index)
     }
 }

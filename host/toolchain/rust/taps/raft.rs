@@ -4,8 +4,8 @@
 
 use crate::eraftpb::{ConfState, Entry, EntryType, Message, MessageType};
 use crate::raft::RaftCore;
-use crate::raftbox_reporter::{Reporter, unseen};
-use crate::{StateRole, Storage};
+use crate::raftbox_reporter::{Levers, Reporter, unseen};
+use crate::{RawNode, StateRole, Storage};
 use std::fmt::Arguments;
 
 /// The ID of a node. 0 stands for none.
@@ -21,6 +21,7 @@ pub(crate) struct Tap {
     role: Option<(StateRole, u64, u64)>,
     last: u64,
     commit: u64,
+    levers: Levers,
 }
 
 impl Tap {
@@ -81,7 +82,7 @@ impl<T: Storage> RaftCore<T> {
         let (last, term, vote) = (self.raft_log.persisted, self.term, self.vote);
         let tap = &mut self.raft_log.raftbox;
         *tap = Tap { reporter: Reporter::new(&self.id), vote: (term, vote), last, ..Tap::default() };
-        let log = format!("index={} log-term={} snapshot={}", last, log_term, snapshot);
+        let log = format!("index={} log-term={} snapshot={} levers=transfer", last, log_term, snapshot);
         tap.report(format_args!("start tap=raft-rs replies=queued term={} vote={} {}", term, id(vote), log), None);
         tap.uses(members);
         self.raftbox_state();
@@ -128,5 +129,23 @@ impl<T: Storage> RaftCore<T> {
             MessageType::MsgRequestVoteResponse => tap.report(format_args!("heard from={} term={}", from, term), None),
             _ => {}
         }
+    }
+}
+
+/// The kind of the only lever. Snapshots and applying belong to the program.
+const TRANSFER: u8 = 2;
+
+impl<T: Storage> RawNode<T> {
+    /// Runs at a tick, where the program may call the node. Returns whether the node can have new work for it.
+    pub(crate) fn raftbox_performs_levers(&mut self) -> bool {
+        let mut has_work = false;
+        while let Some(lever) = self.raft.raft_log.raftbox.levers.take() {
+            if let (TRANSFER, StateRole::Leader, Ok(successor)) = (lever.kind, self.raft.state, lever.successor.parse()) {
+                lever.performed();
+                self.transfer_leader(successor);
+                has_work = true;
+            }
+        }
+        has_work
     }
 }

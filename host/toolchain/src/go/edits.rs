@@ -128,7 +128,7 @@ pub(super) const COURSE_FILES: [(&str, &str); 5] = [
 ];
 
 /// The name and text of each of raftbox's Go files that the verb `add` can name.
-const ADDED_FILES: [(&str, &str); 31] = [
+const ADDED_FILES: [(&str, &str); 34] = [
     ("antithesis.go", embed!("antithesis.go")),
     ("calls.go", embed!("calls.go")),
     ("calls_events.go", embed!("calls_events.go")),
@@ -155,8 +155,11 @@ const ADDED_FILES: [(&str, &str); 31] = [
     ("sys.go", embed!("sys.go")),
     ("syscall.go", embed!("syscall.go")),
     ("taps/dragonboat.go", embed!("taps/dragonboat.go")),
+    ("taps/dragonboat_levers.go", embed!("taps/dragonboat_levers.go")),
     ("taps/etcd.go", embed!("taps/etcd.go")),
     ("taps/hashicorp.go", embed!("taps/hashicorp.go")),
+    ("taps/hashicorp_levers.go", embed!("taps/hashicorp_levers.go")),
+    ("taps/levers.go", embed!("taps/levers.go")),
     ("taps/node.go", embed!("taps/node.go")),
     ("unix.go", embed!("unix.go")),
     ("watch.go", embed!("watch.go")),
