@@ -43,8 +43,8 @@ use super::phrases::{attempt_suffix, describe_members, describe_request, describ
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId,
-    Survivor, SyncedBytes, one_line,
+    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, Lever, MessageName, Micros,
+    NodeId, Survivor, SyncedBytes, one_line,
 };
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
@@ -285,9 +285,10 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 None => format!("sync {sync}"),
             },
 
-            // These four effects of programs are stored as notes, so they must come before the arm for other notes.
+            // These five effects of programs are stored as notes, so they must come before the arm for other notes.
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("it {}", bytes.words()),
             _ if let Some(note) = DiskEncounter::of(effect) => format!("it {}", note.words()),
+            _ if let Some((_, lever)) = Lever::performed_in(effect) => format!("it {}", lever.describe_result()),
             _ if let Some((node, name)) = FileName::of(effect) => {
                 if let FileName::Found { file, path, .. } | FileName::Given { file, path, .. } = name {
                     self.paths.insert((node, file), path.to_owned());

@@ -53,6 +53,7 @@ use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Plan;
 use serde::Serialize;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// A line that a program prints, or that a guest logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -358,18 +359,27 @@ impl Evidence {
 
     /// Describes the faults that were in force at a violation.
     pub(crate) fn faults_at(&self, breach: &Breach) -> Vec<String> {
+        self.faults.during(&self.events_of(breach))
+    }
+
+    /// Quotes the moves that have led to a violation.
+    pub(crate) fn moves_at(&self, breach: &Breach) -> Vec<String> {
+        self.faults.moves_during(&self.events_of(breach))
+    }
+
+    /// Returns the events in which a violation happened.
+    fn events_of(&self, breach: &Breach) -> RangeInclusive<EventNumber> {
         // A wrong answer is noticed only when it reaches its client. The faults that matter are those of the time in
         // which the server worked on it.
         let wrong_answer = if breach.property == LINEARIZABILITY { self.wrong_answer() } else { None };
-        let events = match wrong_answer {
+        match wrong_answer {
             Some(op) if let Some(reply) = self.guest_reply(op) => reply.sent..=reply.sent,
             Some(op) => {
                 let work = self.events_at_server(op);
                 work.start..=work.end
             }
             None => breach.event..=breach.event,
-        };
-        self.faults.during(&events)
+        }
     }
 
     /// Returns the operation that begins in an event.

@@ -126,6 +126,7 @@ impl FailureAccount {
             broken: printable(&broken).into_owned(),
             headline: printable(&headline).into_owned(),
             faults: evidence.faults_at(breach),
+            moves: evidence.moves_at(breach),
             disk,
             spans,
             samples,

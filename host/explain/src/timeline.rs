@@ -23,6 +23,7 @@
 //! | `log_lines` | log lines of nodes |
 //! | `programs` | starts, ends, output and connections of programs |
 //! | `members` | the operator of programs, their members and their versions |
+//! | `levers` | the actions of their Raft libraries, requests at chosen servers, and moves |
 //! | `outline` | the few sentences that a short story keeps |
 //! | `violations` | violated properties |
 
@@ -30,6 +31,7 @@ mod clients;
 mod disks;
 mod elections;
 mod faults;
+mod levers;
 mod log_lines;
 mod members;
 mod outline;
@@ -151,6 +153,7 @@ impl Timeline {
         }
         self.log_lines.observe(observed.event, &mut self.story);
         self.programs.observe(observed.event, &mut self.story);
+        levers::observe(observed.event, &mut self.story);
 
         // A turning point is a major change of one node, such as a crash or a won election.
         let turning_point = turning_point::of(observed, |node| self.nodes.get(node));

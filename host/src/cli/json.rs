@@ -291,6 +291,9 @@ pub(super) struct Scope {
     assertions: Counts,
     /// For each kind of progress, how often it succeeded.
     reached: Counts,
+    /// For each move that began, how often it reached its situation. Absent without moves.
+    #[serde(skip_serializing_if = "Counts::is_empty")]
+    moves: Counts,
     /// For each step, the number of seeds in which it had an effect.
     steps: Counts,
     /// For each property, the number of seeds in which it was judged.
@@ -326,6 +329,7 @@ impl Scope {
             rates: counts(Topic::Rate),
             assertions: counts(Topic::Assertion),
             reached: counts(Topic::Reached),
+            moves: counts(Topic::Move),
             steps: counts(Topic::Step),
             judged: counts(Topic::Property),
             examined: scope.examined.clone(),

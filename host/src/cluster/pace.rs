@@ -21,11 +21,11 @@ use raftbox_abi::note::Role;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::{Span, seconds};
 use raftbox_event::{Cause, Event, Micros};
-use raftbox_observe::facts;
+use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_programs::{Disk, Questions};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
-use raftbox_scenario::{FaultKind, Faults, Network, Pace, Scenario};
+use raftbox_scenario::{FaultKind, Faults, Network, OwnFile, Pace, Scenario};
 use raftbox_sim::simulation::Simulation;
 use raftbox_toolchain::memo::Memo;
 use raftbox_tools::scope::{Absence, Item, Topic};
@@ -62,10 +62,46 @@ fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error>
     Ok(Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() })
 }
 
+/// The things that faults can aim at or ask for in these servers.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+struct Abilities {
+    has_facts: bool,
+    can_snapshot: bool,
+    can_transfer: bool,
+    can_stall: bool,
+}
+
+impl Abilities {
+    fn observe(&mut self, event: &Event<'_>) {
+        if let Some((_, RaftFact { change: Change::Start(start), .. })) = RaftFact::of(event) {
+            self.has_facts = true;
+            self.can_snapshot |= start.levers.snapshot;
+            self.can_transfer |= start.levers.transfer;
+            self.can_stall |= start.levers.stall;
+        }
+    }
+
+    /// Switches off the faults of `chaos` that these servers cannot have. Otherwise the seeds with moves would have
+    /// hardly any fault. A kind that the file names stays, so that the result reports its absence.
+    fn fit(self, scenario: &mut Scenario, file: OwnFile<'_>) -> Result<(), Error> {
+        for (kind, is_possible) in [
+            (FaultKind::Moves, self.has_facts),
+            (FaultKind::Compact, self.can_snapshot),
+            (FaultKind::Transfer, self.can_transfer),
+            (FaultKind::Lag, self.can_stall),
+        ] {
+            if !is_possible && !file.has(&format!("faults.{}", kind.key())) {
+                scenario.faults.switch_off(kind.key()).map_err(Error::Input)?;
+            }
+        }
+        Ok(())
+    }
+}
+
 /// The result of a crash of the first leader.
 #[derive(Serialize, Deserialize)]
 enum Succession {
-    Measured(Pace),
+    Measured(Pace, Abilities),
     /// The logs show no leader, or the run ends too early.
     Unseen,
     /// No other server led within [`PATIENCE`].
@@ -87,6 +123,7 @@ fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
     let mut crashed_at = None;
     let mut election_time = None;
     let mut by_facts = false;
+    let mut abilities = Abilities::default();
     while election_time.is_none() {
         let waiting_since = crashed_at.or(first_elected_at).unwrap_or(0);
         if run.record().trace.at() >= waiting_since + PATIENCE {
@@ -97,6 +134,7 @@ fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
             if matches!(observed.event, Event::Cause(Cause::Crash { .. })) {
                 crashed_at.get_or_insert(observed.at);
             }
+            abilities.observe(observed.event);
             let line = logs.observe(observed.event);
             if line.is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader)) {
                 by_facts |= facts::text(observed.event).is_some();
@@ -112,7 +150,7 @@ fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
     }
 
     Ok(match (first_elected_at, crashed_at, election_time) {
-        (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }),
+        (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }, abilities),
         // Without clients, a run can end early because no event is left. Then no leader would have appeared later either.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
             Succession::Missing { by_facts }
@@ -148,7 +186,7 @@ fn measure_successions(
         if needs_successor && matches!(succession, Succession::Missing { .. }) {
             succession = run_probe(built, &disk, LONG_REIGN, seed)?;
         }
-        let is_measured = matches!(succession, Succession::Measured(_));
+        let is_measured = matches!(succession, Succession::Measured(..));
         successions.push(succession);
         if !is_measured {
             break;
@@ -171,6 +209,7 @@ fn measure_successions(
 /// If they should replace a crashed leader and do not, the search cannot pass.
 pub(super) fn fit(
     built: &mut Built,
+    file: OwnFile<'_>,
     scenario_for: &dyn Fn(Pace) -> Result<Scenario, Error>,
     environment: &Environment,
     notes: &mut dyn Write,
@@ -181,9 +220,13 @@ pub(super) fn fit(
     let needs_successor = members >= FAULT_TOLERANT_MEMBERS && !assumed_scenario.faults.is_off(FaultKind::Leader);
 
     let mut paces = Vec::new();
+    let mut abilities = Abilities::default();
     for succession in measure_successions(built, needs_successor, environment)? {
         match succession {
-            Succession::Measured(pace) => paces.push(pace),
+            Succession::Measured(pace, found) => {
+                paces.push(pace);
+                abilities = found;
+            }
             Succession::Missing { by_facts } if needs_successor => {
                 record_missing_successor(built);
                 if by_facts {
@@ -201,14 +244,15 @@ pub(super) fn fit(
         }
     }
     if paces.is_empty() {
-        return fit_unmeasured(built, assumed_scenario, notes);
+        fit_unmeasured(built, assumed_scenario, notes)?;
+        return abilities.fit(&mut built.scenario, file);
     }
 
     let start = median(paces.iter().map(|pace| pace.start).collect());
     let election = median(paces.iter().map(|pace| pace.election).collect());
     writeln!(notes, "chaos: the servers replace a leader in {}, and the faults follow that pace", seconds(election))?;
     built.scenario = scenario_for(Pace { start, election: election.max(ELECTION_TIME_MIN) })?;
-    Ok(())
+    abilities.fit(&mut built.scenario, file)
 }
 
 /// Adds a gap to the scope, the list of what the search has tested. This gap prevents a pass.

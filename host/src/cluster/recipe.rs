@@ -397,7 +397,7 @@ fn fit_to_pace(
         recipe.apply_changes()?;
         Ok(recipe.scenario)
     };
-    pace::fit(built, &scenario_for, environment, warnings)
+    pace::fit(built, file.explicit_keys(), &scenario_for, environment, warnings)
 }
 
 /// Infers the type of a value of `--set`. A number such as `007` stays text, so that it keeps its spelling.

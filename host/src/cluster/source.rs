@@ -155,7 +155,7 @@ fn built_in_client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>,
         port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(default_port),
         servers: source.servers.iter().map(|name| name.0.program()).collect(),
         workers: source.workers.unwrap_or(4),
-        keys: source.keys.unwrap_or(3),
+        keys: source.keys.unwrap_or(raftbox_scenario::DEFAULT_KEYS),
         timeout: source.timeout.unwrap_or(scenario::DEFAULT_REPLY_TIMEOUT).0.saturating_mul(NANOS_PER_MICRO),
     };
     (config.encode(), Settings::new("client".into()))

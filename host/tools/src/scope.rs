@@ -83,6 +83,8 @@ pub enum Topic {
     TestName,
     /// A choice in the build of a program, such as its C compiler. Its count means nothing.
     Build,
+    /// A move that has begun. It counts the times that it has reached its situation.
+    Move,
 }
 
 /// The name of the item that counts tests.

@@ -1,12 +1,13 @@
-//! Follows the faults that last, to find those that are in force at a failure: cut links, stalled disks, and stopped servers.
+//! Follows the faults that last, to find those that are in force at a failure: cut links, stalled disks, stopped servers, and moves.
 
 use crate::incident::Incident;
 use crate::phrases::{cut_links, node_names};
 use crate::timeline::{Timeline, Topic};
 use crate::turning_point::Stop;
-use raftbox_event::{Cause, DiskFault, Event, EventNumber, NodeId, Signal};
+use raftbox_event::{Cause, DiskFault, Event, EventNumber, Lever, MoveStage, NodeId, Operation, Signal, Work};
 use raftbox_observe::Observed;
 use raftbox_observe::links::{Cuts, Link};
+use raftbox_scenario::moves::{FOLLOWER_LEADS, Move};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -15,6 +16,7 @@ use std::ops::RangeInclusive;
 enum Fault {
     StalledDisk,
     LyingDisk,
+    Stalled(Work),
     Killed,
     Crashed,
     /// It has exited, halted or trapped.
@@ -32,6 +34,8 @@ impl Fault {
         match self {
             Self::StalledDisk => "disk stalls",
             Self::LyingDisk => "syncs save nothing",
+            Self::Stalled(Work::Applying) => "applying stalls",
+            Self::Stalled(Work::Saving) => "saving a snapshot stalls",
             Self::Killed => "killed",
             Self::Crashed => "crashed",
             Self::Ended => "down",
@@ -40,6 +44,14 @@ impl Fault {
             Self::SlowClock => "slow clock",
         }
     }
+}
+
+/// One move of a run.
+#[derive(Debug)]
+struct MoveSpan {
+    what: &'static Move,
+    began: EventNumber,
+    ended: Option<EventNumber>,
 }
 
 /// The lasting faults of a whole run.
@@ -52,6 +64,7 @@ pub(crate) struct LastingFaults {
     links: Vec<(EventNumber, Link, bool)>,
     /// The drift that each clock has from the start. That is no fault.
     first_drifts: BTreeMap<NodeId, i32>,
+    moves: Vec<MoveSpan>,
 }
 
 impl LastingFaults {
@@ -87,12 +100,42 @@ impl LastingFaults {
                 self.set(Fault::FastClock, node, is_changed && ppm > 0, event);
                 self.set(Fault::SlowClock, node, is_changed && ppm < 0, event);
             }
+            _ if let Some((node, operation)) = Operation::of(observed.event) => {
+                self.observe_operation(node, operation, event)
+            }
             _ => {}
         }
     }
 
+    fn observe_operation(&mut self, node: NodeId, operation: Operation<'_>, event: EventNumber) {
+        match operation {
+            Operation::Pulls(Lever::Stall(work), _) => self.set(Fault::Stalled(work), node, true, event),
+            Operation::Pulls(Lever::Resume(work), _) => self.set(Fault::Stalled(work), node, false, event),
+            Operation::Move(MoveStage::Begins, name) => {
+                self.moves.extend(Move::named(name).map(|what| MoveSpan { what, began: event, ended: None }));
+            }
+            Operation::Move(..) if let Some(last) = self.moves.last_mut() => _ = last.ended.get_or_insert(event),
+            _ => {}
+        }
+    }
+
+    /// Quotes the move that was under way at some events, if there is one.
+    ///
+    /// `follower-leads` only shows the data that the move before it has left. So that move comes first.
+    pub(crate) fn moves_during(&self, events: &RangeInclusive<EventNumber>) -> Vec<String> {
+        let overlaps =
+            |span: &MoveSpan| span.began < *events.end() && span.ended.is_none_or(|end| end >= *events.start());
+        let Some(index) = self.moves.iter().position(overlaps) else { return Vec::new() };
+
+        let shows_earlier_move =
+            *self.moves[index].what == FOLLOWER_LEADS && index > 0 && self.moves[index - 1].what.affects_follower;
+        let first = if shows_earlier_move { index - 1 } else { index };
+        self.moves[first..=index].iter().map(|span| format!("{}: {}", span.what.name, span.what.sentence)).collect()
+    }
+
     fn end_downtime(&mut self, node: NodeId, event: EventNumber) {
-        for fault in DOWN {
+        // A stall ends with the program.
+        for fault in DOWN.into_iter().chain(Work::ALL.map(Fault::Stalled)) {
             self.set(fault, node, false, event);
         }
     }

@@ -24,6 +24,9 @@ pub struct FailureAccount {
     #[doc(hidden)]
     #[serde(default)]
     pub faults: Vec<String>,
+    /// The moves that were under way at the failure, each as its name and its sentence.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) moves: Vec<String>,
     /// The events that concern it, in order.
     pub chain: Vec<Line>,
     /// The violation without its circumstances. It is for the picture, and can change in any release.

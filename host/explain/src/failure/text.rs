@@ -58,7 +58,8 @@ impl FailureAccount {
 
     /// Returns the findings that follow from the failing run alone.
     pub(super) fn findings_of_run(&self, later_violations: &[String]) -> Vec<Finding> {
-        let mut findings: Vec<_> = self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())).collect();
+        let mut findings = Vec::from_iter(self.moves.iter().map(|quote| ("move", quote.clone())));
+        findings.extend(self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())));
         if self.waits.len() > WAITS_MAX {
             findings.push(("waits", format!("`--format json` has {} more", self.waits.len() - WAITS_MAX)));
         }

@@ -16,7 +16,7 @@ use raftbox_check::assertions::{self, Assertion};
 use raftbox_check::programs::entry_in;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, printable};
-use raftbox_observe::client_line::is_sending;
+use raftbox_observe::client_line::{answer_in, is_sending};
 use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
@@ -123,9 +123,9 @@ impl Programs {
             return true;
         }
 
-        // An applied entry or a term of a server, or a client's notice that it sends a request.
+        // An applied entry or a term of a server, or a client's notice that it sends a request or has an answer.
         let is_progress = self.progress.observe(event).is_some_and(|(_, report)| report != Report::Snapshot);
-        is_progress || is_sending(node, line)
+        is_progress || is_sending(node, line) || answer_in(event).is_some()
     }
 
     /// Adds a sentence about a connection, or only counts the change if it has just had one.

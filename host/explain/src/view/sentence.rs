@@ -23,8 +23,8 @@ use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
-    Cause, ClientId, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, MessageName, Micros,
-    NodeId, Survivor, SyncedBytes,
+    Cause, ClientId, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, Lever, MessageName,
+    Micros, NodeId, Survivor, SyncedBytes,
 };
 
 /// An event, with the state before it and the tables of its run.
@@ -300,9 +300,10 @@ impl Scene<'_> {
                 format!("{who} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
             }
 
-            // These four effects of programs are stored as notes, so they must come before the arm for other notes.
+            // These five effects of programs are stored as notes, so they must come before the arm for other notes.
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("{who} {}", bytes.words()),
             _ if let Some(note) = DiskEncounter::of(effect) => format!("{who} {}", note.words()),
+            _ if let Some((_, lever)) = Lever::performed_in(effect) => format!("{who} {}", lever.describe_result()),
             _ if let Some((_, name)) = FileName::of(effect) => format!("{who} {}", name.words()),
             _ if let Some((_, fact)) = raftbox_observe::facts::text(self.seen.observed.event) => {
                 format!("{who} reports: {fact}")

@@ -32,8 +32,9 @@ impl Scope {
         limits.extend(self.examined.unjudged_groups().into_iter().map(Limit::whole));
 
         // The name of such a gap says what is missing. Other gaps need their message.
-        let (named, others): (Vec<&Gap>, Vec<&Gap>) =
-            warnings.iter().partition(|gap| matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached));
+        let (named, others): (Vec<&Gap>, Vec<&Gap>) = warnings
+            .iter()
+            .partition(|gap| matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached | Topic::Move));
         if !named.is_empty() {
             let names = Vec::from_iter(named.iter().map(|gap| gap.name.as_str()));
             limits.push(Limit {

@@ -20,7 +20,7 @@ use raftbox_scenario::judgement::EXPECTATION;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::Step;
 use raftbox_scenario::swarm::mix;
-use raftbox_scenario::{Admin, Program, Scenario};
+use raftbox_scenario::{Admin, FaultKind, Program, Scenario};
 
 const SNAPSHOTS: &str = "snapshots installed";
 /// The actions of programs that no key asks for.
@@ -36,6 +36,19 @@ fn absence_of_property(scenario: &Scenario, property: &str) -> Absence {
         // A scripted scenario can be about something else than the requests of clients.
         (false, LINEARIZABILITY) if !is_scripted => Absence::Missed,
         _ => Absence::Normal,
+    }
+}
+
+/// Says what would make a server install a snapshot. `would_be_seen` is false if raftbox might not notice that.
+fn remedy_for_snapshots(scenario: &Scenario, would_be_seen: bool) -> &'static str {
+    // `chaos` switches this fault off if the servers have no lever for it.
+    let has_lever = scenario.faults.has(FaultKind::Compact) && !scenario.faults.is_off(FaultKind::Compact);
+    if has_lever && would_be_seen {
+        "run more seeds"
+    } else if would_be_seen {
+        "lower the servers' snapshot threshold, or let a request in `admin` take one"
+    } else {
+        "lower the servers' snapshot threshold, and name the line of an installation with `log.snapshot`"
     }
 }
 
@@ -246,11 +259,12 @@ impl Scope {
             let item = if is_configured_request {
                 let remedy = "check that request in [client] against its replies in --events";
                 Item::counted(count).if_absent(Absence::Missed, format_args!("{name} never succeeded; {remedy}"))
+            } else if name == SNAPSHOTS {
+                let remedy = remedy_for_snapshots(scenario, programs.has_commit_facts() || has_rule("snapshot"));
+                let why = format_args!("no restore was tested, because no server installed a snapshot; {remedy}");
+                Item::counted(count).if_absent(Absence::Notable, why)
             } else {
-                let needs_rule = name == SNAPSHOTS && !has_rule("snapshot");
-                let hint =
-                    if needs_rule { "; for a server of your own, name that line with `log.snapshot`" } else { "" };
-                Item::counted(count).if_absent(Absence::Notable, format_args!("no seed has reached {name}{hint}"))
+                Item::counted(count).if_absent(Absence::Notable, format_args!("no seed has reached {name}"))
             };
             self.add(Topic::Reached, &name, item);
         }

@@ -5,8 +5,8 @@ use raftbox_abi::client::{self, Reply, Request};
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::programs::KILLED;
 use raftbox_event::{
-    Change, ClientId, Decision, DiskFault, Effect, Endpoint, Event, Input, MessageName, Micros, NodeId, Operation,
-    Signal, is_server,
+    Change, ClientId, Decision, DiskFault, Effect, Endpoint, Event, Input, Lever, MessageName, Micros, MoveStage,
+    NodeId, Operation, Signal, is_server,
 };
 use raftbox_observe::Observed;
 use raftbox_scenario::FaultKind;
@@ -136,6 +136,10 @@ pub struct Counter {
     pub(super) pauses: BTreeMap<NodeId, Micros>,
     /// The kinds of faults whose request a node has accepted.
     pub(super) accepted: BTreeSet<FaultKind>,
+    /// The number of levers that the libraries of programs have performed, by their kind of fault.
+    pub(super) performed_levers: BTreeMap<FaultKind, u64>,
+    /// The moves that have begun, each with the number of times that it has reached its situation.
+    pub(super) moves: BTreeMap<String, u64>,
     pub(super) boots: BTreeMap<NodeId, u32>,
     /// The clients whose last request is a fault, each with its kind.
     asking: BTreeMap<ClientId, FaultKind>,
@@ -200,6 +204,7 @@ impl Counter {
                 self.has_requests |= matches!(message.from, Endpoint::Client(_));
             }
             Event::Effect(Effect::Note { node, .. }) if let Some(note) = note => self.note(*node, &note.body),
+            Event::Effect(effect) if let Some((_, lever)) = Lever::performed_in(effect) => self.lever(lever),
             Event::Effect(Effect::Sync { .. } | Effect::SyncFile { .. }) => self.has_synced = true,
             Event::Effect(Effect::Halted { .. }) => self.add(Happening::Halt),
             Event::Effect(Effect::Trapped { .. }) => self.add(Happening::Trap),
@@ -326,6 +331,16 @@ impl Counter {
         }
     }
 
+    fn lever(&mut self, lever: Lever) {
+        let kind = match lever {
+            Lever::Snapshot | Lever::Compact => FaultKind::Compact,
+            Lever::Transfer(_) => FaultKind::Transfer,
+            Lever::Stall(_) | Lever::Resume(_) => FaultKind::Lag,
+        };
+        self.accepted.insert(kind);
+        *self.performed_levers.entry(kind).or_default() += 1;
+    }
+
     fn operation(&mut self, node: NodeId, operation: Operation<'_>) {
         match operation {
             Operation::Confirms(change) => {
@@ -341,6 +356,9 @@ impl Counter {
             Operation::Installs { .. } if self.started.remove(&node) => self.add(Happening::Reinstall),
             Operation::ChangesAddress => self.add(Happening::AddressChange),
             Operation::Upgrades(_) => self.add(Happening::Upgrade),
+            Operation::Move(stage, name) => {
+                *self.moves.entry(name.to_owned()).or_default() += u64::from(stage == MoveStage::Reaches);
+            }
             _ => {}
         }
     }

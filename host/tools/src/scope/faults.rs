@@ -78,6 +78,7 @@ fn why_harmless(scenario: &Scenario, kind: FaultKind) -> Option<&'static str> {
         FaultKind::Bridge => lasts(&faults.bridge),
         FaultKind::Jam => lasts(&faults.jam),
         FaultKind::Stall => lasts(&faults.stall),
+        FaultKind::Lag => lasts(&faults.lag),
         FaultKind::Clog => slows(&faults.clog),
         FaultKind::Swizzle => slows(&faults.swizzle),
         FaultKind::Slow => slows(&faults.slow),
@@ -175,6 +176,7 @@ impl Scope {
         self.add_faults(plan, misses, counter);
         self.add_steps(&plan.scenario, misses, counter);
         self.add_upgrades(&plan.scenario, counter);
+        self.add_moves(counter);
 
         // Go tests that act as the client also pass if they skip themselves.
         if plan.scenario.client.as_ref().is_some_and(|client| client.go_test.is_some()) {
@@ -195,6 +197,17 @@ impl Scope {
                 "no step `{kind}` of the walk succeeded; a walk needs the notes `Role`, `Append` and `Commit`"
             );
             self.add(Topic::Fault, kind, Item::counted(*count).if_absent(absence, why));
+        }
+    }
+
+    /// Adds the moves that have begun. Each counts the times that it has reached its situation.
+    fn add_moves(&mut self, counter: &Counter) {
+        for (name, count) in &counter.moves {
+            let why = format_args!(
+                "the move `{name}` never reached its situation; `--events` shows where it ends. If the servers are \
+                 only slow, use a longer `patience` in `faults.moves`"
+            );
+            self.add(Topic::Move, name, Item::counted(*count).if_absent(Absence::Notable, why));
         }
     }
 
@@ -269,8 +282,11 @@ impl Scope {
 
             // The item uses the diagnosis only if its count is 0.
             let why_missed = onsets.iter().find_map(|onset| misses.get(onset)).map(|miss| miss.why.as_str());
+            let is_lever = kind.has_trait(FaultTrait::Lever) && scenario.has_programs();
             let mut diagnosis = match find_obstacle(scenario, kind, interval) {
                 Some(obstacle) => Diagnosis::new(kind, Absence::Certain, &obstacle),
+                // The step of a lever knows best why it did nothing: the library may lack that lever.
+                None if is_lever && effective_onsets.is_empty() => Diagnosis::from_run(kind, onsets, why_missed),
                 None => Diagnosis::from_run(kind, onsets, why_idle.or(why_missed)),
             };
             let absence = if is_required { diagnosis.absence } else { Absence::Normal };

@@ -2,6 +2,7 @@
 
 use super::Absence;
 use super::counter::{Counter, Happening};
+use raftbox_event::Lever;
 use raftbox_event::units::Span;
 use raftbox_scenario::step::{Act, Damage, Syncs};
 use raftbox_scenario::{FaultKind, FaultTrait};
@@ -14,6 +15,9 @@ const UNDONE: &str = "it ended at the time at which it began";
 impl Counter {
     /// Returns the count of a kind that waits for a call of a node. Other kinds have an effect as soon as they begin.
     pub(super) fn calls_hit(&self, kind: FaultKind) -> Option<u64> {
+        if let Some(count) = self.performed_levers.get(&kind) {
+            return Some(*count);
+        }
         Some(self.get(match kind {
             FaultKind::SyncFails => Happening::FailedSync,
             FaultKind::WriteFails => Happening::FailedWrite,
@@ -40,6 +44,9 @@ impl Counter {
             FaultKind::Transfer | FaultKind::Members | FaultKind::Compact => {
                 (self.accepted.contains(&kind), "no node accepted such a request")
             }
+            FaultKind::Lag => {
+                (self.accepted.contains(&kind), "no server applied an entry or saved a snapshot at such a time")
+            }
             FaultKind::Stall | FaultKind::Lie if !self.has_synced => (false, NO_SYNC),
             FaultKind::Stall => (self.met.is_none_or(|met| met.has_stalled), NO_SYNC_THEN),
             FaultKind::Lie => (self.has_lied, NO_SYNC_THEN),
@@ -59,6 +66,8 @@ impl Counter {
             Act::Disk(_, Damage::Slow(Span(1..))) if !self.has_synced => return Some((Absence::Missed, NO_SYNC)),
             _ if is_cut => FaultKind::Partition,
             Act::Stall(Syncs::Of(_)) => FaultKind::Stall,
+            Act::Pull(_, Lever::Stall(_)) => FaultKind::Lag,
+            Act::Pull(_, Lever::Snapshot | Lever::Compact) => FaultKind::Compact,
             Act::Disk(_, Damage::Lie(true)) => FaultKind::Lie,
             Act::Disk(_, Damage::Fill(true)) => FaultKind::Full,
             Act::Disk(_, Damage::FailWrite) => FaultKind::WriteFails,

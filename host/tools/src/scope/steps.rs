@@ -2,6 +2,7 @@
 
 use super::faults::misses_by_index;
 use super::{Absence, Counter, Item, Scope, Topic};
+use raftbox_event::Lever;
 use raftbox_event::units::Span;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::step::{Act, Damage, Question, Syncs};
@@ -9,16 +10,16 @@ use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::mem::discriminant;
 
 /// Whether an act disturbs the cluster. The others repair it, use it, or look at it.
-fn disturbs(scenario: &Scenario, act: &Act) -> bool {
+fn disturbs(act: &Act) -> bool {
     match act {
         Act::Restart(..) | Act::Resume(_) | Act::Heal(..) | Act::Release(..) | Act::Complete(_) | Act::Expect(_) => {
             false
         }
         Act::Disk(_, damage) => !matches!(damage, Damage::Lie(false) | Damage::Fill(false) | Damage::Slow(Span(0))),
         Act::Request(_, ask, _) => {
-            scenario.has_programs()
-                || matches!(ask.what, Question::Transfer(_) | Question::Members { .. } | Question::Compact)
+            matches!(ask.what, Question::Transfer(_) | Question::Members { .. } | Question::Compact)
         }
+        Act::Pull(_, lever) => !matches!(lever, Lever::Resume(_)),
         _ => true,
     }
 }
@@ -30,7 +31,7 @@ fn is_required(scenario: &Scenario, act: &Act) -> bool {
         Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) | Act::Fail(Syncs::Of(_)) | Act::Stall(Syncs::Of(_)) => {
             true
         }
-        Act::Disk(..) => disturbs(scenario, act),
+        Act::Disk(..) | Act::Pull(..) | Act::Move { .. } => disturbs(act),
         Act::Request(..) => scenario.has_programs(),
         _ => false,
     }
@@ -40,6 +41,8 @@ fn is_same_verb(one: &Act, other: &Act) -> bool {
     match (one, other) {
         (Act::Disk(_, one), Act::Disk(_, other)) => discriminant(one) == discriminant(other),
         (Act::Operate(one), Act::Operate(other)) => discriminant(one) == discriminant(other),
+        (Act::Pull(_, one), Act::Pull(_, other)) => discriminant(one) == discriminant(other),
+        (Act::Request(_, one, _), Act::Request(_, other, _)) => discriminant(&one.what) == discriminant(&other.what),
         _ => discriminant(one) == discriminant(other),
     }
 }
@@ -69,7 +72,7 @@ impl Scope {
             {
                 idle
             } else {
-                self.has_scripted_fault |= disturbs(scenario, &step.act);
+                self.has_scripted_fault |= disturbs(&step.act);
                 self.add(Topic::Step, &name, Item::counted(1));
                 continue;
             };

@@ -20,11 +20,11 @@ fn join_names(items: &[(&str, &Item)]) -> String {
 }
 
 impl Scope {
-    /// Returns the faults that happened and the judged properties in a few words, each with its label.
+    /// Returns the faults and moves that happened and the judged properties in a few words, each with its label.
     #[must_use]
     pub fn overview(&self) -> Vec<(&'static str, String)> {
         let mut lines = Vec::new();
-        for (label, topic) in [("faults", Topic::Fault), ("judged", Topic::Property)] {
+        for (label, topic) in [("faults", Topic::Fault), ("moves", Topic::Move), ("judged", Topic::Property)] {
             if self.total(topic).is_some() {
                 lines.push((label, self.summarize_topic(topic)));
             }
@@ -38,7 +38,7 @@ impl Scope {
             return "none".into();
         }
 
-        let text = if topic == Topic::Fault {
+        let text = if matches!(topic, Topic::Fault | Topic::Move) {
             Vec::from_iter(happened.iter().map(|(name, item)| format!("{name} {}", item.count))).join(", ")
         } else if happened.len() > NAMED_MAX {
             format!("{} properties", happened.len())

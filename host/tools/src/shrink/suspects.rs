@@ -100,6 +100,7 @@ fn is_fault(act: &Act) -> bool {
     match *act {
         Act::Crash(..) | Act::Kill(_) | Act::Terminate(_) | Act::Pause(_) | Act::Stall(_) | Act::Fail(_) => true,
         Act::Clock(_, jump, _) => jump.0 != 0,
+        Act::Pull(_, lever) => !matches!(lever, raftbox_event::Lever::Resume(_)),
         Act::Disk(_, damage) => {
             !matches!(damage, Damage::Lie(false) | Damage::Fill(false) | Damage::Backup | Damage::Slow(_))
         }

@@ -1,0 +1,36 @@
+//! The levers and moves of programs in the story.
+//!
+//! A *lever* is an action that raftbox asks of a server's Raft library. The story has it when the library performs it,
+//! because many levers find nothing to do. A *move* is a sequence of faults with one aim.
+
+use super::sentence::{OutlineRole, Story, Topic};
+use crate::marks::Tone;
+use raftbox_event::{Event, Lever, MoveStage, Operation, printable};
+use raftbox_scenario::moves::Move;
+
+/// Adds the sentence about an event, if it gets one.
+pub(super) fn observe(event: &Event<'_>, story: &mut Story) {
+    if let Event::Effect(effect) = event
+        && let Some((node, lever)) = Lever::performed_in(effect)
+    {
+        let text = format!("S{node} {}, as raftbox asks", lever.describe_result());
+        story.add('◇', Tone::Plain, text).about(node, Topic::State).outlined_as(OutlineRole::Fault);
+    }
+
+    let Some((node, operation)) = Operation::of(event) else { return };
+    let words = printable(&operation.words(node)).into_owned();
+    match operation {
+        Operation::Pulls(Lever::Resume(_), _) | Operation::Orders(_) | Operation::HoldsClients(_) => {
+            story.add('·', Tone::Faint, words);
+        }
+        Operation::Move(MoveStage::Begins, name) => {
+            let sentence = story.add('◇', Tone::Plain, words);
+            if let Ok(known) = Move::named(name) {
+                sentence.explain(known.sentence);
+            }
+            sentence.outlined_as(OutlineRole::Fault);
+        }
+        Operation::Move(..) => _ = story.add('◇', Tone::Plain, words).outlined_as(OutlineRole::Recovery),
+        _ => {}
+    }
+}
