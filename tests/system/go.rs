@@ -13,6 +13,7 @@ mod linux;
 mod looking;
 mod members;
 mod modules;
+mod moves;
 mod replicas;
 mod stores;
 mod taps;

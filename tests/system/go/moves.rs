@@ -1,0 +1,126 @@
+//! Levers, moves and requests at chosen servers find the mistakes in the code around hashicorp/raft.
+
+use crate::tools::{needs_go, on_cluster};
+use raftbox_test_support::in_checkout;
+use serde_json::Value;
+
+const CLIENT: &str = "[client]\nprotocol = 'http'\nport = 7000\ntimeout = '400ms'\n\
+                      cas = 'PUT /{key}?old={old} {value}'\ndelete = 'DELETE /{key}'\n";
+
+/// Runs the servers of `tests/programs/around` in a mode, with more keys at the top of their file.
+fn run(mode: &str, keys: &str, words: &str) -> (String, i32) {
+    needs_go();
+    let source = in_checkout("tests/programs/around");
+    let program = format!("program = {{ go = {source:?}, args = ['-id={{node}}', '-mode={mode}'] }}");
+    on_cluster(&format!("nodes = 3\n{program}\n{keys}\n{CLIENT}"), words)
+}
+
+fn search(mode: &str, keys: &str, seeds: &str) -> (Value, i32) {
+    let (said, code) = run(mode, keys, &format!("cluster c.toml --seeds={seeds} --jobs=1 --format=json"));
+    let json = said.lines().find_map(|line| serde_json::from_str(line).ok());
+    (json.or_else(|| serde_json::from_str(&said[said.find('{')?..]).ok()).unwrap_or_else(|| panic!("{said}")), code)
+}
+
+/// Returns the keys of a run whose only faults are these moves.
+fn only_moves(names: &[&str]) -> String {
+    let steps = Vec::from_iter(
+        names.iter().map(|name| format!("{{ at = '600ms', do = 'move', what = '{name}', by = '1500ms' }}")),
+    );
+    format!("for = '3s'\nstep = [{}]", steps.join(", "))
+}
+
+#[test]
+fn each_move_finds_its_mistake_and_spares_the_twin() {
+    for (names, mistake, twin) in [
+        (&["late-replies"][..], "verify", "right"),
+        (&["lagging-leader"], "no-barrier", "right"),
+        (&["late-forward"], "retry-forward", "right"),
+        (&["catch-up", "follower-leads"], "merge-restore", "right"),
+        (&["slow-snapshot", "follower-leads"], "live-snapshot", "right"),
+        (&["crash-in-apply", "follower-leads"], "index-first", "right-disk"),
+        (&["lonely-start"], "lonely-read", "right"),
+    ] {
+        let keys = only_moves(names);
+        let (said, code) = run(mistake, &keys, "cluster c.toml --seeds=0..4 --jobs=1 --fail-fast");
+        let quote = said.lines().find(|line| line.trim_start().starts_with("move "));
+        assert!(code == 1 && said.contains("linearizability"), "{mistake}: {said}");
+        assert!(quote.is_some_and(|line| line.contains(names[0])), "{mistake}: {said}");
+
+        let (result, code) = search(twin, &keys, "0..2");
+        let moves = &result["scope"]["moves"];
+        assert!(code == 0 && names.iter().all(|name| moves[name].as_u64() > Some(0)), "{names:?}: {result}");
+    }
+}
+
+#[test]
+fn a_short_reign_has_two_elections_and_each_voter_leads_at_the_end() {
+    let (result, code) = search("right", &only_moves(&["short-reign", "each-leads"]), "0..1");
+    let scope = &result["scope"];
+    assert_eq!(
+        (code, &scope["moves"]["short-reign"], &scope["moves"]["each-leads"]),
+        (0, &1.into(), &3.into()),
+        "{result}"
+    );
+    assert!(scope["reached"]["changes of leader"].as_u64() >= Some(4), "{result}");
+}
+
+#[test]
+fn a_move_that_misses_is_repaired_and_reported() {
+    // No election ends within this patience.
+    let keys = "for = '2s'\nstep = [{ at = '600ms', do = 'move', what = 'short-reign', by = '30ms' }, \
+                { at = '900ms', do = 'expect', that = 'S1 reaches S2' }, { then = '0s', do = 'expect', that = 'S2 reaches S3' }]";
+    let (said, code) = run("right", keys, "cluster c.toml --seeds=0..2 --jobs=1");
+    assert!(code == 0 && said.contains("the move `short-reign` never reached its situation"), "{said}");
+}
+
+#[test]
+fn chaos_tests_a_restore_only_with_its_levers() {
+    let chaos = "profile = 'chaos'\nfaults.rot = false";
+    let (said, code) = run("merge-restore", chaos, "cluster c.toml --seeds=2..6 --jobs=1 --fail-fast --quiet");
+    assert!(code == 1 && said.contains("linearizability"), "{said}");
+
+    let (said, code) = run("merge-restore", &format!("{chaos}\nfaults.compact = false"), "cluster c.toml --seeds=2..3");
+    let warning =
+        "no restore was tested, because no server installed a snapshot; lower the servers' snapshot threshold";
+    assert!(code == 0 && said.contains(warning), "{said}");
+}
+
+/// A follower misses a delete, catches up by a snapshot, leads, and is asked for that key.
+const BY_HAND: &str = "for = '4s'\nstep = [
+    { at = '600ms', do = 'stall', node = 'follower', what = 'applying' },
+    { then = '0s', do = 'request', client = 'C1', ask = 'put', key = 'k2', value = '900', answer = 'done' },
+    { once = 'answer to C1 = done', do = 'expect', that = 'applied of follower < applied of leader' },
+    { then = '0s', do = 'complete', node = 'follower', what = 'applying' },
+    { once = 'follower reports apply', do = 'cut', from = ['leader'], to = ['follower'] },
+    { then = '500ms', do = 'request', client = 'C1', ask = 'delete', key = 'k2', node = 'leader' },
+    { once = 'answer to C1 = done', do = 'compact', node = 'leader' },
+    { once = 'leader reports snapshot', do = 'heal' },
+    { once = 'snapshots installed by follower = 1', do = 'snapshot', node = 'leader' },
+    { once = 'follower has the log of leader', do = 'transfer', node = 'follower' },
+    { once = 'follower reports leader', do = 'expect', that = 'elections = 2' },
+    { then = '0s', do = 'request', client = 'C1', ask = 'get', key = 'k2', answer = 'nothing' },
+]";
+
+#[test]
+fn steps_do_the_same_by_hand() {
+    let (said, code) = run("right", BY_HAND, "cluster c.toml --seed=0");
+    assert_eq!(code, 0, "{said}");
+    for sentence in ["waits before applying entries", "has taken the snapshot and trimmed its log", "hands over to S"] {
+        assert!(said.contains(sentence), "{sentence}: {said}");
+    }
+
+    let (said, code) = run("merge-restore", BY_HAND, "cluster c.toml --seed=0");
+    assert!(code == 1 && said.contains("linearizability") && said.contains("expects answer to C1 = nothing"), "{said}");
+}
+
+#[test]
+fn a_run_with_levers_and_orders_repeats_from_its_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("moves.run");
+    let keys = only_moves(&["slow-snapshot", "follower-leads"]);
+    let (first, _) = run("right", &keys, &format!("cluster c.toml --seed=0 --quiet --out {}", file.display()));
+    let (again, code) = on_cluster("", &format!("replay {} --quiet", file.display()));
+
+    let digest = |said: &str| said.lines().find(|line| line.starts_with("digest")).map(str::to_owned);
+    assert!(code == 0 && digest(&first).is_some() && digest(&first) == digest(&again), "{first}\n{again}");
+}
