@@ -13,16 +13,30 @@ const HASH_DIGITS: usize = 6;
 /// Whether the message of a violated property has a pasted text.
 pub(super) fn matches(pasted: &str, property: &str, message: &str) -> bool {
     let pattern = with_wildcards(pasted);
-
-    // The command prints these words before the message.
-    let mut pattern = pattern.as_str();
-    for prefix in ["✗".to_owned(), format!("seed {NUMBER}:"), format!("{property} by event {NUMBER}:")] {
-        pattern = pattern.strip_prefix(&prefix).unwrap_or(pattern).trim_start();
-    }
+    let pattern = without_labels(&pattern, property);
 
     // A text of only wildcards, such as `503`, would match nearly each message. The user means that very value.
     let has_words = pattern.contains(char::is_alphabetic);
     contains(message, pasted) || has_words && contains(&with_wildcards(message), pattern)
+}
+
+/// Removes the words that the command prints before a message, such as `✗ 12 seeds: commit-rule by event 411:`.
+fn without_labels<'a>(mut pattern: &'a str, property: &str) -> &'a str {
+    let labels = [
+        "✗".to_owned(),
+        format!("seed {NUMBER}:"),
+        format!("{NUMBER} seeds:"),
+        format!("{NUMBER},{NUMBER} seeds:"),
+        format!("{NUMBER},{NUMBER},{NUMBER} seeds:"),
+        format!("{property} by event {NUMBER}:"),
+        // The steps of a shrunk walk have these two.
+        format!("! {property}:"),
+        format!("{property}:"),
+    ];
+    for label in labels {
+        pattern = pattern.strip_prefix(&label).unwrap_or(pattern).trim_start();
+    }
+    pattern
 }
 
 /// Whether a text has a part that neither begins nor ends within a number.
@@ -89,7 +103,10 @@ mod tests {
             "S4 ends with exit code 2",
             "S1, S4 and S5 lost 9@1 after\n  7.5s, hash 0badcafe",
             "✗ seed 7: rule by event 12: S3 ends with",
+            "✗ 1,200 seeds: rule by event 12: S3 ends with",
             "rule by event 12: S3 ends with",
+            "! rule: S3 ends with",
+            "✗ rule: S3 ends with",
             "sha256, at main.go:56",
             "17",
         ] {
@@ -97,6 +114,10 @@ mod tests {
         }
         for pasted in
             ["crc32", "of sha1", "main.go:5", "exit code 1", "503", "7", "S9", "7 ends", "lost S1", "rule", "by event"]
+        {
+            assert!(!matches(pasted, "rule", message), "{pasted}");
+        }
+        for pasted in ["✗ 20 seeds:", "✗ 20 seeds: rule by event 12:", "! rule:", "✗ 20 seeds: other: S3 ends with"]
         {
             assert!(!matches(pasted, "rule", message), "{pasted}");
         }
