@@ -122,6 +122,24 @@ fn code_for_unix_runs_or_is_named() {
 }
 
 #[test]
+fn a_renamed_fork_of_raft_rs_that_the_tap_does_not_fit_gets_a_warning() {
+    let manifest = |name| format!("[package]\nname = '{name}'\nedition = '2024'\n");
+    let folder = tools::folder_with(&[
+        ("user/Cargo.toml", &(manifest("user") + "[dependencies]\nour-raft.path = '../fork'\n")),
+        ("user/src/lib.rs", "#[test]\nfn passes() {}\n"),
+        ("fork/Cargo.toml", &manifest("our-raft")),
+        ("fork/src/lib.rs", "pub mod raw_node;\n"),
+        ("fork/src/raw_node.rs", "pub struct RawNode<T>(pub T);\n"),
+    ]);
+
+    // The second command compiles nothing.
+    for _ in 0..2 {
+        let (said, code) = tools::command_in(folder.path().join("user"), "cargo test");
+        assert!(code == 0 && said.contains("our_raft 0.0.0 is built without its tap"), "{said}");
+    }
+}
+
+#[test]
 fn stuck_threads_are_named_with_their_lines() {
     let (said, code) = raftbox(&["cargo", "test", "--test=stuck"]);
     assert!(code == 1 && said.contains("2 passed; 4 failed"), "{said}");

@@ -1,11 +1,14 @@
 //! The tap of a Raft library reports each step of a node, in a cluster and in a test.
 
-use crate::tools::{command_in, folder_with, needs_go, on_cluster, output, raftbox};
+use crate::tools::{command_in, folder_with, needs_go, on_cluster, output, raftbox, write_files};
 use raftbox_test_support::shown::missing_line;
 use raftbox_test_support::{cache, in_checkout};
 use raftbox_toolchain::go::Toolchain;
 use raftbox_toolchain::go::flags::Flags;
+use serde_json::Value;
 use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 fn in_folder(folder: &str, words: &str) -> (String, i32) {
     needs_go();
@@ -103,6 +106,41 @@ fn a_fork_that_the_tap_does_not_fit_is_built_without_it() {
         go.build_program(&go.packages(&flags).unwrap()[0], &flags).unwrap();
         let warnings = go.take_warnings().join("\n");
         assert!(warnings.contains("is built without its tap") && warnings.contains(why), "{warnings}");
+    }
+}
+
+#[test]
+fn a_renamed_fork_gets_its_tap() {
+    needs_go();
+    let server = in_checkout("tests/programs/ready");
+    let (listing, code) =
+        output(Command::new("go").args(["mod", "download", "-json", "go.etcd.io/raft/v3"]).current_dir(&server));
+    assert_eq!(code, 0, "{listing}");
+    let library = PathBuf::from(serde_json::from_str::<Value>(&listing).unwrap()["Dir"].as_str().unwrap());
+
+    // A descriptor of Protobuf also has the old path, behind its length. So only imports get the new one.
+    let renamed = |file: &Path| fs::read_to_string(file).unwrap().replace("\"go.etcd.io/raft/v3", "\"example.org/fork");
+    let requirements = "go 1.26\nrequire google.golang.org/protobuf v1.36.11\n";
+    let uses_fork = "require example.org/fork v0.0.0\nreplace example.org/fork => ./fork\n";
+    let folder = folder_with(&[
+        ("go.mod", &format!("module example.com/ready\n{requirements}{uses_fork}")),
+        ("fork/go.mod", &format!("module example.org/fork\n{requirements}")),
+    ]);
+    for name in ["go.sum", "main.go", "cluster.toml"] {
+        write_files(folder.path(), &[(name, &renamed(&server.join(name)))]);
+    }
+    for package in [".", "confchange", "quorum", "raftpb", "tracker"] {
+        for entry in fs::read_dir(library.join(package)).unwrap() {
+            let name = format!("{package}/{}", entry.unwrap().file_name().display());
+            if Path::new(&name).extension().is_some_and(|extension| extension == "go") {
+                write_files(&folder.path().join("fork"), &[(&name, &renamed(&library.join(&name)))]);
+            }
+        }
+    }
+
+    for (way, expected_code, text) in [("right", 0, "ok  \t"), ("send-first", 1, "saved-before-reply by event")] {
+        let (said, code) = command_in(&folder, &format!("cluster cluster.toml --seeds 0..2 --set loop={way}"));
+        assert!(code == expected_code && said.contains(text) && !said.contains("its tap"), "{said}");
     }
 }
 
