@@ -124,7 +124,9 @@ fn seed_and_seeds_mean_the_same_and_one_number_is_one_seed() {
         assert!(text.contains("only seed 1000 ran; --seeds 0..1000 runs 1000 seeds"), "{text}");
     }
     assert!(screen(&folder, "run --seeds 0..2", 0).contains("with tour, seeds 0 to 1"));
-    assert!(screen(&folder, "conformance --only chaos --seed 3", 0).contains("passed: 1"));
+
+    let text = screen(&folder, "conformance --only chaos --seed 3", 0);
+    assert!(text.contains("passed: 1") && text.contains("only seed 3 ran"), "{text}");
 }
 
 #[test]

@@ -176,6 +176,11 @@ pub(super) fn run(
     }
     out.flush()?;
     project::warn_of_untested_guest(Some(&guests), err)?;
+    if args.seeds.end - args.seeds.start == 1
+        && let Some(note) = brief::search::only_seed_note(args.seeds.start)
+    {
+        writeln!(err, "note: {note}")?;
+    }
     hunt_result?;
     Ok(results.exit_code())
 }
