@@ -142,42 +142,63 @@ const STYLES: Styles = Styles::styled()
 const EXIT_CODES: &str = "\
 Exit codes:
   0  a pass: nothing failed, and the run met the expectations of its scenario
-  1  a property was violated, an expectation was not met, two runs differ, or a test failed or did not compile
-  2  the input is invalid, or a guest or a server did not build; the message says where, and how to fix it
-  3  no result: a fault, a check or a test never happened, a property could not be judged, seeds are missing, memory or time ran out, or a file could not be written
+  1  a property was violated, an expectation was not met, two runs differ, or a
+     test failed or did not compile
+  2  the input is invalid, or a guest or a server did not build; the message
+     says where, and how to fix it
+  3  no result: a fault, a check or a test never happened, a property could not
+     be judged, seeds are missing, memory or time ran out, or a file could not
+     be written
   101  a bug in raftbox; the seed gets no result, and no JUnit report is written
-  130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything failed";
+  130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything
+            failed";
 
 /// The help of `--verbose`, which can stand before or after its command.
 const VERBOSE: &str = "Print whole stories, all stacks and counts, each failing seed";
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox                                  watch the tour: elections, a partition, a crash
-  raftbox run chaos --seed 7               random faults; the same seed gives the same run
-  raftbox hunt chaos --seeds 0..1000       run 1000 seeds, and print every failure
-  raftbox run chaos --seed 7 --out 7.run   save the run
-  raftbox replay 7.run                     run it again, and compare every event
-  raftbox run tour --events | less         print every event, one per line
-  raftbox run figure-8:by-count            run a situation with a broken node
-  raftbox run cluster.toml                 run your own servers
-  raftbox run calm --guest my-raft         run your own node instead of the built-in one
+  raftbox
+      watch the tour: elections, a partition, a crash
+  raftbox run chaos --seed 7
+      random faults; the same seed gives the same run
+  raftbox hunt chaos --seeds 0..1000
+      run 1000 seeds, and print every failure
+  raftbox run chaos --seed 7 --out 7.run
+      save the run
+  raftbox replay 7.run
+      run it again, and compare every event
+  raftbox run tour --events | less
+      print every event, one per line
+  raftbox run figure-8:by-count
+      run a situation with a broken node
+  raftbox run cluster.toml
+      run your own servers
+  raftbox run calm --guest my-raft
+      run your own node instead of the built-in one
   raftbox run rolling-upgrade --guest new.wasm --old old.wasm
-                                           restart each node with a new build, and then go back";
+      restart each node with a new build, and then go back";
 
 const SERVE_EXAMPLES: &str = "\
 Examples:
-  raftbox serve                            serve the page at http://127.0.0.1:8000/
+  raftbox serve
+      serve the page at http://127.0.0.1:8000/
   raftbox run chaos --seed 7 --out 7.run
-  raftbox serve 7.run                      open that run in the page
-  raftbox serve cluster.toml               run a cluster of your own programs in the page
-  raftbox serve --port 0                   use any free port";
+  raftbox serve 7.run
+      open that run in the page
+  raftbox serve cluster.toml
+      run a cluster of your own programs in the page
+  raftbox serve --port 0
+      use any free port";
 
 const SCENARIOS_EXAMPLES: &str = "\
 Examples:
-  raftbox scenarios                        list the built-in scenarios
-  raftbox scenarios figure-8 > mine.toml   start your own scenario from a built-in one
-  raftbox scenarios --guide | less         read how to write a scenario, with an example of every step";
+  raftbox scenarios
+      list the built-in scenarios
+  raftbox scenarios figure-8 > mine.toml
+      start your own scenario from a built-in one
+  raftbox scenarios --guide | less
+      read how to write a scenario, with an example of every step";
 
 /// Tests Raft nodes, servers and test suites by deterministic simulation.
 ///

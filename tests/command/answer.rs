@@ -1,6 +1,6 @@
 //! The output without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs` has the commands that depend on their folder.
 
-use raftbox::cli::Environment;
+use raftbox::cli::{Environment, definitions};
 use raftbox_test_support::command::{brief_streams, environment};
 use raftbox_test_support::folder::Folder;
 
@@ -51,6 +51,14 @@ fn the_help_fits_one_screen_and_its_long_form_names_the_guides() {
     let guides = help.split_once("Your Raft").unwrap().1.split_once("Exit codes").unwrap().0;
     assert_fits(guides, 15);
     assert_eq!(guides.matches("docs/").count(), 5, "{help}");
+}
+
+#[test]
+fn no_example_in_the_help_of_a_command_wraps() {
+    for command in definitions() {
+        let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+        assert_fits(&text, usize::MAX);
+    }
 }
 
 #[test]

@@ -83,11 +83,16 @@ fn grouped(mut commands: Vec<String>) -> String {
 pub(crate) fn exit_codes() -> String {
     let help =
         definitions().iter().find(|command| command.get_name() == "run").unwrap().get_after_help().unwrap().to_string();
-    let lines = help.split_once("Exit codes:\n").unwrap().1.lines();
-    table(
-        ["code", "meaning"],
-        lines.map(|line| <[&str; 2]>::from(line.trim().split_once("  ").unwrap()).map(String::from)),
-    )
+
+    let mut rows: Vec<[String; 2]> = Vec::new();
+    for line in help.split_once("Exit codes:\n").unwrap().1.lines().map(str::trim) {
+        match line.split_once("  ") {
+            Some((code, meaning)) => rows.push([code.into(), meaning.into()]),
+            // A long meaning goes on in the next line.
+            None => rows.last_mut().unwrap()[1].extend([" ", line]),
+        }
+    }
+    table(["code", "meaning"], rows)
 }
 
 /// Returns the table of the lines that a search prints beside its summary.

@@ -8,11 +8,14 @@ use std::io::Write;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox cache                            show the folder of the cache, and the size of its contents
-  raftbox cache --clear                    empty it; raftbox makes its contents again when it needs them
+  raftbox cache
+      show the folder of the cache, and the size of its contents
+  raftbox cache --clear
+      empty it; raftbox makes its contents again when it needs them
 
-The cache has at most 4GiB. raftbox removes the files that were unused for the longest time. To change the limit, set
-the environment variable RAFTBOX_CACHE_MAX, for example to 10GiB.";
+The cache has at most 4GiB. raftbox removes the files that were unused for the
+longest time. To change the limit, set the environment variable
+RAFTBOX_CACHE_MAX, for example to 10GiB.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]

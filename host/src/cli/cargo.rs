@@ -13,11 +13,15 @@ use std::path::Path;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox cargo test                          run all tests once, on the usual schedule
-  raftbox cargo test --seeds 0..1000          run them under 1000 seeds
-  raftbox cargo test -p queue pop -- --exact  the flags of `cargo test` work as usual
+  raftbox cargo test
+      run all tests once, on the usual schedule
+  raftbox cargo test --seeds 0..1000
+      run them under 1000 seeds
+  raftbox cargo test -p queue pop -- --exact
+      the flags of `cargo test` work as usual
 
-Doc tests do not run. The exit code is 1 if a test fails or does not compile, and 3 if no test runs.";
+Doc tests do not run. The exit code is 1 if a test fails or does not compile,
+and 3 if no test runs.";
 
 #[derive(clap::Args, Debug)]
 pub(super) struct Args {

@@ -32,29 +32,41 @@ use std::time::{Duration, Instant};
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox check history.edn                check a history that Jepsen recorded
-  raftbox check jepsen.log                 check the same history from Jepsen's log
-  raftbox check history.jsonl              your own: {\"process\": 0, \"type\": \"invoke\", \"f\": \"read\", \"key\": \"x\"}
-  raftbox check history.edn --initial 0    every key had the value 0 before the first operation
-  raftbox check history.edn --svg why.svg  draw the operations that no order explains
-  raftbox check history.edn --timeout 30s  stop after 30 seconds, and say how far the check came
-  raftbox run chaos --history 1.edn        write the history of a run
-  raftbox check my.run                     check the history of a run file that holds its events
+  raftbox check history.edn
+      check a history that Jepsen recorded
+  raftbox check jepsen.log
+      check the same history from Jepsen's log
+  raftbox check history.jsonl
+      your own: {\"process\": 0, \"type\": \"invoke\", \"f\": \"read\", \"key\": \"x\"}
+  raftbox check history.edn --initial 0
+      every key had the value 0 before the first operation
+  raftbox check history.edn --svg why.svg
+      draw the operations that no order explains
+  raftbox check history.edn --timeout 30s
+      stop after 30 seconds, and say how far the check came
+  raftbox run chaos --history 1.edn
+      write the history of a run
+  raftbox check my.run
+      check the history of a run file that holds its events
 
-Formats: EDN (history.edn), JSON, JSON lines, history.txt, Porcupine's operations, and the logs of
-Jepsen and Maelstrom; also compressed with gzip.
-An entry has a process, a type (invoke, ok, fail or info), an f, a value, and a key if there are several.
-f is read or get, write or put, cas, append, delete, increment or add, or decrement.
-Sets have add and read, lists append and read, queues enqueue, dequeue and drain, and locks acquire and release.
-A dequeue may return any element: FIFO order is not checked.
-An operation without a reply, or with info, may take effect at any later time, or never.
+Formats: EDN (history.edn), JSON, JSON lines, history.txt, Porcupine's
+operations, and the logs of Jepsen and Maelstrom; also compressed with gzip.
+
+An entry has a process, a type (invoke, ok, fail or info), an f, a value, and a
+key if there are several. f is read or get, write or put, cas, append, delete,
+increment or add, or decrement. Sets have add and read, lists append and read,
+queues enqueue, dequeue and drain, and locks acquire and release.
+
+A dequeue may return any element: FIFO order is not checked. An operation
+without a reply, or with info, may take effect at any later time, or never.
 docs/histories.md has the details and the limits.
 
 Exit codes:
   0  every history is linearizable
   1  a history is not linearizable
   2  the input is invalid; the message says where, and how to fix it
-  3  inconclusive: a history has nothing to check or damaged lines, or the check needs more memory or time than allowed";
+  3  inconclusive: a history has nothing to check or damaged lines, or the check
+     needs more memory or time than allowed";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = EXAMPLES)]

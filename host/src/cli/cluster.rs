@@ -20,16 +20,18 @@ use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox cluster cluster.toml                     run a cluster once, and print what happens
-  raftbox cluster cluster.toml --seeds 0..200      run 200 seeds, and print every failure
+  raftbox cluster cluster.toml
+      run a cluster once, and print what happens
+  raftbox cluster cluster.toml --seeds 0..200
+      run 200 seeds, and print every failure
   raftbox cluster cluster.toml --seeds 17 --shrink small.toml
-                                                   find the few faults that the failure of seed 17 needs
+      find the few faults that the failure of seed 17 needs
   raftbox cluster cluster.toml --seeds 17 --likelihood
-                                                   find the events between which that failure became certain
+      find the events between which that failure became certain
   raftbox cluster cluster.toml --seeds 17 --node S2 --from 3s --to 4s
-                                                   print the events of one node in one second
+      print the events of one node in one second
   raftbox cluster cluster.toml --seeds 17 --out 17.run
-                                                   save the run, for `raftbox replay 17.run` on any machine
+      save the run, for `raftbox replay 17.run` on any machine
 
 A file has the keys of a scenario, and says what the nodes run:
 
@@ -37,8 +39,8 @@ A file has the keys of a scenario, and says what the nodes run:
   for = \"20s\"
 
   [program]
-  go = \"./server\"                  a Go package, or rust = \"./server\"
-  args = [\"-id\", \"{node}\"]         nodes have the addresses 10.0.0.1, 10.0.0.2 and so on
+  go = \"./server\"            # a Go package, or rust = \"./server\"
+  args = [\"-id\", \"{node}\"]   # the addresses are 10.0.0.1, 10.0.0.2 and so on
 
   [faults]
   partition = { every = \"5s\", lasts = [\"1s\", \"3s\"] }

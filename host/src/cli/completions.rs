@@ -8,7 +8,8 @@ use std::io::Write;
 const EXAMPLES: &str = "\
 Examples:
   raftbox completions bash > ~/.local/share/bash-completion/completions/raftbox
-  raftbox completions zsh > ~/.zfunc/_raftbox              a folder of your $fpath
+  raftbox completions zsh > ~/.zfunc/_raftbox
+      a folder of your $fpath
   raftbox completions fish > ~/.config/fish/completions/raftbox.fish
 
 Start a new shell afterwards.";

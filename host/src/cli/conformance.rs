@@ -44,11 +44,16 @@ use std::time::Duration;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox conformance my-node.wasm                    run everything
-  raftbox conformance my-raft                         build the crate in this folder first
-  raftbox conformance my-node.wasm --only reports     run one group: reports, situations, course or random
-  raftbox conformance my-node.wasm --only figure-8    run one scenario
-  raftbox conformance my-node.wasm --seeds 0..100     run more seeds with random faults";
+  raftbox conformance my-node.wasm
+      run everything
+  raftbox conformance my-raft
+      build the crate in this folder first
+  raftbox conformance my-node.wasm --only reports
+      run one group: reports, situations, course or random
+  raftbox conformance my-node.wasm --only figure-8
+      run one scenario
+  raftbox conformance my-node.wasm --seeds 0..100
+      run more seeds with random faults";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]

@@ -22,12 +22,16 @@ use std::io::Write;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox go test ./...                       run all tests once, on the usual schedule
-  raftbox go test ./queue --seeds 0..1000     run the tests of a package under 1000 seeds
+  raftbox go test ./...
+      run all tests once, on the usual schedule
+  raftbox go test ./queue --seeds 0..1000
+      run the tests of a package under 1000 seeds
   raftbox go test ./queue --seeds 0..1000 --shrink
-                                              also print the steps that lead to the first failure
-  raftbox go test ./queue -run TestPop -v     the flags of `go test` work as usual
-  raftbox go test --faults --seeds 0..200     in the Raft lab of a course: run raftbox's own faults
+      also print the steps that lead to the first failure
+  raftbox go test ./queue -run TestPop -v
+      the flags of `go test` work as usual
+  raftbox go test --faults --seeds 0..200
+      in the Raft lab of a course: run raftbox's own faults
 
 `-count N` runs N seeds, and seed 0 also runs the tests twice in one process.
 The exit code is 1 if a test fails or does not compile, and 3 if no test runs.";

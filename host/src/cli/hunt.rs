@@ -17,19 +17,29 @@ use std::ops::Range;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox hunt                                         run 100 seeds of chaos on all cores
-  raftbox hunt deep --guest my-raft --seeds 0..2000    take random large steps, and print the shortest failure
-  raftbox hunt chaos --seeds 0..100000 --budget 10m    run as many of them as possible in ten minutes
-  raftbox hunt chaos --seeds 0..5000 --ledger a.jsonl  run failed seeds first, and skip seeds that passed
-  raftbox hunt chaos --seeds 0..5000 --shard 2/4       run every fourth seed, on the second of four machines
-  raftbox hunt chaos --guest my-node.wasm --shrink     reduce a failure to a small scenario
+  raftbox hunt
+      run 100 seeds of chaos on all cores
+  raftbox hunt deep --guest my-raft --seeds 0..2000
+      take random large steps, and print the shortest failure
+  raftbox hunt chaos --seeds 0..100000 --budget 10m
+      run as many of them as possible in ten minutes
+  raftbox hunt chaos --seeds 0..5000 --ledger a.jsonl
+      run failed seeds first, and skip seeds that passed
+  raftbox hunt chaos --seeds 0..5000 --shard 2/4
+      run every fourth seed, on the second of four machines
+  raftbox hunt chaos --guest my-node.wasm --shrink
+      reduce a failure to a small scenario
   raftbox hunt chaos --guest my-node.wasm --html a.html --fail-fast
-                                                       stop at the first failure, and save it as a page
-  raftbox hunt chaos --guest my-node.wasm --twice      check whether your node is deterministic
-  raftbox hunt cluster.toml --seeds 0..200             run your own servers
-  raftbox hunt cluster.toml --pack servers.pack        build them once, for `raftbox hunt servers.pack` on other machines
+      stop at the first failure, and save it as a page
+  raftbox hunt chaos --guest my-node.wasm --twice
+      check whether your node is deterministic
+  raftbox hunt cluster.toml --seeds 0..200
+      run your own servers
+  raftbox hunt cluster.toml --pack servers.pack
+      build them once, for `raftbox hunt servers.pack` on other machines
 
-`raftbox merge a.jsonl b.jsonl` prints one report for the ledgers of several machines.";
+`raftbox merge a.jsonl b.jsonl` prints one report for the ledgers of several
+machines.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{SAVED_RUN}\n\n{EXAMPLES}\n\n{EXIT_CODES}"))]

@@ -18,13 +18,18 @@ use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox lesson                  list all lessons
-  raftbox lesson split-vote       print a lesson: a sentence and a figure for each beat
-  raftbox lesson pre-vote         list the lessons about a topic
-  raftbox lesson my.toml          check a lesson of your own, and print it
+  raftbox lesson
+      list all lessons
+  raftbox lesson split-vote
+      print a lesson: a sentence and a figure for each beat
+  raftbox lesson pre-vote
+      list the lessons about a topic
+  raftbox lesson my.toml
+      check a lesson of your own, and print it
   raftbox lesson my.toml --html my.html
-                                  write it as one file for a browser
-  raftbox serve                   step through the lessons in a browser";
+      write it as one file for a browser
+  raftbox serve
+      step through the lessons in a browser";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]

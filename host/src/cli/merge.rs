@@ -19,10 +19,12 @@ use std::path::PathBuf;
 const EXAMPLES: &str = "\
 Examples:
   raftbox hunt chaos --seeds 0..5000 --shard 2/4 --ledger 'shard-{shard}.jsonl'
-                                           run this on each of four machines, with its own number
-  raftbox merge shard-*.jsonl              print the report of all 5000 seeds
+      run this on each of four machines, with its own number
+  raftbox merge shard-*.jsonl
+      print the report of all 5000 seeds
 
-It needs only the ledgers. If they lack seeds, it names the shards to run again, and the exit code is not 0.";
+It needs only the ledgers. If they lack seeds, it names the shards to run again,
+and the exit code is not 0.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]

@@ -23,14 +23,21 @@ use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox test                             test the project in this folder
-  raftbox test --seeds 0..1000             the same with more seeds
-  raftbox test app.wasm                    run a program once, on the usual schedule
-  raftbox test app.wasm --seeds 0..1000    run it under 1000 seeds, and print every failure
-  raftbox test app.wasm --seeds 17 -- -v   run it under seed 17, with an argument
-  raftbox test queue.pack --seeds 0..1000  run the tests that `raftbox go test --pack` has built
+  raftbox test
+      test the project in this folder
+  raftbox test --seeds 0..1000
+      the same with more seeds
+  raftbox test app.wasm
+      run a program once, on the usual schedule
+  raftbox test app.wasm --seeds 0..1000
+      run it under 1000 seeds, and print every failure
+  raftbox test app.wasm --seeds 17 -- -v
+      run it under seed 17, with an argument
+  raftbox test queue.pack --seeds 0..1000
+      run the tests that `raftbox go test --pack` has built
 
-For a project, raftbox prints the command that it stands for, and takes all flags of that command.";
+For a project, raftbox prints the command that it stands for, and takes all
+flags of that command.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]

@@ -40,8 +40,9 @@ use std::ops::Range;
 use std::path::Path;
 
 /// The help on the flags that a search shares with `run`.
-pub(super) const SAVED_RUN: &str =
-    "Flags that save a run take the first failing one. With a single seed, they take that run in any case.";
+pub(super) const SAVED_RUN: &str = "\
+Flags that save a run take the first failing one. With a single seed, they take
+that run in any case.";
 
 /// The seeds that stand for the usual one until the build has revealed it.
 const PLACEHOLDER_SEEDS: Range<u64> = 0..1;

@@ -39,14 +39,18 @@ use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox shrink                           reduce the last failure in this folder
+  raftbox shrink
+      reduce the last failure in this folder
   raftbox run chaos --seed 7 --guest my-node.wasm --out 7.run
   raftbox shrink 7.run --guest my-node.wasm --out small.run
-  raftbox serve small.run                  watch the result
-  raftbox shrink 7.run > small.toml        save a scenario with the same violation: raftbox run ./small.toml
+  raftbox serve small.run
+      watch the result
+  raftbox shrink 7.run > small.toml
+      save a scenario with the same violation: raftbox run ./small.toml
   raftbox shrink 7.run --property liveness
 
-The output is a scenario file that includes the seed. With --out, raftbox also writes a run file.";
+The output is a scenario file that includes the seed. With --out, raftbox also
+writes a run file.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]

@@ -10,11 +10,14 @@ use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
-  raftbox site public                       write the page into the folder public
-  raftbox site public my.toml my-raft       add your own lesson, and your own node
-  raftbox site public course                add all lessons and nodes in the folder course
+  raftbox site public
+      write the page into the folder public
+  raftbox site public my.toml my-raft
+      add your own lesson, and your own node
+  raftbox site public course
+      add all lessons and nodes in the folder course
   raftbox run tour --share --site https://example.org/raft/
-                                            print a link that opens a run in your site";
+      print a link that opens a run in your site";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
