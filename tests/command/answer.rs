@@ -3,6 +3,7 @@
 use raftbox::cli::{Environment, definitions};
 use raftbox_test_support::command::{brief_streams, environment};
 use raftbox_test_support::folder::Folder;
+use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
 
 const COLUMNS: usize = 80;
 
@@ -118,6 +119,17 @@ fn a_story_stops_at_its_failure() {
     let text = screen(&folder, "run @wiped.toml", 1);
     assert!(text.contains("↯ S1, the leader, crashes") && !text.contains("pauses"), "{text}");
     assert!(screen(&folder, "run @wiped.toml --verbose", 1).contains("pauses"));
+}
+
+#[test]
+fn no_fault_in_an_account_looks_like_its_failure() {
+    let folder = Folder::new();
+    folder.write("server.wasm", wat::parse_str(fails_after_a_restart()).unwrap());
+    folder.write("c.toml", ONE_CRASH);
+
+    let text = screen(&folder, "cluster @c.toml --seeds 0..2", 1);
+    let (_, account) = text.split_once("Account of").unwrap();
+    assert!(account.contains("↯ S2 crashes") && account.contains("✗ S2 ends with exit code 20"), "{text}");
 }
 
 #[test]

@@ -36,6 +36,9 @@ pub struct Line {
     /// Whether it shows a violation, without being the wrong step. It is for the picture, and can change in any release.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(crate) is_harm: bool,
+    /// Whether it is a fault that raftbox has injected. The short text gives those their own mark.
+    #[serde(skip)]
+    pub(crate) is_fault: bool,
     /// The lines of the user's source around it. Only the accounts inside a saved page have it, and it can change in any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) excerpt: Option<Excerpt>,
@@ -53,8 +56,19 @@ impl Line {
     #[doc(hidden)]
     #[must_use]
     pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
-        let (text, source, actions) = (printable(text).into_owned(), Vec::new(), Vec::new());
-        Self { event, at, mark, text, label: None, lane: None, is_harm: false, excerpt: None, source, actions }
+        Self {
+            event,
+            at,
+            mark,
+            text: printable(text).into_owned(),
+            label: None,
+            lane: None,
+            is_harm: false,
+            is_fault: false,
+            excerpt: None,
+            source: Vec::new(),
+            actions: Vec::new(),
+        }
     }
 
     /// Returns the number of its event.

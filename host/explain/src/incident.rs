@@ -35,6 +35,8 @@ pub(crate) struct Incident {
     pub(crate) category: Category,
     /// Its server, or 0 for a change of the network.
     pub(crate) node: NodeId,
+    /// Whether raftbox has injected it.
+    is_fault: bool,
 }
 
 impl Incident {
@@ -44,7 +46,7 @@ impl Incident {
 
     pub(crate) fn line(&self) -> Line {
         let Entry { event, at, mark, ref text, .. } = self.entry;
-        Line::new(EventRef { event, at }, mark, text).labelled(&self.label)
+        Line { is_fault: self.is_fault, ..Line::new(EventRef { event, at }, mark, text).labelled(&self.label) }
     }
 
     /// Whether its server is down or paused afterwards.
@@ -73,6 +75,7 @@ impl Incident {
         let label = if topic == (Topic::Restarts { has_loss: true }) { &entry.text } else { sentence.headline() };
         Some(Self {
             label: shortened(label, LABEL_MAX),
+            is_fault: sentence.is_fault(),
             entry: sentence.entry,
             topic,
             category,

@@ -2,7 +2,7 @@
 
 use super::account::FailureAccount;
 use crate::account_line::{Excerpt, Line};
-use crate::timeline::seconds;
+use crate::timeline::{FAULT, seconds};
 
 /// The role of a row, which decides its colour, and whether a full screen can do without it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,9 @@ impl BriefRow {
             Some(_) => (RowKind::MarkedStep, RowKind::MarkedSource),
             None => (RowKind::Step(step.label().to_owned()), RowKind::Source),
         };
-        let mut rows = vec![Self { label: seconds(step.at), mark: step.mark, text: step.text.clone(), kind }];
+        let mark = if step.is_fault && step.tag().is_none() { FAULT } else { step.mark };
+
+        let mut rows = vec![Self { label: seconds(step.at), mark, text: step.text.clone(), kind }];
         rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.brief())));
         if let (Some(_), Some(excerpt)) = (step.tag(), &step.excerpt) {
             rows.push(Self::unmarked(RowKind::Code, "", code(excerpt)));

@@ -128,7 +128,7 @@ fn add_clock_jumps(chain: &mut Chain<'_>, node: NodeId, before: EventNumber) {
     let jumps = chain.evidence.clock_jumps.iter().filter(|jump| jump.node == node && jump.moment.number() < before);
     for jump in jumps.rev().take(JUMPS_MAX) {
         let text = format!("S{node}'s clock {}", clock(jump.micros, jump.drift_ppm));
-        chain.add([Line::new(jump.moment, '✗', &text)]);
+        chain.add([Line { is_fault: true, ..Line::new(jump.moment, '✗', &text) }]);
     }
 }
 

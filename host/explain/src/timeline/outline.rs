@@ -12,10 +12,7 @@ pub const FAULT: char = '↯';
 impl Sentence {
     /// Returns its entry in the outline, if it has one.
     pub(crate) fn in_outline(&self) -> Option<Entry> {
-        let (role, words) = match &self.outline {
-            Some((role, words)) => (*role, words.as_str()),
-            None => self.outline_by_topic()?,
-        };
+        let (role, words) = self.role_and_words()?;
         let (mark, tone) = match role {
             OutlineRole::Fault => (FAULT, Tone::Plain),
             OutlineRole::Recovery => ('▲', Tone::Plain),
@@ -23,6 +20,18 @@ impl Sentence {
             OutlineRole::Reaction | OutlineRole::Failure => (self.entry.mark, self.entry.tone),
         };
         Some(Entry { mark, tone, text: words.to_owned(), ..self.entry })
+    }
+
+    /// Whether it describes a fault that raftbox has injected.
+    pub(crate) fn is_fault(&self) -> bool {
+        matches!(self.role_and_words(), Some((OutlineRole::Fault, _)))
+    }
+
+    fn role_and_words(&self) -> Option<(OutlineRole, &str)> {
+        match &self.outline {
+            Some((role, words)) => Some((*role, words)),
+            None => self.outline_by_topic(),
+        }
     }
 
     fn outline_by_topic(&self) -> Option<(OutlineRole, &str)> {

@@ -9,6 +9,7 @@ use crate::cli::paint::{BAD, BOLD, DOUBT, FAINT, format_seed_count};
 use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
+use raftbox_explain::timeline::FAULT;
 use raftbox_tools::hunt::causes::Cause;
 use std::io::{self, Write};
 
@@ -111,7 +112,7 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
             RowKind::MarkedStep => BAD,
             RowKind::MarkedSource => BOLD,
             RowKind::Source => FAINT,
-            RowKind::Step(_) if mark == '✗' => DOUBT,
+            RowKind::Step(_) if mark == '✗' || mark == FAULT => DOUBT,
             RowKind::Step(_) | RowKind::Finding | RowKind::Code => Style::new(),
         };
         let row = screen.row(&label, mark, style, &text);
