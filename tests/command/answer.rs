@@ -3,7 +3,7 @@
 use raftbox::cli::{Environment, definitions};
 use raftbox_test_support::command::{brief_streams, environment};
 use raftbox_test_support::folder::Folder;
-use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
+use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module};
 
 const COLUMNS: usize = 80;
 
@@ -130,6 +130,30 @@ fn no_fault_in_an_account_looks_like_its_failure() {
     let text = screen(&folder, "cluster @c.toml --seeds 0..2", 1);
     let (_, account) = text.split_once("Account of").unwrap();
     assert!(account.contains("↯ S2 crashes") && account.contains("✗ S2 ends with exit code 20"), "{text}");
+}
+
+#[test]
+fn the_operations_behind_a_wrong_answer_are_listed_once() {
+    let folder = Folder::new();
+    let entry = |kind, f, value| format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n");
+    let history = [("write", 1), ("write", 2), ("read", 1)]
+        .map(|(f, value)| entry("invoke", f, value) + &entry("ok", f, value))
+        .concat();
+    let prints = format!("(call $print (i32.const 300) (i32.const {}))", history.len());
+    let idles = "(call $sleep (i64.const 3600000000000))";
+    folder.write(
+        "client.wasm",
+        module(&format!("(data (i32.const 300) {history:?}) (func (export \"_start\") {prints})")),
+    );
+    folder.write("server.wasm", module(&format!("(func (export \"_start\") {idles})")));
+    folder.write("c.toml", "nodes = 1\nfor = '1s'\nprogram.wasm = 'server.wasm'\nclient.wasm = 'client.wasm'");
+
+    for line in ["cluster @c.toml", "cluster @c.toml --seeds 0..2"] {
+        let text = screen(&folder, line, 1);
+        assert!(text.contains("but it had to be") && !text.contains("possible"), "{text}");
+    }
+    let without_account = screen(&folder, "cluster @c.toml --seeds 0..2 --quiet", 1);
+    assert!(without_account.contains("possible"), "{without_account}");
 }
 
 #[test]

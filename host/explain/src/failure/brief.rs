@@ -3,6 +3,7 @@
 use super::account::FailureAccount;
 use crate::account_line::{Excerpt, Line};
 use crate::timeline::{FAULT, seconds};
+use raftbox_check::BreachKind;
 
 /// The role of a row, which decides its colour, and whether a full screen can do without it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,8 +80,9 @@ impl FailureAccount {
     pub fn brief_rows(&self) -> Vec<BriefRow> {
         let mut rows = Vec::new();
 
-        // The account of a wrong answer knows more than its checker did.
-        if self.headline != self.breach.sentence {
+        // The account of a wrong answer knows more than its checker did, so the message above it leaves the answer out.
+        let is_wrong_answer = matches!(self.breach.kind, BreachKind::WrongAnswer { .. });
+        if is_wrong_answer || self.headline != self.breach.sentence {
             rows.push(BriefRow::unmarked(RowKind::Finding, "broken", self.headline.clone()));
         }
         rows.extend(self.faults_in_force().map(|faults| BriefRow::unmarked(RowKind::Finding, "faults", faults)));

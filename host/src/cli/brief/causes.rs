@@ -8,13 +8,36 @@ use crate::cli::findings::SearchPrinter;
 use crate::cli::paint::{BAD, BOLD, DOUBT, FAINT, format_seed_count};
 use crate::cluster::Built;
 use anstyle::Style;
+use raftbox_check::{BreachKind, Caveat};
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
 use raftbox_explain::timeline::FAULT;
-use raftbox_tools::hunt::causes::Cause;
+use raftbox_scenario::judgement::Failure;
+use raftbox_tools::hunt::causes::{Cause, Tested};
 use std::io::{self, Write};
 
 /// The lines that an account leaves for the results of its trials.
 pub(super) const TRIAL_LINES: usize = 3;
+
+/// The line in which `chaos` says how fast the servers replace a leader. It comes before the title.
+pub(super) fn pace_lines(tested: Tested) -> usize {
+    usize::from(tested == Tested::Programs)
+}
+
+/// Returns the message of a failure whose account follows.
+///
+/// The whole message of a wrong answer lists up to 17 operations. The account has the main ones, with their servers.
+pub(super) fn message_above_account(failure: &Failure) -> String {
+    match &failure.breach {
+        Some(breach) if matches!(breach.kind, BreachKind::WrongAnswer { .. }) => {
+            // The account has a row for the caveat on file names.
+            let caveats = breach.caveats.iter().filter(|caveat| **caveat != Caveat::PosixNames);
+            let mut what = String::from("no order of the operations explains this answer");
+            what.extend(caveats.map(Caveat::to_string));
+            Failure { what, ..failure.clone() }.to_string()
+        }
+        _ => failure.to_string(),
+    }
+}
 
 /// Returns the heading of a cause in a search, with the command that repeats its example.
 pub(super) fn heading_in_search(cause: &Cause, message: &str, printer: &SearchPrinter<'_>) -> Screen {

@@ -80,14 +80,19 @@ fn print_body(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
-    let room = FAILURE_LINES.saturating_sub(FRAME_LINES + TRIAL_LINES + limits(report, environment)?.height());
+    let frame = causes::pace_lines(Tested::of(&report.header.plan.scenario)) + FRAME_LINES;
+    let room = FAILURE_LINES.saturating_sub(frame + TRIAL_LINES + limits(report, environment)?.height());
 
     let mut screens = Vec::new();
     for cause in causes_of(report) {
-        let heading = causes::heading(&cause, &cause.first.to_string(), environment);
-        let height = room.saturating_sub(heading.height());
         let seed_account =
             accounts.iter().find(|seed_account| cause.first.breach.as_ref() == Some(&seed_account.account.breach));
+        let message = match seed_account {
+            Some(_) => causes::message_above_account(&cause.first),
+            None => cause.first.to_string(),
+        };
+        let heading = causes::heading(&cause, &message, environment);
+        let height = room.saturating_sub(heading.height());
         screens.push(heading);
         screens.extend(seed_account.map(|seed_account| causes::account(seed_account, height, environment)));
     }

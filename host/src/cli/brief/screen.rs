@@ -1,6 +1,7 @@
 //! Paragraphs that should fit a number of lines. The screen leaves out details until they do, the least important ones first.
 
 use crate::cli::paint::{FAINT, cut, wrap};
+use anstream::adapter::strip_str;
 use anstyle::Style;
 use raftbox_event::printable;
 use std::io::{self, Write};
@@ -74,7 +75,7 @@ impl Screen {
     }
 
     pub(super) fn height(&self) -> usize {
-        self.paragraphs.iter().map(|paragraph| paragraph.text.lines().count()).sum()
+        self.paragraphs.iter().map(|paragraph| rows(&paragraph.text, self.width)).sum()
     }
 
     /// Leaves out details until it has at most this height, or has none left. Of one kind, the earliest goes first.
@@ -85,7 +86,7 @@ impl Screen {
 
         for paragraph in paragraphs {
             let Some((_, shorter)) = &paragraph.shorter else { continue };
-            let saved = paragraph.text.lines().count().saturating_sub(shorter.lines().count());
+            let saved = rows(&paragraph.text, self.width).saturating_sub(rows(shorter, self.width));
             if excess > 0 && saved > 0 {
                 paragraph.text.clone_from(shorter);
                 excess = excess.saturating_sub(saved);
@@ -97,6 +98,22 @@ impl Screen {
         self.paragraphs.iter().try_for_each(|paragraph| out.write_all(paragraph.text.as_bytes()))?;
         out.flush()
     }
+}
+
+/// Returns the rows that a text takes in a terminal. That wraps the lines which must stay whole, such as a command.
+fn rows(text: &str, width: Option<usize>) -> usize {
+    const TAB_WIDTH: usize = 8;
+
+    let Some(width) = width else { return text.lines().count() };
+    let mut rows = 0;
+    for line in strip_str(text).to_string().lines() {
+        let mut columns: usize = 0;
+        for letter in line.chars() {
+            columns += if letter == '\t' { TAB_WIDTH - columns % TAB_WIDTH } else { 1 };
+        }
+        rows += columns.div_ceil(width.max(1)).max(1);
+    }
+    rows
 }
 
 #[cfg(test)]
@@ -113,6 +130,13 @@ mod tests {
         let mut out = Vec::new();
         screen.print(&mut out).unwrap();
         String::from_utf8(out).unwrap()
+    }
+
+    #[test]
+    fn a_line_that_the_terminal_wraps_counts_with_all_its_rows() {
+        assert_eq!(rows(&format!("{FAINT}0123456789{FAINT:#}\n\n"), Some(10)), 2);
+        assert_eq!(rows("FAIL\t123\n", Some(10)), 2);
+        assert_eq!(rows("FAIL\t123\n", None), 1);
     }
 
     #[test]

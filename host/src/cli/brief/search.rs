@@ -58,10 +58,13 @@ pub(in crate::cli) fn explain_causes(
 
     let mut accounts = Vec::new();
     for cause in &all_causes {
-        let heading = causes::heading_in_search(cause, &cause.first.to_string(), printer);
+        let Some(case) = cases.iter().find(|case| case.has_cause(cause)) else {
+            causes::heading_in_search(cause, &cause.first.to_string(), printer).print(out)?;
+            continue;
+        };
+        let heading = causes::heading_in_search(cause, &causes::message_above_account(&cause.first), printer);
         heading.print(out)?;
 
-        let Some(case) = cases.iter().find(|case| case.has_cause(cause)) else { continue };
         if interrupts::received().is_none()
             && let Some(seed_account) = explainer.build_account(case)?
         {
@@ -80,7 +83,8 @@ pub(in crate::cli) fn explain_causes(
 
 /// Returns the lines that the rest of the output leaves for a cause.
 fn room_for_cause(printer: &SearchPrinter<'_>, summary: &Summary) -> usize {
-    FAILURE_LINES.saturating_sub(TITLE_LINES + ending(printer, summary, "").height() + NEXT_LINES)
+    let above = causes::pace_lines(printer.about.tested) + TITLE_LINES;
+    FAILURE_LINES.saturating_sub(above + ending(printer, summary, "").height() + NEXT_LINES)
 }
 
 /// Prints all causes of a search of walks. The one of this seed comes first, with its shrunk steps. Returns these.
