@@ -195,3 +195,60 @@ fn help_explains_commands_properties_faults_and_terms() {
         assert!(screen(&folder, &format!("help {property}"), 0).contains(&format!("{property}: a ")));
     }
 }
+
+/// The facts of a node of hashicorp/raft whose term falls from 4 to 3.
+fn falling_term(is_race: bool) -> String {
+    let race = if is_race { "race term=3 higher=4" } else { "commit index=0" };
+    let facts = ["start tap=hashicorp term=0 index=0 log-term=0", race, "follower term=4", "follower term=3"];
+    facts.map(|fact| format!("@raft g 1 {fact}\n")).concat()
+}
+
+/// Returns a folder whose `a.toml` runs a server that prints one of these texts. It exits well unless it panics.
+fn folder_with_server(texts: &[&str]) -> Folder {
+    let folder = Folder::new();
+    folder.server_with_codes(texts, |text| if text.contains("panic") { 2 } else { 0 });
+    folder.write("a.toml", "nodes = 1\nfor = '1s'\n\n[program]\nwasm = 'server.wasm'\n");
+    folder
+}
+
+#[test]
+fn a_librarys_bug_gets_a_table_that_accepts_nothing_else() {
+    let folder = folder_with_server(&[&falling_term(true)]);
+    let table_in =
+        |text: &str| String::from_iter(text.split_inclusive('\n').skip_while(|line| *line != "[[known]]\n").take(4));
+    let table = table_in(&screen(&folder, "cluster @a.toml --seeds 0..2 --ledger @a.jsonl", 1));
+    assert!(table.contains("cause = \"bug of hashicorp/raft: a term falls\""), "{table}");
+
+    for line in ["cluster @a.toml --seeds 0..2", "cluster @a.toml", "run @a.toml", "merge @a.jsonl"] {
+        let text = screen(&folder, line, 1);
+        assert_fits(&text, 40);
+        assert_eq!([table_in(&text), table_in(&screen(&folder, &format!("{line} --verbose"), 1))], [&*table; 2]);
+    }
+    assert_eq!(folder.json("run @a.toml")["failures"][0]["library_bug"], "hashicorp-raft/term-falls");
+
+    folder.write("a.toml", folder.read("a.toml") + &table);
+    assert!(screen(&folder, "cluster @a.toml --seeds 0..2", 0).contains("only known failures"));
+
+    folder.server_with_codes(&[&falling_term(false)], |_| 0);
+    let text = screen(&folder, "cluster @a.toml --seeds 0..2", 1);
+    assert!(text.contains("term-monotonic by event") && table_in(&text).is_empty(), "{text}");
+}
+
+#[test]
+fn a_librarys_bug_comes_last_and_hides_no_other_cause() {
+    let race = falling_term(true);
+    let position = |text: &str, part: &str| text.find(part).unwrap_or_else(|| panic!("no {part:?} in\n{text}"));
+
+    // It is the commonest cause.
+    let folder = folder_with_server(&[&race, &race, &race, &falling_term(false)]);
+    let text = screen(&folder, "cluster @a.toml --seeds 0..20", 1);
+    assert_eq!(text.matches("term-monotonic by event").count(), 2, "{text}");
+    assert!(text.rfind("term-monotonic by event") < Some(position(&text, "hashicorp/raft")), "{text}");
+
+    // It is the first violation of the run.
+    let folder = folder_with_server(&[&(race + "@raft g 1 append index=7 term=3\n")]);
+    for line in ["cluster @a.toml --seeds 0..2", "run @a.toml"] {
+        let text = screen(&folder, line, 1);
+        assert!(position(&text, "may follow") < position(&text, "term-monotonic by event"), "{text}");
+    }
+}

@@ -15,8 +15,8 @@
 //! clues back to the events that led there. A search groups its failures into *causes*, and stores them in a *ledger*.
 //! Shrinking looks for a smaller run that fails in the same way.
 
-use crate::Clue;
 use crate::mentions::Mentions;
+use crate::{Clue, LibraryBug};
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
 use serde::{Deserialize, Serialize};
@@ -46,6 +46,8 @@ pub struct Breach {
     pub entry: Option<u64>,
     /// The one term that it is about.
     pub term: Option<u64>,
+    /// Both terms, if the culprit has gone back to an earlier one.
+    pub fall: Option<TermFall>,
     /// The pieces of state that the checker has read, and those that it has missed.
     pub clues: Vec<Clue>,
     /// Whether it is a broken rule, a standstill, a wrong answer, or the end of a guest or a program.
@@ -57,6 +59,15 @@ pub struct Breach {
     pub section: Option<Cow<'static, str>>,
     /// Its circumstances, in the order of its text.
     pub caveats: Vec<Caveat>,
+}
+
+/// The term that a node had, and the lower one that it has now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TermFall {
+    /// The higher term.
+    pub from: u64,
+    /// The lower term.
+    pub to: u64,
 }
 
 /// The kinds of violations that accounts and causes treat differently.
@@ -106,6 +117,8 @@ pub enum Caveat {
     NoSync,
     /// A user can have written the state that a node starts with.
     Override,
+    /// The facts of a tap prove that this bug has caused it.
+    LibraryBug(LibraryBug),
 }
 
 impl Breach {
@@ -163,6 +176,11 @@ impl Breach {
         Self { term: term.into(), ..self }
     }
 
+    /// Records a change of the culprit's term, if the term has fallen.
+    pub(crate) fn term_change(self, from: u64, to: u64) -> Self {
+        Self { fall: (to < from).then_some(TermFall { from, to }), ..self }
+    }
+
     pub(crate) fn clues(mut self, clues: &[Clue]) -> Self {
         self.clues.extend_from_slice(clues);
         self
@@ -211,6 +229,15 @@ impl Breach {
         matches!(self.clues.first(), Some(Clue::Fact(..)))
     }
 
+    /// Returns the bug of a library that has certainly caused it.
+    #[must_use]
+    pub fn library_bug(&self) -> Option<LibraryBug> {
+        self.caveats.iter().find_map(|caveat| match caveat {
+            Caveat::LibraryBug(bug) => Some(*bug),
+            _ => None,
+        })
+    }
+
     /// Returns the event that showed it.
     #[must_use]
     pub fn moment(&self) -> EventRef {
@@ -244,6 +271,7 @@ impl fmt::Display for Caveat {
             Self::TrapReason(reason) => write!(f, ": {reason}"),
             Self::Names(names) => write!(f, "; {names}"),
             Self::Override => f.write_str("; if a tool has replaced its state, print the fact `override`"),
+            Self::LibraryBug(bug) => write!(f, "; this is a {bug}"),
             Self::NoSync => f.write_str("; `syncs = false` accepts a server that does not sync"),
         }
     }

@@ -65,6 +65,7 @@ impl DurableStateMonotonic {
                 .wrong_step(has_changed_vote && !is_recovery)
                 .involving(candidates)
                 .term(after.term)
+                .term_change(before.term, after.term)
                 .clues(&[Clue::Vote(step.node)])
                 .section("figure 2")
         });

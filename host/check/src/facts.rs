@@ -21,10 +21,12 @@
 //! | `rulings` | chooses the rules that these facts can show |
 //! | `leaders` | demands a leader in each group while nothing is broken |
 //! | `clues` | finds the facts behind a violation |
+//! | `library_bugs` | recognises the violations that a known bug of a library has caused |
 
 mod clues;
 mod groups;
 mod leaders;
+mod library_bugs;
 mod machines;
 mod past;
 mod replies;

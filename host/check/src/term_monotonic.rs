@@ -30,7 +30,7 @@ impl TermMonotonic {
         self.finding.record_violation(|| {
             let node = step.node;
             let sentence = format!("S{node} went back from term {from} to term {to}");
-            let breach = step.breach(NAME, sentence).term(from).section("figure 2");
+            let breach = step.breach(NAME, sentence).term(from).term_change(from, to).section("figure 2");
 
             // If the terms come from a server's output, the evidence is the two printed lines.
             match model.tree.wording {

@@ -52,6 +52,8 @@ pub struct Start<'a> {
     pub is_tap: bool,
     /// The levers of that tap.
     pub levers: Levers,
+    /// The library of that tap, if raftbox recognises some of its bugs.
+    pub library: Option<Library>,
 }
 
 /// The kinds of [levers](Lever) that a tap can perform. Its fact `start` lists them, as in `levers=snapshot,transfer`.
@@ -80,6 +82,13 @@ impl Levers {
             Lever::Stall(_) | Lever::Resume(_) => self.stall,
         }
     }
+}
+
+/// A Raft library with bugs that raftbox recognises. A fork counts as its original.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Library {
+    /// `github.com/hashicorp/raft`.
+    HashicorpRaft,
 }
 
 /// A change of a node. A list of nodes has their IDs, with commas between them.
@@ -122,6 +131,11 @@ pub enum Change<'a> {
     ///
     /// The tap of openraft adds `cause=ids` if the node's ID does not fit into its terms.
     Override { is_for_id: bool },
+    /// `race term= higher=`: never. The tap of hashicorp/raft reports that one goroutine saves `term`, although another one has begun to
+    /// save a `higher` term that the first has not seen.
+    Race { term: u64, higher: u64 },
+    /// `race-ends term=`: never. That tap reports that the lower term is saved.
+    RaceEnds { term: u64 },
 }
 
 const ROLES: [Role; 5] = [Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader, Role::Learner];
@@ -189,6 +203,7 @@ impl<'a> Fields<'a> {
     }
 
     fn start(&mut self) -> Result<Start<'a>, String> {
+        let tap = self.text("tap");
         Ok(Start {
             term: self.number("term")?,
             vote: self.text("vote"),
@@ -197,8 +212,9 @@ impl<'a> Fields<'a> {
             voters: self.text("voters"),
             ends_with_committed_change: self.choice("committed-change", &["false", "true"])? == 1,
             queues_replies: self.choice("replies", &["sent", "queued"])? == 1,
-            is_tap: self.text("tap").is_some(),
+            is_tap: tap.is_some(),
             levers: Levers::read(self.text("levers").unwrap_or_default()),
+            library: (tap == Some("hashicorp")).then_some(Library::HashicorpRaft),
         })
     }
 
@@ -238,6 +254,8 @@ impl<'a> Fields<'a> {
             "commit" => Change::Commit { index: self.number("index")? },
             "apply" => Change::Apply { index: self.number("index")?, hash: self.hash() },
             "override" => Change::Override { is_for_id: self.choice("cause", &["user", "ids"])? == 1 },
+            "race" => Change::Race { term: self.number("term")?, higher: self.number("higher")? },
+            "race-ends" => Change::RaceEnds { term: self.number("term")? },
             _ => return Err("its third word is no kind of fact".into()),
         })
     }

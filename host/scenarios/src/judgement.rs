@@ -21,12 +21,12 @@ mod known;
 mod pasted;
 
 pub use cause::CauseKey;
-pub use known::Known;
+pub use known::{Acceptance, Known};
 
 use crate::Scenario;
 use crate::expectation::Expectation;
 use raftbox_check::programs::PROGRAMS;
-use raftbox_check::{Breach, BreachKind, Ruling, Status, is_only_shown};
+use raftbox_check::{Breach, BreachKind, LibraryBug, Ruling, Status, is_only_shown};
 use raftbox_event::Endpoint;
 use raftbox_event::sorted::SharedSort as _;
 use serde::{Deserialize, Serialize};
@@ -46,6 +46,8 @@ pub struct Failure {
     pub cause: CauseKey,
     /// The details, if the failure is that a program ended with an error.
     pub exit: Option<Exit>,
+    /// The bug of a library that has certainly caused it.
+    pub library_bug: Option<LibraryBug>,
     /// The violation, if a checker has found it. A ledger does not keep it.
     pub breach: Option<Breach>,
 }
@@ -83,7 +85,13 @@ impl Failure {
     #[must_use]
     pub fn new(property: &str, event: Option<u64>, what: String) -> Self {
         let cause = CauseKey::of_message(property, &what);
-        Self { property: property.to_owned(), event, what, cause, exit: None, breach: None }
+        Self { property: property.to_owned(), event, what, cause, exit: None, library_bug: None, breach: None }
+    }
+
+    /// Whether it is a violation. Any other failure is a property that could not be decided.
+    #[must_use]
+    pub fn is_violation(&self) -> bool {
+        self.event.is_some()
     }
 
     /// Returns its name: its property, or for a program its failed test or its machine.
@@ -106,6 +114,7 @@ impl From<Breach> for Failure {
             what: breach.to_string(),
             cause: CauseKey::of(&breach),
             exit: Exit::from_breach(&breach),
+            library_bug: breach.library_bug(),
             breach: Some(breach),
         }
     }

@@ -25,6 +25,7 @@ mod walk;
 use super::Environment;
 use super::paint::{BOLD, DOUBT, FAINT, wrap};
 use raftbox_event::printable;
+use raftbox_scenario::judgement::{Acceptance, Failure};
 use raftbox_tools::scope::{Gap, Scope, Topic};
 use screen::{Detail, Screen};
 use std::io::{self, Write};
@@ -46,6 +47,24 @@ pub(super) fn print_next(commands: &[(&str, &str)], out: &mut dyn Write) -> io::
         writeln!(out, "{FAINT}{label:<12}{FAINT:#}{BOLD}{command:<width$}{BOLD:#}   {purpose}")?;
     }
     Ok(())
+}
+
+/// Prints the `[[known]]` tables that accept the bugs of libraries among some failures. The verbose text has them too.
+pub(super) fn print_acceptance<'a>(
+    failures: impl IntoIterator<Item = &'a Failure>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut screen = Screen::new(environment.width);
+    add_acceptance(&mut screen, failures);
+    screen.print(out)
+}
+
+/// Adds those tables. A full screen keeps them.
+fn add_acceptance<'a>(screen: &mut Screen, failures: impl IntoIterator<Item = &'a Failure>) {
+    if let Some(Acceptance { advice, tables }) = Acceptance::of(failures) {
+        screen.add(screen.marked('·', DOUBT, &advice) + &tables);
+    }
 }
 
 /// Adds the exceptions of a scope, and the gaps that `is_relevant` selects. A full screen drops their remedies, but never their names.

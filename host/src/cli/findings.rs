@@ -236,6 +236,7 @@ impl<'a> SearchPrinter<'a> {
         let scope = summary.scope();
         self.print_limits(summary, &scope, out)?;
         self.print_causes(summary, out)?;
+        brief::print_acceptance(summary.failures.values().flatten(), self.environment, out)?;
         if let Some(coverage) = summary.tally.coverage.summary() {
             writeln!(out, "  {FAINT}{coverage}{FAINT:#}")?;
         }

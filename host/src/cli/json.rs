@@ -5,6 +5,7 @@
 use super::account::SeedAccount;
 use super::plan::OpenedLink;
 use crate::Summary;
+use raftbox_check::LibraryBug;
 use raftbox_check::Verdict;
 use raftbox_scenario::expectation::Expectation;
 use raftbox_scenario::judgement;
@@ -117,6 +118,9 @@ pub(super) struct Failure {
     event: Option<u64>,
     /// The failure in words.
     message: String,
+    /// The bug of a library that has certainly caused it, such as `hashicorp-raft/term-falls`, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    library_bug: Option<LibraryBug>,
 }
 
 impl Failure {
@@ -130,7 +134,13 @@ impl Failure {
             _ if let Some(exit) = &failure.exit => exit.message.clone(),
             _ => failure.what.clone(),
         };
-        Self { property: failure.property.clone(), name: failure.name().into(), event: failure.event, message }
+        Self {
+            property: failure.property.clone(),
+            name: failure.name().into(),
+            event: failure.event,
+            message,
+            library_bug: failure.library_bug,
+        }
     }
 }
 

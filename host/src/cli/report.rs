@@ -273,6 +273,7 @@ impl Report<'_> {
         }
 
         self.print_properties(environment.width, out)?;
+        super::brief::print_acceptance(&self.failures(), environment, out)?;
         self.print_expectations(environment, out)?;
         scope::print_limits(&self.scope, &|gap| self.is_relevant(gap), environment, out)?;
         self.print_errors(environment, out)?;

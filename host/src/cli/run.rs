@@ -206,9 +206,10 @@ fn conclude(
         brief::run::print_verdict(report, conclusion, out)?;
     }
 
-    // Only a violation can be drawn and shrunk, so it goes before other failures.
+    // Only a violation can be drawn and shrunk, so it goes before other failures. A library's bug is the last choice.
     let failures = report.failures();
-    let first_violation = failures.iter().find(|failure| failure.breach.is_some());
+    let violations = failures.iter().filter(|failure| failure.breach.is_some());
+    let first_violation = violations.min_by_key(|failure| failure.library_bug.is_some());
     let command = reproduce_command(args, report.header.plan.seed);
     if let Some(failure) = first_violation.or(failures.first())
         && let Some(last_failure) = LastFailure::of_cluster(failure, command)

@@ -213,7 +213,7 @@ impl FactSource<'_> {
                 let follower = self.group.node_number(from);
                 self.judge.observe_sighting(moment, self.node, Sighting::Acknowledged { follower, term, index });
             }
-            Change::Heard { .. } | Change::Override { .. } => {}
+            Change::Heard { .. } | Change::Override { .. } | Change::Race { .. } | Change::RaceEnds { .. } => {}
         }
     }
 

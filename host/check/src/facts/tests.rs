@@ -1,11 +1,12 @@
 //! Each rule on facts has a run in which it fires, and one in which it stays silent.
 
 use super::*;
+use crate::LibraryBug;
 use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, MessageName};
 
-/// Judges a script. A line has a machine, and then a fact of the node with that ID or a word: `boot`, `wipe`, `sync` for a write and a whole
+/// Reads a script. A line has a machine, and then a fact of the node with that ID or a word: `boot`, `wipe`, `sync` for a write and a whole
 /// sync, or `packet` for one that arrives at S1. Lines end with `;`.
-fn judged(script: &str, unsynced: &[NodeId]) -> JudgedFacts {
+fn observed(script: &str, unsynced: &[NodeId]) -> RaftFacts {
     let mut facts = RaftFacts::for_cluster(Servers { groups: vec![0; 3], unsynced: unsynced.into(), are_mixed: false });
     let mut index = 0;
     for (n, line) in (0..).zip(script.split(';').map(str::trim).filter(|line| !line.is_empty())) {
@@ -32,7 +33,11 @@ fn judged(script: &str, unsynced: &[NodeId]) -> JudgedFacts {
             facts.observe(&Observed { index, at: index, event, note: None });
         }
     }
-    facts.judge()
+    facts
+}
+
+fn judged(script: &str, unsynced: &[NodeId]) -> JudgedFacts {
+    observed(script, unsynced).judge()
 }
 
 /// Returns the first violation of a script, or else an empty text.
@@ -365,5 +370,79 @@ fn any_facts_get_a_result() {
             script += ";";
         }
         assert!(!judged(&script, &[]).rulings.is_empty(), "{script}");
+    }
+}
+
+/// Returns the property of the first violation of a script, and the library's bug behind it.
+fn blamed(script: &str) -> (String, Option<LibraryBug>) {
+    let facts = observed(script, &[]);
+    let judged = facts.judge();
+    let first = judged.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event);
+    let first = first.unwrap_or_else(|| panic!("no violation in {script}: {judged:?}"));
+    (first.property.to_string(), facts.library_bug(first))
+}
+
+#[test]
+fn a_falling_term_is_the_librarys_bug_only_during_its_race() {
+    let race = "2 term term=3 vote=; 2 term term=4 vote=; 2 race term=3 higher=4;";
+    for (script, bug) in [
+        (format!("{race} 2 follower term=4; 2 follower term=3"), Some(LibraryBug::TermFalls)),
+        ("2 follower term=4; 2 term term=3 vote=; 2 follower term=3".into(), None),
+        (format!("{race} 2 follower term=3; 2 race-ends term=3; 2 follower term=4; 2 follower term=3"), None),
+        (format!("{race} 2 follower term=4; 2 follower term=1"), None),
+        (format!("{race} 2 follower term=5; 2 follower term=3"), None),
+        (format!("{race} 3 follower term=4; 3 follower term=3"), None),
+    ] {
+        let script = led() + &script;
+        assert_eq!(blamed(&script.replace("tap=a", "tap=hashicorp")), ("term-monotonic".into(), bug), "{script}");
+        assert_eq!(blamed(&script).1, None, "another library: {script}");
+    }
+}
+
+#[test]
+fn a_term_that_a_store_loses_is_not_the_librarys_bug() {
+    let race = "2 term term=3 vote=; 2 term term=4 vote=; 2 race term=3 higher=4;";
+    let promise = "2 follower term=4; 2 sync; 2 ack term=4 index=0;";
+    let fall = "2 follower term=3; 2 race-ends term=3;";
+    for (life, bug) in [
+        (format!("{race} {promise} {fall}"), Some(LibraryBug::TermFalls)),
+        (format!("2 term term=4 vote=; {promise}"), None),
+        // In these, the library has saved the higher term last.
+        (format!("{race} {fall} {promise}"), None),
+        (format!("{race} {promise} {fall} 2 term term=4 vote=; {promise}"), None),
+    ] {
+        let script = format!("{} {life} 2 boot; 2 start tap=a term=3 index=0 log-term=0", led());
+        let facts = observed(&script.replace("tap=a", "tap=hashicorp"), &[]);
+        let judged = facts.judge();
+        let ruling = judged.rulings.iter().find(|ruling| ruling.property == "durable-state-monotonic");
+        let breach = ruling.and_then(Ruling::breach).unwrap_or_else(|| panic!("{life}: {judged:?}"));
+        assert_eq!(facts.library_bug(breach), bug, "{life}");
+    }
+}
+
+#[test]
+fn wrong_members_are_the_librarys_bug_only_after_its_faulty_step() {
+    let committed = format!("{} {COPIED} 1 commit index=1;", led());
+    let first_change = "1 append index=2 term=2 voters=1,2,3; 1 sync; 2 append index=2 term=2 voters=1,2,3; 2 sync;
+        2 ack term=2 index=2; 1 heard from=2 term=2 index=2; 1 commit index=2;";
+    let campaign = "1 term term=3 vote=1; 1 candidate term=3";
+    let second_change = "1 append index=3 term=2 voters=1,2; 1 members voters=1,2; 1 sync;";
+    let copy = "2 append index=3 term=2 voters=1,2; 2 sync;";
+    let snapshot = "2 install index=2 term=2 saved=true; 2 members voters=1,2,3;";
+    for (script, bug) in [
+        (
+            format!("1 append index=3 term=2 voters=1,2; 1 truncate from=3; 1 members voters=1,2; {campaign}"),
+            Some(LibraryBug::UnsavedMembers),
+        ),
+        (format!("1 members voters=1,2; {campaign}"), None),
+        (format!("{second_change} 1 truncate from=3; {campaign}"), None),
+        (
+            format!("{second_change} {copy} 2 members voters=1,2; {snapshot} 2 ack term=2 index=2"),
+            Some(LibraryBug::SnapshotMembers),
+        ),
+        (format!("{second_change} {snapshot} {copy} 2 ack term=2 index=3"), None),
+    ] {
+        let script = format!("{committed} {first_change} {script}").replace("tap=a", "tap=hashicorp");
+        assert_eq!(blamed(&script), ("members-follow-log".into(), bug), "{script}");
     }
 }

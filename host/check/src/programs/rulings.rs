@@ -6,7 +6,7 @@
 use super::{ELECTION_SAFETY, JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, Programs};
 use crate::excuse::{ExcuseReason, Excuses};
 use crate::facts::JudgedFacts;
-use crate::{Breach, Excuse, Missing, Ruling, Status, add_ruling, state_machine_safety, term_monotonic};
+use crate::{Breach, Caveat, Excuse, Missing, Ruling, Status, add_ruling, state_machine_safety, term_monotonic};
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_observe::members::NodeSet;
 
@@ -68,6 +68,10 @@ impl Programs {
 
         for ruling in &mut rulings {
             self.unsupported_calls.withdraw_if_caused_by_sync(ruling);
+            if let Status::Violated(breach) = &mut ruling.status {
+                let bug = self.facts.library_bug(breach);
+                breach.caveats.extend(bug.map(Caveat::LibraryBug));
+            }
         }
         rulings
     }

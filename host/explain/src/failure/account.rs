@@ -1,6 +1,7 @@
 //! The account of a failure as data. The terminal, JSON, Markdown and the picture only show these fields.
 
 use crate::account_line::{LABEL_MAX, Lane, Line};
+use crate::timeline::seconds;
 use raftbox_check::{Breach, BreachKind, STATE_MACHINE_SAFETY, is_seen_by_clients};
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, abridged, printable};
 use raftbox_observe::source::Frame;
@@ -56,6 +57,9 @@ pub struct FailureAccount {
     /// The other properties that the run has violated, the earliest first.
     #[doc(hidden)]
     pub later: Vec<String>,
+    /// Names the bug of a library that came earlier in the run, if there is one. The failure may follow from it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) earlier: Option<String>,
     /// Says whether a client has seen harm, if the violation is a step inside the cluster.
     #[doc(hidden)]
     pub harm: Option<String>,
@@ -220,6 +224,15 @@ impl FailureAccount {
         let others = failures.iter().filter(is_later).filter(|failure| failure.property != self.property);
         self.later = others.map(|failure| failure.property.clone()).collect();
         self.later.dedup();
+
+        // A library's bug is explained last, so the reader has not seen it yet.
+        let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
+        if self.breach.library_bug().is_none()
+            && let Some((moment, bug)) = breaches.find_map(|other| Some((other.moment(), other.library_bug()?)))
+            && moment.number() < self.breach.event
+        {
+            self.earlier = Some(format!("at {}, a {bug}; this failure may follow from that", seconds(moment.at)));
+        }
 
         // Old values are no excuse for replicas that differ.
         if failures.iter().any(|failure| failure.property == STATE_MACHINE_SAFETY && failure.breach.is_some()) {

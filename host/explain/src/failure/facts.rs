@@ -130,6 +130,8 @@ fn describe_fact(evidence: &Evidence, change: Change<'_>) -> String {
         Change::Commit { index } => commits(index),
         Change::Apply { index, .. } => format!("applies index {index}"),
         Change::Override { .. } => "replaces its state".into(),
+        Change::Race { term, higher } => format!("saves the terms {term} and {higher} at once"),
+        Change::RaceEnds { term } => format!("has saved term {term}"),
     }
 }
 

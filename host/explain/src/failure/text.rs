@@ -68,6 +68,7 @@ impl FailureAccount {
         findings.extend([
             ("seen at", lab.place),
             ("suspect", lab.suspect),
+            ("earlier", self.earlier.clone().unwrap_or_default()),
             ("later", later_violations.join(", ")),
             ("disk", self.disk.clone().unwrap_or_default()),
             ("harm", self.harm.clone().unwrap_or_default()),

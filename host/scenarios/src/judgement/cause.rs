@@ -13,6 +13,11 @@ impl CauseKey {
     /// Returns the key of a violation.
     #[must_use]
     pub fn of(breach: &Breach) -> Self {
+        // Logs and facts describe one bug in different words, and it can break several properties.
+        if let Some(bug) = breach.library_bug() {
+            return Self(bug.to_string());
+        }
+
         let mut breach = breach.clone();
         // These depend on the faults and the members of a run, and not on the bug.
         breach

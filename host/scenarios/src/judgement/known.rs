@@ -1,9 +1,11 @@
 //! The failures that a file accepts, so that a search fails only on new ones.
 
-use super::pasted;
+use super::{Failure, pasted};
 use crate::mistake::{Checked, wrong_key};
 use raftbox_check::{Breach, Ruling};
+use raftbox_event::names;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// A table `[[known]]`.
@@ -20,6 +22,19 @@ pub struct Known {
 }
 
 impl Known {
+    /// Returns the table that accepts a failure, if a library's bug has caused it. It accepts no other cause.
+    fn for_library_bug(failure: &Failure) -> Option<Self> {
+        let bug = failure.library_bug?;
+        Some(Self { property: failure.property.clone(), cause: bug.to_string(), reason: bug.reason().into() })
+    }
+
+    /// Returns its lines in a file.
+    fn to_toml(&self) -> String {
+        let [property, cause, reason] =
+            [&self.property, &self.cause, &self.reason].map(|text| toml::Value::from(text.as_str()));
+        format!("[[known]]\nproperty = {property}\ncause = {cause}\nreason = {reason}\n")
+    }
+
     /// Whether a violation is this failure.
     #[must_use]
     pub fn is(&self, breach: &Breach) -> bool {
@@ -53,5 +68,34 @@ impl fmt::Display for Known {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { property, cause, .. } = self;
         if cause.is_empty() { f.write_str(property) } else { write!(f, "{property} with {cause:?}") }
+    }
+}
+
+/// The way to accept the failures that bugs of libraries have caused.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Acceptance {
+    /// The sentence before the tables.
+    pub advice: String,
+    /// The `[[known]]` tables, as whole lines. The user pastes them, so they must not be wrapped.
+    pub tables: String,
+}
+
+impl Acceptance {
+    /// Returns the tables for some failures, or `None` if no library's bug has caused any of them.
+    pub fn of<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Option<Self> {
+        let mut bugs = BTreeSet::new();
+        let mut tables = BTreeSet::new();
+        for failure in failures {
+            bugs.extend(failure.library_bug);
+            tables.extend(Known::for_library_bug(failure).as_ref().map(Known::to_toml));
+        }
+        if bugs.is_empty() {
+            return None;
+        }
+
+        let libraries = names(BTreeSet::from_iter(bugs.iter().map(|bug| bug.library())));
+        let noun = if bugs.len() == 1 { "bug" } else { "bugs" };
+        let advice = format!("to accept the {noun} of {libraries}, append this to your cluster file:");
+        Some(Self { advice, tables: String::from_iter(tables) })
     }
 }

@@ -2,7 +2,7 @@
 
 use super::causes::{self, TRIAL_LINES};
 use super::screen::Screen;
-use super::{FAILURE_LINES, add_limits};
+use super::{FAILURE_LINES, add_acceptance, add_limits};
 use crate::Summary;
 use crate::cli::account::{Explainer, Questions, SeedAccount, cases_of_run};
 use crate::cli::paint::{self, DOUBT, FAINT, format_thousands, wrap};
@@ -63,14 +63,14 @@ pub(in crate::cli) fn print_replay(
     Ok(limits(report, environment)?.print(out)?)
 }
 
-/// Returns the causes of a run, the earliest first. An unmet expectation has its own line among the limits.
+/// Returns the causes of a run, the earliest first, and a library's bugs last. An unmet expectation has its own line among the limits.
 fn causes_of(report: &Report<'_>) -> Vec<Cause> {
     let plan = &report.header.plan;
     let mut failures = report.failures();
     failures.retain(|failure| failure.property != EXPECTATION);
 
     let about = About { tested: Tested::of(&plan.scenario), ..About::default() };
-    Summary::from_failures(about, 1, [(plan.seed, failures)]).causes_by_run_length().into_iter().cloned().collect()
+    Summary::from_failures(about, 1, [(plan.seed, failures)]).causes_by_frequency().into_iter().cloned().collect()
 }
 
 /// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
@@ -151,6 +151,7 @@ fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Erro
     let has_failed = !report.failures().is_empty();
     let mut screen = Screen::new(environment.width);
     screen.add("\n".into());
+    add_acceptance(&mut screen, &report.failures());
 
     let mut expectations = Vec::new();
     report.print_expectations(environment, &mut expectations)?;

@@ -2,7 +2,7 @@
 
 use super::causes::{self, TRIAL_LINES};
 use super::screen::{Detail, Screen};
-use super::{FAILURE_LINES, add_limits, walk};
+use super::{FAILURE_LINES, add_acceptance, add_limits, walk};
 use crate::Summary;
 use crate::cli::account::{Explainer, Questions, SeedAccount, cases_of_search};
 use crate::cli::findings::{SearchPrinter, hint_if_no_notes, is_relevant_gap};
@@ -145,6 +145,7 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
         }
     } else {
         screen.add("\n".into());
+        add_acceptance(&mut screen, summary.failures.values().flatten());
     }
 
     if !summary.mended.is_empty() {

@@ -11,6 +11,8 @@ type raftboxTap struct {
 	leaderTerm  uint64
 	// failed has the entries of the last write that failed. The store can have them nevertheless.
 	failed []*Log
+	// savingTerms has the term of each running call of setCurrentTerm, and racingTerms those that can replace a higher one.
+	savingTerms, racingTerms []uint64
 }
 
 // raftboxWord returns an ID or an address as one word without commas.
@@ -71,6 +73,56 @@ func (r *Raft) raftboxRole() {
 		leader = r.raftbox.leaderAlias
 	}
 	r.raftbox.is(role, r.currentTerm, leader)
+}
+
+// beginsTerm reports a call of setCurrentTerm, and its race with each call that still saves another term.
+func (t *raftboxTap) beginsTerm(term uint64) {
+	t.saves(term, "")
+	for _, other := range t.savingTerms {
+		if other < term {
+			t.races(other, term)
+		} else if term < other {
+			t.races(term, other)
+		}
+	}
+	t.savingTerms = append(t.savingTerms, term)
+}
+
+// raftboxAdopts reports a race if a request was current at its arrival, and another goroutine has saved a higher term since.
+func (r *Raft) raftboxAdopts(term, termAtArrival uint64) {
+	if termAtArrival <= term && term < r.currentTerm {
+		r.raftbox.races(term, r.currentTerm)
+	}
+}
+
+func (t *raftboxTap) races(term, higher uint64) {
+	t.racingTerms = append(t.racingTerms, term)
+	t.fact("race").number("term", term).number("higher", higher).report()
+}
+
+// endsTerm ends the races of a term with the last call that saves it.
+func (t *raftboxTap) endsTerm(term uint64) {
+	var running, racing []uint64
+	calls := 0
+	for _, other := range t.savingTerms {
+		if other == term {
+			calls++
+		}
+		if other != term || calls > 1 {
+			running = append(running, other)
+		}
+	}
+	t.savingTerms = running
+
+	for _, other := range t.racingTerms {
+		if other != term || calls > 1 {
+			racing = append(racing, other)
+		}
+	}
+	if len(racing) < len(t.racingTerms) {
+		t.fact("race-ends").number("term", term).report()
+	}
+	t.racingTerms = racing
 }
 
 // raftboxCampaigns reports the address by which votes name this node. A pre-vote has another type.

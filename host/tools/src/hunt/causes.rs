@@ -3,6 +3,7 @@
 //! Two failures have the same cause if they have the same [`CauseKey`].
 //! Among Raft guests only the first failure of a run counts, because later ones may follow from it.
 //! Tests and servers also fail by themselves, so each of their failures counts.
+//! A library's known bug must not hide the user's own, so the failure after it counts as the first one.
 
 use crate::compat::failures as released;
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
@@ -50,12 +51,22 @@ impl Tested {
         if self == Self::Test { format!("{}: {}", failure.property, failure.what) } else { failure.to_string() }
     }
 
-    /// Returns the first failure with each cause, among those of one run.
+    /// Returns the first failure with each cause, among those of one run. A library's bugs come last.
     pub(crate) fn with_own_causes(self, failures: &[Failure]) -> impl Iterator<Item = &Failure> {
+        let (library_bugs, rest) = split_off_library_bugs(failures);
+        let others = rest.iter().enumerate().filter(move |(index, one)| *index == 0 || !self.follows(&rest[0], one));
+
         let mut seen = BTreeSet::new();
-        failures
-            .iter()
-            .filter(move |one| (seen.is_empty() || !self.follows(&failures[0], one)) && seen.insert(&one.cause))
+        others.map(|(_, one)| one).chain(library_bugs).filter(move |one| seen.insert(&one.cause))
+    }
+
+    /// Returns the failures of a run that are listed under one with its own cause.
+    fn consequences<'a>(self, failure: &Failure, failures: &'a [Failure]) -> Vec<&'a Failure> {
+        let (library_bugs, rest) = split_off_library_bugs(failures);
+        match rest.split_first() {
+            Some((first, others)) if first == failure => others.iter().filter(|one| self.follows(first, one)).collect(),
+            _ => library_bugs.iter().filter(|one| one.cause == failure.cause).collect(),
+        }
     }
 
     /// Whether a failure may follow from the first one of its run.
@@ -75,6 +86,11 @@ impl Tested {
     }
 }
 
+/// Splits the failures of a run before the first one that no library's bug explains.
+fn split_off_library_bugs(failures: &[Failure]) -> (&[Failure], &[Failure]) {
+    failures.split_at(failures.iter().take_while(|failure| failure.library_bug.is_some()).count())
+}
+
 /// The causes of all failures so far.
 #[derive(Clone, Debug, Default)]
 pub struct Causes {
@@ -92,9 +108,7 @@ impl Causes {
     /// Adds the failures of a seed, the first one first. Returns whether one of their causes is new.
     pub(crate) fn insert(&mut self, seed: u64, failures: &[Failure]) -> bool {
         self.released.take();
-        let Some((first, others)) = failures.split_first() else { return false };
-        let (later, mut is_new) =
-            (Vec::from_iter(others.iter().filter(|other| self.tested.follows(first, other))), false);
+        let mut is_new = false;
         for failure in self.tested.with_own_causes(failures) {
             let new = || Cause { seed, first: failure.clone(), seeds: 0, later: BTreeMap::new() };
             let cause = self.by_key.entry(failure.cause.clone()).or_insert_with(new);
@@ -103,8 +117,8 @@ impl Causes {
             if length(seed, failure) < length(cause.seed, &cause.first) {
                 (cause.seed, cause.first) = (seed, failure.clone());
             }
-            let names = later.iter().filter(|_| failure == first).map(|later| later.name());
-            for name in names.filter(|name| *name != first.property).collect::<BTreeSet<_>>() {
+            let names = self.tested.consequences(failure, failures).into_iter().map(Failure::name);
+            for name in names.filter(|name| *name != failure.property).collect::<BTreeSet<_>>() {
                 *cause.later.entry(name.to_owned()).or_default() += 1;
             }
         }

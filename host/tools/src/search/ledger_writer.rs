@@ -25,6 +25,7 @@ use crate::hunt::coverage::Covered;
 use crate::hunt::ledger::{self, Before, Entry};
 use crate::hunt::tally::{StoredTally, Tally};
 use crate::scope::Topic;
+use raftbox_check::LibraryBug;
 use raftbox_event::trace::Digest;
 use raftbox_scenario::compat::released::failures::Broken;
 use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
@@ -70,15 +71,17 @@ struct StoredCause {
     key: CauseKey,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     exit: Option<Exit>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    library_bug: Option<LibraryBug>,
 }
 
 impl StoredCause {
     fn from_failure(failure: &Failure) -> Self {
-        Self { key: failure.cause.clone(), exit: failure.exit.clone() }
+        Self { key: failure.cause.clone(), exit: failure.exit.clone(), library_bug: failure.library_bug }
     }
 
     fn into_failure(self, Broken { property, event, what }: Broken) -> Failure {
-        Failure { property, event, what, cause: self.key, exit: self.exit, breach: None }
+        Failure { property, event, what, cause: self.key, exit: self.exit, library_bug: self.library_bug, breach: None }
     }
 }
 

@@ -18,7 +18,7 @@ use crate::hunt::tally::Tally;
 use crate::scope::{Absence, Item, Scope, Topic};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_scenario::compat::released::failures::Broken;
-use raftbox_scenario::judgement::Failure;
+use raftbox_scenario::judgement::{Acceptance, Failure};
 use serde::Serialize;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -206,9 +206,12 @@ impl Summary {
     #[must_use]
     #[doc(hidden)]
     pub fn causes_by_frequency(&self) -> Vec<&Cause> {
-        // An undecided property is no violation, so it comes last however common it is.
+        // The user cannot fix a library's bug, and an undecided property is no violation. So they come last, however
+        // common they are.
         let mut causes = self.causes_by_run_length();
-        causes.shared_sort_by_key(|cause| (cause.first.event.is_none(), Reverse(cause.seeds)));
+        causes.shared_sort_by_key(|cause| {
+            (!cause.first.is_violation(), cause.first.library_bug.is_some(), Reverse(cause.seeds))
+        });
         causes
     }
 
@@ -286,6 +289,10 @@ impl fmt::Display for Summary {
         }
         if causes.len() > LISTED_CAUSES_MAX {
             write!(f, "\n  and {} more causes", causes.len() - LISTED_CAUSES_MAX)?;
+        }
+
+        if let Some(acceptance) = Acceptance::of(self.failures.values().flatten()) {
+            write!(f, "\n{}\n{}", acceptance.advice, acceptance.tables.trim_end())?;
         }
         Ok(())
     }
