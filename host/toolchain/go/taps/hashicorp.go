@@ -4,8 +4,10 @@ package raft
 
 type raftboxTap struct {
 	raftboxNode
-	// campaign is the term in which it asks for votes. Before that, a candidate only asks for pre-votes.
+	// campaign is the term in which it asks for votes. The library's state is Candidate before that.
 	campaign uint64
+	// asksPreVotes is false in the versions and the elections that have no pre-vote.
+	asksPreVotes bool
 	// leaderAlias is the address of the leader of leaderTerm.
 	leaderAlias string
 	leaderTerm  uint64
@@ -62,14 +64,15 @@ func (r *Raft) raftboxRole() {
 	role, leader := "follower", ""
 	if r.state != Candidate {
 		r.raftbox.campaign = 0
+		r.raftbox.asksPreVotes = false
 	}
 	if r.state == Leader {
 		role = "leader"
 	} else if r.state == Candidate && r.raftbox.campaign == r.currentTerm {
 		role = "candidate"
-	} else if r.state == Candidate {
+	} else if r.raftbox.asksPreVotes {
 		role = "pre-candidate"
-	} else if r.raftbox.leaderTerm == r.currentTerm {
+	} else if r.state != Candidate && r.raftbox.leaderTerm == r.currentTerm {
 		leader = r.raftbox.leaderAlias
 	}
 	r.raftbox.is(role, r.currentTerm, leader)
