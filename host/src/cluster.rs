@@ -35,7 +35,7 @@ pub(crate) use built::{Built, Engine, Nodes, with_engine};
 pub(crate) use recipe::{Changes, Recipe};
 pub(crate) use servers::{Packed as PackedServers, Servers};
 
-use crate::environment::Environment;
+use crate::environment::{ENDS_SEEDS, Environment};
 use crate::tool::Tool;
 use crate::{Error, Outcome, Search, pack, site};
 use raftbox_event::trace::Keep;
@@ -237,7 +237,7 @@ impl Cluster {
         self.with_seed(seed, |built| {
             let outcome = self.judge(seed)?;
             let Some(breach) = first_breach(&outcome.failures) else { return Ok(None) };
-            Ok(built.nodes.account(&built.header(seed), breach, &outcome.failures, &self.environment)?)
+            Ok(built.nodes.account(&built.header(seed), breach, &outcome.failures, &self.environment, &ENDS_SEEDS)?)
         })
     }
 

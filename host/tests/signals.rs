@@ -2,9 +2,11 @@
 
 #![cfg(all(feature = "cli", unix))]
 
+use raftbox::cli::Signal;
 use std::fs;
 use std::io::{self, BufRead as _, BufReader, PipeReader, Read as _, Write, pipe};
 use std::process::{Child, Command};
+use std::sync::Mutex;
 
 /// A running `raftbox hunt`.
 struct Hunt {
@@ -133,10 +135,13 @@ fn the_end_of_memory_is_no_result() {
     assert!(output.status.code() == Some(3) && errors.contains("memory allocation"), "{}: {errors}", output.status);
 }
 
-/// An output whose reader presses Ctrl-C as soon as an account arrives.
+/// An output whose reader sends a signal as soon as some text arrives.
 struct ImpatientReader {
+    awaited: &'static str,
+    signal: Signal,
     text: String,
-    has_interrupted: bool,
+    /// The length of the text at the signal.
+    interrupted_at: Option<usize>,
 }
 
 impl Write for ImpatientReader {
@@ -146,27 +151,55 @@ impl Write for ImpatientReader {
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        if self.text.contains("Account of seed") && !self.has_interrupted {
-            assert!(!self.text.contains("needed"), "the account must arrive before its trials: {}", self.text);
-            self.has_interrupted = true;
-            raftbox::cli::interrupt();
+        if self.text.contains(self.awaited) && self.interrupted_at.is_none() {
+            self.interrupted_at = Some(self.text.len());
+            assert!(raftbox::cli::signal(self.signal), "the signal ends the process: {}", self.text);
         }
         Ok(())
     }
 }
 
-/// This is the only test here that runs the command in the process of the tests.
+/// Runs a failing cluster in the process of the tests. Returns the output before and after the signal, and the exit code.
+fn interrupt_after(awaited: &'static str, signal: Signal, command: &str, flags: &[&str]) -> (String, String, u8) {
+    static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+    let _guard = ONE_AT_A_TIME.lock();
+
+    let cluster = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/released/0.1.2/programs/coin.toml");
+    let mut reader = ImpatientReader { awaited, signal, text: String::new(), interrupted_at: None };
+    let args = [&["raftbox", command, cluster], flags].concat();
+    let code = raftbox::cli::main_with(args, &Default::default(), &mut reader, &mut io::sink());
+
+    let Some(length) = reader.interrupted_at else { panic!("no {awaited:?} in {}", reader.text) };
+    let after = reader.text.split_off(length);
+    (reader.text, after, code)
+}
+
 #[test]
 fn the_verdict_comes_before_the_trials_and_outlasts_an_interrupt() {
-    let cluster = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/released/0.1.2/programs/coin.toml");
     for seeds in ["--seeds=1", "--seeds=0..4"] {
-        let mut reader = ImpatientReader { text: String::new(), has_interrupted: false };
-        let args = ["raftbox", "cluster", cluster, seeds];
-        let code = raftbox::cli::main_with(args, &Default::default(), &mut reader, &mut io::sink());
+        let (before, after, code) = interrupt_after("Account of seed", Signal::Interrupt, "cluster", &[seeds]);
+        let (before_account, _) = before.split_once("Account of seed").unwrap();
+        assert!(before_account.contains("programs-end-well") && !before.contains("needed"), "{before}");
+        assert!(code == 1 && after.contains("FAIL\t") && !after.contains("interrupted"), "{after}");
+    }
+}
 
-        let text = reader.text;
-        let (before_account, _) = text.split_once("Account of seed").unwrap();
-        assert!(reader.has_interrupted && before_account.contains("programs-end-well"), "{text}");
-        assert!(code == 1 && text.contains("FAIL\t") && !text.contains("interrupted"), "{text}");
+#[test]
+fn a_violation_outlasts_the_interrupt_of_its_account() {
+    for signal in [Signal::Interrupt, Signal::Terminate] {
+        let folder = tempfile::tempdir().unwrap();
+        let [ledger, saved] = ["a.jsonl", "a.run"].map(|name| folder.path().join(name).display().to_string());
+        for (command, flags, verdict) in [
+            ("cluster", &["--seeds=0..4"][..], "FAIL\t"),
+            ("cluster", &["--seeds=1", "--verbose"], "FAIL\t"),
+            ("cluster", &["--seeds=1", "--verbose", "--twice"], "FAIL\t"),
+            ("cluster", &["--seeds=1", "--verbose", "--ledger", &ledger], "FAIL\t"),
+            ("cluster", &["--seeds=1", "--verbose", "--out", &saved], "FAIL\t"),
+            ("run", &["--seed=1", "--verbose"], "reproduce"),
+        ] {
+            let (before, after, code) = interrupt_after("programs-end-well", signal, command, flags);
+            let is_kept = code == 1 && after.contains(verdict) && !after.contains("interrupted");
+            assert!(is_kept && !after.contains("Account of seed"), "{signal:?} {flags:?}: {code}\n{before}{after}");
+        }
     }
 }

@@ -136,7 +136,7 @@ impl Explainer<'_> {
     pub(super) fn build_account(&self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
         let Case { header, breach, failures, .. } = case;
         let _progress = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
-        let account = self.nodes.account(header, breach, failures, self.environment)?;
+        let account = self.nodes.account(header, breach, failures, self.environment, interrupts::stop_flag())?;
         Ok(account.map(|account| SeedAccount::new(header, account)))
     }
 

@@ -3,7 +3,10 @@
 //! The first Ctrl-C waits for the running seeds. The second one ends them, and so does a signal to terminate, because a
 //! CI system soon kills the process. A third one ends the process at once.
 
+use super::Error;
 use crate::environment::ENDS_SEEDS;
+use raftbox_tools::search::Conclusion;
+use std::io::Write;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
 /// A signal that asks the command to end.
@@ -87,4 +90,15 @@ pub(super) fn stop_flag() -> &'static AtomicBool {
 /// Lets the first signal end the running seed, because there is only one.
 pub(super) fn ends_seeds_at_once() {
     [&IS_HANDLED, &IS_IMPATIENT].into_iter().for_each(|flag| flag.store(true, Ordering::Relaxed));
+}
+
+/// Turns the errors of runs that a signal has ended into a warning, if the command has found a violation before.
+///
+/// Files and links need such further runs. Their error would replace the exit code of the violation.
+pub(super) fn forgive_ended_runs(results: &mut Vec<Result<(), Error>>, conclusion: Conclusion, err: &mut dyn Write) {
+    let is_ended_run = |result: &Result<(), Error>| matches!(result, Err(Error::Aborted(_)));
+    if conclusion == Conclusion::Failure && ENDS_SEEDS.load(Ordering::Relaxed) && results.iter().any(is_ended_run) {
+        results.retain(|result| !is_ended_run(result));
+        drop(writeln!(err, "warning: interrupted before all requested files were written"));
+    }
 }

@@ -22,6 +22,7 @@ use super::{Environment, Error, OutputOptions, Replay, brief, files, output_if, 
 use crate::cluster::guests::Guests;
 use crate::cluster::{Nodes, Servers, with_engine};
 use crate::compat::{divergence, releases, v0_1_1};
+use crate::environment::ENDS_SEEDS;
 use crate::environment::quoted;
 use raftbox_event::printable;
 use raftbox_event::trace::{Digest, Keep};
@@ -35,6 +36,7 @@ use raftbox_tools::run_file::{PackedGuest, RunFile};
 use raftbox_tools::search::{Conclusion, examples};
 use std::io::{self, Write};
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 /// The run that the command prints: a row of the table above.
 enum Mode {
@@ -107,7 +109,11 @@ fn replay_run_file(
     report.check_settings_accepted()?;
 
     let wants_accounts = output.has_account() || args.bug_report.report.is_some();
-    let accounts = if wants_accounts { explain(file, &mode, &report, &nodes, environment)? } else { Vec::new() };
+    let accounts = match wants_accounts.then(|| explain(file, &mode, &report, &nodes, environment)) {
+        // A signal can abort a program in the middle of its turn. That costs the accounts, but not the verdict.
+        Some(result) if !ENDS_SEEDS.load(Ordering::Relaxed) => result?,
+        _ => Vec::new(),
+    };
 
     // A diverged run shows the recorded events, so its digest proves nothing.
     let recorded_digest = file.head.digest;
@@ -266,6 +272,9 @@ fn explain(
     if first_breach(failures).is_none() {
         return Ok(Vec::new());
     }
+
+    // The failures are not printed yet, so a signal must end only the runs below.
+    super::interrupts::ends_seeds_at_once();
 
     // An account needs all events. If the printed run has not kept them, another replay does.
     let uses_file_events = matches!(mode, Mode::Diverged { .. });

@@ -16,7 +16,7 @@ use super::plan::{self, OpenedLink, PreparedRun, RunSource, reproduce_command};
 use super::report::Report;
 use super::run_files::OutputFiles;
 use super::watch::Watch;
-use super::{Environment, Error, OutputOptions, Run, brief, files, json, output_if, project, scope, wrong};
+use super::{Environment, Error, OutputOptions, Run, brief, files, interrupts, json, output_if, project, scope, wrong};
 use crate::cluster::{Built, Nodes};
 use crate::site::address::SiteAddress;
 use crate::tool::Tool;
@@ -102,7 +102,9 @@ pub(super) fn run(
     }
 
     // A file that cannot be written prevents no other result, so its error comes last.
-    files::all_written([files_result.map(drop), bug_report_result, out.finish()])?;
+    let mut results = vec![files_result.map(drop), bug_report_result, out.finish()];
+    interrupts::forgive_ended_runs(&mut results, conclusion, err);
+    files::all_written(results)?;
     Ok(scope::exit_code(conclusion))
 }
 
@@ -291,6 +293,11 @@ fn explain(
     explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
 ) -> Result<Vec<SeedAccount>, Error> {
+    // The failures are not printed yet, so a signal must no longer end the process.
+    if !report.failures().is_empty() {
+        interrupts::start_handling();
+    }
+
     let wants_accounts = output.has_account() || is_for_file || questions.likelihood;
     if output.is_brief() {
         let questions = if wants_accounts { Some(questions) } else { None };

@@ -25,7 +25,7 @@ use super::scope::status_line;
 use super::seeds::Execution;
 use super::shrink::{self, Destination, FailingWalk, ShrunkExample};
 use super::{
-    Environment, Error, OutputOptions, Sharing, brief, code, files, harm, json, kept, output_if, plan, project, wrong,
+    Environment, Error, OutputOptions, Sharing, brief, code, files, harm, interrupts, json, kept, output_if, plan, project, wrong,
 };
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
@@ -170,7 +170,10 @@ impl ClusterSearch<'_> {
             has_outcome,
             ..SearchPrinter::new(about, &execution.reports, explainer.environment)
         };
-        let (summary, search_result) = execution.search(searchable, seeds, printer, out, explainer.err)?;
+        let (mut summary, search_result) = execution.search(searchable, seeds, printer, out, explainer.err)?;
+        if let Some(run) = &printed_run {
+            summary.keep_violation_of_interrupted_seed(&run.outcome);
+        }
         let summaries = std::slice::from_ref(&summary);
         let junit_result = execution.reports.write_junit(&about.tool, summaries);
 
@@ -186,6 +189,7 @@ impl ClusterSearch<'_> {
         let mut deferred_results = vec![search_result, junit_result];
         finished.report(output_files, &mut deferred_results, explainer, out)?;
         deferred_results.push(out.finish());
+        interrupts::forgive_ended_runs(&mut deferred_results, summary.conclusion(), explainer.err);
         files::all_written(deferred_results)?;
         Ok(conclusion::exit_code(summaries))
     }
@@ -309,7 +313,7 @@ impl FinishedSearch<'_> {
     fn walk_to_shrink(&self) -> Option<FailingWalk<'_>> {
         // The short text has each cause once, and `--likelihood` needs its account in place of its steps.
         let needs_account = self.request.questions.likelihood && self.request.is_brief();
-        if self.is_aborted || needs_account || self.request.shrink.is_some() || super::interrupts::received().is_some()
+        if self.is_aborted || needs_account || self.request.shrink.is_some() || interrupts::received().is_some()
         {
             return None;
         }

@@ -91,13 +91,14 @@ impl Nodes {
         Ok(account)
     }
 
-    /// Runs a plan again, and returns the account of its failure. Returns `None` after an interrupt.
+    /// Runs a plan again, and returns the account of its failure. Returns `None` if `interrupted` became true.
     pub(crate) fn account(
         &self,
         header: &Header,
         breach: &Breach,
         failures: &[Failure],
         environment: &Environment,
+        interrupted: &AtomicBool,
     ) -> Result<Option<FailureAccount>, Abort> {
         // Find the last event that the account needs. For linearizability, later answers can show that an operation
         // took effect. For other properties, it is the first harm that a client saw, or else the violation itself.
@@ -111,18 +112,17 @@ impl Nodes {
         let record: Record = with_engine!(self.engine()?, |engine| {
             let mut run = Simulation::start(engine, header, Keep::All)?;
             while run.record().trace.events() <= last_event.get() {
-                let has_stepped = run.step_with_log(|event, lines| {
+                let step_result = run.step_with_log(|event, lines| {
                     if event.number() <= breach.event {
                         let moment = event.moment();
                         logged.extend(lines.iter().map(|line| (moment, line.node, line.line.clone())));
                         logged.drain(..logged.len().saturating_sub(LOG_LINES_MAX));
                     }
-                })?;
-                if !has_stepped {
-                    break;
-                }
-                if ENDS_SEEDS.load(Ordering::Relaxed) {
-                    return Ok(None);
+                });
+                match unless_interrupted(step_result.map(Some), interrupted)? {
+                    Some(true) => {}
+                    Some(false) => break,
+                    None => return Ok(None),
                 }
             }
             run.record().clone()
@@ -130,7 +130,7 @@ impl Nodes {
 
         let mut account =
             self.account_from_events(header, &|| Box::new(record.trace.iter()), breach, failures, logged, environment)?;
-        self.try_ext4(header, &mut account, &ENDS_SEEDS)?;
+        self.try_ext4(header, &mut account, interrupted)?;
         Ok(Some(account))
     }
 

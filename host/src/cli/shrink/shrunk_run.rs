@@ -13,6 +13,7 @@ use crate::cli::waiting::Waiting;
 use crate::cli::{Environment, Error, interrupts};
 use crate::cluster::{Built, with_engine};
 use crate::compat::releases;
+use crate::environment::ENDS_SEEDS;
 use crate::environment::quoted;
 use raftbox_event::printable;
 use raftbox_scenario::compat::kept_releases;
@@ -229,7 +230,9 @@ fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Resul
     let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
-    let Some(mut account) = nodes.account(header, breach, &failures, explainer.environment)? else { return Ok(None) };
+    // The first Ctrl-C only ends the shrinking, and its best result still gets an account.
+    let account = nodes.account(header, breach, &failures, explainer.environment, &ENDS_SEEDS)?;
+    let Some(mut account) = account else { return Ok(None) };
 
     // Large steps are only counted. Any other plan runs again without each of its faults.
     let stop = interrupts::stop_flag();

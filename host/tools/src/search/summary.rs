@@ -138,6 +138,17 @@ impl Summary {
         self.record_failures(outcome.seed, &outcome.failures);
     }
 
+    /// Adds the outcome that a seed had before the search, if it has a violation and a signal has kept it from running again.
+    #[doc(hidden)]
+    pub fn keep_violation_of_interrupted_seed(&mut self, outcome: &Outcome) {
+        let is_missing = self.stopped == Some(Stop::Interrupted) && !self.failures.contains_key(&outcome.seed);
+        if is_missing && outcome.failures.iter().any(Failure::is_violation) {
+            self.add_outcome(outcome);
+            self.causes.insert(outcome.seed, &outcome.failures);
+            self.stopped = self.stopped.filter(|_| self.seeds < self.wanted);
+        }
+    }
+
     fn record_failures(&mut self, seed: u64, failures: &[Failure]) {
         if !failures.is_empty() {
             self.failed.insert(seed, compat::failures::store(failures));
