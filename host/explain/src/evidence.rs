@@ -416,10 +416,14 @@ impl Evidence {
             }
         }
 
-        let Some(last_fact) = self.state_facts.last() else { return false };
-        let is_wrong_start = last_fact.moment.number() == breach.event
-            && RaftFact::read(&last_fact.text).is_ok_and(|fact| matches!(fact.change, Change::Start(_)));
-        is_wrong_start && self.has_lost_data_before(last_fact.node, breach.event)
+        self.wrong_start(breach).is_some_and(|node| self.has_lost_data_before(node, breach.event))
+    }
+
+    /// Returns the server if a violation is the state that it starts with.
+    pub(crate) fn wrong_start(&self, breach: &Breach) -> Option<NodeId> {
+        let last_fact = self.state_facts.last().filter(|fact| fact.moment.number() == breach.event)?;
+        let is_start = RaftFact::read(&last_fact.text).is_ok_and(|fact| matches!(fact.change, Change::Start(_)));
+        is_start.then_some(last_fact.node)
     }
 
     fn has_lost_data_before(&self, node: NodeId, event: EventNumber) -> bool {

@@ -119,7 +119,7 @@ impl FailureAccount {
         chain.blame(server);
 
         // The lines were chosen by their importance, but are read in the order of time.
-        let Chain { mut lines, suspect, spans, samples, hint, .. } = chain;
+        let Chain { mut lines, suspect, spans, samples, hint, age_of_loss, .. } = chain;
         lines.sort_by_key(|line| line.event);
         Self {
             server: server.map(|node| Endpoint::of_node(node).to_string()),
@@ -128,6 +128,7 @@ impl FailureAccount {
             faults: evidence.faults_at(breach),
             moves: evidence.moves_at(breach),
             disk,
+            age: age_of_loss.and_then(losses::remark_on_age),
             spans,
             samples,
             hint: hint.map(str::to_owned),

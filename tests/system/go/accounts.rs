@@ -49,6 +49,37 @@ fn a_lost_name_is_the_wrong_step_only_if_no_other_damaged_file_was_read() {
 }
 
 #[test]
+fn a_lost_promise_is_followed_to_the_first_of_two_crashes() {
+    // The second process creates the file again, and crashes before it reports a start.
+    let saves = "start-from-data; say @raft g 1 members voters=1; say @raft g 1 term term=1 vote=1; save 1;
+        say @raft g 1 candidate term=1; say @raft g 1 vote term=1 for=1; say @raft g 1 leader term=1";
+    let later = [(2, "scribble /tmp/data"), (3, "start-from-data")]
+        .map(|(boot, script)| format!("{{ {}, nodes = ['S1'], boot = {boot} }}", playing(script)));
+    let steps = ["crash", "restart", "crash", "restart"].iter().zip(1..);
+    let steps = Vec::from_iter(steps.map(|(verb, second)| format!("{{ at = '{second}s', do = '{verb}', node = 'S1' }}")));
+    let found = account(&format!(
+        "nodes = 1\nfor = '5s'\ndisk = {{ names = 'posix', survive = '0' }}\nstep = [{}]\nprogram = {{ {}, other = [{}] }}",
+        steps.join(", "),
+        playing(saves),
+        later.join(", ")
+    ));
+    for text in ["creates /tmp/data", "restarts; /tmp/data is gone", "/tmp/data lost"] {
+        assert!(step(&found, text).is_some(), "{text}: {found}");
+    }
+}
+
+#[test]
+fn a_lost_change_has_its_age_if_linux_would_have_saved_it() {
+    for (crash, is_old) in [(1, false), (120, true)] {
+        let steps = format!("[{{ at = '{crash}s', do = 'crash', node = 'S1' }}, {{ then = '40s', do = 'restart', node = 'S1' }}]");
+        let program = playing("refuse-empty /tmp/a; scribble /tmp/a");
+        let found = account(&format!("nodes = 1\nfor = '170s'\ndisk.survive = '0'\nstep = {steps}\nprogram = {{ {program} }}"));
+        assert!(step(&found, "writes to /tmp/a").is_some(), "{found}");
+        assert_eq!(found["age"].to_string().contains("within about 30 s"), is_old, "{found}");
+    }
+}
+
+#[test]
 fn a_wrong_state_is_followed_to_the_server_that_took_its_snapshot() {
     let rule = "log.applied = 'applied {index} {hash}'";
     let takes = |index| {

@@ -69,6 +69,9 @@ pub struct FailureAccount {
     /// After a crash with `disk.names = "posix"`: whether the seed also fails with `"ext4"`, as text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) disk: Option<String>,
+    /// If a crash has undone a change that Linux would probably have saved by then: its age, as text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) age: Option<String>,
     /// If raftbox has repeated the run with one fault removed at a time: the faults that the failure needs, as text.
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.

@@ -15,7 +15,7 @@ use crate::incident::{Category, Incident};
 use crate::phrases::shortened;
 use crate::timeline::Topic;
 use raftbox_check::programs::entry_in;
-use raftbox_event::{Endpoint, EventNumber, NodeId};
+use raftbox_event::{Endpoint, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
 use std::ops::Range;
 
@@ -37,6 +37,8 @@ pub(super) struct Chain<'a> {
     pub(super) suspect: Option<NodeId>,
     /// Advice for the user, such as a key to set.
     pub(super) hint: Option<&'static str>,
+    /// The age of the lost change in the lines, at the crash that has undone it.
+    pub(super) age_of_loss: Option<Micros>,
     /// The lines so far, the most important one first.
     pub(super) lines: Vec<Line>,
     /// The periods that the picture of the account shows, such as the duration of an operation.
@@ -64,6 +66,7 @@ impl<'a> Chain<'a> {
             is_wrong_step,
             suspect: None,
             hint: None,
+            age_of_loss: None,
             lines: Vec::new(),
             spans: Vec::new(),
             samples: Samples::default(),
@@ -131,6 +134,18 @@ impl<'a> Chain<'a> {
         let Some(restart) = restart else { return };
         self.add([restart.line()]);
         self.add(self.stop_lines_before(restart.node, restart.event_number()));
+    }
+
+    /// Adds each restart of a server in some events, and then the stops before them. The latest ones come first.
+    pub(super) fn add_restarts(&mut self, node: NodeId, events: &Range<EventNumber>) {
+        let restarts = self
+            .incidents(events.clone())
+            .rev()
+            .filter(|incident| incident.node == node && matches!(incident.topic, Topic::Restarts { .. }));
+        self.add(restarts.clone().map(Incident::line));
+        for restart in restarts {
+            self.add(self.stop_lines_before(node, restart.event_number()));
+        }
     }
 
     /// Extends the line about a program's action by the input that it reacted to, such as a message or a timer.

@@ -60,7 +60,7 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
     }
 
     // Show what can have changed the server's state between the compared facts.
-    chain.add_restart(chain.last_restart(node, &(earliest_clue..breach.event)));
+    chain.add_restarts(node, &(earliest_clue..breach.event));
     chain.add(chain.last_disk_damage(node, breach.event).filter(|line| line.event_number() > earliest_clue));
     snapshots::add_reported_origin(chain, node, &(breach.event..breach.event.next()));
     chain.add_incident(chain.last_election(breach.event));
@@ -159,7 +159,7 @@ fn add_unsynced_write(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventN
     chain.add([Line::new(write.moment, '·', &text).with_action(ActionKind::Write)]);
 }
 
-/// If the violation is the state that a server starts with, adds the damaged file that it has read.
+/// If the violation is the state that a server starts with, adds the file that has lost its data, or a damaged one that it has read.
 fn add_lost_file(chain: &mut Chain<'_>, breach: &Breach, node: NodeId) {
     let damaged_files = reads::losses_read(chain, node);
     if !breach.is_wrong_step
@@ -169,15 +169,41 @@ fn add_lost_file(chain: &mut Chain<'_>, breach: &Breach, node: NodeId) {
         let has_disk_fault = chain.last_incident(node, &[Category::Disk], breach.event).is_some();
         let is_wrong_step = damaged_files.len() == 1 && !has_disk_fault;
         losses::add(chain, &loss, &[], is_wrong_step);
+    } else if let Some(loss) = loss_in_earlier_life(chain.evidence, breach, node) {
+        // A process in between has replaced the file, and could have restored its data. So no step gets the mark.
+        losses::add(chain, &loss, &[], false);
     } else {
         reads::add(chain, &damaged_files);
     }
 }
 
 /// Returns the loss of the damaged file to which a server had synced the data that it lacks.
-fn loss_of_saved_data<'a>(evidence: &Evidence, node: NodeId, damaged_files: &[Loss<'a>]) -> Option<Loss<'a>> {
+fn loss_of_saved_data<'a>(evidence: &'a Evidence, node: NodeId, damaged_files: &[Loss<'_>]) -> Option<Loss<'a>> {
+    let saved = last_save(evidence, node)?;
+    let loss = first_loss_since(evidence, node, saved)?;
+    let is_read = |damaged: &Loss<'_>| damaged.restart.event == loss.restart.event && damaged.path == loss.path;
+    damaged_files.iter().any(is_read).then_some(loss)
+}
+
+/// Returns that loss if a server starts without its data, and has restarted again since the crash that lost them.
+fn loss_in_earlier_life<'a>(evidence: &'a Evidence, breach: &Breach, node: NodeId) -> Option<Loss<'a>> {
+    let loss = first_loss_since(evidence, node, last_save(evidence, node)?)?;
+    let later_events = loss.restart.event_number().next()..breach.event;
+    let mut restarts = evidence.restarts.iter().filter(|restart| restart.node == node);
+    let has_restarted_again = restarts.any(|restart| later_events.contains(&restart.event_number()));
+    (has_restarted_again && evidence.wrong_start(breach) == Some(node)).then_some(loss)
+}
+
+/// Returns the event of the last compared fact in which a server saves data.
+fn last_save(evidence: &Evidence, node: NodeId) -> Option<EventNumber> {
     let saved = evidence.clue_facts.iter().rfind(|fact| fact.node == node && saves_data(fact))?;
-    damaged_files.iter().find_map(|damaged| {
-        losses::find_for_fact(evidence, saved.moment.number(), damaged.restart).filter(|loss| loss.path == damaged.path)
-    })
+    Some(saved.moment.number())
+}
+
+/// Returns the first loss of the data of a fact. A later crash can only damage what is left of the file.
+fn first_loss_since(evidence: &Evidence, node: NodeId, saved: EventNumber) -> Option<Loss<'_>> {
+    let events = saved..evidence.end.number();
+    let mut restarts =
+        evidence.restarts.iter().filter(|restart| restart.node == node && events.contains(&restart.event_number()));
+    restarts.find_map(|restart| losses::find_for_fact(evidence, saved, restart))
 }

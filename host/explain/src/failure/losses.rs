@@ -6,10 +6,14 @@ use super::account::{Phase, Span};
 use super::chain::Chain;
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Write};
-use raftbox_event::{EventNumber, NodeId};
+use crate::timeline::seconds;
+use raftbox_event::{EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::files::{ChangeKind, FileChange, Restart};
 use std::ops::Range;
+
+/// The age at which Linux writes unsynced data to the disk by default: `vm.dirty_expire_centisecs`.
+const WRITEBACK_AGE: Micros = 30_000_000;
 
 /// A file that has lost something at a restart, with the change that the crash has interrupted.
 pub(super) struct Loss<'a> {
@@ -143,10 +147,22 @@ pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], 
             (change.moment.number(), Some(stop.first().map_or(restart.event_number(), Line::event_number)));
         chain.spans.push(Span { lane: Lane::Server(restart.node), phase: Phase::Unsaved(data.into()), from, to });
         if restart.node == node {
+            chain.age_of_loss = stop.first().map(|stop| stop.at.saturating_sub(change.moment.at));
             let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
             let line = Line::new(change.moment, '·', &text).with_action(action);
             chain.add_first(if is_wrong { line.marked_as_violation(true) } else { line });
         }
     }
     chain.add(chain.stop_lines_before(node, loss.restart.event_number()));
+}
+
+/// Returns a remark if Linux would probably have saved a lost change of this age. raftbox never does so without a sync.
+pub(super) fn remark_on_age(age: Micros) -> Option<String> {
+    (age > WRITEBACK_AGE).then(|| {
+        format!(
+            "the lost change was {} old; Linux usually saves one within about {} s, so the crash must come sooner there",
+            seconds(age),
+            WRITEBACK_AGE / 1_000_000
+        )
+    })
 }

@@ -71,6 +71,7 @@ impl FailureAccount {
             ("earlier", self.earlier.clone().unwrap_or_default()),
             ("later", later_violations.join(", ")),
             ("disk", self.disk.clone().unwrap_or_default()),
+            ("age", self.age.clone().unwrap_or_default()),
             ("harm", self.harm.clone().unwrap_or_default()),
             ("hint", self.hint.clone().unwrap_or_default()),
             ("source", self.no_source.clone().unwrap_or_default()),
