@@ -19,6 +19,7 @@
 //! | `elections` | vote requests, new leaders, leaders that step down, entries that a leader overwrites |
 //! | `faults` | crashes and what they leave on the disk, pauses, clocks, partitions |
 //! | `disks` | disks that do not answer |
+//! | `late_packets` | packets of programs that a fault has held or delayed |
 //! | `clients` | acknowledged operations, and clients that wait |
 //! | `log_lines` | log lines of nodes |
 //! | `programs` | starts, ends, output and connections of programs |
@@ -31,6 +32,7 @@ mod clients;
 mod disks;
 mod elections;
 mod faults;
+mod late_packets;
 mod levers;
 mod log_lines;
 mod members;
@@ -48,6 +50,7 @@ use disks::Disks;
 use elections::Elections;
 pub use elections::dropped;
 use faults::Faults;
+use late_packets::LatePackets;
 use log_lines::LogLines;
 use members::Members;
 pub use outline::FAULT;
@@ -70,6 +73,7 @@ pub struct Timeline {
     elections: Elections,
     faults: Faults,
     disks: Disks,
+    late_packets: LatePackets,
     clients: Clients,
     log_lines: LogLines,
     programs: Programs,
@@ -92,6 +96,7 @@ impl Timeline {
             elections: Elections::default(),
             faults: Faults::new(scenario),
             disks: Disks::new(&scenario.disk),
+            late_packets: LatePackets::new(scenario),
             clients: Clients::new(scenario),
             log_lines: LogLines::default(),
             programs: Programs::new(scenario),
@@ -172,6 +177,7 @@ impl Timeline {
         // The observer of the members also edits the sentences that those above have just added.
         self.members.observe(observed, &mut self.story, first_new_sentence);
         self.disks.observe(observed, &mut self.story);
+        self.late_packets.observe(observed, &self.nodes, &mut self.story);
         self.clients.observe(observed, &mut self.story);
     }
 

@@ -63,6 +63,14 @@ func play(verb, text string) {
 		receive(must(strconv.Atoi(text)), io.Reader.Read)
 	case "read-full":
 		receive(must(strconv.Atoi(text)), io.ReadFull)
+	case "answer-after-peer":
+		answerAfterPeer(text)
+	case "confirm-after":
+		connection := must(net.Dial("tcp", "s1:7000"))
+		play("sleep", text)
+		must(connection.Write([]byte{1}))
+	case "ask":
+		ask()
 	case "stay-in-hour":
 		before := time.Now().Hour()
 		time.Sleep(time.Minute)
@@ -118,4 +126,27 @@ func receive(size int, read func(io.Reader, []byte) (int, error)) {
 		}
 		must(connection.Write([]byte{1}))
 	}
+}
+
+// answerAfterPeer syncs once, and then answers one read as soon as any message of a peer arrives.
+func answerAfterPeer(value string) {
+	peers := must(net.Listen("tcp", ":7000"))
+	clients := must(net.Listen("tcp", ":7001"))
+	peer := must(peers.Accept())
+	play("save", value)
+
+	client := must(clients.Accept())
+	must(client.Read(make([]byte, 1)))
+	must(peer.Read(make([]byte, 1)))
+	must(client.Write([]byte(value)))
+}
+
+// ask reads a value of one digit from S1, and prints both entries of that operation.
+func ask() {
+	fmt.Println(`{"process":0,"type":"invoke","f":"read"}`)
+	server := must(net.Dial("tcp", "s1:7001"))
+	value := make([]byte, 1)
+	must(server.Write(value))
+	must(server.Read(value))
+	fmt.Printf(`{"process":0,"type":"ok","f":"read","value":%s}`+"\n", value)
 }

@@ -56,7 +56,8 @@ fn a_lost_promise_is_followed_to_the_first_of_two_crashes() {
     let later = [(2, "scribble /tmp/data"), (3, "start-from-data")]
         .map(|(boot, script)| format!("{{ {}, nodes = ['S1'], boot = {boot} }}", playing(script)));
     let steps = ["crash", "restart", "crash", "restart"].iter().zip(1..);
-    let steps = Vec::from_iter(steps.map(|(verb, second)| format!("{{ at = '{second}s', do = '{verb}', node = 'S1' }}")));
+    let steps =
+        Vec::from_iter(steps.map(|(verb, second)| format!("{{ at = '{second}s', do = '{verb}', node = 'S1' }}")));
     let found = account(&format!(
         "nodes = 1\nfor = '5s'\ndisk = {{ names = 'posix', survive = '0' }}\nstep = [{}]\nprogram = {{ {}, other = [{}] }}",
         steps.join(", "),
@@ -71,9 +72,12 @@ fn a_lost_promise_is_followed_to_the_first_of_two_crashes() {
 #[test]
 fn a_lost_change_has_its_age_if_linux_would_have_saved_it() {
     for (crash, is_old) in [(1, false), (120, true)] {
-        let steps = format!("[{{ at = '{crash}s', do = 'crash', node = 'S1' }}, {{ then = '40s', do = 'restart', node = 'S1' }}]");
+        let steps = format!(
+            "[{{ at = '{crash}s', do = 'crash', node = 'S1' }}, {{ then = '40s', do = 'restart', node = 'S1' }}]"
+        );
         let program = playing("refuse-empty /tmp/a; scribble /tmp/a");
-        let found = account(&format!("nodes = 1\nfor = '170s'\ndisk.survive = '0'\nstep = {steps}\nprogram = {{ {program} }}"));
+        let found =
+            account(&format!("nodes = 1\nfor = '170s'\ndisk.survive = '0'\nstep = {steps}\nprogram = {{ {program} }}"));
         assert!(step(&found, "writes to /tmp/a").is_some(), "{found}");
         assert_eq!(found["age"].to_string().contains("within about 30 s"), is_old, "{found}");
     }
@@ -135,4 +139,37 @@ fn a_standstill_has_a_goroutine_that_times_out_again_and_again() {
     let found = account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {server} }}\nclient = {{ {client} }}"));
     let wait = found["waits"][0]["text"].to_string();
     assert!(wait.contains("again and again") && wait.contains("main.dialForever"), "{found}");
+}
+
+#[test]
+fn a_stale_read_has_the_stalled_disk_and_the_age_of_the_message_that_confirmed_it() {
+    let steps = "step = [
+        { at = '50ms', do = 'stall', node = 'S1' },
+        { at = '400ms', do = 'hold', from = ['S2'], to = ['S1'] },
+        { at = '1500ms', do = 'complete', node = 'S1' },
+        { at = '2500ms', do = 'release' },
+    ]";
+    let [server, peer] = ["answer-after-peer 7", "sleep 100ms; confirm-after 500ms"].map(playing);
+    let client = playing("sleep 1s; operation write 7 ok; operation write 8 ok; sleep 1s; ask; exit");
+    let program = format!("program = {{ {server}, other = [{{ {peer}, nodes = ['S2'] }}] }}");
+    let found = account(&format!("nodes = 2\nfor = '4s'\n{steps}\n{program}\nclient = {{ {client} }}"));
+    for text in ["S1 begins a sync, and its disk stalls for 1.", "S1 gets a message that S2 sent 1.8"] {
+        assert!(step(&found, text).is_some(), "{text}: {found}");
+    }
+}
+
+#[test]
+fn the_story_has_one_sentence_for_the_packets_that_a_link_delays() {
+    needs_go();
+    let [receiver, sender] = ["read-full 10", "sleep 1s; send 10"].map(playing);
+    let cluster =
+        format!("nodes = 2\nfor = '3s'\nprogram = {{ {receiver}, other = [{{ {sender}, nodes = ['S2'] }}] }}");
+    for (step, count) in
+        [("do = 'delay', from = ['S2'], to = ['S1'], by = '150ms'", 1), ("do = 'pause', node = 'S1'", 0)]
+    {
+        let steps = format!("step = [{{ at = '1100ms', {step} }}, {{ at = '2s', do = 'resume', node = 'S1' }}]");
+        let (said, _) = on_cluster(&format!("{cluster}\n{steps}"), "run c.toml");
+        assert!(said.contains("S2 starts"), "{said}");
+        assert_eq!(said.matches("a packet from S2 reaches S1 late").count(), count, "{said}");
+    }
 }

@@ -33,6 +33,16 @@ struct PendingSync {
     began: EventRef,
     /// Indexes into [`DiskWrites::writes`].
     covered_writes: Vec<usize>,
+    /// Its index in [`DiskWrites::waits`].
+    wait: usize,
+}
+
+/// The time that a machine has waited for a sync.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SyncWait {
+    node: NodeId,
+    pub(crate) began: EventRef,
+    pub(crate) ended: Option<EventRef>,
 }
 
 /// The writes, syncs and file names of a whole run.
@@ -47,6 +57,8 @@ pub(crate) struct DiskWrites {
     unsynced: BTreeMap<FileKey, Vec<usize>>,
     /// The key is the machine and the number of the sync.
     pending_syncs: BTreeMap<(NodeId, u64), PendingSync>,
+    /// All syncs, in the order of their starts.
+    waits: Vec<SyncWait>,
     /// The bytes that the next sync covers, if an event before it has limited them.
     next_sync_bytes: Option<SyncedBytes>,
 }
@@ -58,6 +70,7 @@ impl DiskWrites {
         match *observed.event {
             Event::Cause(Cause::Synced { node, sync, status, .. }) => {
                 let Some(ended) = self.pending_syncs.remove(&(node, sync)) else { return };
+                self.waits[ended.wait].ended = Some(moment);
                 let has_succeeded = status == 0;
                 if has_succeeded {
                     for index in ended.covered_writes {
@@ -96,7 +109,8 @@ impl DiskWrites {
         for &index in &covered_writes {
             self.writes[index].sync_began = Some(began.number());
         }
-        self.pending_syncs.insert((node, sync), PendingSync { began, covered_writes });
+        self.pending_syncs.insert((node, sync), PendingSync { began, covered_writes, wait: self.waits.len() });
+        self.waits.push(SyncWait { node, began, ended: None });
     }
 
     /// Returns the writes of a machine in some events.
@@ -107,6 +121,16 @@ impl DiskWrites {
     /// Returns the last change before an event that has given a file its path.
     pub(crate) fn last_naming(&self, node: NodeId, file: u32, before: EventNumber) -> Option<&FileChange> {
         self.namings.get(&(node, file))?.iter().rfind(|change| change.moment.number() < before)
+    }
+
+    /// Returns the oldest sync that a machine has begun in some events, and that has no answer at their end.
+    pub(crate) fn oldest_wait(&self, node: NodeId, events: &Range<EventNumber>) -> Option<SyncWait> {
+        let is_open = |wait: &&SyncWait| wait.ended.is_none_or(|ended| ended.number() >= events.end);
+        within(&self.waits, events, |wait| wait.began.number())
+            .iter()
+            .filter(is_open)
+            .find(|wait| wait.node == node)
+            .copied()
     }
 
     /// Returns the start time of the oldest sync that a machine has begun in some events, and that has no answer.

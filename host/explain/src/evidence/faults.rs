@@ -166,6 +166,12 @@ impl LastingFaults {
         self.is_active(Fault::Killed, node)
     }
 
+    /// Whether the disk of a server stalled at an event.
+    pub(crate) fn was_stalled(&self, node: NodeId, event: EventNumber) -> bool {
+        let changes = self.changes.get(&(Fault::StalledDisk, node));
+        changes.is_some_and(|changes| changes.partition_point(|change| *change <= event) % 2 == 1)
+    }
+
     /// Describes each kind of fault that was in force right before any of some events, such as `disk stalls: S1 and S2`.
     pub(crate) fn during(&self, events: &RangeInclusive<EventNumber>) -> Vec<String> {
         let mut cuts = Cuts::default();

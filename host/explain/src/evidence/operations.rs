@@ -303,9 +303,16 @@ impl Evidence {
             return None;
         }
 
-        let text =
-            format!("S{} gets a message from S{}, and answers at once: {}", reply.from, input.from, input.description);
-        Some(Line::new(input.arrived?, '●', &text))
+        // A message from before the operation cannot confirm anything about it.
+        let arrived = input.arrived?;
+        let sent = self.traffic.first_sent(input);
+        let origin = if sent < op.began {
+            format!("that S{} sent {} earlier, before the operation began", input.from, seconds(arrived.at - sent.at))
+        } else {
+            format!("from S{}", input.from)
+        };
+        let text = format!("S{} gets a message {origin}, and answers at once: {}", reply.from, input.description);
+        Some(Line::new(arrived, '●', &text))
     }
 
     /// Returns each time that servers pass on the request of a write twice, late, or although it failed.

@@ -202,6 +202,22 @@ impl Traffic {
         within(&self.turns, events, |turn| turn.event).iter().filter_map(|turn| self.message_in(turn.input))
     }
 
+    /// Returns the event that first sent the data of a message. TCP sends a lost segment again.
+    pub(super) fn first_sent(&self, message: &Message) -> EventRef {
+        let earlier = self.sent_in(&(EventNumber::FIRST..message.sent.number())).iter().rev();
+        // An earlier connection can have had the same ports.
+        let on_connection = earlier
+            .filter(|other| other.connection() == message.connection())
+            .take_while(|other| other.purpose != Purpose::Connect);
+        let is_copy = |other: &&Message| {
+            other.from == message.from
+                && other.has_data
+                && other.sequence.is_some()
+                && other.sequence == message.sequence
+        };
+        on_connection.filter(is_copy).last().unwrap_or(message).sent
+    }
+
     /// Whether a machine has asked another one for a connection in some events.
     pub(crate) fn connects(&self, from: NodeId, to: NodeId, events: &Range<EventNumber>) -> bool {
         let mut sent = self.sent_in(events).iter();

@@ -174,11 +174,12 @@ fn add_server_state(chain: &mut Chain<'_>, server: NodeId, events: &Range<EventN
     chain.add_incident(chain.last_election(events.end));
     snapshots::add_state_origin(chain, server, events);
 
-    // The server can have been down, paused or cut off when an operation ended.
+    // The server can have been down, paused, stalled or cut off when an operation ended.
     for op in missed {
         let ended = op.last_event().number();
         let last_change = chain.last_incident(server, &[Category::Stop, Category::Restart, Category::Pause], ended);
         chain.add_incident(last_change.filter(|incident| incident.stops_server()));
+        chain.add(chain.stall_in_force(server, ended));
         chain.add(chain.cut_in_force(ended));
     }
     chain.add(chain.last_disk_damage(server, events.end).filter(|line| line.event_number() >= events.start));

@@ -9,11 +9,11 @@
 
 use super::account::{Phase, Samples, Span};
 use super::quotation::gist;
-use crate::account_line::{Lane, Line};
+use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Output, TimedOperation, within};
 use crate::incident::{Category, Incident};
 use crate::phrases::shortened;
-use crate::timeline::Topic;
+use crate::timeline::{Topic, seconds};
 use raftbox_check::programs::entry_in;
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
@@ -243,6 +243,17 @@ impl<'a> Chain<'a> {
             Topic::Network { is_whole: false } => Some(last_change.line()),
             _ => None,
         }
+    }
+
+    /// Returns the start of the sync for which the disk of a program stalls at an event.
+    pub(super) fn stall_in_force(&self, node: NodeId, event: EventNumber) -> Option<Line> {
+        if !self.evidence.faults.was_stalled(node, event) {
+            return None;
+        }
+        let wait = self.evidence.disk_writes.oldest_wait(node, &(self.life_start(node, event)..event))?;
+        let duration = wait.ended.map(|ended| format!(" for {}", seconds(ended.at - wait.began.at)));
+        let text = format!("S{node} begins a sync, and its disk stalls{}", duration.unwrap_or_default());
+        Some(Line::new(wait.began, '✗', &text).with_action(ActionKind::Sync))
     }
 
     /// Returns the last fault of a server's disk before an event, or its last restart with a loss if that is later.

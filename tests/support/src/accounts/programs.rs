@@ -99,6 +99,10 @@ impl Run<'_> {
             () if let Some(parts) = fits(text, "* gets a message from *, and answers at once: *") => {
                 is(&format!("{}→{}", parts[1], parts[0]), "arrives", parts[2])
             }
+            () if let Some(parts) = fits(text, "* gets a message that * sent * earlier, *, and answers at once: *") => {
+                is(&format!("{}→{}", parts[1], parts[0]), "arrives", parts[4])
+            }
+            () if let Some(parts) = fits(text, "* begins a sync, and its disk stalls*") => is(parts[0], "syncs", ""),
             () if let Some(parts) = fits(text, "* gets *, and replies *") => {
                 let request = self.find(0..place, &format!("*→{}", parts[0]), "arrives", parts[1]);
                 is(&format!("{}→*", parts[0]), "sent", parts[2]) && request.is_some()
