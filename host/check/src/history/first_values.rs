@@ -1,13 +1,36 @@
 //! Values that keys certainly had before the first operation.
 
 use super::{Answer, Call, History, Operation};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The keys that had a value before the first operation, sorted, each with that value. An operation read it before any
 /// request that could have written it. `keys` are those of [`by_key`](super::by_key).
 pub(crate) fn first_values<'a>(history: &'a History, keys: &[(&'a [u8], Vec<usize>)]) -> Vec<(&'a [u8], &'a [u8])> {
     let of_key = |(key, places): &(&'a [u8], Vec<usize>)| Some((*key, first_value(history, places)?));
     keys.iter().filter_map(of_key).collect()
+}
+
+/// Returns the keys that were absent at first, if the clients invent their values and no store has one of them by chance.
+///
+/// A key can still have a default of the server. That is a [first value](first_values) which no operation writes, not
+/// even a `failed` one. Appends and increments compute their values, so their keys are left out too.
+pub(crate) fn keys_without_default<'a>(
+    history: &'a History,
+    failed: &[Operation],
+    mut keys: Vec<(&'a [u8], Vec<usize>)>,
+) -> Vec<(&'a [u8], Vec<usize>)> {
+    let mut written = BTreeSet::new();
+    for operation in history.operations.iter().chain(failed) {
+        if let Call::Put(value) | Call::CompareAndSet(_, value) = &operation.call {
+            written.insert(value.as_slice());
+        }
+    }
+
+    let computes = |place: &usize| matches!(history.operations[*place].call, Call::Append(_) | Call::Increment(_));
+    keys.retain(|(_, places)| {
+        !places.iter().any(computes) && first_value(history, places).is_none_or(|value| written.contains(value))
+    });
+    keys
 }
 
 /// Whether the operation certainly replaced the first value.

@@ -4,7 +4,7 @@
 //! was guessed against the history's own writes. Then there is an [`InconclusiveReason`].
 
 use super::edn::Recorded;
-use super::first_values::first_values;
+use super::first_values::{first_values, keys_without_default};
 use super::linearizability::{Checked, Counterexample, Initial, Options, Verdict, check_until};
 use super::scope::{Model, Object};
 use super::{Answer, Call, History, Operation, by_key, shown};
@@ -101,6 +101,31 @@ impl Recorded {
         let mut rest = self.clone();
         rest.history.operations.retain(|one| !is_empty(one));
         rest.judge(given, options, is_over).checked.report.verdict == Verdict::Linearizable
+    }
+
+    /// Judges the history of clients that invent their values, on servers that start without data.
+    ///
+    /// An answer that needs such a value at first is then a violation, where [`judge`](Self::judge) is in doubt.
+    pub(crate) fn judge_without_old_data(&self) -> Judgement<'_> {
+        let history = &self.history;
+        let mut judgement = self.judge(None, Options::default(), &|| false);
+        let needs_guess = matches!(
+            judgement.inconclusive_reason,
+            Some(InconclusiveReason::OwnValue { .. } | InconclusiveReason::HiddenValue { .. })
+        );
+        if !needs_guess {
+            return judgement;
+        }
+
+        let mut registers = by_key(&history.operations);
+        registers.retain(|(_, places)| self.fixed_initial(&history.operations[places[0]]).is_none());
+        let keys = keys_without_default(history, self.failed(), registers);
+        let checked = check_until(history, &keys, &Initial::Absent, Options::default(), &|| false);
+        if matches!(checked.report.verdict, Verdict::Not(_)) {
+            judgement.checked = checked;
+            judgement.inconclusive_reason = None;
+        }
+        judgement
     }
 
     /// Checks each key by its model, and says whether the history shows anything. `given` is the first value of plain registers.

@@ -7,8 +7,8 @@
 //! The parser and the checker know an entry only by its line number in that text, from 1. This file translates line
 //! numbers back to the events of the run, and to their times.
 
-use super::HISTORY;
 use super::disks::Disks;
+use super::{Clients, HISTORY};
 use crate::history::entry::EntryType;
 use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
@@ -113,7 +113,7 @@ impl PrintedHistory {
     /// Judges the history. Returns `None` if the programs have printed none.
     ///
     /// `some_may_lag` matters only if reads may be stale. One current server then suffices for the final reads.
-    pub(super) fn judge(&self, disks: &Disks, some_may_lag: bool) -> Option<JudgedHistory> {
+    pub(super) fn judge(&self, disks: &Disks, clients: &Clients, some_may_lag: bool) -> Option<JudgedHistory> {
         if let Some(reason) = &self.inconclusive_reason {
             let ruling = Ruling::new(LINEARIZABILITY, Status::Unknown(reason.clone()));
             return Some(JudgedHistory::without_operations(ruling));
@@ -130,7 +130,11 @@ impl PrintedHistory {
         };
 
         let unfiltered = self.remove_allowed_stale_reads(&mut recorded.history, some_may_lag);
-        let Judgement { checked, mut inconclusive_reason, .. } = recorded.judge(None, Options::default(), &|| false);
+        let Judgement { checked, mut inconclusive_reason, .. } = if clients.write_only_new_values {
+            recorded.judge_without_old_data()
+        } else {
+            recorded.judge(None, Options::default(), &|| false)
+        };
         // The checker has not seen the removed reads. If any read has returned a value, the history shows something.
         if unfiltered.iter().flatten().any(|operation| value_read(operation).is_some()) {
             inconclusive_reason.take_if(|reason| reason.shows_nothing());

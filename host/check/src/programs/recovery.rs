@@ -10,7 +10,7 @@ use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The clients of a cluster, as far as the checks of progress depend on them.
+/// The clients of a cluster, as far as the checks depend on them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Clients {
     /// The time at which the faults end.
@@ -21,6 +21,8 @@ pub struct Clients {
     pub has_built_in: bool,
     /// Whether it tries each server. Only then does a time without a success show that no server works.
     pub tries_all_servers: bool,
+    /// Whether no value that the clients write can be in the servers from before the run.
+    pub write_only_new_values: bool,
 }
 
 /// An operation of the history.

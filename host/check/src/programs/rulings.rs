@@ -31,7 +31,7 @@ impl Programs {
         // A replica with a wrong state has its own violation. Its old answers are no second one.
         let has_diverged = self.replicas.ruling(&self.disks).is_some_and(|ruling| ruling.is_violated());
         let some_may_lag = has_diverged || self.server_that_may_lag().is_some();
-        self.history.judge(&self.disks, some_may_lag)
+        self.history.judge(&self.disks, &self.clients, some_may_lag)
     }
 
     /// The ruling on each property, with that on the `history` last. Each different failure of a program has its own.

@@ -204,3 +204,37 @@ fn a_standstill_during_the_faults_is_found_in_each_form_of_history() {
         assert!(!stands_still(&["ok", "ok"].map(|kind| form.replace("TYPE", kind))), "{form}");
     }
 }
+
+/// Judges entries such as `0 invoke write x 1`, in which the first word is the process.
+fn status_of_entries(entries: &str, write_only_new_values: bool) -> crate::Status {
+    let mut programs = Programs::default().with_clients(Clients { write_only_new_values, ..Clients::default() });
+    for (index, entry) in (0..).zip(entries.split("; ")) {
+        let [process, kind, f, key, value] = Vec::from_iter(entry.split(' '))[..] else { panic!("{entry}") };
+        let line =
+            format!(r#"{{"process": {process}, "type": "{kind}", "f": "{f}", "key": "{key}", "value": {value}}}"#);
+        let event = &Event::Effect(Effect::Printed { node: SERVERS_MAX + 1, line: line.as_bytes() });
+        programs.observe(&Observed { index, at: index, event, note: None });
+    }
+    programs.judge_history().unwrap().ruling.status
+}
+
+#[test]
+fn a_value_of_our_client_is_no_first_value_of_a_server_without_data() {
+    let read = |key: &str, value: u32| format!("1 invoke read {key} null; 1 ok read {key} {value}");
+    let write = |key: &str, value: u32, end: &str| format!("0 invoke write {key} {value}; 0 {end} write {key} {value}");
+    let with_default = [read("d", 0), write("d", 9, "ok"), read("d", 9)].join("; ");
+    assert_eq!(status_of_entries(&with_default, true), crate::Status::Held);
+
+    for entries in [
+        [read("x", 1), write("x", 1, "ok")],
+        [write("x", 1, "fail"), read("x", 1)],
+        [write("y", 1, "ok"), read("x", 1)],
+        // No answer shows the first value that this compare-and-set needs.
+        ["2 invoke cas x [1,2]; 2 info cas x [1,2]".into(), read("x", 2)],
+    ] {
+        let entries = format!("{with_default}; {}", entries.join("; "));
+        assert!(matches!(status_of_entries(&entries, false), crate::Status::Unknown(_)), "{entries}");
+        let crate::Status::Violated(breach) = status_of_entries(&entries, true) else { panic!("{entries}") };
+        assert!(breach.sentence.contains("\"x\""), "{breach}");
+    }
+}

@@ -12,7 +12,7 @@
 //! 10 s to 20 s   with `stale_reads`, the client pauses; the checkers get the middle, 15 s
 //! ```
 
-use super::BUILT_IN_RULES_KEY;
+use super::{BUILT_IN_RULES_KEY, ProgramKey};
 use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
@@ -158,7 +158,19 @@ impl Scenario {
             meet_faults: !self.step.is_empty() || FaultKind::ALL.iter().any(|kind| self.faults.has(*kind)),
             has_built_in: has_workload && self.built_in_clients().next().is_some(),
             tries_all_servers: self.built_in_clients().any(|client| client.servers.is_empty()),
+            write_only_new_values: self.clients_write_only_new_values(),
         }
+    }
+
+    /// The built-in client counts its values from 1, so old data of an earlier run has the same ones. Such data can come
+    /// from `files` or from `[setup]`. A user's own client may write a server's default.
+    fn clients_write_only_new_values(&self) -> bool {
+        self.programs().all(|(key, program)| match key {
+            ProgramKey::Server | ProgramKey::OtherServer(_) => program.files.is_empty(),
+            ProgramKey::Client | ProgramKey::OtherClient(_) => program.protocol.is_some(),
+            ProgramKey::Setup => false,
+            ProgramKey::Operator => true,
+        })
     }
 
     /// Whether events show each fault. No event shows that a message or a sync waits, and the checkers skip levers.

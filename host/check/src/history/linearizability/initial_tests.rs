@@ -69,6 +69,11 @@ fn lengths_and_numbers_show_what_they_can_of_an_unknown_value() {
     assert_eq!(culprit(&[append("bc", 1)]), Some(0));
     assert_eq!(culprit(&[add(2, 7), add(1, 8), read("8")]), None);
     assert_eq!(culprit(&[add(2, 7), add(1, 9)]), Some(1));
+
+    let add_blindly = || (Call::Increment(2), Answer::Done);
+    assert_eq!(culprit(&[add_blindly(), read("7")]), None);
+    assert_eq!(culprit(&[add_blindly(), read("text")]), Some(1));
+    assert_eq!(culprit(&[add_blindly(), (Call::Get, Answer::Value(None))]), Some(1));
 }
 
 #[test]

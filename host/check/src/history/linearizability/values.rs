@@ -173,6 +173,8 @@ pub(super) struct UnknownValue {
     length: Option<u64>,
     /// Values that are excluded by a failed compare-and-set. Sorted.
     not: Vec<ValueId>,
+    /// Whether the last change was an increment, which leaves a number.
+    is_sum: bool,
 }
 
 impl UnknownValue {
@@ -182,6 +184,7 @@ impl UnknownValue {
         bytes.ends_with(&self.tail)
             && self.length.is_none_or(|length| length == bytes.len() as u64)
             && self.not.binary_search(&value).is_err()
+            && (!self.is_sum || (value != ABSENT && number(Some(bytes)).is_some()))
     }
 
     /// Whether the key can have this value later, if texts are only appended.
@@ -215,7 +218,7 @@ impl UnknownValue {
                 sum.checked_sub(by)?;
                 Some(values.id(Some(sum.to_string().as_bytes())))
             }
-            Step::Add(_, None) => Some(values.unknown(Self::default())),
+            Step::Add(_, None) => Some(values.unknown(Self { is_sum: true, ..Self::default() })),
         }
     }
 
@@ -242,6 +245,6 @@ impl UnknownValue {
             *value = values.extend(*value, suffix);
         }
         not.shared_sort();
-        Some(values.unknown(Self { tail, length, not }))
+        Some(values.unknown(Self { tail, length, not, is_sum: false }))
     }
 }
