@@ -28,6 +28,21 @@ fn programs_get_an_object_for_each_failure_and_one_for_the_hunt() {
     assert_eq!((&hunt["causes"][0]["seed"], &hunt["causes"][0]["command"]), (&0.into(), &failure["command"]));
 }
 
+#[test]
+fn an_inconclusive_seed_does_not_stop_fail_fast() {
+    let folder = Folder::new();
+    // The server prints an unreadable fact, or panics.
+    let mut texts = vec!["@raft unreadable\n"; 7];
+    texts.push("panic: planted\n");
+    folder.server_with_codes(&texts, |text| if text.starts_with("panic") { 2 } else { 0 });
+    folder.write("a.toml", "nodes = 1\nfor = '1s'\nprogram.wasm = 'server.wasm'");
+
+    let search = folder.json("cluster @a.toml --seeds 0..99 --jobs 1 --fail-fast --out @a.run");
+    assert_eq!((&search["result"], &search["stopped"]), (&"failure".into(), &"fail-fast".into()), "{search}");
+    assert!(search["seeds"].as_u64() > Some(1) && search["failed"] == search["seeds"], "{search}");
+    assert_eq!(folder.command("replay @a.run").1, 1, "the saved seed is the one with the violation");
+}
+
 /// On Linux, `/dev/full` is a disk without room.
 #[test]
 #[cfg(target_os = "linux")]

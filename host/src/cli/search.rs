@@ -25,7 +25,8 @@ use super::scope::status_line;
 use super::seeds::Execution;
 use super::shrink::{self, Destination, FailingWalk, ShrunkExample};
 use super::{
-    Environment, Error, OutputOptions, Sharing, brief, code, files, harm, interrupts, json, kept, output_if, plan, project, wrong,
+    Environment, Error, OutputOptions, Sharing, brief, code, files, harm, interrupts, json, kept, output_if, plan,
+    project, wrong,
 };
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
@@ -313,8 +314,7 @@ impl FinishedSearch<'_> {
     fn walk_to_shrink(&self) -> Option<FailingWalk<'_>> {
         // The short text has each cause once, and `--likelihood` needs its account in place of its steps.
         let needs_account = self.request.questions.likelihood && self.request.is_brief();
-        if self.is_aborted || needs_account || self.request.shrink.is_some() || interrupts::received().is_some()
-        {
+        if self.is_aborted || needs_account || self.request.shrink.is_some() || interrupts::received().is_some() {
             return None;
         }
         self.failing_walk()
@@ -395,7 +395,8 @@ impl FinishedSearch<'_> {
 
         // The page has the first failing seed, which need not be the shortest run of its cause. So that seed can need
         // one more account, which the report leaves out. A walk's page has the shrunk run.
-        if let Some((&seed, failures)) = summary.failures.first_key_value()
+        if let Some(seed) = summary.first()
+            && let Some(failures) = summary.failures.get(&seed)
             && request.paths.html.is_some()
             && (cause_count == 0 || self.failing_walk().is_none())
             && let Some(breach) = first_breach(failures)

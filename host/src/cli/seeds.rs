@@ -37,7 +37,7 @@ pub(super) struct Execution {
     /// Run every N-th seed, starting with the I-th [default: from Slurm, Kubernetes or AWS Batch; otherwise all seeds]
     #[arg(long, value_name = "I/N", value_parser = parse_shard, help_heading = "Execution")]
     shard: Option<(u64, u64)>,
-    /// Start no more seeds after a failure; those that already run are finished
+    /// Start no more seeds after a failure, but go on after an inconclusive seed; those that already run are finished
     #[arg(long, help_heading = "Execution")]
     fail_fast: bool,
     /// Run each seed twice, and fail if the events, the output or the memory differ

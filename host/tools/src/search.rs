@@ -46,6 +46,7 @@ use crate::hunt::{Hunt, Outcome, cores};
 use collector::Collector;
 use ledger_writer::{EarlierResults, LedgerWriter};
 use raftbox_scenario::compat::released::failures::Broken;
+use raftbox_scenario::judgement::Failure;
 use raftbox_sim::bug;
 use raftbox_sim::engine::Abort;
 use std::collections::{BTreeMap, BTreeSet};
@@ -150,7 +151,7 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Starts no seed after a failure.
+    /// Starts no seed after a failure. An inconclusive seed does not stop the search.
     pub fn fail_fast(mut self) -> Self {
         self.settings.fail_fast = true;
         self
@@ -301,7 +302,7 @@ fn run_seed(
     let must_stop = match &result {
         // After an error the worker is unusable.
         Err(_) => true,
-        Ok(Some(outcome)) => settings.fail_fast && !outcome.is_well(),
+        Ok(Some(outcome)) => settings.fail_fast && outcome.failures.iter().any(Failure::is_violation),
         Ok(None) => false,
     };
     if must_stop {

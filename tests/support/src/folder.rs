@@ -34,8 +34,13 @@ impl Folder {
 
     /// Writes `server.wasm`. It prints a random one of these texts, and then exits with code 2 unless the text is empty.
     pub fn server(&self, texts: &[&str]) {
+        self.server_with_codes(texts, |text| if text.is_empty() { 0 } else { 2 });
+    }
+
+    /// Does the same with an exit code for each text.
+    pub fn server_with_codes(&self, texts: &[&str], code_of: fn(&str) -> u8) {
         let case = |(place, text): (usize, &&str)| {
-            let (at, len, code) = (4096 * (place + 1), text.len(), if text.is_empty() { 0 } else { 2 });
+            let (at, len, code) = (4096 * (place + 1), text.len(), code_of(text));
             let is_it = format!("(i32.eq (local.get $case) (i32.const {place}))");
             let ends = format!("(call $print (i32.const {at}) (i32.const {len})) (call $exit (i32.const {code}))");
             (format!("(data (i32.const {at}) {text:?})"), format!("(if {is_it} (then {ends}))"))

@@ -80,7 +80,7 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
             Some(Stop::Error)
         } else if requested_stop.is_some() {
             requested_stop
-        } else if summary.about.fails_fast && !summary.failed.is_empty() {
+        } else if summary.about.fails_fast && summary.first_with_violation().is_some() {
             Some(Stop::FailFast)
         } else if self.budget.is_some_and(|budget| summary.wall > budget) {
             Some(Stop::Budget)

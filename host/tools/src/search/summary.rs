@@ -207,10 +207,16 @@ impl Summary {
         }
     }
 
-    /// Returns the lowest seed that failed.
+    /// Returns the lowest seed that failed. One that is only inconclusive counts only if no seed has a violation.
     #[must_use]
     pub fn first(&self) -> Option<u64> {
-        self.failed.keys().next().copied()
+        self.first_with_violation().or_else(|| self.failed.keys().next().copied())
+    }
+
+    /// Returns the lowest seed that has a violation, and not only an undecided property.
+    pub(super) fn first_with_violation(&self) -> Option<u64> {
+        let (seed, _) = self.failures.iter().find(|(_, failures)| failures.iter().any(Failure::is_violation))?;
+        Some(*seed)
     }
 
     /// Returns the different causes of the failures, each with its shortest run. The commonest one comes first.
