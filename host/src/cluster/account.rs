@@ -81,6 +81,7 @@ impl Nodes {
         }
 
         let mut account = FailureAccount::new(&evidence, breach);
+        account.add_earlier_library_bug(failures);
         if header.plan.scenario.client_count() > 0 {
             // The sequel has the later violations, and the harm that clients saw.
             account.add_sequel(failures);

@@ -166,3 +166,34 @@ fn a_broken_rule_in_a_test_is_a_warning_unless_a_flag_asks_for_more() {
         assert!(code == 2 && said.contains(why), "{said}");
     }
 }
+
+/// Runs the server of the tap of hashicorp/raft with some switches. `rest` is the end of its cluster file.
+fn on_hashicorp_raft(switches: &str, rest: &str, flags: &str) -> (String, i32) {
+    needs_go();
+    let source = in_checkout("tests/programs/taps/hashicorp-raft");
+    let program = format!("program = {{ go = {source:?}, args = ['-id={{node}}', '-use={switches}'] }}");
+    on_cluster(&format!("nodes = 3\nfor = '2s'\n{program}\n{rest}"), &format!("cluster c.toml --jobs 1 {flags}"))
+}
+
+#[test]
+fn the_falling_term_of_hashicorp_raft_is_named_but_not_that_of_a_store() {
+    let (said, code) = on_hashicorp_raft("transfers+slow-terms", "", "--seeds 0..2");
+    assert!(code == 1 && said.contains("this is a bug of hashicorp/raft: a term falls"), "{said}");
+    let table = String::from_iter(said.split_inclusive('\n').skip_while(|line| *line != "[[known]]\n").take(4));
+
+    let (said, code) = on_hashicorp_raft("transfers+slow-terms", &table, "--seeds 0..2");
+    assert!(code == 0 && said.contains("only known failures"), "{table}{said}");
+
+    let restart = "step = [{ at = '1s', do = 'crash', node = 'S1' }, { then = '0s', do = 'restart', node = 'S1' }]";
+    let tables = table.clone() + &table.replace("term-monotonic", "durable-state-monotonic");
+    let (said, code) = on_hashicorp_raft("lost-term", &format!("{restart}\n{tables}"), "--seeds 0..2");
+    assert!(code == 1 && said.contains("S1 recovered term 1") && !said.contains("this is a bug of"), "{said}");
+}
+
+#[test]
+fn a_candidate_of_hashicorp_raft_is_a_pre_candidate_only_if_it_asks_for_pre_votes() {
+    let (said, code) = on_hashicorp_raft("transfers", "", "--seeds 0 --events");
+    let (first_election, transfers) = said.split_once(" leader term=").unwrap();
+    assert!(code == 0 && first_election.contains(" pre-candidate term="), "{first_election}");
+    assert!(transfers.contains(" candidate term=") && !transfers.contains(" pre-candidate term="), "{transfers}");
+}

@@ -218,6 +218,18 @@ impl FailureAccount {
         self.ending = Some(ending(harm));
     }
 
+    /// Names a library's bug that came earlier among the `failures` of its run. The output explains that one last.
+    #[doc(hidden)]
+    pub fn add_earlier_library_bug(&mut self, failures: &[Failure]) {
+        let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
+        if self.breach.library_bug().is_none()
+            && let Some((moment, bug)) = breaches.find_map(|other| Some((other.moment(), other.library_bug()?)))
+            && moment.number() < self.breach.event
+        {
+            self.earlier = Some(format!("at {}, a {bug}; this failure may follow from that", seconds(moment.at)));
+        }
+    }
+
     /// Adds the later violations, and the harm that clients saw. `failures` are all those of a run that has clients.
     #[doc(hidden)]
     pub fn add_sequel(&mut self, failures: &[Failure]) {
@@ -227,15 +239,6 @@ impl FailureAccount {
         let others = failures.iter().filter(is_later).filter(|failure| failure.property != self.property);
         self.later = others.map(|failure| failure.property.clone()).collect();
         self.later.dedup();
-
-        // A library's bug is explained last, so the reader has not seen it yet.
-        let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
-        if self.breach.library_bug().is_none()
-            && let Some((moment, bug)) = breaches.find_map(|other| Some((other.moment(), other.library_bug()?)))
-            && moment.number() < self.breach.event
-        {
-            self.earlier = Some(format!("at {}, a {bug}; this failure may follow from that", seconds(moment.at)));
-        }
 
         // Old values are no excuse for replicas that differ.
         if failures.iter().any(|failure| failure.property == STATE_MACHINE_SAFETY && failure.breach.is_some()) {
