@@ -36,6 +36,7 @@ pages! {
     checkers "checkers.md" [
         "conformance"
         "excuses"
+        "known-failures"
         "notes-that-the-properties-need"
         "properties-of-servers"
         "single-steps"
@@ -66,6 +67,7 @@ pages! {
         "glossary"
     ]
     failures "failures.md" [
+        "a-librarys-bug"
         "draw-it"
         "endings"
         "files"
@@ -87,6 +89,7 @@ pages! {
         "the-page"
     ]
     findings "reports/findings.md" [
+        "hashicorpraft"
         "raft-libraries"
         "storage-engines"
     ]
