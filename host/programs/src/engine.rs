@@ -178,7 +178,11 @@ impl ProgramNode {
         let addresses = Addresses::new(node, &voters, scenario.operated.clone(), roster);
         settings.hosts = addresses.hosts_file();
         let hosts = addresses.machines.clone();
-        let schedule = Schedule::for_cluster(scenario.seed).with_overrides(&scenario.schedule);
+        let mut schedule = Schedule::for_cluster(scenario.seed).with_overrides(&scenario.schedule);
+        if kind.program.companion().is_some() {
+            // A companion is not under test. A delay would also part a reply from the turn that shows its server.
+            schedule = schedule.undisturbed();
+        }
         let mut process = Process::new(&settings, seed, schedule)
             .map_err(|error| Abort(format!("cannot provide the files: {error:?}")))?;
 

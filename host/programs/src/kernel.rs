@@ -5,7 +5,7 @@
 //! | | a test | a node of a cluster |
 //! |---|---|---|
 //! | `machine` | `None` | the link to the simulator |
-//! | processes | the test and its children | one |
+//! | processes | the test and its children | one, or a native program and its companion |
 //! | files | in memory | also on a simulated disk |
 //! | sockets | reach only this machine | reach the other machines |
 //! | a wait | `sleep` lets the clock jump | `suspend` ends the node's *turn*, and `resume` begins the next one |
@@ -76,6 +76,8 @@ pub(crate) struct Kernel {
     /// The files that the programs have written, if they are wanted.
     pub(crate) captured_files: Option<CapturedFiles>,
     pub(crate) console: Console,
+    /// The output of a companion that its native program has not printed yet.
+    pub(crate) companion_output: Vec<u8>,
     /// The source lines of a test's busy loops that raftbox has paused, so that time could pass.
     pub(crate) paused_loops: BTreeSet<String>,
     /// The *facts* of a test: reports of its Raft nodes on their state. `None` if facts are not wanted.
@@ -126,6 +128,7 @@ impl Kernel {
             files: settings.initial_files(&quirks)?,
             captured_files: settings.keeps_files.map(CapturedFiles::new),
             console: Console::new(settings.output_listener.clone()),
+            companion_output: Vec::new(),
             paused_loops: BTreeSet::new(),
             facts,
             family: Family::new(),

@@ -2,6 +2,12 @@
 //!
 //! The built-in client (`raftbox-client`) is one. It uses the clock and the TCP of its machine, so faults hit it as they
 //! hit any program. Its code takes no virtual time, and it runs until it calls [`NativeProcess::yield_to_cluster`].
+//!
+//! A native program can have a *companion*: a module that runs beside it on the same machine.
+
+mod companion;
+
+pub(crate) use companion::CompanionProgram;
 
 pub use crate::clock::{NEVER, START};
 pub use crate::errno::{Errno, SyscallError, SyscallResult};
@@ -14,6 +20,7 @@ use crate::compat::Version;
 use crate::ending::Ending;
 use crate::net::tcp::Address;
 use crate::process::{Ended, Execution, Process};
+use companion::Companion;
 use raftbox_event::{NodeId, Order};
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::ProgramBoot;
@@ -48,91 +55,113 @@ pub struct NativeBoot {
 }
 
 /// The system calls of a native program. No call on a socket blocks: it fails with [`Errno::Again`] instead.
-pub struct NativeProcess(Process);
+pub struct NativeProcess {
+    process: Process,
+    companion: Option<Companion>,
+}
 
 impl NativeProcess {
     /// Returns the true time, and does not move the clock.
     pub fn now(&self) -> Nanos {
-        self.0.kernel.clock.now
+        self.process.kernel.clock.now
     }
 
     /// Ends the turn. The program continues at the time `until`, or at the next input of its machine.
+    ///
+    /// With a companion, it also continues when that has run, and fails if that has ended.
     pub async fn yield_to_cluster(&mut self, until: Nanos) -> SyscallResult {
-        self.0.yield_to_cluster(until).await
+        match &mut self.companion {
+            Some(companion) => companion.wait(&mut self.process, until).await,
+            None => self.process.yield_to_cluster(until).await,
+        }
+    }
+
+    /// Says how its companion has ended, if it has, as in "ends with exit code 1".
+    pub fn companion_end(&self) -> Option<&str> {
+        self.companion.as_ref()?.end.as_ref()?.as_deref().ok()
     }
 
     /// Fills a buffer with random bytes.
     pub fn fill_random(&mut self, buffer: &mut [u8]) {
-        self.0.choices.fill(buffer);
+        self.process.choices.fill(buffer);
     }
 
     /// Returns the seed of the process. The cluster can replace it between two turns.
     pub fn seed(&self) -> u64 {
-        self.0.choices.seed()
+        self.process.choices.seed()
     }
 
     /// Returns the current membership of the servers.
     pub fn roster(&self) -> Option<&Roster> {
-        self.0.kernel.machine.as_ref()?.roster()
+        self.process.kernel.machine.as_ref()?.roster()
     }
 
     /// Returns the operations that steps have asked for since the last call.
     pub fn take_orders(&mut self) -> Vec<Order> {
-        self.0.kernel.machine.as_mut().map(|machine| machine.take_orders()).unwrap_or_default()
+        self.process.kernel.machine.as_mut().map(|machine| machine.take_orders()).unwrap_or_default()
     }
 
     /// Writes to the standard output.
     pub fn print(&mut self, bytes: &[u8]) -> SyscallResult {
-        self.0.print(bytes)
+        self.process.print(bytes)
     }
 
     /// Prints a line that is marked as a message of raftbox.
     pub fn print_host_message(&mut self, message: &str) {
-        self.0.kernel.console.say(message);
+        self.process.kernel.console.say(message);
     }
 
     /// Begins a TCP connection from a free port. [`Self::check_connected`] returns the result.
     pub fn connect(&mut self, ip: u32, port: u16) -> SyscallResult<SocketId> {
-        let (network, clock) = self.0.kernel.network();
+        let (network, clock) = self.process.kernel.network();
         network.dial(Address::default(), Address { ip, port }, clock.now)
     }
 
     /// Succeeds once the handshake of a connection is complete.
     pub fn check_connected(&mut self, socket: SocketId) -> SyscallResult {
-        let (network, _) = self.0.kernel.network();
+        let (network, _) = self.process.kernel.network();
         network.connected(socket)
     }
 
     /// Whether [`Self::receive`] would return bytes, the end of the stream, or a failure of the connection.
     pub fn is_readable(&mut self, socket: SocketId) -> bool {
-        let (network, _) = self.0.kernel.network();
+        let (network, _) = self.process.kernel.network();
         network.is_ready(socket, false)
     }
 
     /// Sends as many bytes as the buffer of the socket takes, and returns their number.
     pub fn send(&mut self, socket: SocketId, bytes: &[u8]) -> SyscallResult<usize> {
-        let (network, clock) = self.0.kernel.network();
+        let (network, clock) = self.process.kernel.network();
         network.send(socket, bytes, clock)
     }
 
     /// Takes up to `max_len` bytes that have arrived. An empty result is the end of the stream.
     pub fn receive(&mut self, socket: SocketId, max_len: usize) -> SyscallResult<Vec<u8>> {
-        let (network, clock) = self.0.kernel.network();
+        let (network, clock) = self.process.kernel.network();
         network.receive(socket, max_len, clock.now)
     }
 
     /// Closes a connection.
     pub fn close(&mut self, socket: SocketId) {
-        let (network, clock) = self.0.kernel.network();
+        let (network, clock) = self.process.kernel.network();
         network.close(socket, clock.now);
     }
 }
 
 /// Starts a native program in a process.
-pub(crate) fn start(program: Arc<dyn NativeProgram>, process: Process, boot: NativeBoot) -> Execution {
+pub(crate) fn start(
+    program: Arc<dyn NativeProgram>,
+    companion: Option<CompanionProgram>,
+    mut process: Process,
+    boot: NativeBoot,
+) -> Execution {
     Box::pin(async move {
-        let mut process = NativeProcess(process);
-        let ending = program.run(&mut process, boot).await;
-        Ok(Ended::new(ending, process.0.kernel))
+        let companion = companion.map(|program| Companion::start(program, &mut process));
+        let mut native = NativeProcess { process, companion };
+        let ending = program.run(&mut native, boot).await;
+        match native.companion.and_then(|companion| companion.end) {
+            Some(Err(failure)) => Err(failure),
+            _ => Ok(Ended::new(ending, native.process.kernel)),
+        }
     })
 }

@@ -138,6 +138,12 @@ impl Schedule {
         Self { vary, head_start: SERVER_HEAD_START, ..drawn }
     }
 
+    /// Returns the same schedule with the usual order and timing of goroutines, and without interruptions.
+    pub(crate) fn undisturbed(self) -> Self {
+        let Self { look, busy_look, oversleep, order, interrupt, late, .. } = Self::USUAL;
+        Self { look, busy_look, oversleep, order, interrupt, late, ..self }
+    }
+
     /// Replaces the parts that a user has fixed.
     #[must_use]
     pub fn with_overrides(self, fixed: &Overrides) -> Self {
