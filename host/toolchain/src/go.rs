@@ -28,6 +28,7 @@
 //! | `native` | finds packages that need cgo or assembler |
 //! | `modules` | shows the changed files of modules to Go |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
+//! | `adapter` | makes a program of the user's adapter |
 //! | `children` | finds the programs that a test starts |
 //! | `course` | puts the watcher into the Raft lab of a course |
 //! | `code`, `signature` | tell code from comments and strings, and find functions |
@@ -37,6 +38,7 @@
 //! | `paths` | the working folder, and the `GOPATH` of sources without a module |
 //! | `layout` | the folders and the environment that a built program sees |
 
+mod adapter;
 mod assertions;
 mod build;
 mod children;

@@ -26,8 +26,10 @@
 //! | [`harness`] | runs the tests of a program, apart or together |
 //! | `build_folder` | compiles the wrapper and the missing part of the C library |
 //! | `artifacts` | collects the programs that cargo has built |
+//! | `adapter` | makes a program of the user's adapter |
 //! | `command` | runs cargo and rustc, and selects the user's flags for them |
 
+mod adapter;
 mod artifacts;
 mod build_folder;
 mod command;
@@ -41,6 +43,7 @@ mod tokens;
 mod variables;
 mod zig;
 
+pub use adapter::Adapter;
 pub use artifacts::Artifact;
 pub use limits::Limits;
 pub use native::built_with;
@@ -135,6 +138,12 @@ impl Cargo {
     /// # Errors
     /// If something does not compile, or raftbox's changes do not fit this Rust.
     pub fn build(&self, for_tests: bool, shows_progress: bool) -> Result<Vec<Artifact>, Failure> {
+        let messages = self.compile(for_tests, &[], shows_progress)?;
+        self.collect_artifacts(&messages, for_tests)
+    }
+
+    /// Runs cargo with some flags besides those of the user, and returns its JSON messages.
+    fn compile(&self, for_tests: bool, own_flags: &[&str], shows_progress: bool) -> Result<Vec<Value>, Failure> {
         self.rust.prepare_std(self.cache_folder(), shows_progress)?;
         self.prepare_libc()?;
         if let Some(zig) = &self.zig {
@@ -149,7 +158,7 @@ impl Cargo {
             // but keeps its debug assertions.
             cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", "2"), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
         }
-        cargo.arg("--message-format=json-render-diagnostics").args(&self.flags);
+        cargo.arg("--message-format=json-render-diagnostics").args(own_flags).args(&self.flags);
         if shows_progress {
             cargo.stderr(Stdio::inherit());
         } else {
@@ -157,8 +166,7 @@ impl Cargo {
         }
 
         let output = run(&mut cargo).map_err(|failure| self.explain_failure(failure, &mut cargo, shows_progress))?;
-        let messages: Vec<Value> = output.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
-        self.collect_artifacts(&messages, for_tests)
+        Ok(output.lines().filter_map(|line| serde_json::from_str(line).ok()).collect())
     }
 
     /// Adds a note to the failure of a build, if its errors point to a limit of raftbox and not to the user's code.

@@ -46,13 +46,13 @@ struct ChildProgram {
 impl Toolchain {
     /// Builds a program, or the tests of a package with the programs that they start. Returns the WebAssembly.
     ///
-    /// `test_changes` replaces or hides test files of the package.
+    /// `root_changes` replaces or hides test files of the package, or adds the `main` of an adapter.
     pub(super) fn compile(
         &self,
         kind: BuildKind,
         package: &Package,
         user_flags: &Flags,
-        test_changes: &FileChanges,
+        root_changes: &FileChanges,
     ) -> Result<Vec<u8>, Failure> {
         let flags = &self.with_assertions(package, user_flags);
         let mut listings = Listings::default();
@@ -70,7 +70,7 @@ impl Toolchain {
         let mut fallbacks = Fallbacks::new();
         loop {
             let packages = self.choose_files(&mut listings, &fallbacks, flags)?;
-            let overlay = self.write_build_overlay(package, kind, &packages, flags, test_changes)?;
+            let overlay = self.write_build_overlay(package, kind, &packages, flags, root_changes)?;
 
             let mut native_needs = native::needs(&packages);
             native_needs.retain(|need| required_packages.contains(&need.path));
@@ -95,7 +95,7 @@ impl Toolchain {
             // Suspect a tap first. It is blamed only if the build succeeds without taps.
             if let Some(path) = overlay.tapped_packages.iter().find(|path| has_error_in(&errors, path)) {
                 let untapped_flags = Flags { tap: Some(false), ..user_flags.clone() };
-                let wasm = self.compile(kind, package, &untapped_flags, test_changes)?;
+                let wasm = self.compile(kind, package, &untapped_flags, root_changes)?;
                 self.warn(taps::untapped_warning(packages[path.as_str()].package, first_error(&errors)));
                 return Ok(wasm);
             }

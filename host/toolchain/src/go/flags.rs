@@ -90,7 +90,7 @@ const FALSE_SPELLINGS: [&str; 6] = ["0", "f", "F", "false", "False", "FALSE"];
 /// The timeout of plain `go test`.
 const DEFAULT_TIMEOUT: &str = "10m0s";
 
-/// The options of a Go build. [`Flags::split`] fills in those of `go test`. The caller sets the last four fields.
+/// The options of a Go build. [`Flags::split`] fills in those of `go test`. The caller sets the last five fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Flags {
     /// The patterns of packages, such as `./...`.
@@ -116,6 +116,8 @@ pub struct Flags {
     pub schedule: Option<u8>,
     /// Whether the program runs as one machine of a simulated cluster.
     pub is_for_cluster: bool,
+    /// Whether the package is an [adapter](crate::adapter), which gets its `main` from raftbox.
+    pub is_adapter: bool,
     /// Whether the Raft lab of a university course is built without the hooks that report its RPCs to raftbox.
     pub is_unwatched: bool,
     /// The user's choice on *taps*: code added to Raft libraries, which reports what each node does. The default is on.

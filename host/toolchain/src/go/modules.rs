@@ -28,7 +28,7 @@ use super::flags::Flags;
 use super::linux_files::{BuildPackages, ChosenPackage};
 use super::listing::{ListedPackage, Module};
 use super::overlay::{self, MovedFile};
-use super::{Package, Toolchain, assertions, course, failpoints, taps};
+use super::{Package, Toolchain, adapter, assertions, course, failpoints, taps};
 use crate::edit::Sources;
 use crate::tested;
 use raftbox_programs::Failure;
@@ -54,14 +54,14 @@ pub(super) struct BuildOverlay {
 
 impl Toolchain {
     /// Writes the overlay for a build of `root_package`. `packages` has that package and its dependencies.
-    /// `test_changes` replaces or hides test files of `root_package`.
+    /// `root_changes` adds, replaces or hides files of `root_package`.
     pub(super) fn write_build_overlay(
         &self,
         root_package: &Package,
         kind: BuildKind,
         packages: &BuildPackages<'_>,
         flags: &Flags,
-        test_changes: &FileChanges,
+        root_changes: &FileChanges,
     ) -> Result<BuildOverlay, Failure> {
         // Failpoints and a course's hooks need raftbox's *steady* Go runtime, in which printing does not change a run.
         let is_test = kind == BuildKind::Tests;
@@ -72,7 +72,7 @@ impl Toolchain {
             toolchain: self,
             root_package,
             flags,
-            test_changes,
+            root_changes,
             has_failpoints,
             trims_paths: !is_test && flags.build.iter().any(|flag| flag == "-trimpath"),
             new_texts: Vec::new(),
@@ -96,7 +96,13 @@ impl Toolchain {
             if can_hook_course { course::add_hooks(&read_user_sources(packages, root_package)) } else { None };
         let is_course_lab = course_files.is_some();
         if assertions::are_on(flags) {
-            new_texts.extend(assertion_declarations_file(packages, root_package, kind));
+            let mut declarations = assertion_declarations_file(packages, root_package, kind);
+            if flags.is_adapter
+                && let Some((_, text)) = &mut declarations
+            {
+                *text = adapter::in_package_main(text);
+            }
+            new_texts.extend(declarations);
         }
         new_texts.extend(course_files.unwrap_or_default());
         if !replace_flags.is_empty() {
@@ -142,7 +148,7 @@ struct OverlayBuilder<'a> {
     toolchain: &'a Toolchain,
     root_package: &'a Package,
     flags: &'a Flags,
-    test_changes: &'a FileChanges,
+    root_changes: &'a FileChanges,
     has_failpoints: bool,
     /// Whether this is a program with `-trimpath`, which must not depend on the folders of this machine.
     trims_paths: bool,
@@ -264,6 +270,12 @@ impl OverlayBuilder<'_> {
             }
         }
 
+        if self.flags.is_adapter && package.folder == self.root_package.folder {
+            for name in &package.files {
+                changes.insert(name.clone(), adapter::in_package_main(&package.read(name)));
+            }
+        }
+
         // A file such as `a_linux.go` gets another name, and a `//line` comment with its old path for stack traces.
         // Its text reaches the program through a hash, so with `-trimpath` it must not name a folder of this machine.
         let folder_in_traces =
@@ -275,7 +287,7 @@ impl OverlayBuilder<'_> {
         }
 
         if package.folder == self.root_package.folder {
-            changes.extend(self.test_changes.clone());
+            changes.extend(self.root_changes.clone());
         }
         changes
     }

@@ -2,6 +2,7 @@
 
 use super::flags::Flags;
 use super::{Layout, Toolchain};
+use crate::adapter::Operations;
 use crate::memo::{Memo, Stamp};
 use raftbox_programs::Failure;
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,8 @@ pub struct Program {
     pub module: Vec<u8>,
     /// The folders that it sees.
     pub layout: Layout,
+    /// Its optional operations, if it is an adapter.
+    pub operations: Operations,
     /// The warnings of its build.
     pub warnings: Vec<String>,
 }
@@ -108,9 +111,7 @@ impl Program {
             return Ok(Self { module, ..program });
         }
         let go = Toolchain::find(&cache.join("go"), flags).map_err(Unbuilt::NoGo)?;
-        let built = go.packages(flags).and_then(|all| Ok((go.build_program(&all[0], flags)?, go.layout(&all[0]))));
-        let (module, layout) = built.map_err(|failure| Unbuilt::Errors(failure, go.take_warnings()))?;
-        let program = Self { module, layout, warnings: go.take_warnings() };
+        let program = Self::compile(&go, flags).map_err(|failure| Unbuilt::Errors(failure, go.take_warnings()))?;
         if let Some((memo, inputs)) = memo.zip(go.inputs(flags))
             && let stamps = inputs.stamps()
             && stamps.values().all(|stamp| memo.has_seen(stamp))
@@ -118,6 +119,17 @@ impl Program {
             memo.write(&(&program, inputs, hash(&stamps)), &program.module);
         }
         Ok(program)
+    }
+
+    fn compile(go: &Toolchain, flags: &Flags) -> Result<Self, Failure> {
+        let packages = go.packages(flags)?;
+        let package = &packages[0];
+        let (module, operations) = if flags.is_adapter {
+            go.build_adapter(package, flags)?
+        } else {
+            (go.build_program(package, flags)?, Operations::default())
+        };
+        Ok(Self { module, layout: go.layout(package), operations, warnings: go.take_warnings() })
     }
 }
 

@@ -1,0 +1,95 @@
+//! Makes a program of the user's [adapter](crate::adapter) in Go.
+//!
+//! The overlay renames the package to `main`, and adds a file with `go/adapter.go` and the function `main`.
+
+use super::command::BuildKind;
+use super::flags::Flags;
+use super::modules::FileChanges;
+use super::{Package, Toolchain, code, signature};
+use crate::adapter::{Names, Operations};
+use raftbox_programs::Failure;
+use std::fs;
+
+const SOURCE: &str = include_str!("../../go/adapter.go");
+const FILE: &str = "raftbox_adapter.go";
+
+const NAMES: Names = Names {
+    connect: "Connect",
+    read: "Read",
+    write: "Write",
+    cas: "CAS",
+    delete: "Delete",
+    rejected: "Rejected",
+    signatures:
+        "    func Connect(ctx context.Context, address string) (C, error) // without it, C is string: the address
+    func Read(ctx context.Context, client C, key string) (value string, found bool, err error)
+    func Write(ctx context.Context, client C, key, value string) error
+    func CAS(ctx context.Context, client C, key, old, value string) (swapped bool, err error)
+    func Delete(ctx context.Context, client C, key string) error
+    func Rejected(err error) bool",
+};
+
+impl Toolchain {
+    /// Builds the adapter in a package, and returns its module with its operations.
+    pub(super) fn build_adapter(&self, package: &Package, flags: &Flags) -> Result<(Vec<u8>, Operations), Failure> {
+        let mut sources = Vec::new();
+        for name in &package.linux.sources {
+            let file = package.folder.join(name);
+            let text = fs::read_to_string(&file).map_err(|error| Failure(format!("{}: {error}", file.display())))?;
+            sources.push(code::masked(&text));
+        }
+
+        let declared = sources.iter().flat_map(|masked| signature::functions(masked));
+        let mut functions: Vec<&str> =
+            declared.filter(|function| function.receiver.is_none()).map(|function| function.name).collect();
+        if functions.contains(&"main") {
+            let what = "an adapter has no function `main`, because raftbox adds one; give it a package of its own";
+            return Err(Failure(format!("{}: {what}", package.folder.display())));
+        }
+        functions.retain(|name| name.starts_with(char::is_uppercase));
+
+        let (operations, warnings) = NAMES.check(&package.folder, &functions)?;
+        for warning in warnings {
+            self.warn(warning);
+        }
+
+        let added_file = FileChanges::from([(FILE.to_owned(), format!("{SOURCE}\n{}", main_function(&functions)))]);
+        match self.compile(BuildKind::Program, package, flags, &added_file) {
+            Ok(module) => Ok((module, operations)),
+            // An error in the added file means that a function has another type than expected.
+            Err(Failure(errors)) if errors.contains(FILE) => Err(NAMES.with_signatures(&errors)),
+            Err(failure) => Err(failure),
+        }
+    }
+}
+
+/// Returns the function `main` for an adapter with these functions.
+fn main_function(functions: &[&str]) -> String {
+    let connect = if functions.contains(&NAMES.connect) { NAMES.connect } else { "raftboxUseAddress" };
+
+    // The comment gives errors the name of this file, and not that of its copy in the cache.
+    let mut lines = vec![format!("//line {FILE}:1\nfunc main() {{\n\tadapter := raftboxNewAdapter({connect})")];
+    for name in [NAMES.read, NAMES.write, NAMES.cas, NAMES.delete, NAMES.rejected] {
+        if functions.contains(&name) {
+            lines.push(format!("\tadapter.{name} = {name}"));
+        }
+    }
+    lines.push("\tadapter.listen()\n}\n".into());
+    lines.join("\n")
+}
+
+/// Moves a file into the package `main`. Its lines keep their numbers.
+pub(super) fn in_package_main(text: &str) -> String {
+    match code::package(&code::masked(text)) {
+        Some((end, name)) => format!("{}main{}", &text[..end - name.len()], &text[end..]),
+        None => text.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_clause_of_the_package_changes() {
+        assert_eq!(super::in_package_main("// package kv\npackage kv // kv\n"), "// package kv\npackage main // kv\n");
+    }
+}
