@@ -72,13 +72,11 @@ impl Environment {
             other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
         };
 
-        if let Some(client) = raftbox_client::load(module) {
-            return Ok(client);
-        }
-        let compiled = match compiler {
+        let compile = |module: &[u8]| match compiler {
             Some(compiler) => Program::with_compiler(module, cache, compiler),
             None => Program::new(module, cache),
         };
+        let compiled = raftbox_client::load(module, &compile).unwrap_or_else(|| compile(module));
         compiled.map_err(|failure| wrong(format!("{name}: {failure}")))
     }
 }

@@ -3,9 +3,10 @@
 //! A run has one WebAssembly module for each program. The built-in client has no module, so its encoded [`Config`]
 //! takes that place, also in a saved run. The names of the fields are therefore a stored format.
 
-use crate::REPLY_BYTES_MAX;
 use crate::dialect::Dialect;
 use crate::protocol::Protocol;
+use crate::{REPLY_BYTES_MAX, adapter};
+use raftbox_programs::native::Nanos;
 use raftbox_scenario::Workload;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -73,13 +74,24 @@ impl Config {
         Some(config)
     }
 
+    /// Returns the IP address and the port to which a worker connects, to reach the server with this address.
+    pub(crate) fn destination(&self, server_ip: u32) -> (u32, u16) {
+        if self.protocol.is_adapter() { adapter::ADDRESS } else { (server_ip, self.port) }
+    }
+
+    /// Returns the time for which a worker waits for a reply.
+    pub(crate) fn worker_timeout(&self) -> Nanos {
+        let grace = if self.protocol.is_adapter() { adapter::GRACE } else { Nanos::ZERO };
+        Nanos::new(self.timeout).saturating_add(grace)
+    }
+
     /// Whether the client tests if the servers know the protocol's default request to delete a key.
     pub(crate) fn tries_default_delete(&self) -> bool {
         let has_default = match &self.protocol {
             Protocol::Etcd => true,
             // Custom requests can rename a key, and the default delete would miss it.
             Protocol::Redis(read, write, _) => [read, write] == Protocol::REDIS,
-            Protocol::Http(..) => false,
+            Protocol::Http(..) | Protocol::Adapter(_) => false,
         };
         let Dialect { delete, quirks, .. } = &self.dialect;
         has_default && delete.is_none() && self.kind == Workload::Register && !quirks.no_default_deletes

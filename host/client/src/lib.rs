@@ -26,11 +26,13 @@
 //! | `dialect` | the user's additions to a protocol |
 //! | `reply_heuristics` | replies whose text contradicts their status |
 //! | `protocol`, `http` | requests and replies as bytes |
+//! | `adapter` | the user's functions, which reach servers with any other API |
 //! | `background`, `rpc` | requests outside the history: administration, and the state of each server |
 //! | `operator` | one request of the operator or of `[setup]`, instead of a workload |
 //! | `etcd` | revisions, watches and transactions |
 //! | `compat` | all that only the saved runs of earlier releases need |
 
+mod adapter;
 mod background;
 mod collections;
 mod compat;
@@ -58,8 +60,9 @@ mod workload;
 pub use compat::Quirks;
 pub use config::Config;
 pub use dialect::Dialect;
-pub use protocol::Protocol;
+pub use protocol::{Calls, Protocol};
 
+use adapter::{Watchdog, WithAdapter};
 use background::BackgroundRequests;
 use collections::Collections;
 use compat::v0_1_2::PlainRegisters;
@@ -69,7 +72,7 @@ use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_programs::native::{
     Errno, Nanos, NativeBoot, NativeExecution, NativeProcess, NativeProgram, START, SyscallError, SyscallResult,
 };
-use raftbox_programs::{Ending, Program};
+use raftbox_programs::{Ending, Failure, Program};
 use raftbox_scenario::Workload;
 use readers::{Contact, Readers};
 use registers::Registers;
@@ -91,10 +94,18 @@ const POLL_INTERVAL: Nanos = Nanos::from_millis(100);
 const DELETE_ATTEMPTS_MAX: u32 = 3;
 
 /// Returns the client as a program, if the bytes are an [encoded configuration](Config::encode) and not a module.
-#[must_use]
-pub fn load(bytes: &[u8]) -> Option<Program> {
-    let config = Config::decode(bytes)?;
-    Some(Program::native(Arc::new(config)))
+///
+/// The module of an adapter follows its configuration, and goes to `compile`.
+pub fn load(bytes: &[u8], compile: &dyn Fn(&[u8]) -> Result<Program, Failure>) -> Option<Result<Program, Failure>> {
+    // JSON has no zero byte, and each module begins with one.
+    let (encoded, module) = bytes.split_at(memchr::memchr(0, bytes).unwrap_or(bytes.len()));
+    let config = Config::decode(encoded)?;
+    if !config.protocol.is_adapter() {
+        return Some(Ok(Program::native(Arc::new(config))));
+    }
+
+    let client = Arc::new(WithAdapter(config));
+    Some(compile(module).map(|companion| Program::native_with_companion(client, adapter::NAME, companion)))
 }
 
 impl NativeProgram for Config {
@@ -106,11 +117,18 @@ impl NativeProgram for Config {
         Box::pin(async move {
             match run_client(config, plan, process).await {
                 Ok(()) => Ending::Exit(0),
-                Err(SyscallError::Exit(code)) => Ending::Exit(code),
-                Err(SyscallError::Ended(ending)) => ending,
-                Err(SyscallError::Failed(errno)) => Ending::Trap(describe_errno(errno).into()),
+                Err(error) => ending_of(error),
             }
         })
+    }
+}
+
+/// Returns the end of a client whose call has failed.
+fn ending_of(error: SyscallError) -> Ending {
+    match error {
+        SyscallError::Exit(code) => Ending::Exit(code),
+        SyscallError::Ended(ending) => ending,
+        SyscallError::Failed(errno) => Ending::Trap(describe_errno(errno).into()),
     }
 }
 
@@ -155,6 +173,8 @@ struct Client<'a> {
     background: BackgroundRequests,
     /// The extra checks for the protocol of etcd.
     etcd: Option<Etcd>,
+    /// Watches the user's adapter, if the client has one.
+    watchdog: Option<Watchdog>,
 
     /// The number of workers, including the readers.
     worker_count: u64,
@@ -195,6 +215,7 @@ impl<'a> Client<'a> {
             readers: Readers::new(seed, key_count),
             background: BackgroundRequests::new(&config, &plan, seed, process.now()),
             etcd: if checks_etcd { Some(Etcd::new(&config, &plan, seed)) } else { None },
+            watchdog: config.protocol.is_adapter().then(|| Watchdog::new(process.now())),
             worker_count: 0,
             order_count: 0,
             delete_attempts_left: if config.tries_default_delete() { DELETE_ATTEMPTS_MAX } else { 0 },

@@ -13,11 +13,15 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `adapter` | the calls of the user's adapter, and its replies |
 //! | `etcd_json` | the fixed requests and replies of etcd |
 //! | `redis` | the wire format of Redis |
 
+mod adapter;
 mod etcd_json;
 mod redis;
+
+pub use adapter::Calls;
 
 use crate::dialect::{Dialect, Envelope};
 use crate::operation::{Action, Operation, Reply, excerpt};
@@ -39,6 +43,8 @@ pub enum Protocol {
     Redis(String, String, Option<String>),
     /// HTTP/1.1. A request is a method, a path and a body.
     Http(String, String, Option<String>),
+    /// The functions of the user's adapter. It takes only the operations of the workload.
+    Adapter(Calls),
 }
 
 impl Protocol {
@@ -49,7 +55,12 @@ impl Protocol {
         match self {
             Self::Etcd => true,
             Self::Redis(_, _, cas) | Self::Http(_, _, cas) => cas.is_some(),
+            Self::Adapter(calls) => calls.has_cas,
         }
+    }
+
+    pub(crate) fn is_adapter(&self) -> bool {
+        matches!(self, Self::Adapter(_))
     }
 
     /// Returns the most bytes that follow the number in a value, as in `17xxxx`, unless the user says otherwise.
@@ -68,6 +79,9 @@ impl Protocol {
         value_text: &dyn Fn(u64) -> String,
         envelope: Envelope<'_>,
     ) -> Vec<u8> {
+        if let Self::Adapter(calls) = self {
+            return calls.encode(operation, value_text, envelope);
+        }
         let (Self::Redis(read, write, cas) | Self::Http(read, write, cas)) = self else {
             let (path, body) = etcd_json::path_and_body(operation, value_text);
             return http::request("POST", path, &body.to_string(), envelope);
@@ -114,6 +128,10 @@ impl Protocol {
     ///
     /// `is_closed` says that no more bytes follow, which ends an HTTP body without a length.
     pub(crate) fn decode(&self, bytes: &[u8], is_closed: bool) -> Option<(bool, String)> {
+        // The replies of an adapter have no wording that could contradict their meaning.
+        if self.is_adapter() {
+            return None;
+        }
         if let Self::Redis(..) = self {
             // For a read, each reply except an error is a value.
             let (reply, text) = redis::parse_reply(Action::Read, bytes)?;
@@ -174,6 +192,9 @@ impl Protocol {
         dialect: &Dialect,
     ) -> Option<(Reply, String)> {
         let action = operation.action;
+        if self.is_adapter() {
+            return adapter::parse_reply(action, bytes, dialect);
+        }
         if let Self::Redis(..) = self {
             return redis::parse_reply_in_dialect(action, bytes, dialect);
         }

@@ -94,7 +94,11 @@ impl Client<'_> {
                 return Ok(false);
             }
         }
-        let (reply, text, contact) = match self.poll(worker) {
+        let result = self.poll(worker);
+        if let (Some(watchdog), Stage::Asking(_, request)) = (&mut self.watchdog, &worker.stage) {
+            watchdog.observe(self.process, &self.plan, request.operation, &result, worker.until)?;
+        }
+        let (reply, text, contact) = match result {
             Ok((Reply::Unclear, text)) => {
                 let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
                 self.unclear_reply
@@ -225,7 +229,7 @@ impl Client<'_> {
     fn poll(&mut self, worker: &mut Worker) -> SyscallResult<(Reply, String)> {
         let Host { node: number, ip } = self.plan.servers[worker.server];
         loop {
-            let (now, timeout) = (self.process.now(), Nanos::new(self.config.timeout));
+            let (now, timeout) = (self.process.now(), self.config.worker_timeout());
             match &mut worker.stage {
                 Stage::Pausing if now < worker.until => return Err(Errno::Again.into()),
                 Stage::Pausing => {
@@ -233,7 +237,8 @@ impl Client<'_> {
                     if let Some(closed) = worker.idle.take_if(|socket| self.process.is_readable(*socket)) {
                         self.process.close(closed);
                     }
-                    let dial = || self.process.connect(ip, self.config.port);
+                    let (ip, port) = self.config.destination(ip);
+                    let dial = || self.process.connect(ip, port);
                     worker.stage = Stage::Connecting(worker.idle.take().map_or_else(dial, Ok)?);
                     let is_reader = matches!(worker.task, Task::Reader(_));
                     worker.until =

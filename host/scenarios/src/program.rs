@@ -97,11 +97,13 @@ pub struct Program {
     /// `[client]` only: the number of clients, at most 64. Default: `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// For the built-in client: `"http"`, `"redis"` or `"etcd"`. For etcd, omit the requests: the client uses the JSON
-    /// form of the v3 API, and also runs watches and transactions.
+    /// For the built-in client: `"http"`, `"redis"`, `"etcd"` or `"adapter"`. For etcd, omit the requests: the client
+    /// uses the JSON form of the v3 API, and also runs watches and transactions. An adapter has `go` or `rust` instead
+    /// of requests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
-    /// For the built-in client: The port of the servers. Default: 80; 6379 for Redis; 2379 for etcd.
+    /// For the built-in client: The port of the servers. Default: 80; 6379 for Redis; 2379 for etcd; none for an
+    /// adapter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u32>,
     /// For the built-in client: The servers that it uses, such as `["S1", "S2"]`. Default: all.
@@ -286,7 +288,8 @@ impl Program {
     /// The default of `disk.survive` for programs: the share of unsynced writes that survives a crash.
     pub const SURVIVE: Ratio = Ratio { times: 1, of: 2 };
 
-    /// Returns the sources that the table names. A valid table has one, or none if it uses the built-in client.
+    /// Returns the sources that the table names. A valid table has one, or none if it uses the built-in client
+    /// without an adapter.
     pub fn sources(&self) -> impl Iterator<Item = (Source, &PathBuf)> {
         let paths = [
             (Source::Go, &self.go),
@@ -295,6 +298,12 @@ impl Program {
             (Source::Wasm, &self.wasm),
         ];
         paths.into_iter().filter_map(|(source, path)| Some((source, path.as_ref()?)))
+    }
+
+    /// Whether its source is an *adapter*: the user's functions through which the built-in client calls the servers.
+    #[must_use]
+    pub fn is_adapter(&self) -> bool {
+        self.protocol == Some(Protocol::Adapter)
     }
 
     /// Replaces each path on the host, also in the `other` tables.

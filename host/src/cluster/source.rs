@@ -2,6 +2,7 @@
 //!
 //! `Servers::build` calls [`build`] for each such table. Go and Rust are compiled to WebAssembly, and a `wasm` file is
 //! only read. A table without a source means the built-in client, whose "module" is its encoded configuration.
+//! With an *adapter*, the user's functions that call the servers, the module of that adapter follows the configuration.
 //! The `Settings` describe the process: its arguments, its environment, and the host's files that it sees.
 //!
 //! Go programs use a patched standard library. The versions of that patch are numbered, and called *schedules*.
@@ -10,10 +11,11 @@ use crate::Error;
 use crate::environment::Environment;
 use crate::environment::variables;
 use crate::test::build::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
-use raftbox_client::{Config, Dialect, Protocol};
+use raftbox_client::{Calls, Config, Dialect, Protocol};
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
 use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
+use raftbox_toolchain::adapter::Operations;
 use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Program, Unbuilt, harness};
@@ -39,6 +41,14 @@ const HTTP_PORT: u16 = 80;
 /// A scenario counts in microseconds, and the built-in client in nanoseconds.
 const NANOS_PER_MICRO: u64 = 1_000;
 
+/// A program that was built or read.
+struct Compiled {
+    module: Vec<u8>,
+    settings: Settings,
+    /// Its optional operations, if it is an adapter.
+    operations: Operations,
+}
+
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
 pub(super) fn build(
     source: &scenario::Program,
@@ -47,7 +57,9 @@ pub(super) fn build(
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
-    let Some((kind, path)) = source.sources().next() else { return Ok(built_in_client(source, scenario)) };
+    let Some((kind, path)) = source.sources().next() else {
+        return Ok((built_in_client(source, scenario, Operations::default()), Settings::new("client".into())));
+    };
 
     // A test finds its folder and its variables as in `go test`. Other programs get no variable that describes the
     // host machine, and a ready module gets none at all.
@@ -55,7 +67,8 @@ pub(super) fn build(
     let mut shell = variables();
     shell.retain(|(name, _)| is_test || (kind != Source::Wasm && !describes_machine(name)));
 
-    let (module, mut settings) = match kind {
+    let Compiled { module, mut settings, operations } = match kind {
+        Source::Rust if source.is_adapter() => build_rust_adapter(path, &source.flags, &shell, environment, warnings)?,
         Source::Rust => build_rust(path, &source.flags, &shell, environment, warnings)?,
         Source::Wasm => read_module(path)?,
         Source::Go | Source::GoTest => {
@@ -86,20 +99,24 @@ pub(super) fn build(
         move_sources(&mut settings, &module);
     }
     settings.mounts.extend(source.files.iter().map(|(path, source)| (path.clone(), source.into())));
+
+    if source.is_adapter() {
+        return Ok(([built_in_client(source, scenario, operations), module].concat(), settings));
+    }
     Ok((module, settings))
 }
 
 /// Reads a ready module, which sees its own folder as `/`.
-fn read_module(path: &Path) -> Result<(Vec<u8>, Settings), Error> {
+fn read_module(path: &Path) -> Result<Compiled, Error> {
     let module = files::read(path, WASI_COMMAND_DESCRIPTION)?;
     let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
     let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
     settings.mounts = vec![("/".into(), folder.to_owned())];
-    Ok((module, settings))
+    Ok(Compiled { module, settings, operations: Operations::default() })
 }
 
 /// Returns the protocol of the built-in client with its request templates, and its default port.
-fn client_protocol(source: &scenario::Program, client_table: &scenario::Program) -> (Protocol, u16) {
+fn client_protocol(source: &scenario::Program, client_table: &scenario::Program, adapter: Calls) -> (Protocol, u16) {
     let read_or = |default: &str| source.read.as_deref().unwrap_or(default).to_owned();
     let write_or = |default: &str| source.write.as_deref().unwrap_or(default).to_owned();
     // The request that releases a lock takes the slot of compare-and-set.
@@ -114,15 +131,19 @@ fn client_protocol(source: &scenario::Program, client_table: &scenario::Program)
         scenario::Protocol::Http => {
             (Protocol::Http(read_or("GET /{key}"), write_or("PUT /{key} {value}"), cas), HTTP_PORT)
         }
+        // The table of an adapter must have a port.
+        scenario::Protocol::Adapter => (Protocol::Adapter(adapter), 0),
     }
 }
 
-/// Returns the encoded configuration of the built-in client, and its settings.
-fn built_in_client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings) {
+/// Returns the encoded configuration of the built-in client. `operations` are those of its adapter, if it has one.
+fn built_in_client(source: &scenario::Program, scenario: &Scenario, operations: Operations) -> Vec<u8> {
     // The operator, which changes the members, sends its requests with this client too. It shares some keys of
     // `[client]`, but also works without that table.
     let client_table = scenario.client.as_ref().unwrap_or(source);
-    let (protocol, default_port) = client_protocol(source, client_table);
+    let timeout = source.timeout.unwrap_or(scenario::DEFAULT_REPLY_TIMEOUT).0.saturating_mul(NANOS_PER_MICRO);
+    let (protocol, default_port) =
+        client_protocol(source, client_table, Calls { has_cas: operations.has_cas, timeout });
 
     // The dialect says how to interpret the answers of these servers.
     let texts = |signs: &[Setting]| signs.iter().map(ToString::to_string).collect();
@@ -133,7 +154,7 @@ fn built_in_client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>,
         rejected: texts(&client_table.rejected),
         unknown: texts(&client_table.unknown),
         missing: texts(&client_table.missing),
-        delete: source.delete.clone(),
+        delete: source.delete.clone().or_else(|| operations.has_delete.then(|| "delete".into())),
         ..Dialect::default()
     };
 
@@ -156,9 +177,28 @@ fn built_in_client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>,
         servers: source.servers.iter().map(|name| name.0.program()).collect(),
         workers: source.workers.unwrap_or(4),
         keys: source.keys.unwrap_or(raftbox_scenario::DEFAULT_KEYS),
-        timeout: source.timeout.unwrap_or(scenario::DEFAULT_REPLY_TIMEOUT).0.saturating_mul(NANOS_PER_MICRO),
+        timeout,
     };
-    (config.encode(), Settings::new("client".into()))
+    config.encode()
+}
+
+/// Builds the adapter that is the library of the Cargo package in `path`.
+fn build_rust_adapter(
+    path: &Path,
+    flags: &[String],
+    shell: &[(String, String)],
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<Compiled, Error> {
+    let _progress = environment.log_progress(&format!("compiling {}", path.display()));
+    let cargo = find_cargo_workspace(path, flags.to_vec(), false, environment, warnings)?;
+    let adapter = cargo.build_adapter(environment.progress).map_err(|failure| {
+        Error::Build(format!("{} does not build as an adapter\n{failure}", path.join("Cargo.toml").display()))
+    })?;
+    print_warnings(&adapter.warnings, warnings)?;
+
+    let settings = cargo.settings(&adapter.artifact, shell);
+    Ok(Compiled { module: adapter.artifact.module, settings, operations: adapter.operations })
 }
 
 /// Builds the Cargo package in `path`. Its manifest or `flags` must select exactly one program.
@@ -168,7 +208,7 @@ fn build_rust(
     shell: &[(String, String)],
     environment: &Environment,
     warnings: &mut dyn Write,
-) -> Result<(Vec<u8>, Settings), Error> {
+) -> Result<Compiled, Error> {
     let _progress = environment.log_progress(&format!("compiling {}", path.display()));
     let cargo = find_cargo_workspace(path, flags.to_vec(), false, environment, warnings)?;
     let mut programs = cargo
@@ -189,7 +229,7 @@ fn build_rust(
         }
         [_] => {
             let settings = cargo.settings(&programs[0], shell);
-            return Ok((programs.remove(0).module, settings));
+            return Ok(Compiled { module: programs.remove(0).module, settings, operations: Operations::default() });
         }
     };
     Err(wrong(format!("{}: {what}", path.join("Cargo.toml").display())))
@@ -224,6 +264,7 @@ fn go_flags(path: &Path, source: &scenario::Program, is_test: bool) -> Result<Fl
     let mut flags = Flags::split(&words).map_err(wrong)?;
     flags.schedule = schedule_in(&source.flags)?;
     flags.is_for_cluster = true;
+    flags.is_adapter = source.is_adapter();
     flags.tap = source.tap;
 
     // `split` parses a line of `go test`, and collects the arguments of the test binary in `test`. A main package gets
@@ -252,14 +293,14 @@ fn build_go(
     shell: &[(String, String)],
     environment: &Environment,
     warnings: &mut dyn Write,
-) -> Result<(Vec<u8>, Settings), Error> {
+) -> Result<Compiled, Error> {
     let flags = go_flags(path, source, is_test)?;
-    let (module, layout) = if is_test {
+    let (module, layout, operations) = if is_test {
         let go = find_go(&flags, environment, warnings)?;
         let built = go.packages(&flags).and_then(|packages| {
             // The pattern `.` matches one package.
             let package = &packages[0];
-            Ok((go.build(package, &flags)?, go.layout(package)))
+            Ok((go.build(package, &flags)?, go.layout(package), Operations::default()))
         });
         print_go_warnings(&go, warnings)?;
         built.map_err(|failure| Error::Build(failure.0))?
@@ -267,7 +308,7 @@ fn build_go(
         match Program::build(&environment.builds(), &flags, &variables()) {
             Ok(program) => {
                 print_warnings(&program.warnings, warnings)?;
-                (program.module, program.layout)
+                (program.module, program.layout, program.operations)
             }
             Err(Unbuilt::NoGo(failure)) => return Err(wrong(failure.0)),
             Err(Unbuilt::Errors(failure, texts)) => {
@@ -281,5 +322,5 @@ fn build_go(
     if is_test && flags.tests_overlap() {
         harness::allow_overlap(&mut settings, &module);
     }
-    Ok((module, settings))
+    Ok(Compiled { module, settings, operations })
 }

@@ -8,7 +8,7 @@
 //! A check returns its first mistake, with the path of the wrong key. The methods of `Program` give the path within
 //! their table, or "" for the table itself. Their caller puts the table in front, as in `client.other.0.port`.
 
-use super::{BUILT_IN_RULES_KEY, Program, ProgramKey};
+use super::{BUILT_IN_RULES_KEY, Program, ProgramKey, Source};
 use crate::mistake::{Checked, describe_unknown, nearest, wrong_key};
 use crate::step::Name;
 use crate::{CLIENTS_MAX, FaultKind, FaultTrait, Scenario, schedule};
@@ -180,6 +180,9 @@ impl Program {
             return misplaced_key("protocol", "[client]");
         }
 
+        if self.is_adapter() {
+            return self.check_adapter(table);
+        }
         if source_count + usize::from(self.protocol.is_some()) != 1 {
             let header = if table.is_other() { header_of_others(table) } else { format!("[{table}]") };
             let protocol = if sends_requests { "`protocol`, " } else { "" };
@@ -222,7 +225,7 @@ impl Program {
         }
 
         // raftbox compiles neither a finished module nor the built-in client.
-        if !self.flags.is_empty() && (self.wasm.is_some() || self.protocol.is_some()) {
+        if !self.flags.is_empty() && self.sources().all(|(kind, _)| kind == Source::Wasm) {
             return misplaced_key("flags", "a program in Go or Rust");
         }
 

@@ -18,11 +18,11 @@
 //! Each returns its first mistake, with the path of the key within the table.
 
 use super::check::{Machines, check_names, misplaced_key, refuse_keys_of};
-use super::{Program, ProgramKey};
+use super::{Program, ProgramKey, Source};
 use crate::Scenario;
 use crate::keyword::keywords;
 use crate::mistake::{Checked, wrong_key};
-use Protocol::{Etcd, Http, Redis};
+use Protocol::{Adapter, Etcd, Http, Redis};
 use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
 
@@ -40,6 +40,8 @@ keywords! {
         Http = "http",
         /// The protocol of Redis.
         Redis = "redis",
+        /// Any API, through the user's functions in Go or Rust.
+        Adapter = "adapter",
     }
     /// The kind of data that the servers keep.
     #[derive(Default)]
@@ -164,7 +166,7 @@ impl Program {
                 ("timeout", self.timeout.is_some()),
             ];
             refuse_keys_of("a client with a `protocol`", &keys)?;
-        } else {
+        } else if !self.is_adapter() {
             let keys =
                 [("args", !self.args.is_empty()), ("env", !self.env.is_empty()), ("files", !self.files.is_empty())];
             refuse_keys_of("a program of your own", &keys)?;
@@ -183,6 +185,20 @@ impl Program {
 
         let workload = scenario.client.as_ref().and_then(|client| client.workload);
         self.check_operations(workload.unwrap_or_default())
+    }
+
+    /// Checks what a table with the protocol `adapter` needs.
+    pub(super) fn check_adapter(&self, table: ProgramKey) -> Checked {
+        if table.top_level() != ProgramKey::Client {
+            return wrong_key("protocol", "only a client can have an adapter; use a program of your own here");
+        }
+        if !matches!(Vec::from_iter(self.sources())[..], [(Source::Go | Source::Rust, _)]) {
+            return wrong_key("protocol", "an adapter needs one of `go` and `rust`: the folder of its package");
+        }
+        if self.port.is_none() {
+            return wrong_key("protocol", "an adapter needs `port`: the port of the servers");
+        }
+        Ok(())
     }
 
     /// Checks the requests `read`, `write`, `cas` and `delete`.
@@ -204,7 +220,7 @@ impl Program {
         for (key, request, needed_placeholders) in operations {
             let Some(request) = request else { continue };
 
-            // The requests for etcd are built in.
+            // The requests for etcd are built in, and an adapter has functions instead.
             if !matches!(self.protocol, Some(Http | Redis)) {
                 return misplaced_key(key, "a client for http or redis");
             }
@@ -226,23 +242,25 @@ impl Program {
 
     /// Returns the shared keys that this table has, each with the protocols that can use it.
     fn given_shared_keys(&self) -> impl Iterator<Item = (&'static str, &'static [Protocol])> {
-        const ANY: &[Protocol] = &[Http, Redis, Etcd];
+        const ANY: &[Protocol] = &[Http, Redis, Etcd, Adapter];
+        const WITH_REQUESTS: &[Protocol] = &[Http, Redis, Etcd];
+        const USER_DEFINED: &[Protocol] = &[Http, Redis, Adapter];
         const OVER_HTTP: &[Protocol] = &[Http, Etcd];
         const WITH_TEMPLATES: &[Protocol] = &[Http, Redis];
 
         let keys = [
             ("headers", !self.headers.is_empty(), OVER_HTTP),
             ("answer", self.answer.is_some(), &[Http]),
-            ("missing", !self.missing.is_empty(), WITH_TEMPLATES),
-            ("mismatch", !self.mismatch.is_empty(), WITH_TEMPLATES),
-            ("rejected", !self.rejected.is_empty(), WITH_TEMPLATES),
-            ("unknown", !self.unknown.is_empty(), WITH_TEMPLATES),
+            ("missing", !self.missing.is_empty(), USER_DEFINED),
+            ("mismatch", !self.mismatch.is_empty(), USER_DEFINED),
+            ("rejected", !self.rejected.is_empty(), USER_DEFINED),
+            ("unknown", !self.unknown.is_empty(), USER_DEFINED),
             ("padding", self.padding.is_some(), ANY),
             ("workload", self.workload.is_some(), ANY),
             ("release", self.release.is_some(), WITH_TEMPLATES),
-            ("stale_reads", self.stale_reads, WITH_TEMPLATES),
-            ("state", self.state.is_some(), ANY),
-            ("admin", !self.admin.is_empty(), ANY),
+            ("stale_reads", self.stale_reads, USER_DEFINED),
+            ("state", self.state.is_some(), WITH_REQUESTS),
+            ("admin", !self.admin.is_empty(), WITH_REQUESTS),
         ];
         keys.into_iter().filter(|(_, is_given, _)| *is_given).map(|(key, _, protocols)| (key, protocols))
     }
@@ -259,8 +277,18 @@ impl Program {
             }
         }
 
+        // The shared keys apply to each built-in client, and an adapter can only read and write.
+        if clients().any(Self::is_adapter) {
+            let keys = [("state", self.state.is_some()), ("admin", !self.admin.is_empty())];
+            refuse_keys_of("a cluster without an adapter", &keys)?;
+            if let Some(workload @ (Workload::Lock | Workload::None)) = self.workload {
+                let what = format!("an adapter has no workload {workload}; expected register, set, log or queue");
+                return wrong_key("workload", what);
+            }
+        }
+
         // `[client]` itself can be a user's program, with the built-in client in an `other` table.
-        if let Some(built_in) = clients().find(|client| client.protocol.is_some()) {
+        if let Some(built_in) = clients().find(|client| client.protocol.is_some() && !client.is_adapter()) {
             self.check_workload(built_in)?;
             self.check_shared_requests(built_in)?;
         }
@@ -282,7 +310,7 @@ impl Program {
         Ok(())
     }
 
-    /// Checks that the workload has the requests that it needs. `built_in` is the first table with a `protocol`.
+    /// Checks that the workload has the requests that it needs. `built_in` is the first table with requests.
     fn check_workload(&self, built_in: &Self) -> Checked {
         let workload = self.workload.unwrap_or_default();
         if self.release.is_some() && workload != Workload::Lock {
@@ -313,7 +341,7 @@ impl Program {
         Ok(())
     }
 
-    /// Checks the requests `admin`, `state` and `release`. `built_in` is the first table with a `protocol`.
+    /// Checks the requests `admin`, `state` and `release`. `built_in` is the first table with requests.
     fn check_shared_requests(&self, built_in: &Self) -> Checked {
         if let Some(Admin { every, .. }) = self.admin.iter().find(|admin| admin.every < ADMIN_INTERVAL_MIN) {
             return wrong_key("admin", format!("every is {every}; expected at least 10ms"));

@@ -213,8 +213,10 @@ impl Scenario {
             self.operator.get_or_insert_default();
         }
 
-        // Both talk to the servers as the built-in client does, unless the file says otherwise.
-        let Some(&Program { protocol, port, .. }) = self.built_in_clients().next() else { return };
+        // Both talk to the servers as the built-in client does, unless the file says otherwise. An adapter has no
+        // function for their requests.
+        let client = self.built_in_clients().find(|client| !client.is_adapter());
+        let Some(&Program { protocol, port, .. }) = client else { return };
         if let Some(operator) = &mut self.operator {
             operator.program.get_or_insert_with(|| Program { protocol, port, ..Program::default() });
         }

@@ -5,7 +5,7 @@ use crate::mistake::{Checked, describe_unknown, wrong_key};
 use crate::program::client::has_path;
 use crate::program::placeholder::{self, JOINS, MEMBERS, NODES, PEER};
 use crate::step::Task;
-use crate::{Protocol, Scenario};
+use crate::{Program, Protocol, Scenario};
 use raftbox_event::{Change, NodeId, Standing};
 use raftbox_observe::roster::change_to;
 
@@ -35,6 +35,12 @@ impl Scenario {
             let what =
                 "without a built-in client, the operator needs `program`, such as { protocol = \"http\", port = 7000 }";
             return wrong_key("operator", what);
+        }
+        if operator.program.is_none() && self.built_in_clients().all(Program::is_adapter) {
+            return wrong_key(
+                "operator",
+                "beside an adapter, the operator needs `program`, such as { go = \"./ctl\" }",
+            );
         }
         let checked = operator.check_texts(self).and_then(|()| operator.check_keys(self));
         checked.map_err(|wrong| wrong.in_table("operator"))
