@@ -2,6 +2,7 @@
 //!
 //! `cargo test-system` runs them. A test that lacks a tool fails and names it.
 
+mod adapters;
 mod answer;
 mod c;
 mod captions;
