@@ -66,6 +66,8 @@ costly=(
   # Slurm, real servers, and further versions of Go and of libraries.
   schedulers:: servers::the_example go::versions:: go::assertions::versions_of go::assertions::the_sdk_for_rust guests::the_raft_of_tikv
   go::modules::modules_in_the_cache go::gob::it_passes portable::a_rust_program
+  # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.
+  guides::adapters
   # Many cases of a feature of which .ci/run has at least one.
   go::clusters::go_programs_speak go::stores:: go::replicas::each_bug data::reports:: captions::each_caption
   go::course::each_ go::course::a_standstill go::course::a_lab_without
@@ -106,8 +108,9 @@ one_wasmtime() {
 
 format_and_licences() {
   cargo fmt --all --check
-  rustfmt --check --edition 2024 host/toolchain/rust/{libc,roots,unix}.rs host/toolchain/rust/*/*.rs host/servers/*/src/main.rs \
+  rustfmt --check --edition 2024 host/toolchain/rust/{adapter,libc,roots,unix}.rs host/toolchain/rust/*/*.rs host/servers/*/src/main.rs \
     tests/programs/{newest,tokio}/{src,tests}/*.rs tests/programs/{c,rust-assertions,races}/src/lib.rs tests/programs/c/build.rs \
+    tests/programs/tokio/*adapter/src/lib.rs tests/programs/grpc/rust/build.rs \
     tests/programs/engines/rust/src/main.rs tests/programs/openraft-tls/*.rs tests/programs/taps/*/src/*.rs benches/bare/src/*.rs
   gofmt -l host/toolchain/go host/servers tests/findings tests/programs tests/released | (! grep .)
   cargo deny --config .deny.toml check bans licenses sources
@@ -150,7 +153,7 @@ program_lints() {
     --out-dir target/tools -D warnings host/toolchain/rust/libc.rs
   local lints=(--locked --target-dir target/tmp/plain/lints) name
   for name in tokio races c; do
-    cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --all-targets -- -D warnings
+    cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --workspace --all-targets -- -D warnings
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
   for name in around reported stores replicas ready evidence looking assertions failpoints standard course linux; do

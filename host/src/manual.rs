@@ -33,6 +33,7 @@ macro_rules! pages {
 }
 
 pages! {
+    adapters "adapters.md" []
     checkers "checkers.md" [
         "conformance"
         "excuses"
@@ -48,9 +49,11 @@ pages! {
         "examples"
         "log-rules"
         "placeholders"
+        "programs"
         "rare-moments"
         "repeat-a-seed-on-another-machine"
         "replies"
+        "the-built-in-client"
         "the-operator"
         "the-profile-chaos"
     ]

@@ -178,6 +178,13 @@ fn your_servers() {
 
 #[test]
 #[cfg(target_os = "linux")]
+fn adapters() {
+    needs_go();
+    Session::new().follow_page("adapters.md");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
 fn your_tests() {
     needs_go();
     Session::new().follow_page("your-tests.md");
