@@ -5,10 +5,22 @@ use crate::operation::{Action, Operation, Reply};
 use crate::orders::OpenOrder;
 use crate::readers::Contact;
 use crate::workload::Completion;
-use crate::{Client, Config, Etcd, REPLY_BYTES_MAX, describe_errno, report};
+use crate::{Calls, Client, Config, Etcd, Protocol, REPLY_BYTES_MAX, describe_errno, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_programs::native::{Errno, Host, NEVER, Nanos, START, SocketId, SyscallError, SyscallResult};
 use serde_json::{Value, json};
+use std::borrow::Cow;
+
+/// Returns the protocol for a task. An adapter gets its deadline with each call, and an order can have a later one.
+fn protocol_for(config: &Config, task: Task) -> Cow<'_, Protocol> {
+    match (&config.protocol, task) {
+        (&Protocol::Adapter(calls), Task::Order(open)) => {
+            let timeout = open.timeout(Nanos::new(calls.timeout)).as_nanos();
+            Cow::Owned(Protocol::Adapter(Calls { timeout, ..calls }))
+        }
+        (protocol, _) => Cow::Borrowed(protocol),
+    }
+}
 
 /// A request that waits for its reply.
 struct Request {
@@ -261,8 +273,9 @@ impl Client<'_> {
                         }
                     };
                     self.print(worker, "invoke", operation, &self.workload.name_and_argument(operation).1, None)?;
-                    let (Config { protocol, port, dialect, .. }, text) =
-                        (&self.config, &|value| self.workload.value_text(value));
+                    let Config { port, dialect, .. } = &self.config;
+                    let protocol = protocol_for(&self.config, worker.task);
+                    let text = &|value| self.workload.value_text(value);
                     self.last_request_id += 1;
                     let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.last_request_id]));
                     let unsent = protocol.encode_operation(operation, text, Envelope { host, ids, dialect });
