@@ -253,7 +253,7 @@ impl<'a> Chain<'a> {
         let wait = self.evidence.disk_writes.oldest_wait(node, &(self.life_start(node, event)..event))?;
         let duration = wait.ended.map(|ended| format!(" for {}", seconds(ended.at - wait.began.at)));
         let text = format!("S{node} begins a sync, and its disk stalls{}", duration.unwrap_or_default());
-        Some(Line::new(wait.began, '✗', &text).with_action(ActionKind::Sync))
+        Some(Line { is_fault: true, ..Line::new(wait.began, '✗', &text).with_action(ActionKind::Sync) })
     }
 
     /// Returns the last fault of a server's disk before an event, or its last restart with a loss if that is later.
