@@ -97,7 +97,7 @@ const BY_HAND: &str = "for = '4s'\nstep = [
     { once = 'leader reports snapshot', do = 'heal' },
     { once = 'snapshots installed by follower = 1', do = 'snapshot', node = 'leader' },
     { once = 'follower has the log of leader', do = 'transfer', node = 'follower' },
-    { once = 'follower reports leader', do = 'expect', that = 'elections = 2' },
+    { once = 'elections = 2', do = 'expect', that = 'snapshots installed by leader = 1' },
     { then = '0s', do = 'request', client = 'C1', ask = 'get', key = 'k2', answer = 'nothing' },
 ]";
 
