@@ -48,6 +48,7 @@ pages! {
         "disks"
         "examples"
         "log-rules"
+        "moves"
         "placeholders"
         "programs"
         "rare-moments"
@@ -139,6 +140,7 @@ pages! {
     taps "taps.md" [
         "durability"
         "from-the-wrong-step-to-the-harm"
+        "levers"
         "limits"
         "print-facts"
         "tests"

@@ -25,6 +25,7 @@ const CLUSTER: &str = r#"
     members = { every = "1s" }
     upgrade = { every = "1s", lasts = "1s" }
     rare = { every = "1s", lasts = "1s" }
+    lag = { every = "1s", lasts = "1s" }
     bridge = { every = "4s", lasts = "1s" }
     leader = { every = "5s", lasts = "1s" }
     after = { every = "6s", lasts = "1s", lines = ["won"] }
@@ -50,7 +51,12 @@ const CLUSTER: &str = r#"
 const GUESTS: &str = "faults.walk = true\nfaults.unsafe_replace = true";
 
 /// The same for the keys that a lock, or a program in `[setup]`, rules out.
-const REGISTERS: &str = "program.go = '.'\nsetup.request = 'POST /init'\n[client]\nprotocol = 'http'\ncount = 2\ndelete = 'DELETE /{key}'\nstale_reads = true";
+const REGISTERS: &str = r#"
+    program.go = "."
+    setup.request = "POST /init"
+    faults.moves = { every = "1s", patience = "1s", only = ["catch-up"] }
+    client = { protocol = "http", count = 2, delete = "DELETE /{key}", stale_reads = true }
+"#;
 
 fn read(text: &str) -> Scenario {
     Scenario::read("a", text, None).unwrap_or_else(|mistake| panic!("{mistake}"))
