@@ -195,8 +195,11 @@ impl Scenario {
             }
         }
 
-        unused.add("faults.compact.at", "only Raft guests have a setting for the size of their log");
-        if self.client_programs() == 0 {
+        if self.faults.has(FaultKind::Compact) {
+            unused.add("faults.compact.at", "only Raft guests have a setting for the size of their log");
+        }
+
+        if self.faults.has(FaultKind::Moves) && self.client_programs() == 0 {
             unused.add("faults.moves", "moves wait for commits, so they need a table [client]");
         }
 
