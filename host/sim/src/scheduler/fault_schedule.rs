@@ -186,7 +186,11 @@ mod tests {
         let mut with_kills = 0;
         for seed in 0..20 {
             let (before, after) = (steps("", seed), steps("faults.kill = { every = '2s', lasts = '1s' }", seed));
-            assert!(after.starts_with(&before) && before.iter().all(|step| !matches!(step.act, Act::Kill(_))));
+            assert!(before.iter().all(|step| !matches!(step.act, Act::Kill(_))));
+
+            // The steps of a kind stand together, between those of the kinds that are drawn before and after it.
+            let earlier = before.iter().zip(&after).take_while(|(old, new)| old == new).count();
+            assert!(after[earlier..].ends_with(&before[earlier..]), "seed {seed}");
             with_kills += usize::from(after.iter().any(|step| matches!(step.act, Act::Kill(_))));
         }
         assert!((8..20).contains(&with_kills), "a third of the seeds leave it out: {with_kills}");
