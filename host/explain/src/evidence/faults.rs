@@ -101,7 +101,7 @@ impl LastingFaults {
                 self.set(Fault::SlowClock, node, is_changed && ppm < 0, event);
             }
             _ if let Some((node, operation)) = Operation::of(observed.event) => {
-                self.observe_operation(node, operation, event)
+                self.observe_operation(node, operation, event);
             }
             _ => {}
         }
