@@ -140,7 +140,8 @@ impl<T: Storage> RawNode<T> {
     pub(crate) fn raftbox_performs_levers(&mut self) -> bool {
         let mut has_work = false;
         while let Some(lever) = self.raft.raft_log.raftbox.levers.take() {
-            if let (TRANSFER, StateRole::Leader, Ok(successor)) = (lever.kind, self.raft.state, lever.successor.parse()) {
+            if let (TRANSFER, StateRole::Leader, Ok(successor)) = (lever.kind, self.raft.state, lever.successor.parse())
+            {
                 lever.performed();
                 self.transfer_leader(successor);
                 has_work = true;
