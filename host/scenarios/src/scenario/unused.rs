@@ -195,11 +195,11 @@ impl Scenario {
             }
         }
 
-        if self.faults.has(FaultKind::Compact) {
+        if !self.faults.is_off(FaultKind::Compact) {
             unused.add("faults.compact.at", "only Raft guests have a setting for the size of their log");
         }
 
-        if self.faults.has(FaultKind::Moves) && self.client_programs() == 0 {
+        if !self.faults.is_off(FaultKind::Moves) && self.client_programs() == 0 {
             unused.add("faults.moves", "moves wait for commits, so they need a table [client]");
         }
 
