@@ -96,12 +96,14 @@ fn a_fork_that_the_tap_does_not_fit_is_built_without_it() {
     ] {
         let folder = folder_with(&[
             ("go.mod", &format!("module {module}\ngo 1.25")),
-            ("main.go", &format!("package main\nimport _ \"{module}/internal/raft\"\nfunc main() {{}}")),
+            ("server/main.go", &format!("package main\nimport _ \"{module}/internal/raft\"\nfunc main() {{}}")),
+            ("node.go", &format!("package dragonboat\n{text}")),
+            ("snapshotter.go", &format!("package dragonboat\n{text}")),
             ("raftpb/raftpb.go", "package raftpb"),
             ("internal/raft/raft.go", &format!("package raft\n{text}")),
             ("internal/raft/logentry.go", &format!("package raft\n{text}")),
         ]);
-        let flags = Flags { folder: Some(folder.path().into()), ..Flags::split(&[".".into()]).unwrap() };
+        let flags = Flags { folder: Some(folder.path().into()), ..Flags::split(&["./server".into()]).unwrap() };
         let go = Toolchain::find(&cache().unwrap().join("go"), &flags).unwrap();
         go.build_program(&go.packages(&flags).unwrap()[0], &flags).unwrap();
         let warnings = go.take_warnings().join("\n");
