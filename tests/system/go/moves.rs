@@ -90,7 +90,7 @@ const BY_HAND: &str = "for = '4s'\nstep = [
     { at = '600ms', do = 'stall', node = 'follower', what = 'applying' },
     { then = '0s', do = 'request', client = 'C1', ask = 'put', key = 'k2', value = '900', answer = 'done' },
     { once = 'answer to C1 = done', do = 'expect', that = 'applied of follower < applied of leader' },
-    { then = '0s', do = 'complete', node = 'follower', what = 'applying' },
+    { then = '100ms', do = 'complete', node = 'follower', what = 'applying' },
     { once = 'follower reports apply', do = 'cut', from = ['leader'], to = ['follower'] },
     { then = '500ms', do = 'request', client = 'C1', ask = 'delete', key = 'k2', node = 'leader' },
     { once = 'answer to C1 = done', do = 'compact', node = 'leader' },
@@ -121,6 +121,6 @@ fn a_run_with_levers_and_orders_repeats_from_its_file() {
     let (first, _) = run("right", &keys, &format!("cluster c.toml --seed=0 --quiet --out {}", file.display()));
     let (again, code) = on_cluster("", &format!("replay {} --quiet", file.display()));
 
-    let digest = |said: &str| said.lines().find(|line| line.starts_with("digest")).map(str::to_owned);
-    assert!(code == 0 && digest(&first).is_some() && digest(&first) == digest(&again), "{first}\n{again}");
+    let digest = first.lines().find(|line| line.starts_with("digest")).unwrap_or_else(|| panic!("{first}"));
+    assert!(code == 0 && again.contains(&format!("{digest}  ✓ as recorded")), "{first}\n{again}");
 }
