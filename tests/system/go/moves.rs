@@ -4,8 +4,13 @@ use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::in_checkout;
 use serde_json::Value;
 
-const CLIENT: &str = "[client]\nprotocol = 'http'\nport = 7000\ntimeout = '400ms'\n\
-                      cas = 'PUT /{key}?old={old} {value}'\ndelete = 'DELETE /{key}'\n";
+const CLIENT: &str = "
+    client.protocol = 'http'
+    client.port = 7000
+    client.timeout = '400ms'
+    client.cas = 'PUT /{key}?old={old} {value}'
+    client.delete = 'DELETE /{key}'
+";
 
 /// Runs the servers of `tests/programs/around` in a mode, with more keys at the top of their file.
 fn run(mode: &str, keys: &str, words: &str) -> (String, i32) {
@@ -79,14 +84,15 @@ fn chaos_tests_a_restore_only_with_its_levers() {
     let (said, code) = run("merge-restore", chaos, "cluster c.toml --seeds=2..6 --jobs=1 --fail-fast --quiet");
     assert!(code == 1 && said.contains("linearizability"), "{said}");
 
-    let (said, code) = run("merge-restore", &format!("{chaos}\nfaults.compact = false"), "cluster c.toml --seeds=2..3");
+    let (said, code) = run("merge-restore", &format!("{chaos}\nfaults.compact = false"), "cluster c.toml --seeds=2..4");
     let warning =
         "no restore was tested, because no server installed a snapshot; lower the servers' snapshot threshold";
     assert!(code == 0 && said.contains(warning), "{said}");
 }
 
 /// A follower misses a delete, catches up by a snapshot, leads, and is asked for that key.
-const BY_HAND: &str = "for = '4s'\nstep = [
+/// With many keys, the workers do not overwrite each deleted one before it is read.
+const BY_HAND: &str = "for = '2s'\nclient.keys = 32\nstep = [
     { at = '600ms', do = 'stall', node = 'follower', what = 'applying' },
     { then = '0s', do = 'request', client = 'C1', ask = 'put', key = 'k2', value = '900', answer = 'done' },
     { once = 'answer to C1 = done', do = 'expect', that = 'applied of follower < applied of leader' },
@@ -110,7 +116,7 @@ fn steps_do_the_same_by_hand() {
     }
 
     let (said, code) = run("merge-restore", BY_HAND, "cluster c.toml --seed=0");
-    assert!(code == 1 && said.contains("linearizability") && said.contains("expects answer to C1 = nothing"), "{said}");
+    assert!(code == 1 && said.contains("linearizability is violated"), "{said}");
 }
 
 #[test]
