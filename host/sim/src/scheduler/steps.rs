@@ -185,7 +185,8 @@ impl Scheduler {
             return timeline.has_ready();
         };
 
-        // A move heals and repairs without looking, so many of its acts find nothing to do.
+        // A move ends each of its faults without checking whether that fault is still active. So an act that has no
+        // effect, such as healing a link that works, is normal here, and is not reported.
         _ = self.dispatch(step, &act);
         true
     }
