@@ -33,7 +33,7 @@ use crate::tree::{EntryId, ROOT};
 use crate::{RaftJudge, Sight, Sighting, Wording, commit_rule};
 use raftbox_abi::note::{Body, EntryKind, Note, Role};
 use raftbox_event::{Cause, Effect, Event, EventNumber, NodeId};
-use raftbox_observe::facts::{Change, Start};
+use raftbox_observe::facts::{Change, Library, Start};
 use raftbox_observe::{EventRef, Observed};
 
 /// Stands for no node in a vote or in the name of a leader.
@@ -66,6 +66,8 @@ struct FactNodeState {
     is_ignored: bool,
     /// Whether it has reported only members and roles since its start.
     is_starting: bool,
+    /// Whether its store still has entries that conflict with an installed snapshot. Its log in the model lacks them.
+    keeps_stale_entries: bool,
 }
 
 /// Feeds the steps of one group to its judge.
@@ -193,7 +195,7 @@ impl FactSource<'_> {
             Change::Append { index, term, kind, hash, voters } => self.on_append(index, term, kind, hash, voters),
             Change::Truncate { from } => self.on_truncate(from),
             Change::Snapshot { index, term } => self.on_snapshot(index, term),
-            Change::Install { index, term, is_saved } => self.on_install(index, term, is_saved),
+            Change::Install { index, term, is_saved } => self.on_install(life, index, term, is_saved),
             Change::Commit { index } => self.on_commit(index),
             Change::Apply { index, hash } => self.on_apply(index, hash),
 
@@ -224,12 +226,14 @@ impl FactSource<'_> {
         let (last_index, _) = start.last;
         let reported_vote = start.vote.map(|id| self.group.node_number(id));
         let previous_start = self.state().last_start;
+        let keeps_stale_entries = self.state().keeps_stale_entries;
 
         // No fact reports a crash, so each start implies one.
         *self.state_mut() = FactNodeState {
             last_start: self.now.number(),
             saved: SavedTimes::new(term, reported_vote, last_index),
             is_starting: true,
+            keeps_stale_entries,
             ..FactNodeState::default()
         };
         self.emit_event(&Event::Cause(Cause::Crash { node }), None);
@@ -240,15 +244,20 @@ impl FactSource<'_> {
             if last_index == 1 { start.voters.map(|voters| self.group.configuration(voters, "")) } else { None };
         let may_forget = self.facts.may_forget(life.machine, previous_start..self.now.number());
         let model = &mut self.judge.model;
-        let last = if last_index <= model.tree.base() { model.tree.index_and_term(ROOT) } else { start.last };
-        let log = model.find_recovered(last, founders);
-        if !may_forget
-            && let Some(log) = log
-            && self.report_returned_entries(log, start.snapshot)
+        let mut last = if last_index <= model.tree.base() { model.tree.index_and_term(ROOT) } else { start.last };
+        let mut log = model.find_recovered(last, founders);
+
+        if let Some(recovered) = log
+            && let Some(snapshot) = self.contradicted_snapshot(recovered, start.snapshot)
         {
-            // No log of the model has this mixture of entries. Further messages about it would be false.
-            self.judge.model.mark_recovered_log_unknown(node);
-            return;
+            if keeps_stale_entries {
+                // The node never removed these entries, so the restart has changed nothing.
+                last = self.judge.model.tree.index_and_term(snapshot);
+                log = Some(snapshot);
+            } else if !may_forget {
+                self.report_returned_entries(recovered, snapshot);
+                return;
+            }
         }
 
         // Drop the promises that need not hold any more. A node that reports no vote is trusted to have kept it.
@@ -276,20 +285,22 @@ impl FactSource<'_> {
         self.judge.model.keep_promises(node, promised, promised_index, term_of_unsent_vote);
     }
 
-    /// Reports a recovered log that contradicts the snapshot, with entries that the node had already replaced.
-    /// Returns whether the log is such a one.
-    fn report_returned_entries(&mut self, log: EntryId, snapshot_index: u64) -> bool {
+    /// Returns the last entry of the node's snapshot, if the recovered log goes on after it with replaced entries.
+    fn contradicted_snapshot(&self, log: EntryId, snapshot_index: u64) -> Option<EntryId> {
+        let model = &self.judge.model;
+        let committed = model.committed_at(snapshot_index)?;
+        let had_replaced = model.node(self.node).entry_at(snapshot_index) == Some(committed);
+        let conflicts = model.tree.index(log) > snapshot_index && !model.tree.starts_with(log, committed);
+        (had_replaced && conflicts).then_some(committed)
+    }
+
+    fn report_returned_entries(&mut self, log: EntryId, snapshot: EntryId) {
         let step = self.end_of_turn();
         let RaftJudge { model, rules, .. } = &mut self.judge;
-        let Some(committed) = model.committed_at(snapshot_index) else { return false };
-        let had_replaced = model.node(self.node).entry_at(snapshot_index) == Some(committed);
+        rules.durable_state_monotonic.report_returned_entries(&step, model, log, snapshot);
 
-        let is_wrong =
-            had_replaced && model.tree.index(log) > snapshot_index && !model.tree.starts_with(log, committed);
-        if is_wrong {
-            rules.durable_state_monotonic.report_returned_entries(&step, model, log, committed);
-        }
-        is_wrong
+        // No log of the model has this mixture of entries. Further messages about it would be false.
+        model.mark_recovered_log_unknown(self.node);
     }
 
     fn on_members(&mut self, voters: &str, outgoing: &str) {
@@ -432,6 +443,7 @@ impl FactSource<'_> {
     }
 
     fn on_truncate(&mut self, from: u64) {
+        self.state_mut().keeps_stale_entries = false;
         self.state_mut().saved.truncate_after(from.saturating_sub(1));
 
         // Each log of the model keeps the whole base.
@@ -460,9 +472,15 @@ impl FactSource<'_> {
     }
 
     /// The node installs a snapshot. With `is_saved`, that snapshot needs no further sync.
-    fn on_install(&mut self, index: u64, term: u64, is_saved: bool) {
+    fn on_install(&mut self, life: Life<'_>, index: u64, term: u64, is_saved: bool) {
         let written_in = if is_saved { FROM_DISK } else { self.now.number() };
         if !self.has_entry(index, term) {
+            // hashicorp/raft leaves the later entries in most stores. If it removes them, its tap reports `truncate`.
+            let has_later_entries = self.judge.model.node(self.node).last_index() > index;
+            if has_later_entries && life.start.library == Some(Library::HashicorpRaft) {
+                self.state_mut().keeps_stale_entries = true;
+            }
+
             // The snapshot replaces the log. Keep the old commit index, so that the new one is judged below.
             let old_commit = self.judge.model.commit_of(self.node);
             self.emit_note(Body::Install { index, term, prefix: UNKNOWN_HASH, state: UNKNOWN_HASH });

@@ -250,6 +250,22 @@ fn a_cleared_vote_forgotten_members_and_returned_entries_are_wrong_steps() {
 }
 
 #[test]
+fn entries_behind_a_snapshot_return_only_if_the_library_had_removed_them() {
+    let script = |tap: &str, removal: &str| {
+        let restart = format!("3 boot; 3 start tap={tap} term=2 snapshot=1 index=2 log-term=1;");
+        format!(
+            "{} 3 append index=1 term=1; 3 append index=2 term=1; {COPIED} 1 commit index=1;
+             3 install index=1 term=2 saved=true; {removal} {restart} {restart} 3 append index=2 term=2",
+            led().replace("tap=a", &format!("tap={tap}"))
+        )
+    };
+
+    assert_eq!(first(&script("hashicorp", "")), "");
+    assert!(first(&script("hashicorp", "3 truncate from=2;")).contains("it had removed those entries"));
+    assert!(first(&script("a", "")).contains("it had removed those entries"));
+}
+
+#[test]
 fn twins_are_accused_only_if_each_of_them_would_be_wrong() {
     let start = "start tap=a term=0 index=0 log-term=0 replies=queued";
     let twins = format!("1 {start}; 2 ?1 2 {start}; 2 ?2 2 {start}; 2 sync;");
