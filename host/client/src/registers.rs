@@ -17,6 +17,7 @@ use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::traps::Traps;
 use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
 use crate::{Config, reply_heuristics};
+use raftbox_event::LARGE_VALUES;
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -492,8 +493,8 @@ impl Generator for Registers {
 
         // Only odd numbers have padding. Its limit is the whole maximum, 1/8 or 1/64 of it: 2,000, 250 or 31 bytes.
         let limit = if value.is_multiple_of(2) { 0 } else { self.padding_max >> (3 * rng.below(3)) };
-        let padding = usize::try_from(rng.below(limit + 1)).expect("padding is small");
-        format!("{value}{}", "x".repeat(padding))
+        let padding = if LARGE_VALUES.contains(&value) { self.padding_max } else { rng.below(limit + 1) };
+        format!("{value}{}", "x".repeat(usize::try_from(padding).expect("padding is small")))
     }
 
     fn pause(&mut self, is_healed: bool, has_failed: bool) -> Pause {

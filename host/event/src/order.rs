@@ -5,6 +5,7 @@
 
 use crate::NodeId;
 use std::fmt;
+use std::ops::Range;
 
 /// An operation on a register. Its values are numbers, as in the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +34,9 @@ pub struct Order {
     /// Whether the client waits longer than usual for the reply, and repeats a read that fails.
     pub insists: bool,
 }
+
+/// The values that the client pads to the full length. Its own values never get that high.
+pub const LARGE_VALUES: Range<u64> = 950_000..1_000_000;
 
 /// The count of 64-bit numbers in the binary form.
 const WORDS: usize = 7;

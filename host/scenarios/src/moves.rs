@@ -66,6 +66,12 @@ impl Move {
         })
     }
 
+    /// Whether it can reach its situation only if followers forward writes to the leader.
+    #[must_use]
+    pub fn needs_forwarding(&self) -> bool {
+        self.instructions().any(|instruction| instruction == Instruction::Await(State::Forwarded))
+    }
+
     /// Whether a scenario allows all kinds of faults in it, on each server.
     ///
     /// A file switches a kind off if its servers need not survive it. A move must not bring that kind back.

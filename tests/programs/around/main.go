@@ -11,6 +11,8 @@
 //	merge-restore    keeps the keys that a snapshot lacks
 //	live-snapshot    reads its data only while it saves a snapshot
 //	index-first      saves its index before its data
+//	failed-apply     only logs an entry that it cannot save
+//	short-restore    reads only the first 4 KiB of a snapshot
 //	lonely-read      answers from its own data if it has known no leader for a second
 package main
 
@@ -79,7 +81,7 @@ func main() {
 	}
 
 	db := &store{state: state{Rows: map[string]string{}}}
-	if is("right-disk", "index-first") {
+	if is("right-disk", "index-first", "failed-apply") {
 		db.open()
 		kept := got(snapshots.List())
 		config.NoSnapshotRestoreOnStart = len(kept) > 0 && db.Index >= kept[0].Index

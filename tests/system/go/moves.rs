@@ -43,6 +43,8 @@ fn each_move_finds_its_mistake_and_spares_the_twin() {
         (&["catch-up", "follower-leads"], "merge-restore", "right"),
         (&["slow-snapshot", "follower-leads"], "live-snapshot", "right"),
         (&["crash-in-apply", "follower-leads"], "index-first", "right-disk"),
+        (&["slow-snapshot", "follower-leads"], "short-restore", "right-disk"),
+        (&["full-in-apply", "follower-leads"], "failed-apply", "right-disk"),
         (&["lonely-start"], "lonely-read", "right"),
     ] {
         let keys = only_moves(names);
@@ -81,7 +83,7 @@ fn a_move_that_misses_is_repaired_and_reported() {
 #[test]
 fn chaos_tests_a_restore_only_with_its_levers() {
     let chaos = "profile = 'chaos'\nfaults.rot = false";
-    let (said, code) = run("merge-restore", chaos, "cluster c.toml --seeds=2..6 --jobs=1 --fail-fast --quiet");
+    let (said, code) = run("merge-restore", chaos, "cluster c.toml --seeds=2..20 --jobs=1 --fail-fast --quiet");
     assert!(code == 1 && said.contains("linearizability"), "{said}");
 
     let (said, code) = run("merge-restore", &format!("{chaos}\nfaults.compact = false"), "cluster c.toml --seeds=2..4");

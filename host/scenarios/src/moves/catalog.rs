@@ -1,15 +1,15 @@
 //! The moves of the profile `chaos`. The comment on each names the mistake that it exposes.
 
 use super::Action::{
-    CompleteSyncs, Crash, CutOff, DeliverReplies, Heal, HoldClients, HoldReplies, Pull, Restart, Send, StallDisk,
-    TransferTo,
+    CompleteSyncs, Crash, CutOff, DeliverReplies, FillDisk, FreeDisk, Heal, HoldClients, HoldReplies, Pull, Restart,
+    Send, StallDisk, TransferTo,
 };
 use super::Instruction::{self, Await, Do};
 use super::Move;
-use super::Request::{Delete, EarlySwap, InsistOnAll, ReadAll, Swap, WriteAll, WriteNext};
+use super::Request::{Delete, EarlySwap, InsistOnAll, ReadAll, Swap, WriteAll, WriteAllLarge, WriteNext};
 use super::State::{
-    Answers, Appends, Applies, CaughtUp, Commits, DiskIsIdle, Elected, Forwarded, GetsRequest, HasSnapshot, Installs,
-    Leads, LongTime, ReplyIsHeld, RequestEnds, RequestsEnd, Syncs, Waits,
+    Answers, Appends, Applies, AppliesMore, CaughtUp, Commits, DiskIsIdle, Elected, Forwarded, GetsRequest,
+    HasSnapshot, Installs, Leads, LongTime, ReplyIsHeld, RequestEnds, RequestsEnd, Syncs, Waits,
 };
 use super::Who::{Chosen, Followers, Leader, Rest, Successor};
 use crate::step::Survive;
@@ -17,7 +17,7 @@ use raftbox_event::Lever::{Compact, Resume, Snapshot, Stall};
 use raftbox_event::Work::{Applying, Saving};
 
 /// All moves.
-pub const MOVES: [&Move; 10] = [
+pub const MOVES: [&Move; 11] = [
     &LATE_REPLIES,
     &SHORT_REIGN,
     &LAGGING_LEADER,
@@ -25,6 +25,7 @@ pub const MOVES: [&Move; 10] = [
     &CATCH_UP,
     &SLOW_SNAPSHOT,
     &CRASH_IN_APPLY,
+    &FULL_IN_APPLY,
     &LONELY_START,
     &FOLLOWER_LEADS,
     &EACH_LEADS,
@@ -140,7 +141,7 @@ const CATCH_UP: Move = Move {
             Await(RequestsEnd),
             Do(Send(Leader, WriteAll)),
             Await(RequestsEnd),
-            Do(Send(Leader, WriteAll)),
+            Do(Send(Leader, WriteAllLarge)),
             Await(RequestsEnd),
             Do(Send(Leader, Delete)),
             Await(RequestsEnd),
@@ -156,7 +157,8 @@ const CATCH_UP: Move = Move {
     ],
 };
 
-/// A snapshot that reads the live data, and so has later entries than its index says.
+/// A snapshot that reads the live data, and so has later entries than its index says. Large values also expose a
+/// restore that expects its data in one read.
 const SLOW_SNAPSHOT: Move = Move {
     name: "slow-snapshot",
     sentence: "A follower applies writes while it saves a snapshot, and then restarts from that snapshot.",
@@ -164,6 +166,9 @@ const SLOW_SNAPSHOT: Move = Move {
     parts: &[
         FILL_KEYS,
         &[
+            Do(Send(Leader, WriteAllLarge)),
+            Await(RequestsEnd),
+            Await(CaughtUp(Chosen)),
             Do(Pull(Chosen, Stall(Saving))),
             Do(Pull(Chosen, Snapshot)),
             Await(Waits(Chosen)),
@@ -201,6 +206,29 @@ const CRASH_IN_APPLY: Move = Move {
         BEGIN_APPLYING,
         &[Await(Syncs(Chosen, 2))],
         INTERRUPT,
+    ],
+};
+
+/// A state machine on disk that goes on after it has failed to save an entry.
+const FULL_IN_APPLY: Move = Move {
+    name: "full-in-apply",
+    sentence: "A follower's disk is full while it applies an entry that its log already has.",
+    affects_follower: true,
+    parts: &[
+        FILL_KEYS,
+        &[
+            // A random fault mostly hits the log first, and a server that exits there never reaches its state machine.
+            Do(Pull(Chosen, Stall(Applying))),
+            Do(Send(Leader, WriteNext)),
+            Await(RequestsEnd),
+            Await(Waits(Chosen)),
+            Await(DiskIsIdle(Chosen)),
+            Do(FillDisk(Chosen)),
+            Do(Pull(Chosen, Resume(Applying))),
+            Await(AppliesMore(Chosen)),
+            Do(FreeDisk(Chosen)),
+            Await(CaughtUp(Chosen)),
+        ],
     ],
 };
 

@@ -46,6 +46,10 @@ pub enum Action {
     StallDisk(Who),
     /// Their disks answer again.
     CompleteSyncs(Who),
+    /// Their disks are full.
+    FillDisk(Who),
+    /// Their disks have space again. Those that have exited start again.
+    FreeDisk(Who),
     /// They stop running.
     Pause(Who),
     /// They run again.
@@ -75,6 +79,7 @@ impl Action {
             Self::CutOff(_) => Some(FaultKind::Partition),
             Self::HoldReplies(_) => Some(FaultKind::Jam),
             Self::StallDisk(_) => Some(FaultKind::Stall),
+            Self::FillDisk(_) => Some(FaultKind::Full),
             Self::Pause(_) => Some(FaultKind::Pause),
             Self::Crash(_) | Self::LoseUnsynced(_) => Some(FaultKind::Crash),
             Self::Pull(_, Lever::Snapshot | Lever::Compact) => Some(FaultKind::Compact),
@@ -85,6 +90,7 @@ impl Action {
             | Self::Heal
             | Self::DeliverReplies(_)
             | Self::CompleteSyncs(_)
+            | Self::FreeDisk(_)
             | Self::Resume(_)
             | Self::Restart(..)
             | Self::HoldClients
@@ -110,6 +116,8 @@ pub enum Request {
     InsistOnAll,
     /// Writes a new value to each key.
     WriteAll,
+    /// The same, with the longest values that the client's `padding` allows.
+    WriteAllLarge,
     /// Makes the next key the current one, and writes a new value to it.
     WriteNext,
     /// Deletes the current key.
@@ -138,6 +146,8 @@ pub enum State {
     Commits(Who),
     /// It has passed an entry to its state machine that the leader lacked when the wait began.
     Applies(Who),
+    /// It has passed any entry to its state machine since the wait began, or it has exited.
+    AppliesMore(Who),
     /// The cluster has a leader, and the server knows of all commits from before the wait.
     CaughtUp(Who),
     /// It has installed a leader's snapshot since the wait began.

@@ -17,6 +17,7 @@
 
 use super::{Absence, Counter, Item, Scope, Topic};
 use raftbox_event::units::Span;
+use raftbox_scenario::moves::Move;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::Name;
 use raftbox_scenario::swarm::mix;
@@ -203,10 +204,12 @@ impl Scope {
     /// Adds the moves that have begun. Each counts the times that it has reached its situation.
     fn add_moves(&mut self, counter: &Counter) {
         for (name, count) in &counter.moves {
-            let why = format_args!(
-                "the move `{name}` never reached its situation; `--events` shows where it ends. If the servers are \
-                 only slow, use a longer `patience` in `faults.moves`"
-            );
+            let advice = if Move::named(name).is_ok_and(Move::needs_forwarding) {
+                "that is right if followers forward no writes, and `faults.moves.only` can then leave it out"
+            } else {
+                "`--events` shows where it ends. If the servers are only slow, use a longer `patience` in `faults.moves`"
+            };
+            let why = format_args!("the move `{name}` never reached its situation; {advice}");
             self.add(Topic::Move, name, Item::counted(*count).if_absent(Absence::Notable, why));
         }
     }

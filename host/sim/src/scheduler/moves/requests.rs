@@ -1,6 +1,6 @@
 //! Turns the requests of moves into *orders*, the operations that the built-in client sends on demand.
 
-use raftbox_event::{Access, NodeId, Order};
+use raftbox_event::{Access, LARGE_VALUES, NodeId, Order};
 use raftbox_scenario::moves::Request;
 
 /// The first value that a move writes, and the first id of its orders. The client's own values begin at 1, and those of
@@ -10,14 +10,15 @@ const FIRST_NUMBER: u32 = 900_000;
 /// The keys and the values of all moves of a run. No value is written twice.
 #[derive(Clone, Debug)]
 pub struct Requests {
-    /// The number of registers. It is 0 if the client takes no orders.
-    key_count: u32,
+    /// The number of registers, or `None` if the client takes no orders.
+    key_count: Option<u32>,
     current_key: u32,
     /// The last value that was sent for the current key.
     current_value: u64,
     /// The value that the next `Swap` will write.
     swap_value: u64,
     last_value: u64,
+    last_large_value: u64,
     next_id: u32,
 }
 
@@ -27,11 +28,12 @@ impl Requests {
     pub fn new(key_count: Option<u32>) -> Self {
         let first_value = u64::from(FIRST_NUMBER);
         Self {
-            key_count: key_count.unwrap_or(0),
+            key_count,
             current_key: 0,
             current_value: first_value,
             swap_value: first_value + 1,
             last_value: first_value + 1,
+            last_large_value: LARGE_VALUES.start,
             next_id: FIRST_NUMBER,
         }
     }
@@ -48,16 +50,15 @@ impl Requests {
     }
 
     fn accesses(&mut self, request: Request) -> Vec<(u32, Access)> {
-        if self.key_count == 0 {
-            return Vec::new();
-        }
+        let Some(key_count) = self.key_count else { return Vec::new() };
 
-        let all_keys = 0..self.key_count;
+        let all_keys = 0..key_count;
         let access = match request {
             Request::ReadAll | Request::InsistOnAll => return all_keys.map(|key| (key, Access::Read)).collect(),
             Request::WriteAll => return all_keys.map(|key| (key, self.write(key))).collect(),
+            Request::WriteAllLarge => return all_keys.map(|key| (key, self.write_large(key))).collect(),
             Request::WriteNext => {
-                self.current_key = (self.current_key + 1) % self.key_count;
+                self.current_key = (self.current_key + 1) % key_count;
                 self.write(self.current_key)
             }
             Request::Delete => Access::Delete,
@@ -74,6 +75,15 @@ impl Requests {
 
     fn write(&mut self, key: u32) -> Access {
         let value = self.new_value();
+        self.write_value(key, value)
+    }
+
+    fn write_large(&mut self, key: u32) -> Access {
+        self.last_large_value += 1;
+        self.write_value(key, self.last_large_value)
+    }
+
+    fn write_value(&mut self, key: u32, value: u64) -> Access {
         if key == self.current_key {
             self.current_value = value;
         }

@@ -7,7 +7,7 @@ use raftbox_event::{Cause, Effect, Endpoint, Event, Lever, MessageName, NodeId, 
 use raftbox_observe::client_line::answer_in;
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::moves::{Action, Instruction, State};
-use raftbox_scenario::step::{Act, Mail, Name, Survive, Syncs, Target};
+use raftbox_scenario::step::{Act, Damage, Mail, Name, Survive, Syncs, Target};
 use std::collections::VecDeque;
 
 /// One thing that the owner of a [`Runner`] must do.
@@ -58,6 +58,10 @@ fn names(nodes: NodeSet) -> Vec<Name> {
 
 fn heal_all_links() -> Act {
     Act::Heal(Vec::new(), Vec::new())
+}
+
+fn fill_disk(node: Target, is_full: bool) -> Act {
+    Act::Disk(node, Damage::Fill(is_full))
 }
 
 impl Runner {
@@ -163,6 +167,19 @@ impl Runner {
                 targets(who).for_each(|node| self.fault(Act::Stall(Syncs::Of(node)), Act::Complete(Syncs::Of(node))));
             }
             Action::CompleteSyncs(who) => targets(who).for_each(|node| self.act(Act::Complete(Syncs::Of(node)))),
+            Action::FillDisk(who) => {
+                for node in targets(who) {
+                    // The latest repair comes first, so the disk has room before the restart.
+                    self.repairs.push(Command::Act(Act::Restart(node, None)));
+                    self.fault(fill_disk(node, true), fill_disk(node, false));
+                }
+            }
+            Action::FreeDisk(who) => {
+                for node in targets(who) {
+                    self.act(fill_disk(node, false));
+                    self.act(Act::Restart(node, None));
+                }
+            }
             Action::Pause(who) => targets(who).for_each(|node| self.fault(Act::Pause(node), Act::Resume(node))),
             Action::Resume(who) => targets(who).for_each(|node| self.act(Act::Resume(node))),
             // A move can miss only while it waits. No move of `chaos` waits between a crash and its restart.

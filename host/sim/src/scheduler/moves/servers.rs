@@ -20,7 +20,7 @@ pub(crate) struct Machine {
     /// The number of its syncs under way.
     pub(super) open_syncs: u32,
     /// Whether its work has run into the last stall of a lever.
-    pub(super) waits: bool,
+    pub(super) is_stalled: bool,
     /// Whether it has taken a snapshot since the last lever that asked for one.
     pub(super) has_snapshot: bool,
 }
@@ -37,7 +37,7 @@ impl Machine {
                 }
             }
             Event::Effect(effect) => match Lever::performed_in(effect) {
-                Some((_, Lever::Stall(_))) => self.waits = true,
+                Some((_, Lever::Stall(_))) => self.is_stalled = true,
                 Some((_, Lever::Snapshot | Lever::Compact)) => self.has_snapshot = true,
                 _ => {}
             },
@@ -49,7 +49,7 @@ impl Machine {
             Input::Boot { .. } => *self = Self::default(),
             Input::Synced { .. } => self.open_syncs = self.open_syncs.saturating_sub(1),
             Input::Operate { operation: Operation::Pulls(lever, _), .. } => match lever {
-                Lever::Stall(_) | Lever::Resume(_) => self.waits = false,
+                Lever::Stall(_) | Lever::Resume(_) => self.is_stalled = false,
                 Lever::Snapshot | Lever::Compact => self.has_snapshot = false,
                 Lever::Transfer(_) => {}
             },

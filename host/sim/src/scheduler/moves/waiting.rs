@@ -29,9 +29,10 @@ impl From<bool> for Outlook {
 /// One server since the beginning of a wait.
 #[derive(Clone, Debug, Default)]
 struct Since {
-    /// The last index of its log at that moment, and its commit index.
+    /// The last index of its log at that moment, its commit index, and its last applied index.
     first_log_end: u64,
     first_commit: u64,
+    first_applied: u64,
     has_installed: bool,
     has_request: bool,
     ended_syncs: u32,
@@ -63,7 +64,12 @@ impl Wait {
     pub(super) fn begin(state: State, servers: &Servers, open_orders: usize) -> Self {
         let since = |id| {
             let node = servers.node(id);
-            Since { first_log_end: node.log.last(), first_commit: node.commit, ..Since::default() }
+            Since {
+                first_log_end: node.log.last(),
+                first_commit: node.commit,
+                first_applied: node.applied,
+                ..Since::default()
+            }
         };
         Self {
             state,
@@ -110,12 +116,13 @@ impl Wait {
             State::Appends(who) => each(who, &|id| servers.node(id).log.last() > self.since(id).first_log_end),
             State::Commits(who) => each(who, &|id| servers.node(id).commit > self.since(id).first_log_end),
             State::Applies(who) => each(who, &|id| servers.node(id).applied > self.since(cast.leader).first_log_end),
+            State::AppliesMore(who) => each(who, &|id| self.has_applied_more(id, servers)),
             State::CaughtUp(who) => each(who, &|id| self.has_caught_up(id, servers)),
             State::Installs(who) => each(who, &|id| self.since(id).has_installed),
 
             State::Syncs(who, count) => each(who, &|id| is_idle(id) || self.since(id).ended_syncs >= count),
             State::DiskIsIdle(who) => each(who, &is_idle),
-            State::Waits(who) => each(who, &|id| servers.machine(id).waits),
+            State::Waits(who) => each(who, &|id| servers.machine(id).is_stalled),
             State::HasSnapshot(who) => each(who, &|id| servers.machine(id).has_snapshot),
 
             State::ReplyIsHeld(who) => each(who, &|id| self.has_held_packet(id, cast.leader, context)),
@@ -124,7 +131,7 @@ impl Wait {
             State::RequestsEnd => (context.open_orders == 0).into(),
             State::RequestEnds => (context.open_orders < self.first_open_orders.max(1)).into(),
             State::Forwarded if context.open_orders == 0 => Outlook::Never,
-            State::Forwarded => servers.machine(cast.leader).waits.into(),
+            State::Forwarded => servers.machine(cast.leader).is_stalled.into(),
             State::LongTime => context.is_patience_over.into(),
 
             State::SuccessorSavesOwnEntry => {
@@ -135,6 +142,11 @@ impl Wait {
             State::SuccessorReturns => self.has_successor_returned(servers, cast).into(),
             State::Overtaken => find_overtaker(servers, cast).into(),
         }
+    }
+
+    fn has_applied_more(&self, id: NodeId, servers: &Servers) -> bool {
+        let node = servers.node(id);
+        !node.state.is_up() || node.applied > self.since(id).first_applied
     }
 
     fn has_caught_up(&self, id: NodeId, servers: &Servers) -> bool {

@@ -184,8 +184,10 @@ impl MoveQueue {
         if !queued.what.levers().all(has_lever) {
             return self.ignore(queued, "the Raft library lacks a lever for it", script);
         }
-        let awaits_applying =
-            queued.what.instructions().any(|next| matches!(next, Instruction::Await(State::Applies(_))));
+        let awaits_applying = queued
+            .what
+            .instructions()
+            .any(|next| matches!(next, Instruction::Await(State::Applies(_) | State::AppliesMore(_))));
         if awaits_applying && !servers.reports_applying() {
             return self.ignore(queued, "the servers report no fact `apply`", script);
         }
