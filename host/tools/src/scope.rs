@@ -197,6 +197,9 @@ impl Item {
     }
 }
 
+/// The name of the gap that stands for all kinds of faults, if none has happened.
+const ALL_FAULTS: &str = "faults";
+
 /// A thing that was asked for, and never happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Gap {
@@ -351,7 +354,7 @@ impl Scope {
         // If no random fault happened at all, one gap stands for those of the single kinds, except for worse ones.
         if self.total(Topic::Fault) == Some(0)
             && let Some((absence, why)) = &self.no_faults
-            && let Some(overall) = self.weigh_gap(Topic::Fault, "faults", *absence, why)
+            && let Some(overall) = self.weigh_gap(Topic::Fault, ALL_FAULTS, *absence, why)
         {
             let is_worse = |gap: &Gap| gap.prevents_pass && !overall.prevents_pass;
             gaps.retain(|gap| gap.topic != Topic::Fault || is_worse(gap));

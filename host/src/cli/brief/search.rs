@@ -168,7 +168,7 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
             Detail::Statistics,
         );
     }
-    screen.fit(PASS_LINES - TITLE_LINES);
+    screen.fit(PASS_LINES - TITLE_LINES - causes::pace_lines(printer.about.tested));
     screen
 }
 

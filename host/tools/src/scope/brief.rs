@@ -1,6 +1,6 @@
 //! Describes the limits of a result for one screen. Each limit has a form without its reasons and remedies.
 
-use super::{Gap, Scope, Topic};
+use super::{ALL_FAULTS, Gap, Scope, Topic};
 
 /// A limit of a result that does not prevent a pass, or several limits of one kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,11 +17,21 @@ impl Limit {
     }
 }
 
+/// Returns the name of a gap. A kind of fault has its key, because a step of the same name may have happened.
+fn short_name(gap: &Gap) -> String {
+    let is_kind = gap.topic == Topic::Fault && gap.name != ALL_FAULTS;
+    if is_kind { format!("faults.{}", gap.name) } else { gap.name.clone() }
+}
+
 impl Scope {
     /// Returns its exceptions other than excuses, and these of its gaps.
     #[must_use]
     pub fn limits(&self, warnings: &[Gap]) -> Vec<Limit> {
-        let mut limits = Vec::from_iter(self.build_and_known_lines().map(Limit::whole));
+        let mut limits = Vec::from_iter(self.build_lines().map(Limit::whole));
+        for (name, item) in self.items(Topic::Known) {
+            let (outcome, detail) = self.known_failure(name, item);
+            limits.push(Limit { sentences: vec![format!("{outcome}{detail}")], names: Some(outcome) });
+        }
         limits.extend(self.left_out_lines().map(Limit::whole));
 
         if let Some(sentence) = self.unjudged_line() {
@@ -36,7 +46,7 @@ impl Scope {
             .iter()
             .partition(|gap| matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached | Topic::Move));
         if !named.is_empty() {
-            let names = Vec::from_iter(named.iter().map(|gap| gap.name.as_str()));
+            let names = Vec::from_iter(named.iter().copied().map(short_name));
             limits.push(Limit {
                 sentences: named.iter().map(ToString::to_string).collect(),
                 names: Some(format!("never happened: {}", names.join(", "))),

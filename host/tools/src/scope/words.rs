@@ -70,7 +70,11 @@ impl Scope {
     /// that were left out or not judged.
     #[must_use]
     pub fn exceptions(&self) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.build_and_known_lines());
+        let mut lines = Vec::from_iter(self.build_lines());
+        for (name, item) in self.items(Topic::Known) {
+            let (outcome, detail) = self.known_failure(name, item);
+            lines.push(outcome + &detail);
+        }
         lines.extend(self.items(Topic::Excused).map(|(reason, item)| self.excuse_line(reason, item)));
         lines.extend(self.left_out_lines());
         lines.extend(self.unjudged_line());
@@ -96,22 +100,23 @@ impl Scope {
         self.items(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"))
     }
 
-    pub(super) fn build_and_known_lines(&self) -> impl Iterator<Item = String> {
-        let build_choices = self.items(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
-        let known_failures = self.items(Topic::Known).map(|(name, item)| self.known_failure_line(name, item));
-        build_choices.chain(known_failures)
+    pub(super) fn build_lines(&self) -> impl Iterator<Item = String> {
+        self.items(Topic::Build).map(|(choice, _)| format!("built with {choice}"))
     }
 
-    /// Describes a failure that the user's file accepts.
-    fn known_failure_line(&self, name: &str, item: &Item) -> String {
+    /// Describes a failure that the user's file accepts, in two parts: whether it occurred, and the rest of the sentence.
+    pub(super) fn known_failure(&self, name: &str, item: &Item) -> (String, String) {
         let Item { count, seed: first_seed, why, .. } = item;
         match first_seed {
             None => {
-                let remedy = "remove it if it is fixed, or compare it with the messages of failing seeds";
-                format!("known: {name} did not occur; {remedy}")
+                let remedy = "; remove it if it is fixed, or compare it with the messages of failing seeds";
+                (format!("known: {name} did not occur"), remedy.into())
             }
-            Some(_) if self.runs == 1 => format!("known: {name}: {why}"),
-            Some(seed) => format!("known: {name} in {count} of {} seeds, first in seed {seed}: {why}", self.runs),
+            Some(_) if self.runs == 1 => (format!("known: {name}"), format!(": {why}")),
+            Some(seed) => {
+                let outcome = format!("known: {name} in {count} of {} seeds, first in seed {seed}", self.runs);
+                (outcome, format!(": {why}"))
+            }
         }
     }
 
