@@ -155,10 +155,20 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let failed = count(Outcome::NotLinearizable);
     let inconclusive = count(Outcome::Inconclusive);
     if results.len() > 1 {
-        writeln!(text_out, "{passed} linearizable, {failed} not linearizable, {inconclusive} inconclusive")?;
         let millis = started.elapsed().as_millis();
         let memory = Size(results.iter().map(|result| result.memory_bytes).max().unwrap_or(0));
         writeln!(text_out, "{FAINT}speed       {FAINT:#}{millis} ms wall time, at most {memory} of memory")?;
+        writeln!(text_out, "{passed} linearizable, {failed} not linearizable, {inconclusive} inconclusive")?;
+    }
+
+    // The explanation of a failure can fill the screen, so the verdict and the next command follow it.
+    if failed > 0 {
+        if let [path] = &args.histories[..] {
+            writeln!(text_out, "{BAD}FAIL{BAD:#}\t{}", printable(&path.to_string_lossy()))?;
+        }
+        if args.svg.is_none() && args.html.is_none() && !args.quiet {
+            writeln!(text_out, "{FAINT}next        {FAINT:#}the same with --html why.html, for a picture")?;
+        }
     }
 
     if failed > 0 {
