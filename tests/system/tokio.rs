@@ -135,7 +135,7 @@ fn a_renamed_fork_of_raft_rs_that_the_tap_does_not_fit_gets_a_warning() {
     // The second command compiles nothing.
     for _ in 0..2 {
         let (said, code) = tools::command_in(folder.path().join("user"), "cargo test");
-        assert!(code == 0 && said.contains("our_raft 0.0.0 is built without its tap"), "{said}");
+        assert!(code == 0 && said.matches("our_raft 0.0.0 is built without its tap").count() == 1, "{said}");
     }
 }
 

@@ -5,6 +5,10 @@ use crate::systems::LEFT_OUT;
 use raftbox_programs::Failure;
 use std::collections::BTreeSet;
 use std::process::Command;
+use std::sync::{Mutex, PoisonError};
+
+/// The warnings that the user has seen. Cargo repeats those of a crate in each command that needs it.
+static PRINTED_WARNINGS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Runs a command, and returns its standard output. Its error messages become the failure.
 pub(super) fn run(command: &mut Command) -> Result<String, Failure> {
@@ -23,10 +27,11 @@ pub(super) fn run_and_explain(command: &mut Command, explain: &dyn Fn(Failure) -
     if output.status.success() {
         // raftbox's wrapper of rustc warns about code that it leaves out. Each such warning is passed on once, so that
         // missing tests do not look as if they had passed.
-        let warnings: BTreeSet<&str> =
-            stderr.lines().filter(|line| line.contains(LEFT_OUT) || line.contains(UNTAPPED)).collect();
-        for warning in warnings {
-            eprintln!("{warning}");
+        let mut printed = PRINTED_WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
+        for warning in stderr.lines().filter(|line| line.contains(LEFT_OUT) || line.contains(UNTAPPED)) {
+            if printed.insert(warning.to_owned()) {
+                eprintln!("{warning}");
+            }
         }
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
