@@ -20,6 +20,7 @@ use super::traffic::{Invocation, Traffic};
 use raftbox_event::datagram::Purpose;
 use raftbox_event::datagram::content::Content;
 use raftbox_event::{EventNumber, NodeId, is_server};
+use raftbox_observe::EventRef;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -27,6 +28,8 @@ use std::ops::Range;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Hop<'a> {
     pub(super) request: &'a Message,
+    /// The earliest event in which the server can have got the request.
+    pub(super) requested: EventRef,
     pub(super) reply: &'a Message,
 }
 
@@ -91,13 +94,17 @@ fn hop_ending_with<'a>(traffic: &'a Traffic, last_packet: &'a Message, since: Ev
     let server = last_packet.from;
     let connection = last_packet.connection();
     let events = since..last_packet.arrived?.number().next();
-    let mut data = traffic.arrived_in(&events).filter(|message| message.has_data && message.connection() == connection);
+    let data = traffic.arrived_in(&events).filter(|message| message.has_data && message.connection() == connection);
 
     // The last packet need not have data: it can just close the connection.
     let reply_end = data.clone().rfind(|message| message.from == server)?;
     let replied = reply_end.sent.number();
-    let request = data
-        .rfind(|message| message.from != server && message.arrived.is_some_and(|arrived| arrived.number() < replied))?;
+    let mut from_client = data
+        .filter(|message| message.from != server && message.arrived.is_some_and(|arrived| arrived.number() < replied));
+    let request = from_client.clone().next_back()?;
+
+    // Unreadable data need not be the request: gRPC answers pings, for example. Then each earlier packet can be it.
+    let earliest = if request.content.is_some() { request } else { from_client.next()? };
 
     // Only the first part of a long reply of HTTP has its status.
     let reply_start = traffic
@@ -105,7 +112,7 @@ fn hop_ending_with<'a>(traffic: &'a Traffic, last_packet: &'a Message, since: Ev
         .iter()
         .filter(|message| message.from == server && message.connection() == connection)
         .find(|message| message.content.as_ref().is_some_and(Content::begins_reply));
-    Some(Hop { request, reply: reply_start.unwrap_or(reply_end) })
+    Some(Hop { request, requested: earliest.arrived?, reply: reply_start.unwrap_or(reply_end) })
 }
 
 /// Returns the messages that a client sends in the first turn of an operation, their replies, and its answers to those.
@@ -138,7 +145,34 @@ fn can_forward(request: Option<&Content>, original: Option<&Content>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox_event::datagram::content;
+    use raftbox_event::datagram::{content, wire};
+    use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName};
+    use raftbox_observe::Observed;
+
+    /// A client sends two packets to S1, which arrive in the events 2 and 4, and then gets a reply.
+    fn arrival_of_request(first: &[u8], second: &[u8]) -> u64 {
+        let client = Endpoint::Client(1);
+        let server = Endpoint::Node(1);
+        let packets = [(client, server, first), (client, server, second), (server, client, &[0, 0, 2][..])];
+
+        let mut traffic = Traffic::default();
+        for (n, (from, to, data)) in (0..).zip(packets) {
+            let message = MessageName { from, to, n };
+            let bytes = &[&[wire::UDP, 0, 0, 1, 0, 1], data, &[0; 4]].concat();
+            let sent = Event::Effect(Effect::Sent { message, operation: 0, bytes });
+            let arrived = Event::Cause(Cause::Deliver { message, copy: 0, keep: false, alterations: Vec::new() });
+            for (index, event) in [(2 * n + 1, &sent), (2 * n + 2, &arrived)] {
+                traffic.observe(&Observed { index, at: index, event, note: None });
+            }
+        }
+        hop_ending_with(&traffic, &traffic.messages[2], EventNumber::FIRST).unwrap().requested.event
+    }
+
+    #[test]
+    fn only_a_readable_packet_is_certainly_the_request() {
+        assert_eq!(arrival_of_request(&[0, 0, 32, 1], &[0, 0, 8, 6]), 2);
+        assert_eq!(arrival_of_request(b"GET /a HTTP/1.1\r\n", b"PUT /a HTTP/1.1\r\n"), 4);
+    }
 
     #[test]
     fn a_binary_request_can_be_a_forwarded_read() {

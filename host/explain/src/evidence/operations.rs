@@ -22,7 +22,6 @@ use crate::phrases::{describe_call, node_names, ordinal};
 use crate::timeline::{Topic, seconds};
 use raftbox_check::Contradiction;
 use raftbox_event::{Endpoint, EventNumber, NodeId, Signal, is_server, names};
-use raftbox_observe::EventRef;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -89,11 +88,10 @@ impl Evidence {
     /// If its client has asked several servers, or its messages are unknown, these are all events of the operation.
     pub(crate) fn events_at_server(&self, op: &TimedOperation) -> Range<EventNumber> {
         let exchange = self.exchange(op);
-        if let Some(Hop { request, reply }) = exchange.deciding_hop()
-            && let Some(arrived) = request.arrived
+        if let Some(Hop { requested, reply, .. }) = exchange.deciding_hop()
             && exchange.is_only_with(exchange.hops[0].request.to)
         {
-            return arrived.number()..reply.sent.number();
+            return requested.number()..reply.sent.number();
         }
         op.began.number()..op.last_event().number()
     }
@@ -147,9 +145,9 @@ impl Evidence {
 
     /// Returns the events whose call stacks explain an answer: the reply, and for a write also its write and its sync.
     fn actions_behind_answer(&self, op: &TimedOperation, exchange: &Exchange<'_>) -> Vec<(ActionKind, EventNumber)> {
-        let Some(Hop { request, reply }) = exchange.deciding_hop() else { return Vec::new() };
+        let Some(Hop { requested, reply, .. }) = exchange.deciding_hop() else { return Vec::new() };
         let replied = reply.sent.number();
-        let events = request.arrived.map_or(EventNumber::FIRST, EventRef::number)..replied;
+        let events = requested.number()..replied;
         let mut actions = Vec::new();
 
         // The first synced write most probably holds the data. Without one, the first write does.
@@ -180,7 +178,7 @@ impl Evidence {
 
     /// Says that a client has asked only the server that answered, although the last writes went to several servers.
     fn single_server_clause(&self, op: &TimedOperation, exchange: &Exchange<'_>) -> Option<String> {
-        let [Hop { request, reply }] = exchange.hops[..] else { return None };
+        let [Hop { request, reply, .. }] = exchange.hops[..] else { return None };
         let has_the_request = exchange.client_messages.iter().any(|message| message.sent == request.sent);
         if !has_the_request || !exchange.is_only_with(reply.from) {
             return None;
@@ -204,10 +202,9 @@ impl Evidence {
 
     /// Says that the server replied without any data from another server since the request.
     fn peers_clause(&self, exchange: &Exchange<'_>) -> Option<String> {
-        let Hop { request, reply } = exchange.deciding_hop()?;
+        let Hop { request, requested, reply } = exchange.deciding_hop()?;
         let server = reply.from;
-        let arrived = request.arrived?;
-        let events = arrived.number().next()..reply.sent.number();
+        let events = requested.number().next()..reply.sent.number();
 
         // A proxy that has forwarded the request does not count as a peer.
         let is_peer = |node: NodeId| is_server(node) && node != request.from;
@@ -224,13 +221,13 @@ impl Evidence {
         if asked_peers.is_empty() {
             return Some(format!("S{server} consulted no other server"));
         }
-        let duration = seconds(reply.sent.at - arrived.at);
+        let duration = seconds(reply.sent.at - requested.at);
         Some(format!("S{server} had sent to {}, and got no data back in {duration}", node_names(&asked_peers)))
     }
 
     /// Says how far a write had come on the server's disk when the server acknowledged it.
     fn disk_clause(&self, op: &TimedOperation, exchange: &Exchange<'_>) -> Option<String> {
-        let Hop { request, reply } = exchange.deciding_hop()?;
+        let Hop { requested, reply, .. } = exchange.deciding_hop()?;
         let server = reply.from;
 
         // A server that never writes keeps its state in memory.
@@ -239,7 +236,7 @@ impl Evidence {
             return None;
         }
 
-        let events = request.arrived?.number().next()..reply.sent.number();
+        let events = requested.number().next()..reply.sent.number();
         let writes: Vec<_> = self.disk_writes.by_node(server, &events).collect();
         if writes.is_empty() {
             return Some("it had written nothing since the request".into());
@@ -296,7 +293,7 @@ impl Evidence {
 
     /// Returns a line if the server sent its answer as a direct reaction to another server's message.
     pub(crate) fn peer_trigger_line(&self, op: &TimedOperation) -> Option<Line> {
-        let Hop { request, reply } = self.exchange(op).deciding_hop()?;
+        let Hop { request, reply, .. } = self.exchange(op).deciding_hop()?;
         let input = self.traffic.turn_containing(reply.sent.number()).message?;
         let is_data_from_peer = input.has_data && is_server(input.from) && input.from != request.from;
         if !is_data_from_peer {
@@ -354,7 +351,7 @@ impl Evidence {
 
     /// Returns the request and the reply of an operation as they are on the wire, if they are readable.
     pub(crate) fn wire_line(&self, op: &TimedOperation) -> Option<Line> {
-        let Hop { request, reply } = self.exchange(op).deciding_hop()?;
+        let Hop { request, reply, .. } = self.exchange(op).deciding_hop()?;
         let text =
             format!("S{} gets {}, and replies {}", reply.from, request.content.as_ref()?, reply.content.as_ref()?);
         Some(Line::new(reply.sent, '●', &text))
