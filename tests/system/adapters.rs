@@ -98,6 +98,7 @@ fn a_missing_or_wrong_go_function_stops_the_build() {
     for (functions, parts) in [
         ("", &["lacks the public function `Write`", "func Write(ctx context.Context, client C,"][..]),
         ("func main() {}\n", &["an adapter has no function `main`"]),
+        ("func Write() { missing() }\n", &["a/a.go:6:16: undefined: missing"]),
         (wrong_write, &["cannot use Write", "func Write(ctx context.Context, client C,", "never calls `Cas`"]),
     ] {
         let folder = folder_with(&[

@@ -143,6 +143,7 @@ impl Programs {
                 "a client that goes on after the faults".into()
             }
             LIVENESS if self.leaders.has_roles => "a client".into(),
+            MEMBER_CATCHES_UP if self.clients.has_built_in => "`log.applied`".into(),
             _ => keys.to_owned(),
         }
     }

@@ -270,16 +270,19 @@ impl OverlayBuilder<'_> {
             }
         }
 
+        // A `//line` comment gives a copy the path of its original, for errors and stack traces. Its text reaches the
+        // program through a hash, so with `-trimpath` it must not name a folder of this machine.
+        let folder_in_traces =
+            if self.trims_paths { Path::new("/").join(&package.path) } else { package.folder.clone() };
+
         if self.flags.is_adapter && package.folder == self.root_package.folder {
             for name in &package.files {
-                changes.insert(name.clone(), adapter::in_package_main(&package.read(name)));
+                let text = adapter::in_package_main(package.read(name).trim_start_matches('\u{feff}'));
+                changes.insert(name.clone(), format!("//line {}:1:1\n{text}", folder_in_traces.join(name).display()));
             }
         }
 
-        // A file such as `a_linux.go` gets another name, and a `//line` comment with its old path for stack traces.
-        // Its text reaches the program through a hash, so with `-trimpath` it must not name a folder of this machine.
-        let folder_in_traces =
-            if self.trims_paths { Path::new("/").join(&package.path) } else { package.folder.clone() };
+        // A file such as `a_linux.go` gets another name.
         let changes_for_wasi = changes.clone();
         chosen.enable_chosen_files(&mut changes, &folder_in_traces);
         if changes != changes_for_wasi {
