@@ -285,12 +285,12 @@ impl FactSource<'_> {
         self.judge.model.keep_promises(node, promised, promised_index, term_of_unsent_vote);
     }
 
-    /// Returns the last entry of the node's snapshot, if the recovered log goes on after it with replaced entries.
+    /// Returns the last entry of the node's snapshot, if the recovered log has replaced entries from there on.
     fn contradicted_snapshot(&self, log: EntryId, snapshot_index: u64) -> Option<EntryId> {
         let model = &self.judge.model;
         let committed = model.committed_at(snapshot_index)?;
         let had_replaced = model.node(self.node).entry_at(snapshot_index) == Some(committed);
-        let conflicts = model.tree.index(log) > snapshot_index && !model.tree.starts_with(log, committed);
+        let conflicts = model.tree.index(log) >= snapshot_index && !model.tree.starts_with(log, committed);
         (had_replaced && conflicts).then_some(committed)
     }
 
@@ -475,9 +475,9 @@ impl FactSource<'_> {
     fn on_install(&mut self, life: Life<'_>, index: u64, term: u64, is_saved: bool) {
         let written_in = if is_saved { FROM_DISK } else { self.now.number() };
         if !self.has_entry(index, term) {
-            // hashicorp/raft leaves the later entries in most stores. If it removes them, its tap reports `truncate`.
-            let has_later_entries = self.judge.model.node(self.node).last_index() > index;
-            if has_later_entries && life.start.library == Some(Library::HashicorpRaft) {
+            // hashicorp/raft leaves conflicting entries in most stores. If it removes them, its tap reports `truncate`.
+            let has_conflict = self.judge.model.node(self.node).last_index() >= index;
+            if has_conflict && life.start.library == Some(Library::HashicorpRaft) {
                 self.state_mut().keeps_stale_entries = true;
             }
 

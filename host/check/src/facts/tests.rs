@@ -261,6 +261,9 @@ fn entries_behind_a_snapshot_return_only_if_the_library_had_removed_them() {
     };
 
     assert_eq!(first(&script("hashicorp", "")), "");
+    let ends_at_snapshot = script("hashicorp", "").replace("3 append index=2 term=1;", "");
+    assert_eq!(first(&ends_at_snapshot.replace("index=2 log-term=1", "index=1 log-term=1")), "");
+
     assert!(first(&script("hashicorp", "3 truncate from=2;")).contains("it had removed those entries"));
     assert!(first(&script("a", "")).contains("it had removed those entries"));
 }
