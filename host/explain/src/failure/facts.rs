@@ -53,8 +53,10 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
     }
     add_lost_file(chain, breach, node);
 
-    // A late sync has the line of its clue. A missing sync has no event, so its write stands for it.
-    let has_late_sync = breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..)));
+    // A late sync has the line of its clue. A missing sync has no event, so its write stands for it. A sync that begins
+    // only after the reply can be for other data.
+    let has_late_sync =
+        breach.clues.iter().any(|clue| matches!(*clue, Clue::LateSync(_, began) if began < violating_event));
     if lacks_sync && !has_late_sync {
         add_unsynced_write(chain, node, &(earliest_clue..violating_event));
     }
