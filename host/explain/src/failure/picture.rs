@@ -45,9 +45,11 @@ impl FailureAccount {
             Flow::Down => ([margin, top + 40], top + layout.length() + 58),
         };
         let (height, title) = (bottom + foot.height + 12, in_xml(&self.headline));
+        // A browser shrinks the file to its window. The page draws the picture again for each width.
+        let fit = if is_in_page { "" } else { " style='max-width:100%;height:auto'" };
         let svg = format!(
             "{PICTURE_MARK} width='{width}' height='{height}' viewBox='0 0 {width} {height}' role='group' aria-label=\"{title}\" \
-             font-family='Arial, Helvetica, sans-serif' stroke-width='1.3' text-rendering='geometricPrecision'>\n\
+             font-family='Arial, Helvetica, sans-serif' stroke-width='1.3' text-rendering='geometricPrecision'{fit}>\n\
              <marker id='tip' orient='auto' overflow='visible'>"
         );
         let pen = &mut Pen { svg, is_in_page };
