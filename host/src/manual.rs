@@ -47,6 +47,7 @@ pages! {
         "compare-the-replicas"
         "disks"
         "examples"
+        "form-the-cluster"
         "log-rules"
         "moves"
         "placeholders"
@@ -93,6 +94,7 @@ pages! {
         "the-page"
     ]
     findings "reports/findings.md" [
+        "a-follower-gets-snapshots-without-end"
         "hashicorpraft"
         "raft-libraries"
         "storage-engines"
