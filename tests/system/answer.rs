@@ -1,9 +1,10 @@
 //! The commands without arguments: `test` finds the project in its folder, and the next commands take its failure.
 
-use crate::tools::{brief_raftbox, folder_with, needs_go, output, write_files};
+use crate::tools::{RAFTBOX, brief_raftbox, folder_with, needs_go, output, with_caches, write_files};
 use raftbox_test_support::folder::Folder;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 /// Runs a command in a folder, checks its exit code, and returns its output.
 fn run_in(folder: impl AsRef<Path>, line: &str, expected_code: i32) -> String {
@@ -41,6 +42,14 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
     assert_has(&run_in(guest, "replay", 1), &["✗ commit-rule by event"]);
     assert_has(&run_in(guest, "shrink", 1), &["commit-rule", "# It violates"]);
     assert_has(&run_in(guest, "show", 0), &["<svg", "Wrong step"]);
+
+    // Outside the checkout, the command has no page. It then opens the bare picture, which must fit any window.
+    // A copy by this process could be busy, while another test's child holds its descriptor.
+    let mut shell = with_caches(Command::new("sh"));
+    shell.args(["-c", "cp \"$0\" ../raftbox && ../raftbox show", RAFTBOX]);
+    let (picture, _) = output(shell.current_dir(guest).env("BROWSER", "cat"));
+    assert_has(&picture, &["max-width:100%", "Wrong step"]);
+
     assert_has(&run_in(&root, "show", 2), &["no failure in this folder"]);
 
     write_files(guest, &[("src/raft.rs", &source)]);

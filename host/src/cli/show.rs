@@ -112,7 +112,7 @@ fn draw_cluster(
         let paths = OutputPaths::of_page(file);
         return OutputFiles::prepare(&paths, environment)?.save(&built, Some(&header), &accounts, &mut io::sink());
     }
-    files::write_new("show", file, accounts[0].account.picture(PICTURE_WIDTH, false).as_bytes()).map(drop)
+    files::write_new("show", file, accounts[0].account.shrinking_picture(PICTURE_WIDTH).as_bytes()).map(drop)
 }
 
 /// Returns the run to draw, with its account. A search prints a walk in its shrunk form, so the picture has that too.

@@ -34,6 +34,18 @@ impl FailureAccount {
     #[doc(hidden)]
     #[must_use]
     pub fn picture(&self, width: u16, is_in_page: bool) -> String {
+        self.draw(width, is_in_page, "")
+    }
+
+    /// Returns a light picture that a browser shrinks to its window. The page's security policy forbids that style.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shrinking_picture(&self, width: u16) -> String {
+        self.draw(width, false, " style='max-width:100%;height:auto'")
+    }
+
+    /// Draws the picture. Its outer element gets the `attributes`.
+    fn draw(&self, width: u16, is_in_page: bool, attributes: &str) -> String {
         let width = i32::from(width.max(280));
         let margin = if width < WIDE { 12 } else { 24 };
         let room = width - 2 * margin;
@@ -45,11 +57,9 @@ impl FailureAccount {
             Flow::Down => ([margin, top + 40], top + layout.length() + 58),
         };
         let (height, title) = (bottom + foot.height + 12, in_xml(&self.headline));
-        // A browser shrinks the file to its window. The page draws the picture again for each width.
-        let fit = if is_in_page { "" } else { " style='max-width:100%;height:auto'" };
         let svg = format!(
             "{PICTURE_MARK} width='{width}' height='{height}' viewBox='0 0 {width} {height}' role='group' aria-label=\"{title}\" \
-             font-family='Arial, Helvetica, sans-serif' stroke-width='1.3' text-rendering='geometricPrecision'{fit}>\n\
+             font-family='Arial, Helvetica, sans-serif' stroke-width='1.3' text-rendering='geometricPrecision'{attributes}>\n\
              <marker id='tip' orient='auto' overflow='visible'>"
         );
         let pen = &mut Pen { svg, is_in_page };
