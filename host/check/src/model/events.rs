@@ -13,6 +13,7 @@ use crate::{Missing, Sighting};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, OWN_KINDS};
+use raftbox_abi::{figure2, source};
 use raftbox_event::{Cause, Decision, Effect, Event, EventNumber, NodeId};
 use raftbox_observe::{EventRef, Observed};
 
@@ -86,6 +87,8 @@ impl Model {
             Some(_) if !self.node(id).is_up => (Transition::Other, Some(NoteError::WhileDown)),
             Some(note) => self.on_state_note(observed.number(), id, &note.body),
             None if kind >= OWN_KINDS => return None,
+            None if matches!(kind, source::LOCATION | source::ERROR) => return None,
+            None if matches!(kind, figure2::COMPLETE | figure2::REPLICATION) => return None,
             None => match RpcNote::decode(kind, bytes) {
                 Some(note) if note.group != self.group => return None,
                 Some(note) => (self.on_rpc_note(id, note), None),
