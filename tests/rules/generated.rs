@@ -28,6 +28,7 @@ pub(crate) fn part(name: &str) -> String {
         ("properties", "of guests") => crate::properties::of_guests(false),
         ("properties", "of single steps") => crate::properties::of_guests(true),
         ("properties", "of servers") => crate::properties::of_servers(),
+        ("duties", "") => crate::properties::duties(),
         ("notes", "") => crate::properties::notes(),
         ("assumptions", "") => crate::properties::assumptions(),
         ("facts", _) => crate::tables::facts(),

@@ -7,6 +7,7 @@ use crate::docs::read;
 use crate::generated::table;
 use crate::tidy::sources;
 use raftbox_check::assumptions::{ASSUMPTIONS, NUMBERS};
+use raftbox_check::duties::Duty;
 use raftbox_check::needs::NEEDS;
 use raftbox_check::{CLAIMS, Checkers, is_step_rule};
 
@@ -82,6 +83,13 @@ pub(crate) fn notes() -> String {
     let without = judged.filter(|name| NEEDS.iter().all(|need| !need.properties.contains(name)));
     let rows = NEEDS.map(|need| [names([need.note]), names(need.properties.iter().copied())]);
     table(["notes, in this order", "properties"], [["none".into(), names(without)]].into_iter().chain(rows))
+}
+
+pub(crate) fn duties() -> String {
+    for duty in Duty::ALL {
+        assert!(!read(&format!("host/scenarios/lessons/{}.toml", duty.lesson())).is_empty());
+    }
+    table(["duty", "rule"], Duty::ALL.iter().map(|duty| [names([duty.name()]), format!("{}.", duty.rule())]))
 }
 
 pub(crate) fn assumptions() -> String {

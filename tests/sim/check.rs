@@ -28,6 +28,8 @@
 //! | `S1 asks S2 term=2 last=3@1`, `S2 votes S1 term=2`, `S2 acks S1 3 term=2` | a request, a vote or an acknowledgement leaves a node |
 //! | `S1 hears-vote S2 term=2`, `S1 hears-ack S2 3 term=2` | it arrives |
 //! | `S2 sends S1 0`, `S1 gets S2 0` | the message with that number leaves, and arrives |
+//! | `S1 script`, `S2 hears-ask S1 term=2`, `S2 denies S1 term=2` | a node promises complete notes; a request arrives, and is denied |
+//! | `warnings`, `duty` | the warnings; the duty that would explain a standstill now |
 //! | `S1 wakes` | a new turn begins |
 //! | `S1 recovered snapshot=9@2 last=9@2`, `S1 install last=9@2` | a log without a hash |
 //! | `C1 append a1 "x;" n=0`, `C1 increment c1 5 n=0`, `C1 get a1 n=0`, `C1 put a1 x n=0` | operation 0 is asked |
@@ -41,15 +43,16 @@ use raftbox::event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, E
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{Body, EntryKind, ReadMode, Role};
-use raftbox_abi::{Note, chain, hash};
-use raftbox_check::{Breach, Ruling};
+use raftbox_abi::{Note, chain, figure2, hash};
+use raftbox_check::duties::Duties;
+use raftbox_check::{Breach, BreachKind, Ruling, Timing};
 use raftbox_scenario::judgement::CauseKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 #[test]
 fn scripts() {
-    crate::script::run_all("check", 36, || Trace::new(3, 2));
+    crate::script::run_all("check", 38, || Trace::new(3, 2));
 }
 
 #[test]
@@ -76,6 +79,7 @@ struct Trace {
     checkers: Checkers,
     /// The same, but each of them sees every event. Their verdicts must not differ.
     all_checkers: Checkers,
+    duties: Duties,
     events: u64,
     /// How long it was waited beside, in microseconds.
     waited: u64,
@@ -116,6 +120,13 @@ impl Runner for Trace {
             }
             "group" => self.group = number(&mut args)?,
             "wait" => self.waited += span(&mut args)?,
+            "warnings" => {
+                self.checkers.warnings().iter().try_for_each(|(_, text)| writeln!(self.output, "warning: {text}"))?
+            }
+            "duty" => match self.duties.explain(&Breach::default().kind(BreachKind::Standstill)) {
+                Some(missed) => writeln!(self.output, "{}: {missed}", missed.duty.name())?,
+                None => writeln!(self.output, "no duty")?,
+            },
             "verdicts" => self.tell_verdicts(None)?,
             "verdict" => self.tell_verdicts(Some(args.next_pos().ok_or("verdict of what?")?))?,
             _ => match name.strip_prefix('C') {
@@ -140,6 +151,7 @@ impl Trace {
             group: 0,
             checkers: Checkers::new(nodes, clients),
             all_checkers: Checkers::new(nodes, clients).asking_all(),
+            duties: Duties::new(nodes, Timing::default()),
             events: 0,
             waited: 0,
             operations: Vec::new(),
@@ -182,6 +194,7 @@ impl Trace {
         let observed = Observed { index, at, event, note: note.as_ref() };
         self.checkers.observe(&observed);
         self.all_checkers.observe(&observed);
+        self.duties.observe(&observed);
         assert_eq!(
             self.checkers.verdicts(),
             self.all_checkers.verdicts(),
@@ -267,7 +280,8 @@ impl Trace {
                 self.event(&Event::Effect(Effect::Note { node, kind, body: b"?" }));
             }
             "wakes" => self.event(&Event::Cause(Cause::Wake { node, boot: 1, alarm: 0 })),
-            "asks" | "votes" | "acks" | "hears-vote" | "hears-ack" | "sends" | "gets" => {
+            "script" => self.event(&Event::Effect(Effect::Note { node, kind: figure2::COMPLETE, body: b"" })),
+            "hears-ask" | "denies" | "asks" | "votes" | "acks" | "hears-vote" | "hears-ack" | "sends" | "gets" => {
                 self.exchange(node, verb, args)?;
             }
             "elected" => {
@@ -310,7 +324,8 @@ impl Trace {
                 });
                 return Ok(());
             }
-            "asks" => {
+            "denies" => Rpc::Vote { term, is_granted: false, is_pre_vote: false },
+            "asks" | "hears-ask" => {
                 Rpc::RequestVote { term, last: position(args.take_key("last").unwrap_or("0@0"))?, is_pre_vote: false }
             }
             "votes" | "hears-vote" => Rpc::Vote { term, is_granted: true, is_pre_vote: false },

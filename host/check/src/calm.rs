@@ -43,6 +43,8 @@ struct NodeHealth {
     /// Whether its disk confirms syncs without making the data durable.
     has_lying_disk: bool,
     sampled_sync: Option<Sample>,
+    /// The number of its last sync, until that ends.
+    pending_sync: Option<u64>,
 }
 
 impl NodeHealth {
@@ -57,6 +59,9 @@ struct LinkHealth {
     sampled_message: Option<Sample>,
     /// The time that the last sampled message took; 0 if there was none.
     last_delay: Micros,
+    /// The number of the last message, while that is under way.
+    pending_message: Option<u64>,
+    last_send: Micros,
 }
 
 /// A message or a sync that is under way, and whose time is measured.
@@ -113,6 +118,31 @@ impl Calm {
     #[inline]
     pub(super) fn is_up(&self, node: NodeId) -> bool {
         self.health(node).is_some_and(|health| health.is_up)
+    }
+
+    /// Whether a node is up, and has no lasting fault at the current time `at`.
+    pub(super) fn is_healthy(&self, node: NodeId, at: Micros) -> bool {
+        self.health(node).is_some_and(|health| health.is_up && !health.has_fault(at))
+    }
+
+    pub(super) fn is_syncing(&self, node: NodeId) -> bool {
+        self.health(node).is_some_and(|health| health.pending_sync.is_some())
+    }
+
+    /// Whether the link between two nodes is cut in either direction.
+    pub(super) fn is_cut(&self, first: NodeId, second: NodeId) -> bool {
+        let is_cut = |from, to| self.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
+        is_cut(first, second) || is_cut(second, first)
+    }
+
+    /// The time of the last message from one node to another; 0 without one.
+    pub(super) fn last_send(&self, from: NodeId, to: NodeId) -> Micros {
+        self.link(from, to).map_or(0, |link| link.last_send)
+    }
+
+    /// Whether that message has left the network. In a calm period, it has then arrived.
+    pub(super) fn has_last_message_arrived(&self, from: NodeId, to: NodeId) -> bool {
+        self.link(from, to).is_some_and(|link| link.pending_message.is_none())
     }
 
     /// Processes any event. For the frequent ones, `Checkers` calls the handlers below directly.
@@ -177,6 +207,7 @@ impl Calm {
     pub(super) fn on_sync_request(&mut self, at: Micros, node: NodeId, sync: u64) {
         if let Some(health) = self.health_mut(node) {
             health.sampled_sync.get_or_insert(Sample { number: sync, started_at: at });
+            health.pending_sync = Some(sync);
         }
     }
 
@@ -184,6 +215,7 @@ impl Calm {
     pub(super) fn on_sync_end(&mut self, at: Micros, node: NodeId, sync: u64, status: i32) {
         let Some(health) = self.health_mut(node) else { return };
         let sample = health.sampled_sync.take_if(|sample| sample.number == sync);
+        health.pending_sync.take_if(|pending| *pending == sync);
         let has_failed = status != 0;
         if sample.is_some_and(|sample| sample.is_late(at)) || has_failed {
             self.last_disturbance = at;
@@ -194,12 +226,15 @@ impl Calm {
     pub(super) fn on_send(&mut self, at: Micros, message: MessageName) {
         if let Some(link) = self.link_mut(message) {
             link.sampled_message.get_or_insert(Sample { number: message.n, started_at: at });
+            link.pending_message = Some(message.n);
+            link.last_send = at;
         }
     }
 
     #[inline]
     pub(super) fn on_message_end(&mut self, at: Micros, message: MessageName, delivery: Delivery) {
         let Some(link) = self.link_mut(message) else { return };
+        link.pending_message.take_if(|pending| *pending == message.n);
         let mut is_late = false;
         if let Some(sample) = link.sampled_message.take_if(|sample| sample.number == message.n) {
             link.last_delay = at - sample.started_at;
@@ -227,6 +262,7 @@ impl Calm {
             health.is_up = is_up;
             health.is_paused = false;
             health.sampled_sync = None;
+            health.pending_sync = None;
         });
     }
 
@@ -244,8 +280,18 @@ impl Calm {
     #[inline]
     fn link_mut(&mut self, message: MessageName) -> Option<&mut LinkHealth> {
         let MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), .. } = message else { return None };
+        let index = self.link_index(from, to)?;
+        self.links.get_mut(index)
+    }
+
+    fn link(&self, from: NodeId, to: NodeId) -> Option<&LinkHealth> {
+        self.links.get(self.link_index(from, to)?)
+    }
+
+    #[inline]
+    fn link_index(&self, from: NodeId, to: NodeId) -> Option<usize> {
         let row = (from as usize).checked_sub(1)?;
         let column = (to as usize).checked_sub(1)?;
-        self.links.get_mut(row * self.nodes.len() + column)
+        Some(row * self.nodes.len() + column)
     }
 }

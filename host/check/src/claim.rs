@@ -5,6 +5,7 @@
 
 use crate::{
     Rules, acknowledged_writes, election_ends, linearizability, liveness, member_catches_up, own_properties, programs,
+    stable_leader,
 };
 use raftbox_observe::client_line;
 
@@ -16,6 +17,7 @@ const EVENT_CHECKER_CLAIMS: &[(&str, &str)] = &[
     (liveness::NAME, liveness::CLAIM),
     (member_catches_up::NAME, member_catches_up::CLAIM),
     (own_properties::NAME, own_properties::CLAIM),
+    (stable_leader::NAME, stable_leader::CLAIM),
 ];
 
 /// The rules that only the lab of a course has. They are here because the page shows them, but does not link
@@ -59,8 +61,10 @@ mod tests {
         let verdicts = Checkers::new(3, 1).verdicts();
         let missing: Vec<_> = verdicts.iter().filter(|(name, _)| claim(name) == *name).collect();
         assert!(missing.is_empty(), "{missing:?}");
-        // A node's own properties are judged once it has asserted something.
-        let is_known = |name: &str| name == OWN_PROPERTIES || verdicts.iter().any(|(known, _)| *known == name);
+        // A node's own properties are judged once it has asserted something, and `stable-leader` only for scripts.
+        let is_known = |name: &str| {
+            [OWN_PROPERTIES, stable_leader::NAME].contains(&name) || verdicts.iter().any(|(known, _)| *known == name)
+        };
         assert!(EVENT_CHECKER_CLAIMS.iter().all(|(name, _)| is_known(name)));
     }
 }

@@ -11,10 +11,20 @@
 use super::Status;
 use super::finding::Finding;
 use super::model::{Model, NodeStep, RemovedEntries, Transition};
-use crate::Clue;
+use crate::{Clue, Sight};
+use raftbox_event::NodeId;
 
 pub(super) const NAME: &str = "commit-monotonic";
 pub(super) const CLAIM: &str = "A running node never takes back a commit";
+
+/// Whether each leader that a node can follow has the committed entry at an index. Otherwise the node may only obey a
+/// leader that should not have won, and its removal of that entry is the harm of an earlier step.
+fn leaders_have_commit(model: &Model, node: NodeId, index: u64) -> bool {
+    let Some(entry) = model.committed_at(index) else { return false };
+    let are_logs_known = model.unknown_log.is_none() && model.sight.covers(Sight::EXACT_LOGS);
+    let mut leaders = model.leaderships_since(model.node(node).term).peekable();
+    are_logs_known && leaders.peek().is_some() && leaders.all(|leader| model.tree.starts_with(leader.latest_log, entry))
+}
 
 /// Compares commit indexes with earlier ones.
 #[derive(Clone, Debug, Default)]
@@ -23,12 +33,12 @@ pub(super) struct CommitMonotonic {
 }
 
 impl CommitMonotonic {
-    pub(super) fn observe(&mut self, step: &NodeStep, _model: &Model) {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
             Transition::Committed { index, before, .. } => self.check_commit(step, before, index),
             Transition::Truncated(removed)
             | Transition::Appended { replaced: Some(removed), .. }
-            | Transition::Installed { removed: Some(removed), .. } => self.check_removal(step, removed),
+            | Transition::Installed { removed: Some(removed), .. } => self.check_removal(step, removed, model),
             _ => {}
         }
     }
@@ -46,7 +56,7 @@ impl CommitMonotonic {
     }
 
     /// Checks that a node removes only entries after its commit index.
-    fn check_removal(&mut self, step: &NodeStep, RemovedEntries { from, commit, .. }: RemovedEntries) {
+    fn check_removal(&mut self, step: &NodeStep, RemovedEntries { from, commit, .. }: RemovedEntries, model: &Model) {
         if from > commit {
             return;
         }
@@ -55,6 +65,7 @@ impl CommitMonotonic {
             let id = step.node;
             let sentence = format!("S{id} removed the entries from index {from} on, but its commit index was {commit}");
             step.breach(NAME, sentence)
+                .wrong_step(matches!(step.transition, Transition::Truncated(_)) && leaders_have_commit(model, id, from))
                 .entry(from)
                 .clues(&[Clue::Entry(id, from), Clue::Commit(id, from)])
                 .section("figure 2")

@@ -1,6 +1,6 @@
 //! After the faults, the healed nodes elect a leader, leave any joint configuration, and answer the auditor's read of
 //! each key (paper, 5.6). With `core` in `[faults]` and unchanged members, they must also catch up. They have the time
-//! `settle` for this, and more while they make progress.
+//! `settle` for this, and more while they make progress. The followers of a script must also commit and apply entries.
 //!
 //! A run has a *fault window*. At its end, the scheduler *heals* at least a majority of the nodes, the *core*. Then one
 //! client, the *auditor*, reads each key. The scheduler ends the run when all is done or the time is over, and this
@@ -8,7 +8,8 @@
 //!
 //! 1. The auditor has a value for each key.
 //! 2. The leader has no joint configuration. Clients cannot ask a cluster to leave one, so it must do that by itself.
-//! 3. If the scenario demands it, each healed node knows of all commits up to the last read.
+//! 3. If the scenario demands it, each healed node knows of all commits up to the last read. A script
+//!    always fails if no follower ever commits, or if a node does not apply its commits up to that read.
 //!
 //! ```text
 //! S1 to S3 are healed. The auditor gets its last answer when index 40 is committed.
@@ -71,6 +72,8 @@ pub(super) enum Unsettled {
     Joint(Leader),
     /// This node has not learned of every commit.
     Behind(NodeId),
+    /// This node of a script has not applied the entries that it has committed.
+    Unapplied(NodeId),
 }
 
 /// Stands for no particular node. Nodes are numbered from 1.
@@ -167,7 +170,19 @@ impl Liveness {
         {
             return Some(Unsettled::Joint(leader));
         }
-        if !expected.agree {
+
+        let is_script = model.has_complete_notes;
+        let has_unapplied = |id: &&NodeId| {
+            model.find_node(**id).is_some_and(|node| {
+                node.is_up && node.is_log_known && node.applied < node.commit.min(self.required_commit)
+            })
+        };
+        if is_script && let Some(node) = expected.core.iter().find(has_unapplied) {
+            return Some(Unsettled::Unapplied(*node));
+        }
+
+        let followers_never_commit = is_script && !model.followers_note_commits;
+        if !expected.agree && !followers_never_commit {
             return None;
         }
 
@@ -175,7 +190,10 @@ impl Liveness {
         let reaches = |from, to| !self.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
         for &node in &expected.core {
             let is_behind = model.knows_commit_of(node) && model.commit_of(node) < self.required_commit;
-            if is_behind && reaches(leader, node) && reaches(node, leader) {
+            // A script has fixed voters, and its other nodes stay silent.
+            let is_spare = is_script
+                && model.committed_members().is_some_and(|members| members.voters().all(|voter| voter != node));
+            if is_behind && !is_spare && reaches(leader, node) && reaches(node, leader) {
                 return Some(Unsettled::Behind(node));
             }
         }
@@ -219,6 +237,13 @@ impl Liveness {
                 );
                 let clues = [Clue::Members(node), Clue::Election(node, term), Clue::Progress(node, NO_NODE)];
                 self.standstill(expected, sentence).involving([node]).involving(joint.voters()).term(term).clues(&clues)
+            }
+            Unsettled::Unapplied(node) => {
+                let applied = model.node(node).applied;
+                let sentence = format!(
+                    "{healed} were healed, but in the end S{node} has applied its commits only up to index {applied}"
+                );
+                self.standstill(expected, sentence).entry(applied).clues(&[Clue::Progress(node, NO_NODE)])
             }
             Unsettled::Behind(node) => {
                 let commit = model.commit_of(node);

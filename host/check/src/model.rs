@@ -99,6 +99,8 @@ pub(super) struct Model {
     pub(super) has_apply_notes: bool,
     /// Whether any node that does not lead noted a commit.
     pub(super) followers_note_commits: bool,
+    /// Whether the nodes note each step and each message, as scripts do. A missing note then means a missing step.
+    pub(super) has_complete_notes: bool,
     /// How often a running node has named a term after an earlier one. This is the evidence of `term-monotonic`.
     pub(super) compared_terms: usize,
 }
@@ -127,6 +129,7 @@ impl Model {
             has_append_notes: false,
             has_apply_notes: false,
             followers_note_commits: false,
+            has_complete_notes: false,
             compared_terms: 0,
         }
     }
@@ -206,7 +209,8 @@ impl Model {
 
     /// Whether the notes of a node show its commit index: not if followers write no such notes, or its log is unknown.
     pub(super) fn knows_commit_of(&self, id: NodeId) -> bool {
-        self.followers_note_commits && self.find_node(id).is_some_and(|node| node.is_log_known)
+        (self.followers_note_commits || self.has_complete_notes)
+            && self.find_node(id).is_some_and(|node| node.is_log_known)
     }
 
     /// The configurations of two nodes as clues for a violation, if they differ. That can explain two disjoint quorums.

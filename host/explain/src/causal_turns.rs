@@ -33,6 +33,7 @@ use crate::account_line::Line;
 use crate::incident::{Category, Incident};
 use crate::phrases::Describe;
 use clue_tracer::ClueTracer;
+use raftbox_check::duties::MissedDuty;
 use raftbox_check::{Breach, Clue};
 use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;
@@ -64,6 +65,7 @@ impl CausalTurns {
     pub(crate) fn from_clues(
         turns: &Turns<'_>,
         breach: &Breach,
+        missed_duty: Option<MissedDuty>,
         incidents: &[Incident],
         describe: Describe<'_>,
     ) -> Self {
@@ -85,6 +87,9 @@ impl CausalTurns {
             }
         }
 
+        if let Some(missed) = missed_duty {
+            tracer.trace_duty(&missed);
+        }
         for &clue in &turns.clues {
             tracer.trace(clue);
         }

@@ -42,6 +42,7 @@ use crate::incident::Incident;
 use crate::timeline::{Timeline, Topic};
 use crate::view;
 use faults::LastingFaults;
+use raftbox_check::duties::{Duties, MissedDuty};
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY};
@@ -139,6 +140,8 @@ pub struct Evidence {
 
     /// The turns of guests that have caused the failure.
     pub(crate) causal_turns: CausalTurns,
+    /// The step that a guest should have taken before the failure.
+    pub(crate) missed_duty: Option<MissedDuty>,
     pub(crate) exits: Vec<Exit>,
     pub(crate) clock_jumps: Vec<ClockJump>,
     /// The servers whose disks have reported syncs without saving anything.
@@ -209,6 +212,7 @@ impl Evidence {
         // wrong answer.
         let mut program_checks = None;
         let mut guest_turns = None;
+        let mut duties = Duties::new(scenario.nodes, scenario.timing());
         let mut guest_history = None;
         let mut guest_replies = GuestReplyTracker::default();
         if evidence.has_programs {
@@ -234,6 +238,9 @@ impl Evidence {
             }
             if let Some(turns) = &mut guest_turns {
                 turns.observe(&observed, &event);
+                if breach.is_some_and(|breach| observed.number() <= breach.event) {
+                    duties.observe(&observed);
+                }
             }
             if let Some(recorder) = &mut guest_history {
                 recorder.observe(index, at, &event);
@@ -256,9 +263,10 @@ impl Evidence {
         evidence.operations.sort_by_key(|op| op.began.number());
 
         if let (Some(turns), Some(breach)) = (guest_turns, breach) {
+            evidence.missed_duty = duties.explain(breach);
             evidence.causal_turns = match evidence.wrong_answer().and_then(|op| evidence.guest_reply(op)) {
                 Some(reply) => CausalTurns::from_wrong_answer(&turns, breach, reply.sent, describe),
-                None => CausalTurns::from_clues(&turns, breach, &evidence.incidents, describe),
+                None => CausalTurns::from_clues(&turns, breach, evidence.missed_duty, &evidence.incidents, describe),
             };
         }
         evidence

@@ -59,6 +59,7 @@ pub use account::{FailureAccount, LabHints};
 #[doc(hidden)]
 pub use {
     crate::account_line::{Lane, Source, WRONG},
+    account::NamedDuty,
     brief::{BriefRow, RowKind},
     markdown::REPORT_MARK,
     picture::{PICTURE_MARK, PICTURE_WIDTH},
@@ -134,6 +135,7 @@ impl FailureAccount {
             hint: hint.map(str::to_owned),
             suspect,
             has_programs: evidence.has_programs,
+            duty: evidence.missed_duty.map(NamedDuty::from),
             ..Self::of_lines(breach.clone(), claim(property), lines, None)
         }
     }

@@ -8,6 +8,7 @@
 //! protocol of [`raftbox_abi::client`].
 
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
+use raftbox_abi::figure2::{self, Replication, ReplicationNote};
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{ReadMode, Role};
 use raftbox_check::history;
@@ -337,6 +338,31 @@ pub(crate) fn describe_rpc(RpcNote { is_sent, peer, rpc, .. }: RpcNote) -> Strin
         Rpc::Acknowledge { term, index } => format!("an acknowledgement of index {index} in term {term}"),
         _ => "a message".into(),
     };
+    describe_transfer(is_sent, peer, &message)
+}
+
+/// Describes one of the further notes of a script, to follow the name of its node.
+pub(crate) fn describe_figure2_note(kind: u32, body: &[u8]) -> Option<String> {
+    if kind == figure2::COMPLETE {
+        return Some("promises to note each step and each message".into());
+    }
+
+    let ReplicationNote { is_sent, peer, message } = ReplicationNote::decode(kind, body)?;
+    let message = match message {
+        Replication::Append { term, prev_index, prev_term, entry_count, leader_commit } => {
+            let entries = match entry_count {
+                0 => "a heartbeat".into(),
+                1 => "1 entry".into(),
+                _ => format!("{entry_count} entries"),
+            };
+            format!("{entries} after {prev_index}@{prev_term} in term {term} with the commit index {leader_commit}")
+        }
+        Replication::Reject { term } => format!("a rejection of entries in term {term}"),
+    };
+    Some(describe_transfer(is_sent, peer, &message))
+}
+
+fn describe_transfer(is_sent: bool, peer: NodeId, message: &str) -> String {
     if is_sent { format!("sends S{peer} {message}") } else { format!("receives {message} from S{peer}") }
 }
 

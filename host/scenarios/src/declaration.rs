@@ -25,6 +25,7 @@
 use super::mistake::{Mistake, describe_unknown, find};
 use super::swarm::SNAPSHOT_BYTES;
 use super::{Scenario, Setting, version};
+use raftbox_check::Timing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -104,6 +105,17 @@ impl OwnFile<'_> {
 }
 
 impl Scenario {
+    /// Returns the times that `[node]` gives to the nodes.
+    #[must_use]
+    pub fn timing(&self) -> Timing {
+        let time = |key: &str| self.node.get(key)?.value().ok()?.parse().ok();
+        let default = Timing::default();
+        Timing {
+            heartbeat: time("heartbeat").unwrap_or(default.heartbeat),
+            election_min: time("election_min").unwrap_or(default.election_min),
+        }
+    }
+
     /// Gives all nodes a setting. Seeds do not draw it then.
     #[doc(hidden)]
     pub fn pin_setting(&mut self, key: &str, setting: Setting) {

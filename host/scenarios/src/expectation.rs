@@ -83,7 +83,12 @@ impl Expect {
     pub(crate) fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
         self.facts.iter().try_for_each(|fact| fact.check(nodes, clients).map_err(|what| format!("{fact}: {what}")))?;
         let of_states = Checkers::new(nodes, clients).rulings().into_iter().map(|ruling| ruling.property);
-        let properties = Vec::from_iter(of_states.filter(|property| !is_step_rule(property)).chain(step_rules()));
+        let properties = Vec::from_iter(
+            of_states
+                .filter(|property| !is_step_rule(property))
+                .chain(step_rules())
+                .chain([raftbox_check::STABLE_LEADER]),
+        );
         match self.violates.iter().find(|violated| !properties.contains(&violated.as_str())) {
             Some(other) => Err(describe_unknown("property", other, &properties)),
             None => Ok(()),

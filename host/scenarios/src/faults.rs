@@ -96,6 +96,10 @@ macro_rules! faults {
             /// only random fault.
             #[serde(skip_serializing_if = "Not::not")]
             pub walk: bool,
+            /// Whether a walk also elects a deposed leader again, and then delivers acknowledgements from its earlier
+            /// term. That needs five voters. The profile `deep` sets it.
+            #[serde(skip_serializing_if = "Not::not")]
+            pub comebacks: bool,
             /// Whether `replace` wipes a guest's disk as soon as its removal is committed, and also happens in runs
             /// with the fault `members`. Even a correct Raft can then violate properties.
             #[serde(skip_serializing_if = "Not::not")]

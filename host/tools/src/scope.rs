@@ -74,8 +74,8 @@ pub enum Topic {
     Loop,
     /// A property that a run could not judge. `why` names the missing note or key.
     Off,
-    /// A test whose Raft nodes have broken a rule. Its count is always 0, so that it is reported as a gap with a
-    /// warning.
+    /// A test whose Raft nodes have broken a rule, or a property that would fail if the guest were a script. Its count
+    /// is always 0, so that it is reported as a gap with a warning.
     Raft,
     /// A failure that the file accepts, with its reason. It counts the runs that had it.
     Known,

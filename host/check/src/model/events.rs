@@ -88,7 +88,10 @@ impl Model {
             Some(note) => self.on_state_note(observed.number(), id, &note.body),
             None if kind >= OWN_KINDS => return None,
             None if matches!(kind, source::LOCATION | source::ERROR) => return None,
-            None if matches!(kind, figure2::COMPLETE | figure2::REPLICATION) => return None,
+            None if matches!(kind, figure2::COMPLETE | figure2::REPLICATION) => {
+                self.has_complete_notes |= kind == figure2::COMPLETE;
+                return None;
+            }
             None => match RpcNote::decode(kind, bytes) {
                 Some(note) if note.group != self.group => return None,
                 Some(note) => (self.on_rpc_note(id, note), None),

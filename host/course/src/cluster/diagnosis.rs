@@ -1,7 +1,8 @@
 //! Explains a test that has failed without a wrong step, such as with `failed to reach agreement`.
 //!
 //! A diagnosis is no verdict: the lab's tester has failed the test already. It states a fact from the time before, such as "S1, the
-//! leader, has sent nothing to S3 for 4.2 s". The counts come from `progress`.
+//! leader, has sent nothing to S3 for 4.2 s". The counts come from `progress`. Guests can miss the same [duties](Duty), so
+//! `raftbox_check` has the sentences about those.
 
 use super::LabCluster;
 use super::progress::{
@@ -10,6 +11,7 @@ use super::progress::{
 use crate::record::SourcePlace;
 use crate::rules::{ApplyChecks, Level};
 use raftbox_abi::note::Role;
+use raftbox_check::duties::{Duty, MANY_ELECTIONS, MissedDuty};
 use raftbox_check::programs::LIVENESS;
 use raftbox_check::{Breach, BreachKind};
 use raftbox_event::units::seconds;
@@ -17,8 +19,7 @@ use raftbox_event::{Micros, NodeId};
 use raftbox_explain::failure::{FailureAccount, LabHints};
 
 const RULE: &str = "A connected majority elects a leader and commits new entries";
-/// The least numbers of elections, and of rejections in a row, that are a diagnosis.
-const MANY_ELECTIONS: u64 = 5;
+/// The least number of rejections in a row that is a diagnosis.
 const MANY_REJECTIONS: u64 = 12;
 
 /// A reason for a standstill.
@@ -29,6 +30,12 @@ struct StallReason {
     /// The code to look at. Without it, the account names the server's last call.
     place: Option<SourcePlace>,
     text: String,
+}
+
+impl From<MissedDuty> for StallReason {
+    fn from(missed: MissedDuty) -> Self {
+        Self { lesson: missed.duty.lesson(), id: missed.node, place: None, text: missed.to_string() }
+    }
 }
 
 impl LabCluster {
@@ -165,34 +172,24 @@ impl LabCluster {
         if self.level < Level::Logs {
             return None;
         }
-        let is_slow =
-            |search: &Backtracking| search.rejections >= MANY_REJECTIONS && search.latest >= search.began + LONG_WAIT;
+        let is_slow = |search: &Backtracking| {
+            search.rejections.count >= MANY_REJECTIONS && search.latest >= search.began + LONG_WAIT
+        };
         let is_recent = |search: &Backtracking| now < search.latest + TESTER_TIMEOUT / 2;
         let slow = self.progress.backtracking.iter().filter(|(_, search)| is_slow(search) && is_recent(search));
-        let (&(id, term, follower), search) = slow.max_by_key(|(_, search)| (search.rejections, search.steps))?;
-        let Backtracking { rejections, steps, snapshots, .. } = *search;
-        let time = seconds(search.latest - search.began);
-        let reason = |lesson, place: &SourcePlace, how: String| {
-            let text = format!(
-                "S{follower} has rejected {rejections} requests of S{id} in a row, during {time} of term {term}: {how}"
-            );
-            Some(StallReason { lesson, id, place: Some(place.clone()), text })
-        };
+        let (&(id, term, follower), search) =
+            slow.max_by_key(|(_, search)| (search.rejections.count, search.rejections.steps()))?;
+        let Backtracking { rejections, snapshots, .. } = *search;
+        let waited = search.latest - search.began;
+        let missed = MissedDuty { peer: follower, term, waited, rejections, ..MissedDuty::new(Duty::Retry, id) };
         if let Some(last) = &search.last_snapshot
-            && snapshots >= rejections / 4
+            && snapshots >= rejections.count / 4
         {
             let how = format!("they alternate with {snapshots} snapshots, and the last one was {}", last.text(true));
-            return reason("snapshot-sent", &last.place, how);
+            let text = missed.describe_rejections(&how);
+            return Some(StallReason { lesson: "snapshot-sent", id, place: Some(last.place.clone()), text });
         }
-        let (first, lowest) = (search.first_index + 1, search.lowest_index + 1);
-        let how = if steps == 0 {
-            format!("nextIndex stays at {first}")
-        } else if first - lowest <= steps + steps / 4 {
-            format!("nextIndex falls by one each time, from {first} to {lowest}")
-        } else {
-            format!("nextIndex has fallen from {first} to {lowest}, and no further")
-        };
-        reason("figure-7", &search.place, how)
+        Some(StallReason { place: Some(search.place.clone()), ..missed.into() })
     }
 
     /// Finds the reason why a connected majority has no stable leader. The more specific reasons come first.
@@ -210,11 +207,13 @@ impl LabCluster {
             if let Some(to) = followers.max_by_key(|to| silence(*to))
                 && silence(to) >= LONG_WAIT
             {
-                let text = format!("S{leader}, the leader, has sent nothing to S{to} for {}", seconds(silence(to)));
-                return reason("heartbeat", leader, text);
+                return Some(
+                    MissedDuty { peer: to, waited: silence(to), ..MissedDuty::new(Duty::Heartbeat, leader) }.into(),
+                );
             }
         }
-        let time = seconds(now - since);
+        let waited = now - since;
+        let time = seconds(waited);
         let many = format!("{elections} elections began in {time} without a fault");
         // While a server is cut off or down, that fault explains one new leader.
         let has_needless_leader = leaders > 1 || (leaders == 1 && majority.len() == self.servers.len());
@@ -234,21 +233,14 @@ impl LabCluster {
             return reason("election-timeout", newest, format!("{many}; {text}"));
         }
         if leader.is_none() && leaders == 0 && elections >= MANY_ELECTIONS {
-            return reason(
-                "split-vote",
-                newest,
-                format!("{many}, and no candidate won; {denied_votes} votes were denied"),
-            );
+            let missed = MissedDuty::new(Duty::EndSplitVotes, newest);
+            return Some(MissedDuty { waited, attempts: elections, denied_votes: Some(denied_votes), ..missed }.into());
         }
         if leaders >= MANY_ELECTIONS {
             return reason("split-vote", newest, format!("{many}, and the leader changed {leaders} times"));
         }
         if leader.is_none() && elections == 0 {
-            return reason(
-                "election-timeout",
-                newest,
-                format!("no server leads, and none has begun an election for {time}"),
-            );
+            return Some(MissedDuty { waited, ..MissedDuty::new(Duty::StartElection, newest) }.into());
         }
         None
     }
@@ -261,15 +253,14 @@ impl LabCluster {
 
     /// Finds the step at which an entry is stuck: it is not applied, not committed, or not sent.
     fn entry_reason(&self, now: Micros, majority: &[NodeId]) -> Option<StallReason> {
-        let reason = |id, place, text| Some(StallReason { lesson: "log-replication", id, place, text });
         for &id in majority {
             let Some(KnownCommit { index, since }) = self.old_commit(now, id) else { continue };
             let service = &self.server(id).service;
             let applied = service.known_index().unwrap_or(self.applied);
             if self.apply_checks == ApplyChecks::All && self.has_command_between(applied, index) {
-                let text = format!("S{id} has known for {} that index {index} is committed", seconds(now - since));
-                let text = format!("{text}, but has applied nothing after index {applied}");
-                return reason(id, service.last_send_place.clone(), text);
+                let missed =
+                    MissedDuty { waited: now - since, index, reached: applied, ..MissedDuty::new(Duty::Apply, id) };
+                return Some(StallReason { place: service.last_send_place.clone(), ..missed.into() });
             }
         }
         let id = self.newest_leader(majority.iter().copied())?;
@@ -281,19 +272,15 @@ impl LabCluster {
             && committed.index > index.max(self.applied)
             && now >= self.progress.committed_at + LONG_WAIT
         {
-            let text =
-                format!("a majority has acknowledged {committed} to S{id}, but its commit index stays at {index}");
-            return reason(id, None, text);
+            let missed = MissedDuty::new(Duty::Commit, id);
+            return Some(MissedDuty { index: committed.index, term, reached: index, ..missed }.into());
         }
         if let Some((at, entry)) = self.progress.first_unsent
             && entry.term == term
             && now >= at + LONG_WAIT
         {
-            return reason(
-                id,
-                None,
-                format!("S{id} has accepted {entry} {} ago, and has not sent it", seconds(now - at)),
-            );
+            let text = format!("S{id} has accepted {entry} {} ago, and has not sent it", seconds(now - at));
+            return Some(StallReason { lesson: Duty::SendEntries.lesson(), id, place: None, text });
         }
         None
     }

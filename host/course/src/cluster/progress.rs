@@ -5,14 +5,14 @@
 use super::rpcs::{RpcKind, RpcRequest};
 use crate::logs::Tip;
 use crate::record::SourcePlace;
+pub(super) use raftbox_check::duties::LONG_WAIT;
+use raftbox_check::duties::Rejections;
 use raftbox_event::{Micros, NodeId, node_index};
 use raftbox_explain::failure::FailureAccount;
 use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A wait of this length does not happen by chance.
-pub(super) const LONG_WAIT: Micros = 1_000_000;
 /// The tester waits this long for an agreement.
 pub(super) const TESTER_TIMEOUT: Micros = 10_000_000;
 /// The tester ends a cluster within this time after a failure.
@@ -30,12 +30,7 @@ pub(super) struct Backtracking {
     pub(super) latest: Micros,
     /// Whether the follower has accepted a request after that.
     is_over: bool,
-    /// The first and the lowest `prevLogIndex`.
-    pub(super) first_index: u64,
-    pub(super) lowest_index: u64,
-    /// The numbers of rejections, and of those for a lower index than before.
-    pub(super) rejections: u64,
-    pub(super) steps: u64,
+    pub(super) rejections: Rejections,
     pub(super) place: SourcePlace,
     /// The number of snapshots between the rejections, and the last one.
     pub(super) snapshots: u64,
@@ -162,20 +157,10 @@ impl ProgressStats {
                 }
                 let search = self.backtracking.entry(key).or_insert_with(|| {
                     let place = request.place.clone();
-                    Backtracking {
-                        began: now,
-                        first_index: index,
-                        lowest_index: index,
-                        place,
-                        ..Backtracking::default()
-                    }
+                    Backtracking { began: now, place, ..Backtracking::default() }
                 });
                 search.latest = now;
-                search.rejections += 1;
-                if index < search.lowest_index {
-                    search.steps += 1;
-                    search.lowest_index = index;
-                }
+                search.rejections.add(index);
             }
             RpcKind::Snapshot if let Some(search) = self.backtracking.get_mut(&key) => {
                 search.snapshots += 1;

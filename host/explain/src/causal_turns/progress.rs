@@ -3,11 +3,34 @@
 use super::clue_tracer::ClueTracer;
 use super::turns::{Act, Action};
 use crate::timeline::seconds;
-use raftbox_abi::note::Role;
+use raftbox_abi::note::{Body, Role};
+use raftbox_check::duties::{Duty, MissedDuty};
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::nodes::{Node, State};
 
 impl<'t> ClueTracer<'t> {
+    /// Adds the turn that has called for a missing step, with the role that the node takes or the message that it sends.
+    pub(super) fn trace_duty(&mut self, missed: &MissedDuty) {
+        // No single turn calls for these.
+        if matches!(missed.duty, Duty::StartElection | Duty::EndSplitVotes) {
+            return;
+        }
+        let turns = self.turns;
+        let Some(turn) = turns.all.iter().rposition(|turn| turn.node == missed.node && turn.began <= missed.moment)
+        else {
+            return;
+        };
+        self.add_turn(turn).remark("the missing step should follow".into());
+
+        let is_telling = |action: &&Action<'_>| match action.act {
+            Act::Send(to, _) => to == Endpoint::Node(missed.peer),
+            _ => matches!(action.note(), Some(Body::Role { .. } | Body::Commit { .. })),
+        };
+        if let Some(action) = turns.actions.iter().filter(|action| action.turn == turn).rfind(is_telling) {
+            self.add_to(turn, action);
+        }
+    }
+
     /// Adds the last message of a node to `peer`, or to any node if that is 0. Without one, adds its last turn.
     pub(super) fn trace_progress(&mut self, node: NodeId, peer: NodeId) {
         let turns = self.turns;

@@ -2,6 +2,7 @@
 
 use crate::account_line::{LABEL_MAX, Lane, Line};
 use crate::timeline::seconds;
+use raftbox_check::duties::MissedDuty;
 use raftbox_check::{Breach, BreachKind, STATE_MACHINE_SAFETY, is_seen_by_clients};
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, abridged, printable};
 use raftbox_observe::source::Frame;
@@ -30,6 +31,11 @@ pub struct FailureAccount {
     pub(super) moves: Vec<String>,
     /// The events that concern it, in order.
     pub chain: Vec<Line>,
+    /// The first step that a guest should have taken, if one is missing: the `name` of its duty, the `server`, the
+    /// `event` that called for it, the facts as `text`, the `rule`, and the `lesson` about it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duty: Option<NamedDuty>,
     /// The violation without its circumstances. It is for the picture, and can change in any release.
     pub(super) headline: String,
     /// The harm, if it comes after these events. It is for the picture, and can change in any release.
@@ -90,6 +96,36 @@ pub struct FailureAccount {
     pub suspect: Option<NodeId>,
     #[serde(skip)]
     pub(super) has_programs: bool,
+}
+
+/// A missing step, in words.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NamedDuty {
+    /// The name of the duty, such as `answer-vote`.
+    pub name: String,
+    /// The node that should have taken the step.
+    pub server: String,
+    /// The event that called for it.
+    pub event: u64,
+    /// The facts.
+    pub text: String,
+    /// The demand of Raft.
+    pub rule: String,
+    /// The built-in lesson about it.
+    pub lesson: String,
+}
+
+impl From<MissedDuty> for NamedDuty {
+    fn from(missed: MissedDuty) -> Self {
+        Self {
+            name: missed.duty.name().into(),
+            server: Endpoint::Node(missed.node).to_string(),
+            event: missed.moment.event,
+            text: missed.to_string(),
+            rule: missed.duty.rule().into(),
+            lesson: missed.duty.lesson().into(),
+        }
+    }
 }
 
 /// The hints for a student, whose failure cannot be tried with other faults. A hint that is not known is empty.

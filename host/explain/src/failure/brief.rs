@@ -18,6 +18,8 @@ pub enum RowKind {
     Code,
     /// The source line of another step.
     Source,
+    /// The step that is missing, or its rule.
+    Duty,
     /// A fact about the whole failure.
     Finding,
 }
@@ -87,6 +89,9 @@ impl FailureAccount {
         }
         rows.extend(self.faults_in_force().map(|faults| BriefRow::unmarked(RowKind::Finding, "faults", faults)));
         rows.extend(self.chain.iter().flat_map(BriefRow::of_step));
+        for (label, text) in self.findings_of_duty() {
+            rows.push(BriefRow::unmarked(RowKind::Duty, label, text));
+        }
         for (label, text) in self.findings_of_run(&[]) {
             rows.push(BriefRow::unmarked(RowKind::Finding, label, text));
         }

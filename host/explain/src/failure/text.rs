@@ -33,6 +33,7 @@ impl FailureAccount {
         let blame = match wrong_step {
             Some(number) if self.marked_step_breaks_rule() => format!("Step {number} breaks this rule."),
             Some(number) => format!("A crash after step {number} lost acknowledged data."),
+            None if let Some(duty) = &self.duty => format!("A step is missing: {}.", duty.text),
             None => "raftbox cannot identify the wrong step.".into(),
         };
 
@@ -47,13 +48,18 @@ impl FailureAccount {
 
     /// Returns all findings. They follow the steps in each form of an account.
     pub(super) fn findings(&self) -> Vec<Finding> {
-        [self.findings_of_run(&self.later), self.findings_of_trials()].concat()
+        [self.findings_of_duty(), self.findings_of_run(&self.later), self.findings_of_trials()].concat()
     }
 
     /// Returns the faults that the failure needs, and when it became certain, as far as trials have shown that.
     pub(super) fn findings_of_trials(&self) -> Vec<Finding> {
         let results = [("needed", &self.needed), ("certain", &self.certain)];
         results.into_iter().filter_map(|(label, text)| Some((label, text.clone()?))).collect()
+    }
+
+    /// Returns the missing step and its rule, if there is one.
+    pub(super) fn findings_of_duty(&self) -> Vec<Finding> {
+        self.duty.iter().flat_map(|duty| [("missing", duty.text.clone()), ("duty", duty.rule.clone())]).collect()
     }
 
     /// Returns the findings that follow from the failing run alone.
@@ -103,12 +109,14 @@ impl FailureAccount {
             rows.push((seconds(step.at), step.mark, step.text.clone()));
             rows.extend(step.source.iter().map(|source| unmarked_row("", &source.text)));
         }
-        rows.push(match &self.unknown {
-            Some(unknown) => unmarked_row("unknown", unknown),
-            None if self.marked_step_breaks_rule() => unmarked_row("mark", "! is the step that broke the rule"),
-            None => unmarked_row("mark", "! is the step after which a crash lost acknowledged data"),
+        rows.extend(match &self.unknown {
+            Some(_) if self.duty.is_some() => None,
+            Some(unknown) => Some(unmarked_row("unknown", unknown)),
+            None if self.marked_step_breaks_rule() => Some(unmarked_row("mark", "! is the step that broke the rule")),
+            None => Some(unmarked_row("mark", "! is the step after which a crash lost acknowledged data")),
         });
 
+        rows.extend(self.findings_of_duty().iter().map(|(label, text)| unmarked_row(label, text)));
         rows.extend(self.findings_of_run(&self.later).iter().map(|(label, text)| unmarked_row(label, text)));
         if let Some(LabHints { lesson, .. }) = &self.lab {
             rows.push(unmarked_row("servers", "S1 has me = 0, S2 has me = 1, and so on"));

@@ -42,6 +42,9 @@ impl Scenario {
         self.find_unused_versions(&mut unused);
         self.find_unused_client_keys(&mut unused);
         self.find_unused_unsafe_replace(&mut unused);
+        if self.faults.comebacks && !self.faults.walk {
+            unused.add("faults.comebacks", "`comebacks` needs `walk = true`");
+        }
         if self.has_programs() {
             self.find_unused_disk_keys(&mut unused);
             self.find_impossible_faults(&mut unused);
@@ -333,6 +336,7 @@ mod tests {
             ("network.queue = '1KiB'", "network = { queue = '1KiB', bandwidth = '1MiB' }"),
             ("network.spike_delay = '1s'", "network = { spike_delay = '1s', spike = 0 }"),
             ("network.late = '1/2'", "network = { late = '1/2', loss = '1/9' }"),
+            ("faults.comebacks = true", "faults.comebacks = true\nprofile = 'deep'"),
             ("faults.unsafe_replace = true", "faults.unsafe_replace = true\nprofile = 'chaos'"),
             ("faults.unsafe_replace = true\nprofile = 'lossy'", "faults.unsafe_replace = true\nprofile = 'deep'"),
             ("clients.value = '1KiB'\nprofile = 'deep'", "clients.value = '1KiB'\nprofile = 'chaos'"),

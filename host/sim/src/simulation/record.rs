@@ -186,6 +186,7 @@ fn new_checkers(header: &Header) -> Checkers {
     let checkers = Checkers::new(scenario.nodes, header.clients())
         .expecting(expected_recovery(&header.plan))
         .assuming(lease_drift, scenario.expected_violations().to_vec())
+        .with_timing(scenario.timing())
         .naming(scenario.builds())
         .with_excuses(scenario.has_excuses());
 

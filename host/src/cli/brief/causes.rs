@@ -133,7 +133,7 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
         // Only the wrong step and the harm are red.
         let style = match kind {
             RowKind::MarkedStep => BAD,
-            RowKind::MarkedSource => BOLD,
+            RowKind::MarkedSource | RowKind::Duty => BOLD,
             RowKind::Source => FAINT,
             RowKind::Step(_) if mark == '✗' || mark == FAULT => DOUBT,
             RowKind::Step(_) | RowKind::Finding | RowKind::Code => Style::new(),
@@ -144,7 +144,7 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
             RowKind::Code => screen.add_code(&text, 14),
             RowKind::Source => screen.add_optional(row, Detail::Source),
             RowKind::Finding if label == previous_label => screen.add_optional(row, Detail::Repetition),
-            RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Finding => screen.add(row),
+            RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Duty | RowKind::Finding => screen.add(row),
         }
         previous_label = label;
     }

@@ -67,12 +67,13 @@ pub(super) fn print(
     screen.print(out)
 }
 
-/// Adds the turn in which the violation happened, with its place in the source.
+/// Adds the turn in which the violation happened, with its place in the source, and any missing step.
 fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usize>) {
-    for BriefRow { text, kind, .. } in account {
+    for BriefRow { label, text, kind, .. } in account {
         match kind {
             RowKind::MarkedStep => screen.add(screen.marked(' ', Style::new(), text)),
             RowKind::MarkedSource => screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(text, 2, width))),
+            RowKind::Duty => screen.add(screen.marked(' ', BOLD, &format!("{label}: {text}"))),
             RowKind::Code => screen.add_code(text, 2),
             RowKind::Step(_) | RowKind::Source | RowKind::Finding => {}
         }

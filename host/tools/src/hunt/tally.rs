@@ -259,6 +259,7 @@ impl Tally {
         let is_acceptable = |ruling: &Ruling| !ruling.is_violated() || Known::accept(&plan.scenario.known, ruling);
         if rulings.iter().all(is_acceptable) {
             self.recorded.add_disabled_properties(checkers.disabled_rules(rulings));
+            self.recorded.add_warnings(&checkers.warnings());
         }
         if let Some(programs) = checkers.programs() {
             self.recorded.add_programs(plan, programs);

@@ -102,6 +102,13 @@ impl Scope {
         }
     }
 
+    /// Adds the findings that do not fail a guest, each with its property.
+    pub(crate) fn add_warnings(&mut self, warnings: &[(&str, &str)]) {
+        for (property, warning) in warnings {
+            self.add(Topic::Raft, property, Item::counted(0).if_absent(Absence::Notable, warning));
+        }
+    }
+
     /// Returns the properties that no run could judge, each with the note or the key that switches it on.
     pub fn disabled_properties(&self) -> impl Iterator<Item = (&str, &str)> {
         // A property can be off in one seed, and judged in another.

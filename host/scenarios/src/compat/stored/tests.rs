@@ -48,7 +48,7 @@ const CLUSTER: &str = r#"
 "#;
 
 /// The same for the keys that only guests take.
-const GUESTS: &str = "faults.walk = true\nfaults.unsafe_replace = true";
+const GUESTS: &str = "faults.walk = true\nfaults.unsafe_replace = true\nfaults.comebacks = true";
 
 /// The same for the keys that a lock, or a program in `[setup]`, rules out.
 const REGISTERS: &str = r#"

@@ -13,9 +13,11 @@
 //! |---|---|
 //! | `chooser` | draws a single step |
 //! | `interruptions` | draws a few related steps |
+//! | `comeback` | draws the steps that bring an old acknowledgement to a leader |
 //! | `dice` | the random numbers |
 
 mod chooser;
+mod comeback;
 mod dice;
 mod interruptions;
 
@@ -25,6 +27,7 @@ use crate::compat::quirks::Quirks;
 use crate::scheduler::disks::Disks;
 use crate::scheduler::workload::Workload;
 use chooser::Chooser;
+use comeback::Comeback;
 use dice::Dice;
 use raftbox_event::NodeId;
 use raftbox_observe::members::NodeSet;
@@ -36,6 +39,8 @@ use raftbox_scenario::{FaultKind, Scenario, Setting};
 const MEMBERS_KEY: u64 = u64::MAX;
 const HISTORY_KEY: u64 = u64::MAX - 1;
 const INTERRUPTIONS_KEY: u64 = u64::MAX - 2;
+/// Added to the key of a step, this gives the dice for a comeback before that step.
+const COMEBACK_KEYS: u64 = 1 << 62;
 
 /// A kind of step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,6 +92,8 @@ pub(super) struct Walk {
     keeps_all_messages: bool,
     may_replace: bool,
     may_crash: bool,
+    /// Whether a comeback may still begin. A walk has at most one.
+    may_come_back: bool,
 
     episode: Episode,
     /// The node whose disk has rotted.
@@ -104,6 +111,7 @@ pub(super) struct Walk {
     planned: Vec<Large>,
     /// The node that gets many old messages after the planned steps.
     node_to_flood: Option<NodeId>,
+    comeback: Option<Comeback>,
 
     /// The key of the dice for the next step.
     next_key: u64,
@@ -157,6 +165,7 @@ impl Walk {
             keeps_all_messages: toss_coin(HISTORY_KEY),
             may_replace: is_on(FaultKind::Replace),
             may_crash: is_on(FaultKind::Crash),
+            may_come_back: mixed.faults.comebacks,
             counts: vec![("lead", 0), ("write", 0)],
             ..Self::default()
         }
@@ -177,6 +186,9 @@ impl Walk {
         if let Some(step) = self.planned.pop() {
             return Act::Large(step);
         }
+        if let Some(act) = self.draw_comeback_step(raft, rounds, disks, workload) {
+            return act;
+        }
         let dice = &mut Dice::new(self.seed, self.next_key);
         self.next_key += 1;
 
@@ -196,6 +208,29 @@ impl Walk {
                 return act;
             }
         }
+    }
+
+    /// Continues a comeback, or perhaps begins one between two episodes. It has its own dice, so it changes no step
+    /// before it, and no walk without one.
+    fn draw_comeback_step(
+        &mut self,
+        raft: &RaftView,
+        rounds: &mut Rounds,
+        disks: &Disks,
+        workload: &Workload,
+    ) -> Option<Act> {
+        let dice = &mut Dice::new(self.seed, COMEBACK_KEYS + self.next_key);
+        if let Some(comeback) = self.comeback.take() {
+            return Chooser { walk: self, dice, raft, rounds, disks, workload }.end_comeback(comeback);
+        }
+        if !self.may_come_back || self.episode.steps_left > 0 || !dice.chance(1, 3) {
+            return None;
+        }
+
+        let first_step = Chooser { walk: self, dice, raft, rounds, disks, workload }.begin_comeback()?;
+        self.may_come_back = false;
+        rounds.history_mut().set_keeps_all(true);
+        Some(first_step)
     }
 
     fn draw_episode(&self, dice: &mut Dice, started_nodes: NodeSet, first_message: usize) -> Episode {

@@ -82,13 +82,13 @@ impl Chooser<'_> {
     }
 
     /// Returns the first step, and plans the others.
-    fn plan(&mut self, steps: Vec<Large>) -> Option<Act> {
+    pub(super) fn plan(&mut self, steps: Vec<Large>) -> Option<Act> {
         self.walk.planned = steps.into_iter().rev().collect();
         self.walk.planned.pop().map(Act::Large)
     }
 }
 
-fn ask(node: NodeId, request: Request, talk: Talk) -> Large {
+pub(super) fn ask(node: NodeId, request: Request, talk: Talk) -> Large {
     Large::Ask(Target::Node(node), request, talk)
 }
 
@@ -104,6 +104,6 @@ fn reboot(node: NodeId) -> Large {
     Large::Reboot(Target::Node(node), Kept::Named(Survive::None))
 }
 
-fn among(nodes: NodeSet) -> Talk {
+pub(super) fn among(nodes: NodeSet) -> Talk {
     Talk { among: nodes, ..Talk::default() }
 }

@@ -1,0 +1,261 @@
+//! Opens and closes the duties about entries and commits (paper, figure 2 and 5.3).
+
+use super::{Duties, Duty, MissedDuty, NO_PEER};
+use raftbox_abi::figure2::{Replication, ReplicationNote};
+use raftbox_event::{Endpoint, Micros, NodeId, node_index};
+use raftbox_observe::EventRef;
+
+/// The messages between a node and one peer, as that node sees them. Its election starts a new exchange.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Exchange {
+    pub(super) last_heard: EventRef,
+    pub(super) last_sent: EventRef,
+    /// The last `AppendEntries` from the peer.
+    received: Option<Append>,
+
+    // As a leader.
+    /// The `prevLogIndex` of its last request.
+    prev_index: u64,
+    /// The time at which it last lowered that.
+    went_back_at: Micros,
+    /// The highest index that it has sent.
+    highest_sent: u64,
+    /// The time of the last success that it has received.
+    success_at: Option<Micros>,
+    /// The number of its requests, and of those that answered a success with nothing new.
+    requests: u64,
+    echoes: u64,
+}
+
+/// The fields of `AppendEntries`.
+#[derive(Clone, Copy, Debug)]
+struct Append {
+    term: u64,
+    prev_index: u64,
+    prev_term: u64,
+    /// The index of its last entry, or `prev_index` without one.
+    last_index: u64,
+    leader_commit: u64,
+}
+
+impl Duties {
+    pub(super) fn exchange(&mut self, node: NodeId, peer: NodeId) -> &mut Exchange {
+        &mut self.exchanges[node_index(node)][node_index(peer)]
+    }
+
+    fn leads(&self, node: NodeId, term: u64) -> bool {
+        self.model.node(node).leader_term() == Some(term)
+    }
+
+    /// Returns the highest index that a follower has acknowledged to the leader of a term, according to the notes.
+    fn match_index(&self, term: u64, follower: NodeId) -> u64 {
+        let acknowledged = self.model.leadership(term).and_then(|leadership| leadership.acknowledged.as_ref());
+        acknowledged.and_then(|indexes| indexes.get(&follower)).copied().unwrap_or(0)
+    }
+
+    pub(super) fn on_delivery(&mut self, node: NodeId, from: Endpoint) {
+        match from {
+            Endpoint::Node(peer) if self.model.find_node(peer).is_some() => {
+                self.exchange(node, peer).last_heard = self.now
+            }
+            // Other guests can serve a request without an entry.
+            Endpoint::Client(_) if self.is_script() && self.model.leader() == Some(node) => {
+                self.open(self.due(Duty::AppendCommand, node, NO_PEER));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn on_replication_note(
+        &mut self,
+        node: NodeId,
+        ReplicationNote { is_sent, peer, message }: ReplicationNote,
+    ) {
+        match message {
+            Replication::Append { term, prev_index, prev_term, entry_count, leader_commit } => {
+                let last_index = prev_index.saturating_add(entry_count);
+                let append = Append { term, prev_index, prev_term, last_index, leader_commit };
+                if !is_sent {
+                    self.on_append_received(node, peer, append);
+                } else if self.leads(node, term) {
+                    self.on_append_sent(node, peer, append);
+                }
+            }
+            Replication::Reject { .. } if is_sent => self.close(Duty::AnswerAppend, node, peer),
+            Replication::Reject { term } => self.on_rejection_received(node, peer, term),
+        }
+    }
+
+    // The follower.
+
+    fn on_append_received(&mut self, node: NodeId, leader: NodeId, append: Append) {
+        let state = self.model.node(node);
+        if append.term < state.term {
+            return;
+        }
+        let reached = state.commit;
+        let own_term = state.entry_at(append.prev_index).map(|entry| self.model.tree.entry(entry).term);
+
+        self.hear_term(node, append.term, true);
+        self.exchange(node, leader).received = Some(append);
+        self.open(self.due(Duty::AnswerAppend, node, leader));
+        if own_term != Some(append.prev_term) {
+            return;
+        }
+
+        self.open(MissedDuty { index: append.last_index, ..self.due(Duty::AcceptEntries, node, leader) });
+        let index = append.leader_commit.min(append.last_index);
+        if index > reached {
+            self.open(MissedDuty { index, reached, ..self.due(Duty::FollowCommit, node, NO_PEER) });
+        }
+    }
+
+    pub(super) fn on_acknowledgement_sent(&mut self, node: NodeId, leader: NodeId, index: u64) {
+        self.close(Duty::AnswerAppend, node, leader);
+        self.close_up_to(index, Duty::AcceptEntries, node, leader);
+    }
+
+    pub(super) fn on_commit(&mut self, node: NodeId, before: u64, after: u64) {
+        self.close_up_to(after, Duty::FollowCommit, node, NO_PEER);
+
+        // Figure 2 says: "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)".
+        if after < before
+            && let Some(leader) = self.model.leadership(self.model.node(node).term).map(|leadership| leadership.node)
+            && let Some(append) = self.exchange(node, leader).received
+            && append.leader_commit > before
+            && append.last_index == after
+        {
+            self.open(MissedDuty { index: before, reached: after, ..self.due(Duty::KeepCommit, node, leader) });
+        }
+    }
+
+    // The leader.
+
+    fn on_append_sent(&mut self, leader: NodeId, peer: NodeId, append: Append) {
+        let now = self.now.at;
+        let exchange = self.exchange(leader, peer);
+        if append.prev_index < exchange.prev_index {
+            exchange.went_back_at = now;
+        }
+        exchange.prev_index = append.prev_index;
+        exchange.requests += 1;
+        exchange.echoes += u64::from(exchange.success_at == Some(now) && append.last_index <= exchange.highest_sent);
+        exchange.highest_sent = exchange.highest_sent.max(append.last_index);
+
+        // The follower lacks an entry, and this request cannot change that.
+        let state = self.model.node(leader);
+        let commit = state.commit;
+        let reached = self.match_index(append.term, peer);
+        let is_useless = state.last_index() > reached && append.last_index <= reached;
+        let is_empty = append.last_index == append.prev_index;
+        for (duty, fits) in [(Duty::SendEntries, is_empty), (Duty::AdvanceNextIndex, !is_empty)] {
+            let missed = MissedDuty { index: reached.saturating_add(1), reached, ..self.due(duty, leader, peer) };
+            self.set_open(is_useless && fits, missed);
+        }
+
+        // A leader may limit `leaderCommit` to the entries that the follower has.
+        let announce =
+            MissedDuty { index: commit, reached: append.leader_commit, ..self.due(Duty::AnnounceCommit, leader, peer) };
+        self.close_up_to(append.leader_commit, Duty::AnnounceCommit, leader, peer);
+        self.set_open(append.leader_commit < commit.min(reached), announce);
+    }
+
+    pub(super) fn on_acknowledgement_received(&mut self, leader: NodeId, peer: NodeId, term: u64) {
+        self.hear_term(leader, term, false);
+        if self.leads(leader, term) {
+            self.close(Duty::Retry, leader, peer);
+            self.exchange(leader, peer).success_at = Some(self.now.at);
+        }
+    }
+
+    fn on_rejection_received(&mut self, leader: NodeId, peer: NodeId, term: u64) {
+        self.hear_term(leader, term, false);
+        if !self.leads(leader, term) {
+            return;
+        }
+
+        let prev_index = self.exchange(leader, peer).prev_index;
+        self.open(self.due(Duty::Retry, leader, peer));
+        if let Some(retry) = self.find(Duty::Retry, leader, peer) {
+            retry.rejections.add(prev_index);
+        }
+    }
+
+    /// Judges the commit index and the applied entries with which a node ends its turn.
+    pub(super) fn review_commits(&mut self, node: NodeId) {
+        let state = self.model.node(node);
+        let commit = state.commit;
+        let applied = state.applied;
+
+        // Other guests need not note each applied entry.
+        if self.is_script() {
+            let apply = MissedDuty { index: commit, reached: applied, ..self.due(Duty::Apply, node, NO_PEER) };
+            self.set_open(applied < commit, apply);
+        }
+
+        if self.is_script() || self.model.highest_commit() > 0 {
+            let index = self.committable_index(node).unwrap_or(0);
+            self.set_open(
+                index > commit,
+                MissedDuty { index, reached: commit, ..self.due(Duty::Commit, node, NO_PEER) },
+            );
+        }
+    }
+
+    /// Returns the highest index of a leader's own term that a quorum has (5.4.2).
+    fn committable_index(&self, leader: NodeId) -> Option<u64> {
+        let state = self.model.node(leader);
+        let term = state.leader_term().filter(|_| state.is_log_known)?;
+        let members = &state.configuration;
+        let copy_of = |voter| if voter == leader { state.durable } else { self.match_index(term, voter) };
+
+        let index =
+            members.voters().map(copy_of).filter(|index| members.is_quorum(|voter| copy_of(voter) >= *index)).max()?;
+        (self.model.tree.entry(state.entry_at(index)?).term == term).then_some(index)
+    }
+
+    // Explanations.
+
+    /// Returns an open duty as it stands now. A leader's requests prove nothing once their receiver is silent.
+    pub(super) fn update(&self, missed: MissedDuty) -> Option<MissedDuty> {
+        if !matches!(missed.duty, Duty::SendEntries | Duty::AdvanceNextIndex | Duty::AnnounceCommit | Duty::Retry) {
+            return Some(missed);
+        }
+        let exchange = &self.exchanges[node_index(missed.node)][node_index(missed.peer)];
+        if self.is_long_ago(exchange.last_heard.at) {
+            return None;
+        }
+
+        let is_only_slow = missed.rejections.falls_by_one() && !self.is_long_ago(exchange.went_back_at);
+        Some(if is_only_slow { MissedDuty { duty: Duty::SkipBack, ..missed } } else { missed })
+    }
+
+    /// Returns the duty of a leader to send a peer its next message.
+    pub(super) fn silence(&self, leader: NodeId, peer: NodeId) -> MissedDuty {
+        let last_sent = self.exchanges[node_index(leader)][node_index(peer)].last_sent;
+        MissedDuty { moment: last_sent.max(self.campaigns.last_election), ..self.due(Duty::Heartbeat, leader, peer) }
+    }
+
+    /// Returns that duty for each member to which a leader has sent nothing for long.
+    pub(super) fn silences(&self, leader: NodeId) -> impl Iterator<Item = MissedDuty> {
+        let members = self.model.node(leader).configuration.nodes();
+        let peers = members.filter(move |peer| *peer != leader && self.calm.is_up(*peer));
+        peers.map(move |peer| self.silence(leader, peer)).filter(|missed| self.is_long_ago(missed.moment.at))
+    }
+
+    /// Finds a leader and a follower that mostly answer each other's answers. Each heartbeat adds such a loop.
+    pub(super) fn explain_storm(&self) -> Option<MissedDuty> {
+        let leader = self.model.leaderships.last()?.node;
+        let (peer, exchange) =
+            (1..).zip(&self.exchanges[node_index(leader)]).max_by_key(|(_, exchange)| exchange.requests)?;
+        let is_most = |count| count > exchange.requests / 2;
+        if is_most(exchange.echoes) {
+            let moment = exchange.last_sent;
+            return Some(MissedDuty { moment, attempts: exchange.echoes, ..self.due(Duty::Rest, leader, peer) });
+        }
+        self.open
+            .iter()
+            .map(|open| open.missed)
+            .find(|missed| missed.is(Duty::Retry, leader, peer) && is_most(missed.rejections.count))
+    }
+}
