@@ -94,12 +94,12 @@ impl Duties {
             return;
         }
         let reached = state.commit;
-        let own_term = state.entry_at(append.prev_index).map(|entry| self.model.tree.entry(entry).term);
+        let own_entry = state.entry_at(append.prev_index).map(|entry| self.model.tree.index_and_term(entry));
 
         self.hear_term(node, append.term, true);
         self.exchange(node, leader).received = Some(append);
         self.open(self.due(Duty::AnswerAppend, node, leader));
-        if own_term != Some(append.prev_term) {
+        if own_entry != Some((append.prev_index, append.prev_term)) {
             return;
         }
 
@@ -211,7 +211,7 @@ impl Duties {
 
         let index =
             members.voters().map(copy_of).filter(|index| members.is_quorum(|voter| copy_of(voter) >= *index)).max()?;
-        (self.model.tree.entry(state.entry_at(index)?).term == term).then_some(index)
+        (self.model.tree.index_and_term(state.entry_at(index)?) == (index, term)).then_some(index)
     }
 
     // Explanations.
