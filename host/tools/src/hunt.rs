@@ -10,15 +10,15 @@
 //! | [`causes`] | groups failures by their cause |
 //! | `coverage` | the interruptions that the seeds of a test have covered |
 //! | [`ledger`] | saves the result of each seed, one per line |
-//! | [`settings`] | checks whether nodes accept their settings |
 //! | [`tally`] | counts the events of a run |
 
 pub mod causes;
 #[doc(hidden)]
 pub mod coverage;
 pub mod ledger;
-pub mod settings;
 pub mod tally;
+
+pub use crate::settings;
 
 use raftbox_check::{Ruling, Status};
 use raftbox_event::trace::{self, Digest, Keep};

@@ -181,6 +181,15 @@ impl Written {
     /// Returns the link as a text.
     #[must_use]
     pub fn encode(&self) -> String {
+        URL_SAFE_NO_PAD.encode(self.to_bytes(pack_scenario))
+    }
+
+    /// Returns the binary form of the link, with a scenario that refers to no built-in scenario or profile.
+    pub(crate) fn self_contained_bytes(&self) -> Vec<u8> {
+        self.to_bytes(|_, scenario| pack_whole_scenario(scenario))
+    }
+
+    fn to_bytes(&self, pack_scenario: fn(Library<'_>, &Scenario) -> Vec<u8>) -> Vec<u8> {
         let Self { link: ShareLink { plan, guest, digest, cursor }, format } = self;
         let mut out = vec![*format];
         plan.seed.pack(&mut out);
@@ -200,7 +209,7 @@ impl Written {
         pack_steps(&plan.interventions, &mut out);
         let check = xxh3_64(&out).to_le_bytes();
         out.extend_from_slice(&check[..4]);
-        URL_SAFE_NO_PAD.encode(out)
+        out
     }
 
     /// Reads a link, or a URL that ends with `#` and a link.
@@ -217,17 +226,15 @@ impl Written {
         let text = text.rsplit_once('#').map_or(text, |(_, fragment)| fragment);
         // The page's own URLs have the form `#link=…&guest=…`.
         let text = text.split('&').find_map(|part| part.strip_prefix("link=")).unwrap_or(text);
-        if text.is_empty() {
-            return Err(Broken::Empty);
-        }
-        if text.len() > LETTERS_MAX {
-            return Err(Broken::TooLong(text.len()));
-        }
-        let strange = |(_, letter): &(usize, char)| !letter.is_ascii_alphanumeric() && !['-', '_'].contains(letter);
-        if let Some((place, letter)) = (1..).zip(text.chars()).find(strange) {
-            return Err(Broken::Letter { letter, place });
-        }
-        let bytes = URL_SAFE_NO_PAD.decode(text).map_err(|_| Broken::Damaged)?;
+        Self::from_bytes_with(today, &decode_base64(text)?)
+    }
+
+    /// Reads the binary form of a link.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, Broken> {
+        Self::from_bytes_with(Library::CURRENT, bytes)
+    }
+
+    fn from_bytes_with(today: Library<'_>, bytes: &[u8]) -> Result<Self, Broken> {
         let (body, check) = bytes.split_last_chunk::<4>().ok_or(Broken::Damaged)?;
         let (format, rest) = body.split_first().ok_or(Broken::Damaged)?;
         if xxh3_64(body).to_le_bytes()[..4] != *check {
@@ -272,6 +279,21 @@ impl Written {
         scenario.check_steps("interventions", &interventions).map_err(plan)?;
         Ok(ShareLink { plan: Plan { scenario, seed, interventions }, guest, digest, cursor })
     }
+}
+
+/// Returns the bytes for the characters of a link.
+pub(crate) fn decode_base64(text: &str) -> Result<Vec<u8>, Broken> {
+    if text.is_empty() {
+        return Err(Broken::Empty);
+    }
+    if text.len() > LETTERS_MAX {
+        return Err(Broken::TooLong(text.len()));
+    }
+    let strange = |(_, letter): &(usize, char)| !letter.is_ascii_alphanumeric() && !['-', '_'].contains(letter);
+    if let Some((place, letter)) = (1..).zip(text.chars()).find(strange) {
+        return Err(Broken::Letter { letter, place });
+    }
+    URL_SAFE_NO_PAD.decode(text).map_err(|_| Broken::Damaged)
 }
 
 /// Returns the first bytes of a digest.
@@ -323,9 +345,15 @@ fn pack_scenario(library: Library<'_>, scenario: &Scenario) -> Vec<u8> {
         text.pack(&mut out);
         pack_steps(&scenario.step, &mut out);
     } else {
-        kind::WHOLE.pack(&mut out);
-        serde_json::to_string(scenario).expect("every field has a JSON form").pack(&mut out);
+        return pack_whole_scenario(scenario);
     }
+    out
+}
+
+fn pack_whole_scenario(scenario: &Scenario) -> Vec<u8> {
+    let mut out = Vec::new();
+    kind::WHOLE.pack(&mut out);
+    serde_json::to_string(scenario).expect("every field has a JSON form").pack(&mut out);
     out
 }
 

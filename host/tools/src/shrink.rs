@@ -38,6 +38,7 @@ mod large;
 mod materialize;
 mod programs;
 mod simplify;
+#[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
 pub mod suspects;
 mod text;
@@ -48,7 +49,9 @@ pub use delta_debugging::{minimize, without};
 pub(crate) use materialize::materialize_run;
 pub use materialize::materialized;
 pub use text::told;
-pub(crate) use trial::{TrialEnd, WantedViolation};
+#[cfg(not(target_family = "wasm"))]
+pub(crate) use trial::TrialEnd;
+pub(crate) use trial::WantedViolation;
 
 use crate::steps::wrong_step_and_harm;
 use crate::trials::{Trials, on_threads};
@@ -61,6 +64,7 @@ use raftbox_scenario::step::{Step, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
+use std::cell::Cell;
 use std::iter;
 use std::ops::ControlFlow;
 use std::rc::Rc;
@@ -200,6 +204,33 @@ pub fn shrink_on<E: Engine<Turn> + 'static>(
     on_threads(threads, &start_thread, |trials| {
         shrink_with(engines()?, trials, header, property, progress, interrupted)
     })
+}
+
+/// Like [`shrink_until`], but tries only the allowed plans, and stops when its trials have had `causes_max` causes.
+/// That limit needs neither a clock nor a second thread, so it also works in a browser.
+pub(crate) fn shrink_within<E: Engine<Turn>>(
+    engine: &Rc<E>,
+    header: &Header,
+    property: &str,
+    is_allowed: &dyn Fn(&Plan) -> bool,
+    causes_max: u64,
+    progress: Progress<'_>,
+) -> Result<Option<Shrunk>, Failure> {
+    // A trial asks after each cause whether it is dropped.
+    let is_exhausted = AtomicBool::new(false);
+    let causes = Cell::new(0);
+    let count_cause = || {
+        causes.set(causes.get() + 1);
+        is_exhausted.store(causes.get() > causes_max, Ordering::Relaxed);
+        false
+    };
+
+    let engines = (Rc::clone(engine), None);
+    let mut run = create_runner(Ok(engines.clone()), header, &is_exhausted);
+    let mut trials = Trials::Here(Box::new(|trial: Trial, _| {
+        if is_allowed(&trial.plan) { run(trial, &count_cause) } else { TrialResult { trial, violation: Ok(None) } }
+    }));
+    shrink_with(engines, &mut trials, header, Some(property), progress, &is_exhausted)
 }
 
 /// Finds the violation to keep in the original run, and then shrinks the plan.

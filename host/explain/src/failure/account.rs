@@ -334,6 +334,15 @@ impl FailureAccount {
         Some((self.suspect?, wrong.event_number().min(self.breach.event)))
     }
 
+    /// Returns the calls of the wrong step, or else of the harm, the innermost first. An editor marks their lines.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn marked_stack(&self) -> &[Frame] {
+        let wrong_steps = self.chain.iter().filter(|line| line.is_wrong());
+        let harms = self.chain.iter().filter(|line| line.is_harm);
+        wrong_steps.chain(harms).find_map(|line| line.source.first()).map_or(&[], |source| &source.stack)
+    }
+
     /// Returns it as one line, with the place that is most probably wrong.
     #[doc(hidden)]
     #[must_use]

@@ -8,7 +8,7 @@
 //! A *row* is a list of large steps, such as "S2 wins an election", that follow each other at once.
 
 use super::Engines;
-use crate::hunt::settings;
+use crate::settings;
 use crate::steps::run_to_harm;
 use crate::trials::{IsDropped, Runner};
 use raftbox_check::{Breach, BreachKind, Caveat, Ruling};

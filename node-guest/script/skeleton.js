@@ -1,0 +1,1 @@
+../../host/tools/workshop/skeleton.js
