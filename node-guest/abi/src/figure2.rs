@@ -5,6 +5,9 @@
 use crate::codec::{Reader, Write};
 use crate::guest::Imports;
 
+/// The [declaration](crate::Guest::DECLARATION) of each script.
+pub const SCRIPT_DECLARATION: &str = "draw.batch = [2, 16, 64]";
+
 /// The kind of an empty note at each boot. It promises that the node notes each step and each message, so that a missing
 /// note means a missing step.
 pub const COMPLETE: u32 = 20;

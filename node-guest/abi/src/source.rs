@@ -37,7 +37,7 @@ pub fn locate<I: Imports>(imports: &mut I, stack: &[Call<'_>]) {
     imports.note(LOCATION, &encode(stack));
 }
 
-/// Gives the reason for the trap that follows in this turn.
+/// Gives the line and the reason of the trap that follows at once, such as `raft.lua:7: log is nil`.
 pub fn report_error<I: Imports>(imports: &mut I, reason: &str) {
     imports.note(ERROR, reason.as_bytes());
 }

@@ -1,0 +1,1 @@
+../../../host/template/src/journal.rs
