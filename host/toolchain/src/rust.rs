@@ -108,7 +108,7 @@ impl Cargo {
         let workspace = locate_workspace(folder, &flags)?;
         let rust = find_rust(folder)?;
         install_missing_parts(&rust)?;
-        let zig = Zig::find()?;
+        let zig = Zig::find().map_err(Failure)?;
 
         let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
         let build_folder = cache.join(build_folder::name(&workspace, &rust, zig.as_ref()));
@@ -147,7 +147,7 @@ impl Cargo {
         self.rust.prepare_std(self.cache_folder(), shows_progress)?;
         self.prepare_libc()?;
         if let Some(zig) = &self.zig {
-            zig.prepare_headers(self.cache_folder())?;
+            zig::prepare_headers(zig, self.cache_folder())?;
         }
 
         let mut cargo = self.command(if for_tests { "test" } else { "build" });
@@ -242,7 +242,7 @@ impl Cargo {
 
         if let Some(zig) = &self.zig {
             cargo.env(c::LINKER, self.rust_lld_path());
-            zig.set_compiler_variables(&mut cargo, self.cache_folder(), &|name| self.tool_path(name));
+            zig::set_compiler_variables(zig, &mut cargo, self.cache_folder(), &|name| self.tool_path(name));
         }
 
         // An incremental build gives another program than a fresh one.

@@ -9,8 +9,13 @@ use std::thread;
 use std::time::Duration;
 
 /// The flags, in cargo's encoding. Given this way they also replace any in a configuration file. `dependencies` has the
-/// folder of each, and its name with its version.
-pub(crate) fn flags(folder: &Path, rustc: &Rustc, dependencies: &[(PathBuf, String)]) -> OsString {
+/// folder of each, and its name with its version. `link_args` override the usual ones.
+pub(crate) fn flags(
+    folder: &Path,
+    rustc: &Rustc,
+    dependencies: &[(PathBuf, String)],
+    link_args: &[String],
+) -> OsString {
     let mut flags = OsString::new();
     let mut flag = |flag: &dyn AsRef<OsStr>| {
         if !flags.is_empty() {
@@ -32,7 +37,7 @@ pub(crate) fn flags(folder: &Path, rustc: &Rustc, dependencies: &[(PathBuf, Stri
     for (folder, name) in dependencies {
         remap(folder, &format!("/{name}"));
     }
-    for argument in LINK_ARGS {
+    for argument in LINK_ARGS.into_iter().chain(link_args.iter().map(String::as_str)) {
         flag(&format!("-Clink-arg={argument}"));
     }
     // What a broken node leaves unused is part of what is broken.

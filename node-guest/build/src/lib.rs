@@ -1,4 +1,4 @@
-//! Builds guests for wasm: the built-in node, and broken variants of it.
+//! Builds guests for wasm: the built-in node, broken variants of it, and the interpreter of scripts.
 //!
 //! The hash of a guest is part of every run's digest. So its bytes must depend on the sources and the compiler alone, and not
 //! on where the sources lie, how the outer build is set, or where cargo gets its packages. For that, [`build`] copies the
@@ -10,15 +10,19 @@
 //! | `workspace` | writes the workspace |
 //! | [`nested`] | a cargo within cargo: its environment says nothing of the outer build |
 //! | `flags`, `link` | the flags of the compiler and of the linker |
+//! | [`script`], [`zig`] | the interpreter, and the compiler of its C |
 
 mod flags;
 mod link;
 pub mod nested;
+pub mod script;
 mod workspace;
+pub mod zig;
 
 use flags::Rustc;
 use std::collections::BTreeMap;
 use std::env;
+use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 pub use workspace::{abi_manifest, lock_file};
@@ -91,30 +95,68 @@ pub fn file(folder: &Path, name: &str) -> PathBuf {
 /// # Errors
 /// If it does not build, or a file cannot be written.
 pub fn build(folder: &Path, sources: &Sources, guest: &Guest<'_>) -> Result<Vec<u8>, String> {
-    let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let rustc = Rustc::new(&env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()), Path::new("."))?;
-    // Cargo is given a path without links, so that what it prints starts with the same one.
-    fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let folder = fs::canonicalize(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    // With the feature `full`, the command and its page are built at the same time, and each builds the built-in guest here.
-    let lock = fs::File::create(folder.join(".lock")).map_err(|error| format!("{}: {error}", folder.display()))?;
-    // Some file systems have no locks, and cargo does without them there too.
-    drop(lock.lock());
-    flags::require_target(&rustc, Path::new("."))?;
-    workspace::write(&folder, sources, guest).map_err(|error| error.to_string())?;
-    let manifest = folder.join("Cargo.toml");
-    let dependencies = workspace::dependencies(&cargo, &manifest, &sources.node)?;
-    let target = folder.join("target");
-    let mut build = nested::nested_cargo(&cargo);
+    let folder = BuildFolder::lock(folder)?;
+    workspace::write(&folder.path, sources, guest).map_err(|error| error.to_string())?;
+
     // The cargo configuration that applies is that of the sources: it may say where packages come from.
-    build.current_dir(&sources.node).env("CARGO_ENCODED_RUSTFLAGS", flags::flags(&folder, &rustc, &dependencies));
-    build.args(["build", "--quiet", "--profile", "guest", "--target", TARGET, "--manifest-path"]).arg(&manifest);
-    build.arg("--target-dir").arg(&target).arg(format!("--package=guest-{}", guest.name));
-    match build.status() {
-        Ok(status) if status.success() => {}
-        Ok(status) => return Err(format!("{} does not build ({status}); the errors are above", guest.name)),
-        Err(error) => return Err(format!("cargo does not start: {error}")),
-    }
-    let file = file(&folder, guest.name);
+    let dependencies = folder.dependencies(&sources.node)?;
+    folder.compile(guest.name, &sources.node, &dependencies, &[])?;
+
+    let file = file(&folder.path, guest.name);
     fs::read(&file).map_err(|error| format!("{}: {error}", file.display()))
+}
+
+/// The folder of a workspace, which no other process uses meanwhile, and the tools that build it.
+struct BuildFolder {
+    path: PathBuf,
+    cargo: OsString,
+    rustc: Rustc,
+    _lock: fs::File,
+}
+
+impl BuildFolder {
+    fn lock(folder: &Path) -> Result<Self, String> {
+        let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+        let rustc = Rustc::new(&env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()), Path::new("."))?;
+
+        // Cargo is given a path without links, so that what it prints starts with the same one.
+        let describe = |error| format!("{}: {error}", folder.display());
+        fs::create_dir_all(folder).map_err(describe)?;
+        let path = fs::canonicalize(folder).map_err(describe)?;
+
+        // With the feature `full`, the command and its page are built at the same time, and each builds the built-in guest here.
+        let lock = fs::File::create(path.join(".lock")).map_err(describe)?;
+        // Some file systems have no locks, and cargo does without them there too.
+        drop(lock.lock());
+
+        flags::require_target(&rustc, Path::new("."))?;
+        Ok(Self { path, cargo, rustc, _lock: lock })
+    }
+
+    /// Downloads the dependencies. Returns the folder of each, and its name with its version.
+    fn dependencies(&self, working_folder: &Path) -> Result<Vec<(PathBuf, String)>, String> {
+        workspace::dependencies(&self.cargo, &self.path.join("Cargo.toml"), working_folder)
+    }
+
+    /// Compiles the guest of this name into its [`file`](fn@file).
+    fn compile(
+        &self,
+        name: &str,
+        working_folder: &Path,
+        dependencies: &[(PathBuf, String)],
+        link_args: &[String],
+    ) -> Result<(), String> {
+        let flags = flags::flags(&self.path, &self.rustc, dependencies, link_args);
+        let mut build = nested::nested_cargo(&self.cargo);
+        build.current_dir(working_folder).env("CARGO_ENCODED_RUSTFLAGS", flags);
+        build.args(["build", "--quiet", "--profile", "guest", "--target", TARGET, &format!("--package=guest-{name}")]);
+        build.arg("--manifest-path").arg(self.path.join("Cargo.toml"));
+        build.arg("--target-dir").arg(self.path.join("target"));
+
+        match build.status() {
+            Ok(status) if status.success() => Ok(()),
+            Ok(status) => Err(format!("{name} does not build ({status}); the errors are above")),
+            Err(error) => Err(format!("cargo does not start: {error}")),
+        }
+    }
 }

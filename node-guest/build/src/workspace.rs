@@ -25,7 +25,7 @@ fn profile() -> String {
     )
 }
 
-fn manifest(name: &str, lib: &str, dependencies: &str) -> String {
+pub(crate) fn manifest(name: &str, lib: &str, dependencies: &str) -> String {
     format!(
         "[package]\nname = {name:?}\nversion = \"0.0.0\"\nedition = \"2024\"\n\n[lib]\n{lib}\n[dependencies]\n{HASH}{dependencies}"
     )
@@ -55,10 +55,15 @@ pub fn lock_file(name: &str, version: &str) -> String {
     format!("{head}[[package]]\n{}\n", packages.join("\n\n[[package]]\n"))
 }
 
+/// The lock file of the workspace, with one more crate from the same registry. Cargo adds its dependencies.
+pub(crate) fn lock_file_with(name: &str, version: &str, checksum: &str) -> String {
+    let source = LOCK.lines().find(|line| line.starts_with("source = ")).unwrap_or_default();
+    format!("{LOCK}\n[[package]]\nname = {name:?}\nversion = {version:?}\n{source}\nchecksum = {checksum:?}\n")
+}
+
 /// Writes the workspace.
 pub(crate) fn write(folder: &Path, sources: &Sources, guest: &Guest<'_>) -> io::Result<()> {
     copy(&sources.abi, &folder.join("abi/src"), "", &BTreeMap::new())?;
-    write_if_new(&folder.join("abi/Cargo.toml"), manifest("raftbox-abi", "", ALLOCATOR).as_bytes())?;
 
     let Guest { name, files } = guest;
     let package = folder.join(name);
@@ -66,18 +71,26 @@ pub(crate) fn write(folder: &Path, sources: &Sources, guest: &Guest<'_>) -> io::
     for (path, text) in files {
         write_if_new(&package.join("src").join(path), text.as_bytes())?;
     }
+    write_manifests(folder, name, &[])
+}
+
+/// Writes the manifests of `raftbox-abi`, of the guest with this name, and of their workspace.
+pub(crate) fn write_manifests(folder: &Path, name: &str, other_members: &[&str]) -> io::Result<()> {
+    write_if_new(&folder.join("abi/Cargo.toml"), manifest("raftbox-abi", "", ALLOCATOR).as_bytes())?;
+
     let lib = format!("name = \"guest_{name}\"\ncrate-type = [\"cdylib\"]\n");
     let manifest = manifest(&format!("guest-{name}"), &lib, "raftbox-abi = { path = \"../abi\" }\n");
-    write_if_new(&package.join("Cargo.toml"), manifest.as_bytes())?;
+    write_if_new(&folder.join(name).join("Cargo.toml"), manifest.as_bytes())?;
 
-    let workspace = format!("[workspace]\nresolver = \"3\"\nmembers = [\"abi\", {name:?}]\n{}", profile());
+    let members = [&["abi", name], other_members].concat();
+    let workspace = format!("[workspace]\nresolver = \"3\"\nmembers = {members:?}\n{}", profile());
     write_if_new(&folder.join("Cargo.toml"), workspace.as_bytes())?;
     let lock = folder.join("Cargo.lock");
     if lock.exists() { Ok(()) } else { fs::write(lock, LOCK) }
 }
 
 /// Writes a file, unless it is there already: cargo goes by the time of files.
-fn write_if_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn write_if_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|there| there == bytes) {
         return Ok(());
     }

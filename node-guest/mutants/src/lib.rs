@@ -96,7 +96,8 @@ pub fn are_built(checkout: &Path) -> bool {
 }
 
 /// The folder into which cargo builds.
-fn target_dir(checkout: &Path) -> PathBuf {
+#[must_use]
+pub fn target_dir(checkout: &Path) -> PathBuf {
     let target = std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from);
     target.unwrap_or_else(|| checkout.join("target"))
 }

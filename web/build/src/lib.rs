@@ -10,6 +10,7 @@
 //! | `imports` | shorter names for a module's imports |
 //! | [`kept`] | the results of slow steps |
 //! | `order` | a module that packs well |
+//! | [`script`] | the interpreter of scripts |
 //!
 //! Left out: `wasm-opt`. It takes an eighth off the module, but the result compresses worse, so more bytes are sent.
 
@@ -18,6 +19,7 @@ mod guide;
 mod imports;
 mod kept;
 mod order;
+pub mod script;
 
 use anyhow::{Context as _, Error, Result, bail, ensure};
 pub use kept::kept;
@@ -79,6 +81,7 @@ pub fn code(folder: &Path) -> Result<()> {
     let input = ([page, gate?, explain?], SOURCES);
     copy(&kept("bound", &input, |folder| bind(&modules, folder))?, folder)?;
     copy(&workspace().join("web").join("static"), folder)?;
+    script::write(folder)?;
     for (file, title, document) in guide::PAGES {
         fs::write(folder.join(file), guide::page(&workspace(), title, document)?)?;
     }

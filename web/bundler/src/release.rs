@@ -39,6 +39,7 @@ const TEXTS: [&str; 11] = [
 pub fn keep(version: &str) -> Result<()> {
     let mut guests = vec![(NODE.to_owned(), raftbox_guest_bytes::BYTES.to_vec())];
     guests.extend(broken_nodes(None)?.into_iter().map(|(name, (_, module))| (name, module)));
+    guests.push((raftbox_web_build::script::NAME.to_owned(), raftbox_web_build::script::interpreter()?));
     let hashes = guests.iter().map(|(name, bytes)| (name.clone(), sha256(bytes))).collect();
     let texts = serde_json::to_vec(&Texts::current(hashes))?;
     let folder = workspace().join("host/scenarios/releases").join(version);
@@ -74,6 +75,8 @@ pub fn dist(is_quick: bool) -> Result<()> {
     let workspace = workspace();
     let site = workspace.join("web").join("site").join("site.br");
     println!("Building the page and the broken nodes, which takes some minutes …");
+    // A user's own installation can do without the interpreter, but a release cannot.
+    raftbox_web_build::script::interpreter()?;
     archive::pack(&site)?;
     let target = std::path::absolute(target())?;
     let done = command(&workspace, &target, is_quick).and_then(|archive| Ok([archive, packages(&workspace, &target)?]));
@@ -109,7 +112,12 @@ fn packages(workspace: &Path, target: &Path) -> Result<PathBuf> {
     if folder.exists() {
         fs::remove_dir_all(&folder)?;
     }
-    let unpublished = ["--exclude=raftbox-*tests", "--exclude=raftbox-test-support", "--exclude=raftbox-benches"];
+    let unpublished = [
+        "--exclude=raftbox-*tests",
+        "--exclude=raftbox-test-support",
+        "--exclude=raftbox-benches",
+        "--exclude=raftbox-interpreter",
+    ];
     let args = ["package", "--locked", "--workspace", "--no-verify", "--allow-dirty"];
     cargo(&[&args[..], &unpublished].concat(), target, &[])?;
     let mut names = Vec::new();
