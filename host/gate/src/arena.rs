@@ -57,7 +57,7 @@ fn section(pages: u64) -> Vec<u8> {
 
 /// Appends a number as unsigned LEB128: seven bits per byte, lowest bits first, with the top bit set on all bytes
 /// except the last.
-fn leb128(mut value: u64, into: &mut Vec<u8>) {
+pub(super) fn leb128(mut value: u64, into: &mut Vec<u8>) {
     while value >= 0x80 {
         into.push(value.to_le_bytes()[0] | 0x80);
         value >>= 7;

@@ -16,6 +16,7 @@
 //! | `rewrite` | rewrites floats, a growing memory, globals without an export, and WASI |
 //! | [`budget`] | the limits of a turn: loops, calls and recursion |
 //! | [`portable`] | an admitted guest as bytes, for the page |
+//! | [`script`] | joins a script with its interpreter |
 //! | `refusal` | describes the problems of a module |
 //!
 //! A module must pass two checks. wasmparser validates it with only those features that all engines run in the same
@@ -35,6 +36,7 @@ mod operator;
 pub mod portable;
 mod refusal;
 mod rewrite;
+pub mod script;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -130,6 +132,14 @@ pub struct Global {
 ///
 /// If the module has problems. The error describes the first [`FINDINGS_MAX`] of them.
 pub fn admit(bytes: &[u8], arena: Option<u64>) -> Result<Admitted, Refusal> {
+    // The rewrite drops custom sections, but the engines need that of a script.
+    let (module, _) = script::split(bytes);
+    let mut admitted = admit_module(module, arena)?;
+    admitted.bytes.extend_from_slice(&bytes[module.len()..]);
+    Ok(admitted)
+}
+
+fn admit_module(bytes: &[u8], arena: Option<u64>) -> Result<Admitted, Refusal> {
     let mut findings = Findings::default();
     if let Some(finding) = not_a_module(bytes) {
         findings.add(finding);

@@ -58,9 +58,19 @@ function copyByViews(guest) {
   };
 }
 
+// The last interpreter of a script, compiled. An edit of the script leaves it as it is.
+let interpreter;
+
+function compileInterpreter(bytes) {
+  const isSame = interpreter?.bytes.length === bytes.length && interpreter.bytes.every((byte, index) => byte === bytes[index]);
+  if (!isSame) interpreter = { bytes: bytes.slice(), module: new WebAssembly.Module(bytes) };
+  return interpreter.module;
+}
+
 export class Guest {
-  constructor(bytes) {
-    this.module = new WebAssembly.Module(bytes);
+  constructor(bytes, script) {
+    this.module = script === undefined ? new WebAssembly.Module(bytes) : compileInterpreter(bytes);
+    this.script = script?.slice();
     this.imports = {};
     for (const { module, name } of WebAssembly.Module.imports(this.module)) {
       (this.imports[module] ??= {})[name] = page.exports[`raftbox_${name}`];
@@ -72,6 +82,7 @@ export class Instance {
   constructor(guest, globals) {
     const { exports } = new WebAssembly.Instance(guest.module, guest.imports);
     this.exports = exports;
+    this.script = guest.script;
     this.globals = globals.map((name) => exports[name]);
     this.copy = copier
       ? new WebAssembly.Instance(copier, { page: { memory: page.memory }, guest: { memory: exports.memory } }).exports
@@ -108,6 +119,7 @@ export class Instance {
   initialize() {
     const stack = this.begin();
     try {
+      if (this.script) new Uint8Array(this.exports.memory.buffer).set(this.script, this.exports.script_buffer(this.script.length));
       this.exports._initialize?.();
       return RETURNED;
     } catch (error) {

@@ -27,7 +27,7 @@
 use crate::guest::Admitted;
 use raftbox_abi::boundary::TRANSFER_BYTES_MAX;
 use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
-use raftbox_sim::gate::budget;
+use raftbox_sim::gate::{budget, script};
 use raftbox_sim::world::turn::Turn;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -49,7 +49,7 @@ mod js {
 
         pub(super) type Guest;
         #[wasm_bindgen(constructor, catch)]
-        pub(super) fn new(module: &[u8]) -> Result<Guest, JsValue>;
+        pub(super) fn new(module: &[u8], script: Option<&[u8]>) -> Result<Guest, JsValue>;
 
         pub(super) type Instance;
         #[wasm_bindgen(constructor, catch)]
@@ -240,7 +240,8 @@ impl Browser {
     pub fn new(guests: Vec<Admitted>) -> Result<Self, Abort> {
         js::prepare(&wasm_bindgen::exports(), &wasm_bindgen::memory(), crate::copier::BYTES);
         let compile = |admitted: Admitted| {
-            let compiled = js::Guest::new(&admitted.bytes);
+            let (module, text) = script::split(&admitted.bytes);
+            let compiled = js::Guest::new(module, text.map(str::as_bytes));
             let compiled = compiled.map_err(|thrown| abort("the browser does not compile the guest", &thrown))?;
             Ok(Rc::new(Guest { compiled, admitted, idle: RefCell::default(), first: RefCell::default() }))
         };

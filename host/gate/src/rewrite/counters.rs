@@ -7,6 +7,7 @@
 use super::frames::Frames;
 use super::names;
 use crate::budget::{self, LOOPS_MAX, STACK_MAX};
+use crate::script;
 use wasm_encoder::reencode::{Error, Reencode as _, RoundtripReencoder};
 use wasm_encoder::{
     BlockType, CodeSection, ConstExpr, Encode as _, ExportKind, ExportSection, GlobalSection, GlobalType,
@@ -40,6 +41,8 @@ pub(crate) fn metered(module: &[u8]) -> Result<Vec<u8>, Error> {
             Payload::ExportSection(section) => {
                 // A module without globals has no section of them, which would stand before this one.
                 let counters = counters.get_or_insert_with(|| Counters::add(&mut written, GlobalSection::new()));
+                counters.is_interpreter =
+                    section.clone().into_iter().flatten().any(|export| export.name == script::BUFFER);
                 let mut exports = ExportSection::new();
                 RoundtripReencoder.parse_export_section(&mut exports, section)?;
                 exports.export(budget::LOOPS, ExportKind::Global, counters.loops);
@@ -76,6 +79,8 @@ struct Counters {
     stack: u32,
     /// A scratch global that holds the length of a copy while it is counted.
     length: u32,
+    /// Whether the module interprets a script, so that a loop costs only its average case: see [`costs`].
+    is_interpreter: bool,
 }
 
 impl Counters {
@@ -87,7 +92,7 @@ impl Counters {
         globals.global(kind(ValType::I32), &ConstExpr::i32_const(STACK_MAX));
         globals.global(kind(ValType::I32), &ConstExpr::i32_const(0));
         written.section(&globals);
-        Self { loops: first, stack: first + 1, length: first + 2 }
+        Self { loops: first, stack: first + 1, length: first + 2, is_interpreter: false }
     }
 
     /// Returns the body of a function with the counting code added.
@@ -95,7 +100,7 @@ impl Counters {
         let (bytes, start) = (body.as_bytes(), body.range().start);
         let mut operators = body.get_operators_reader()?;
         let mut copied = operators.original_position() - start;
-        let mut costs = costs(frames, body)?.into_iter();
+        let mut costs = costs(frames, body, self.is_interpreter)?.into_iter();
         let mut written = Vec::with_capacity(bytes.len() * 2);
         // The stack that is left for the functions that this one calls.
         let mut left = None;
@@ -197,8 +202,12 @@ fn add_local(locals: &[u8], written: &mut Vec<u8>) -> Result<(), Error> {
 
 /// Returns the cost of a function, and then that of each of its loops, in order. An operator in nested loops counts for the
 /// innermost one.
-fn costs(frames: &Frames, body: &FunctionBody<'_>) -> Result<Vec<i64>, Error> {
+///
+/// The main loop of an interpreter has hundreds of cases, and each iteration runs one. With `averages_cases`, such a loop
+/// costs its size divided by their number. Other guests pay for all cases, because saved runs must trap where they did.
+fn costs(frames: &Frames, body: &FunctionBody<'_>, averages_cases: bool) -> Result<Vec<i64>, Error> {
     let mut operators = vec![0_u64];
+    let mut cases = vec![1_u64];
     // The part to which each open block belongs.
     let mut blocks = vec![0];
     for operator in body.get_operators_reader()? {
@@ -213,10 +222,21 @@ fn costs(frames: &Frames, body: &FunctionBody<'_>) -> Result<Vec<i64>, Error> {
             Operator::Loop { .. } => {
                 blocks.push(operators.len());
                 operators.push(0);
+                cases.push(1);
+            }
+            // The cases can lie in any of the loops around their table.
+            Operator::BrTable { targets } if averages_cases => {
+                for &open_part in &blocks {
+                    cases[open_part] = cases[open_part].max(targets.len().into());
+                }
             }
             Operator::End => _ = blocks.pop(),
             _ => {}
         }
     }
-    Ok(operators.into_iter().map(|operators| (1 + operators / OPERATORS).cast_signed()).collect())
+    Ok(operators
+        .into_iter()
+        .zip(cases)
+        .map(|(operators, cases)| (1 + operators / cases / OPERATORS).cast_signed())
+        .collect())
 }

@@ -26,7 +26,7 @@ use crate::stacks::{CallKind, Found, Stacks, Wanted};
 use crate::world::turn::Turn;
 use counters::Counters;
 use raftbox_abi::boundary::{BUFFER_STAYS, MEMORY, MODULE, TRANSFER_BYTES_MAX};
-use raftbox_gate::{Admitted, budget};
+use raftbox_gate::{Admitted, budget, script};
 use std::cell::RefCell;
 use std::ptr::NonNull;
 use std::rc::Rc;
@@ -276,6 +276,11 @@ impl<H: Host> Instance<H> {
         let mut globals = Vec::new();
         for global in &guest.admitted.globals {
             globals.push(instance.get_global(&mut store, &global.name).ok_or_else(|| missing(&global.name))?);
+        }
+        if let (_, Some(text)) = script::split(&guest.admitted.bytes) {
+            let buffer = instance.get_typed_func::<u32, u32>(&mut store, script::BUFFER)?;
+            let address = buffer.call(&mut store, text.len().try_into()?)?;
+            memory.write(&mut store, address as usize, text.as_bytes())?;
         }
         let counters = Counters::of(&instance, &mut store);
         let version = begin(&instance, &mut store, guest.admitted.has_initialize).map_err(|error| {

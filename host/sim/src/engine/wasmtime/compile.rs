@@ -2,7 +2,7 @@
 
 use crate::cache::module;
 use crate::engine::Abort;
-use raftbox_gate::Admitted;
+use raftbox_gate::{Admitted, script};
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::LazyLock;
@@ -86,7 +86,9 @@ impl Compiled {
         let engine = wasmtime::Engine::new(&config(options)).map_err(abort)?;
         let mut compiled = Vec::new();
         for guest in guests {
-            compiled.push((module(&engine, &guest.bytes, options.cache.as_deref()).map_err(abort)?, guest));
+            // All scripts share the machine code of their interpreter.
+            let (code, _) = script::split(&guest.bytes);
+            compiled.push((module(&engine, code, options.cache.as_deref()).map_err(abort)?, guest));
         }
         let watchdog = options.watchdog.map(|limit| {
             watch(&engine);
