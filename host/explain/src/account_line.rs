@@ -191,6 +191,7 @@ pub(crate) enum ActionKind {
     Step,
     Halt,
     Panic,
+    Error,
     Exit,
 }
 

@@ -40,7 +40,7 @@ pub use super::refusals::refusal;
 
 use super::marks::marking;
 use super::phrases::{
-    attempt_suffix, describe_figure2_note, describe_members, describe_request, describe_rpc, is_error_level,
+    attempt_suffix, describe_members, describe_request, describe_rpc, describe_script_note, is_error_level,
 };
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
@@ -300,7 +300,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             _ if let Some((_, fact)) = raftbox_observe::facts::text(observed.event) => format!("@raft {fact}"),
             Effect::Note { node, kind, body } => match observed.note {
                 Some(decoded) => note_details(node, &decoded.body),
-                None if let Some(words) = describe_figure2_note(kind, body) => format!("it {words}"),
+                None if let Some(words) = describe_script_note(kind, body) => format!("it {words}"),
                 None if let Some(note) = RpcNote::decode(kind, body) => format!("it {}", describe_rpc(note)),
                 None => format!("kind {kind:#x}, {} bytes", body.len()),
             },

@@ -11,6 +11,7 @@ use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::figure2::{self, Replication, ReplicationNote};
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{ReadMode, Role};
+use raftbox_abi::source;
 use raftbox_check::history;
 use raftbox_event::units::Span;
 use raftbox_event::{Endpoint, Micros, NodeId, one_line};
@@ -342,7 +343,16 @@ pub(crate) fn describe_rpc(RpcNote { is_sent, peer, rpc, .. }: RpcNote) -> Strin
 }
 
 /// Describes one of the further notes of a script, to follow the name of its node.
-pub(crate) fn describe_figure2_note(kind: u32, body: &[u8]) -> Option<String> {
+pub(crate) fn describe_script_note(kind: u32, body: &[u8]) -> Option<String> {
+    if kind == source::ERROR {
+        return Some(format!("stops at {}", String::from_utf8_lossy(body)));
+    }
+    if kind == source::LOCATION {
+        return Some(match source::decode(body)?.first() {
+            Some(call) => format!("is at {}:{}, in {}", call.file, call.line, call.function),
+            None => "leaves its source".into(),
+        });
+    }
     if kind == figure2::COMPLETE {
         return Some("promises to note each step and each message".into());
     }

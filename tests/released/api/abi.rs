@@ -206,6 +206,14 @@ released! {
         fn unreachable[I: Imports](imports: &mut I, name: &str);
     }
 
+    mod raftbox_abi::source {
+        const ERROR, LOCATION: u32;
+        struct['a] Call<'a> { function: &'a str, file: &'a str, line: u32 }
+        impl['a] Call<'a>: Data, Copy {}
+        fn locate[I: Imports](imports: &mut I, stack: &[Call<'_>]);
+        fn report_error[I: Imports](imports: &mut I, reason: &str);
+    }
+
     mod raftbox_abi::store {
         struct Store { values: BTreeMap<Vec<u8>, Vec<u8>>, sessions: BTreeMap<u64, (u64, Vec<u8>)> }
         impl Store: Data, Default {

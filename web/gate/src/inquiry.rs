@@ -81,6 +81,7 @@ impl Inquiry {
                 account.end_with(&harm);
             }
             account.add_lanes(&plan.scenario, file.events(), describe);
+            account.add_noted_sources(&|| file.events());
             Some(account)
         });
         Ok(Self { file, account, evidence })

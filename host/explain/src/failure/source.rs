@@ -25,6 +25,7 @@
 //! ```
 
 mod compare;
+mod noted;
 mod wanted;
 
 pub use wanted::WantedStacks;

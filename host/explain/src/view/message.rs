@@ -185,13 +185,13 @@ impl Message {
         match self.kind() {
             "pre-vote" => GuestKind::Plain(Shape::PreVote),
             "pre-vote-reply" => GuestKind::Plain(Shape::PreVoteReply),
-            "vote" => GuestKind::Plain(Shape::Vote),
-            "vote-reply" => GuestKind::Plain(Shape::VoteReply),
-            "append" => match self.field("entries").map(str::parse) {
+            "vote" | "RequestVote" => GuestKind::Plain(Shape::Vote),
+            "vote-reply" | "RequestVoteReply" => GuestKind::Plain(Shape::VoteReply),
+            "append" | "AppendEntries" => match self.field("entries").map(str::parse) {
                 Some(Ok(count)) if count > 0 => GuestKind::Plain(Shape::Append(count)),
                 _ => GuestKind::Plain(Shape::Heartbeat),
             },
-            "append-reply" => GuestKind::Plain(Shape::AppendReply),
+            "append-reply" | "AppendEntriesReply" => GuestKind::Plain(Shape::AppendReply),
             "timeout-now" => GuestKind::Plain(Shape::TimeoutNow),
             "snapshot" => GuestKind::Snapshot,
             "snapshot-reply" => GuestKind::SnapshotReply,

@@ -310,7 +310,7 @@ impl Scene<'_> {
             }
             Effect::Note { node, kind, body } => match self.seen.observed.note {
                 Some(note) => self.describe_note(node, &note.body),
-                None if let Some(words) = crate::phrases::describe_figure2_note(kind, body) => format!("{who} {words}"),
+                None if let Some(words) = crate::phrases::describe_script_note(kind, body) => format!("{who} {words}"),
                 None if let Some(note) = RpcNote::decode(kind, body) => {
                     format!("{who} {}", crate::phrases::describe_rpc(note))
                 }

@@ -24,9 +24,10 @@ use crate::world::injector::{Injector, Site};
 use raftbox_abi::boundary::{
     FILE_BYTES_MAX, FILE_MAX, NOTE_BYTES_MAX, TRANSFER_BYTES_MAX, TURN_BYTES_MAX, TURN_EFFECTS_MAX, status,
 };
+use raftbox_abi::source;
 use raftbox_event::clock::Clock;
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Micros, NodeId, one_line};
+use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, Micros, NodeId, one_line};
 use raftbox_observe::roster::Roster;
 
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
@@ -246,9 +247,13 @@ impl Turn {
             self.log.pop_if(|last| last.node == node && last.level == ERROR_LEVEL && last.line.starts_with(PANIC));
         self.events_before_line.truncate(self.log.len());
         let (engine_reason, location) = text.split_once('\n').unwrap_or((text, ""));
-        let reason = match panic {
-            Some(panic) => one_line(&panic.line),
-            None => engine_reason.to_owned(),
+        let last_event = self.step.ends().len().checked_sub(1).map(|index| self.step.event(index));
+        let reason = match (panic, last_event) {
+            (Some(panic), _) => one_line(&panic.line),
+            (None, Some(Event::Effect(Effect::Note { kind: source::ERROR, body, .. }))) => {
+                one_line(&String::from_utf8_lossy(body))
+            }
+            (None, _) => engine_reason.to_owned(),
         };
 
         self.step.effect(&Effect::Trapped { node });
