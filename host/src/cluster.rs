@@ -27,6 +27,7 @@ mod inquiry;
 mod pace;
 mod pitfalls;
 mod recipe;
+pub(crate) mod scripts;
 mod servers;
 mod source;
 mod stacks;

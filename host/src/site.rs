@@ -61,6 +61,11 @@ fn unpack_embedded_site(_: &Environment) -> Result<Option<UnpackedSite>, Error> 
     Ok(None)
 }
 
+/// Returns a file of the embedded archive, if the command has one with this path.
+pub(crate) fn read_embedded_file(path: &str, environment: &Environment) -> Result<Option<Vec<u8>>, Error> {
+    Ok(unpack_embedded_site(environment)?.and_then(|site| fs::read(site.folder.join(path)).ok()))
+}
+
 /// Returns the folder of the page. If the page needs a build first, a message to `out` says so.
 pub(crate) fn find_or_build_page(environment: &Environment, out: &mut dyn Write) -> Result<PathBuf, Error> {
     if let Some(site) = unpack_embedded_site(environment)? {

@@ -22,10 +22,10 @@ const USUAL: &str = "usual";
 /// The name of the older build on the command line.
 const OLD: &str = "old";
 
-/// Whether the name of a guest is the path of a module.
+/// Whether the name of a guest is the path of a module or of a script.
 #[must_use]
 pub fn is_module(name: &str) -> bool {
-    name.contains(['/', '\\']) || name.to_ascii_lowercase().ends_with(".wasm")
+    name.contains(['/', '\\']) || [".wasm", ".js"].iter().any(|end| name.to_ascii_lowercase().ends_with(end))
 }
 
 /// Returns the path of a module as the name of a guest. It keeps a mark of a path, so that it is not the name of a broken

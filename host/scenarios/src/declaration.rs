@@ -147,6 +147,18 @@ impl Scenario {
         self.fit_unwritten_keys(declaration, &|_| false);
     }
 
+    /// Gives nodes the memory that a script needs. It takes no snapshots, so its log grows as long as the run lasts.
+    ///
+    /// Each boot clears the whole memory, and each size needs machine code of its own. So there are only a few sizes.
+    pub fn fit_script(&mut self) {
+        let mebibytes = match self.duration.0 / 1_000_000 {
+            0..=60 => 8,
+            61..=600 => 64,
+            _ => 256,
+        };
+        self.arena.0 = self.arena.0.max(mebibytes << 20);
+    }
+
     /// Like [`fit_guest`](Self::fit_guest), but keeps each key that a user's own file writes.
     #[doc(hidden)]
     pub fn fit(&mut self, declaration: &Declaration, file: OwnFile<'_>) {

@@ -3,6 +3,7 @@
 use super::account::SeedAccount;
 use super::{Error, files};
 use crate::cluster::Built;
+use crate::cluster::guests::Guests;
 use clap::ValueHint;
 use raftbox_explain::failure::{FailureAccount, PICTURE_MARK, PICTURE_WIDTH, REPORT_MARK};
 use raftbox_tools::hunt::ledger::short_hash;
@@ -119,10 +120,16 @@ impl BugReport {
         command: &dyn Fn(u64) -> Option<String>,
     ) -> Vec<SeedAccount> {
         let sources = if self.no_source { Vec::new() } else { built.sources() };
+        let script = built.nodes.guests().and_then(Guests::only_script).filter(|_| !self.no_source);
+        let read_file = |file: &str| match script {
+            Some(text) if file == raftbox_gate::script::FILE_NAME => Some(text.to_owned()),
+            _ => read_source(&sources, file),
+        };
+
         let mut all = accounts.to_vec();
         for SeedAccount { seed, account, .. } in &mut all {
             account.command = command(*seed);
-            account.add_excerpts(&|file| read_source(&sources, file));
+            account.add_excerpts(&read_file);
         }
         all
     }

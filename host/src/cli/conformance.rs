@@ -17,6 +17,7 @@ use super::{
     parse_range, project, wrong,
 };
 use crate::cluster::guests::{Guests, declaration};
+use crate::cluster::scripts::is_script;
 use crate::environment::ENDS_SEEDS;
 use clap::ValueHint;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -104,6 +105,9 @@ impl Args {
         for case in &mut cases {
             if let Some(declaration) = &declaration {
                 case.scenario.fit_guest(declaration);
+            }
+            if self.guest().is_some_and(|guest| is_script(guest)) {
+                case.scenario.fit_script();
             }
             if let Some(arena) = self.arena {
                 case.scenario.arena = arena;

@@ -98,7 +98,7 @@ fn run_command(
         Command::Go(args) => go::run(&args, environment, out, err),
         Command::Cluster(args) => cluster::run(&args, environment, out, err),
         Command::New(args) => new::run(&args, out),
-        Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, out),
+        Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, environment, out),
         Command::Lesson(args) => lesson::lesson(&args, environment, out),
         Command::Site(args) => site::site(&args, environment, out),
         Command::Serve(args) => serve::serve(&args, environment, out),

@@ -1,4 +1,4 @@
-//! `new`: creates a crate with a Raft node and its test, or a cluster of real servers.
+//! `new`: creates a crate with a Raft node and its test, a Raft in JavaScript, or a cluster of real servers.
 //!
 //! The crate is in `host/template`. It contains a copy of `raftbox-abi`, which is small. So it builds anywhere, however
 //! this raftbox was installed. The servers are in `host/servers`.
@@ -6,8 +6,9 @@
 use super::paint::FAINT;
 use super::{Error, code, wrong};
 use crate::cluster::crates::has_cargo;
+use crate::cluster::scripts::is_script;
 use crate::environment::quoted;
-use raftbox_guest_build::{abi_manifest, lock_file};
+use raftbox_guest_build::{abi_manifest, lock_file, script};
 use raftbox_guest_bytes::ABI;
 use std::fs;
 use std::io::{self, ErrorKind, Write};
@@ -19,6 +20,8 @@ Examples:
   cd my-raft
   raftbox test                             run the node under many seeds
   raftbox run chaos --seed 7 --guest .     build the node, and watch one run
+
+  raftbox new my-script --script           create a whole Raft in JavaScript
 
   raftbox new my-etcd --servers etcd       create a cluster of etcd servers
   cd my-etcd
@@ -33,6 +36,9 @@ pub(super) struct Args {
     /// Create a cluster of these servers instead
     #[arg(long, value_name = "SERVERS")]
     servers: Option<Servers>,
+    /// Create a Raft in JavaScript instead
+    #[arg(long, conflicts_with = "servers")]
+    script: bool,
 }
 
 /// Servers that people run.
@@ -97,6 +103,10 @@ const FILES: [(&str, &str); 8] = [
     ("tests/raft.rs", include_str!("../../template/tests/raft.rs")),
 ];
 
+/// A script, and the two files that let an editor check it.
+const SCRIPT_FILES: [(&str, &str); 3] =
+    [("raft.js", script::RAFT), ("raft.d.ts", script::TYPES), ("jsconfig.json", script::EDITOR_SETTINGS)];
+
 /// Crate names that Rust's own libraries or the template already use.
 const TAKEN: [&str; 6] = ["alloc", "core", "proc_macro", "raftbox_abi", "std", "test"];
 
@@ -125,7 +135,13 @@ fn write(folder: &Path, path: &str, text: &str) -> io::Result<()> {
 /// Creates the crate.
 pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     let folder = &args.folder;
-    let name = if args.servers.is_some() { "" } else { crate_name(folder)? };
+    if is_script(folder) {
+        return Err(wrong(format!(
+            "{}: expected a folder; `raftbox new my-raft --script` writes raft.js into it",
+            folder.display()
+        )));
+    }
+    let name = if args.servers.is_some() || args.script { "" } else { crate_name(folder)? };
     let failed = |error: io::Error| wrong(format!("{}: cannot create this folder: {error}", folder.display()));
     fs::create_dir_all(folder.parent().unwrap_or(Path::new(""))).map_err(failed)?;
     fs::create_dir(folder).map_err(|error| match error.kind() {
@@ -143,6 +159,15 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
         writeln!(out, "{}", with_purpose("raftbox test", "run them under 20 seeds"))?;
         writeln!(out, "{}", with_purpose("raftbox test members.toml", "also change the members"))?;
         writeln!(out, "{}", with_purpose("raftbox serve cluster.toml", "watch a run in the browser"))?;
+        return Ok(code::SUCCESS);
+    }
+    if args.script {
+        for (path, text) in SCRIPT_FILES {
+            write(folder, path, text).map_err(failed)?;
+        }
+        writeln!(out, "created {shown}, with a whole Raft in raft.js\n\n  cd {shown}")?;
+        writeln!(out, "{}", with_purpose("raftbox test", "run the script under many seeds"))?;
+        writeln!(out, "{}", with_purpose("raftbox run calm --guest raft.js", "watch one run"))?;
         return Ok(code::SUCCESS);
     }
     for (path, text) in FILES {

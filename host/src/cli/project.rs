@@ -4,7 +4,9 @@ use super::deferred::DeferredErrors;
 use super::words::Words;
 use super::{Environment, Error, code, execute_in_place, files, wrong};
 use crate::cluster::guests::Guests;
+use crate::cluster::scripts::is_script;
 use crate::environment::quoted;
+use raftbox_gate::script::FILE_NAME;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -30,7 +32,7 @@ impl Project {
             }
         }
         Err(wrong(
-            "there is nothing to test here: expected cluster.toml, Cargo.toml or go.mod in this folder or above it\n  \
+            "there is nothing to test here: expected cluster.toml, Cargo.toml, go.mod or raft.js in this folder or above it\n  \
              `raftbox new my-raft` creates a Raft node, and `raftbox test FILE.wasm` runs a program",
         ))
     }
@@ -46,7 +48,7 @@ impl Project {
             (true, true) => Err(wrong("this project has Go and Rust; run `raftbox go test` or `raftbox cargo test`")),
             (true, false) => Ok(Some(Self::RustTests)),
             (false, true) => Ok(Some(Self::GoTests)),
-            (false, false) => Ok(None),
+            (false, false) => Ok(script_in(folder).map(Self::Guest)),
         }
     }
 
@@ -65,9 +67,12 @@ impl Project {
             Self::Guest(folder) => {
                 // `deep` comes first, because its failures have few steps. Only `chaos` has timers that race, and bad networks.
                 let guest = &folder.to_string_lossy();
+                // A script is several times slower than compiled code.
+                let [deep_seeds, chaos_seeds] =
+                    if is_script(folder) { ["0..100", "0..20"] } else { ["0..200", "0..100"] };
                 vec![
-                    search(&["hunt", "deep", "--guest", guest], &[["--seeds", "0..200"]]),
-                    search(&["hunt", "chaos", "--guest", guest], &[["--seeds", "0..100"]]),
+                    search(&["hunt", "deep", "--guest", guest], &[["--seeds", deep_seeds]]),
+                    search(&["hunt", "chaos", "--guest", guest], &[["--seeds", chaos_seeds]]),
                 ]
             }
             Self::GoTests => vec![search(&["go", "test", "./..."], &of_tests)],
@@ -115,6 +120,12 @@ fn cluster_file(folder: &Path) -> Result<Option<PathBuf>, Error> {
     Ok(found.pop())
 }
 
+/// Returns the script of a folder, under the name that `raftbox new` and the workshop give it.
+fn script_in(folder: &Path) -> Option<PathBuf> {
+    let script = if folder == Path::new(".") { FILE_NAME.into() } else { folder.join(FILE_NAME) };
+    script.is_file().then_some(script)
+}
+
 /// Whether a folder has a crate that builds a WebAssembly module on `raftbox-abi`.
 fn is_guest_crate(folder: &Path) -> bool {
     let Some(manifest) = read_toml(&folder.join("Cargo.toml")).map(Value::Table) else { return false };
@@ -132,10 +143,10 @@ fn is_guest_crate(folder: &Path) -> bool {
 
 /// Whether the argument of `test` names a project, and not a program or a pack.
 pub(super) fn is_project(path: &Path) -> bool {
-    path.is_dir() || path.extension().is_some_and(|extension| extension == "toml")
+    path.is_dir() || is_script(path) || path.extension().is_some_and(|extension| extension == "toml")
 }
 
-/// Runs the searches of a project, up to the first one that does not pass. `path` is a folder or a cluster file.
+/// Runs the searches of a project, up to the first one that does not pass. `path` is a folder, a cluster file or a script.
 pub(super) fn test(
     path: Option<&Path>,
     flags: &Words,
@@ -145,6 +156,7 @@ pub(super) fn test(
 ) -> Result<u8, Error> {
     let project = match path.filter(|path| *path != Path::new(".")) {
         None => Project::find()?,
+        Some(file) if is_script(file) => Project::Guest(file.to_owned()),
         Some(file) if !file.is_dir() => Project::Cluster(file.to_owned()),
         Some(folder) => match Project::in_folder(folder)? {
             Some(project @ (Project::Cluster(_) | Project::Guest(_))) => project,
@@ -165,11 +177,12 @@ pub(super) fn test(
     Ok(code::SUCCESS)
 }
 
-/// Warns a user who works in the crate of a guest, and runs only the built-in node.
+/// Warns a user who works in the folder of a guest, and runs only the built-in node.
 pub(super) fn warn_of_untested_guest(guests: Option<&Guests>, err: &mut dyn Write) -> io::Result<()> {
     if guests.is_none_or(|guests| guests.except_built_in().next().is_some()) {
         return Ok(());
     }
-    let Some(folder) = enclosing_folders().find(|folder| is_guest_crate(folder)) else { return Ok(()) };
-    writeln!(err, "warning: this runs the built-in node, not your guest; add `--guest {}`", folder.display())
+    let guest_in = |folder: PathBuf| if is_guest_crate(&folder) { Some(folder) } else { script_in(&folder) };
+    let Some(guest) = enclosing_folders().find_map(guest_in) else { return Ok(()) };
+    writeln!(err, "warning: this runs the built-in node, not your guest; add `--guest {}`", guest.display())
 }

@@ -17,6 +17,7 @@ mod live;
 use super::account::{Explainer, Questions};
 use super::{Environment, Error, Serve, code, files, wrong};
 use crate::checked_lesson::Checked;
+use crate::cluster::scripts;
 use crate::cluster::{Changes, Nodes, Recipe, with_engine};
 use crate::site::folder::is_plain;
 use crate::{pack, site};
@@ -259,16 +260,20 @@ impl Site {
         match fs::read(self.folder.join(path)) {
             Ok(body) => Content { has_compressed_copies, ..Content::file(path, body) },
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::IsADirectory) => {
-                self.generate_lesson(path)
+                self.generate_file(path)
             }
             Err(error) => Content::error(500, &format!("cannot read this file: {error}")),
         }
     }
 
-    /// Generates a missing file, if it belongs to a built-in lesson.
-    fn generate_lesson(&self, path: &str) -> Content {
+    /// Generates a missing file, if it belongs to a built-in lesson or is the interpreter of scripts.
+    fn generate_file(&self, path: &str) -> Content {
         let Some(environment) = &self.environment else { return Content::not_found() };
-        match site::lessons::built_in(path, environment) {
+        let generated = match path {
+            raftbox_guest_build::script::PAGE_PATH => scripts::available_interpreter(environment).transpose(),
+            _ => site::lessons::built_in(path, environment),
+        };
+        match generated {
             Some(Ok(body)) => Content::file(path, body),
             Some(Err(error)) => Content::error(500, &error.to_string()),
             None => Content::not_found(),

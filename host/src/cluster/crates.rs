@@ -12,7 +12,7 @@ const BUILD: [&str; 7] =
     ["build", "--release", "--lib", "--target", TARGET, "--message-format", "json-render-diagnostics"];
 
 /// Returns the bytes of the guest in this file, or of the crate in this folder.
-pub(crate) fn read_guest(path: &Path) -> Result<Vec<u8>, Error> {
+pub(super) fn read_guest(path: &Path) -> Result<Vec<u8>, Error> {
     if !path.is_dir() {
         return files::read(path, "guest");
     }

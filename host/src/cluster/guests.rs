@@ -4,18 +4,19 @@
 //!
 //! - the built-in node, of this release or of an earlier one;
 //! - a *broken node*: the built-in node with a planted bug, which a scenario names;
-//! - a user's module or crate, from `--guest` or from a path in the scenario.
+//! - a user's module, crate or script, from `--guest` or from a path in the scenario.
 //!
 //! A new run finds its guests by their names, and a recorded run by their hashes. The *gate* then *admits* each one:
 //! it checks that the module can run as a guest, and rewrites it. The *arena* is the size of a node's memory.
 
 use super::admissions::{Admission, StoredGlobal};
 use super::stacks::Readable;
-use super::{admissions, crates};
+use super::{admissions, crates, scripts};
 use crate::Error;
 use crate::environment::Environment;
 use crate::site;
 use raftbox_abi::boundary::Type;
+use raftbox_abi::figure2::SCRIPT_DECLARATION;
 use raftbox_gate as gate;
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::builds::is_module;
@@ -81,12 +82,26 @@ impl Guest {
     /// Passes `module` through the gate. It is this guest's module, or another build of it.
     pub(super) fn admit(&self, module: &[u8], arena: u64, environment: &Environment) -> Result<gate::Admitted, Error> {
         let Some(origin) = &self.origin else { return Ok(built_in(arena)) };
-        let key = format!("{} {} {arena}", self.sha256, sha256(module));
-        admissions::cached(environment.cache.as_deref(), &key, &|| {
-            let admitted = admit(module, arena, origin)?;
-            // The guests of releases never loop forever, so they run without the budget that limits a turn.
-            Ok(if kept_releases::guest(&self.sha256).is_some() { admitted } else { admitted.metered() })
-        })
+        // The guests of releases never loop forever, so they run without the budget that limits a turn.
+        let is_trusted = || self.script().is_none() && kept_releases::guest(&self.sha256).is_some();
+
+        // All scripts share the admission of their interpreter.
+        let (code, script) = gate::script::split(module);
+        let owner = if script.is_some() { "script" } else { &self.sha256 };
+        let key = format!("{owner} {} {arena}", sha256(code));
+        let mut admitted = admissions::cached(environment.cache.as_deref(), &key, &|| {
+            let admitted = admit(code, arena, origin)?;
+            Ok(if is_trusted() { admitted } else { admitted.metered() })
+        })?;
+
+        admitted.bytes.extend_from_slice(&module[code.len()..]);
+        Ok(admitted)
+    }
+
+    /// Returns its text, if it is a script.
+    pub(super) fn script(&self) -> Option<&str> {
+        let (_, text) = gate::script::split(&self.bytes);
+        text
     }
 
     fn describe_origin(&self) -> &str {
@@ -165,7 +180,7 @@ impl Guests {
     /// Returns the guests that a scenario names, in its order. The default guest is the one in `file`, or the built-in
     /// one. Broken nodes are built.
     pub(crate) fn read(scenario: &Scenario, file: Option<&Path>, environment: &Environment) -> Result<Self, Error> {
-        Self::read_with(scenario, file, environment, |module| crates::read_guest(Path::new(module)))
+        Self::read_with(scenario, file, environment, |module| read_guest(Path::new(module), environment))
     }
 
     /// Like [`Self::read`], but the caller's function reads the modules that the scenario names.
@@ -192,7 +207,7 @@ impl Guests {
                     let bytes = broken_modules.remove(name).unwrap_or_default();
                     Guest::new(bytes, Some(format!("the broken node {name}")))
                 }
-                (None, Some(file)) => Guest::from_file(crates::read_guest(file)?, file),
+                (None, Some(file)) => Guest::from_file(read_guest(file, environment)?, file),
                 (None, None) => Guest::built_in(),
             };
             guests.push(guest.with_name(name));
@@ -225,6 +240,13 @@ impl Guests {
         names.join(" and ")
     }
 
+    /// Returns the text of the script. All scripts have one name in stacks, so several different ones give `None`.
+    #[cfg(feature = "cli")]
+    pub(crate) fn only_script(&self) -> Option<&str> {
+        let mut scripts = self.all.iter().filter_map(Guest::script);
+        scripts.next().filter(|first| scripts.all(|other| other == *first))
+    }
+
     /// Returns the module of each guest.
     pub(crate) fn modules(&self) -> Vec<&[u8]> {
         self.all.iter().map(|guest| guest.bytes.as_slice()).collect()
@@ -242,7 +264,7 @@ impl Guests {
         environment: &Environment,
     ) -> Result<Self, Error> {
         let supplied = match file {
-            Some(file) => Some((file, crates::read_guest(file)?)),
+            Some(file) => Some((file, read_guest(file, environment)?)),
             None => None,
         };
         let sources = GuestSources { supplied, in_run_file, environment };
@@ -331,6 +353,11 @@ impl Guests {
     }
 }
 
+/// Returns the module of a user's guest, which is a script, a module or the folder of a crate.
+pub(crate) fn read_guest(path: &Path, environment: &Environment) -> Result<Vec<u8>, Error> {
+    if scripts::is_script(path) { scripts::read_guest(path, environment) } else { crates::read_guest(path) }
+}
+
 /// Compiles admitted modules to machine code, or loads that from the cache.
 pub(super) fn compile(admitted: Vec<gate::Admitted>, environment: &Environment) -> Result<Compiled, Error> {
     Ok(Compiled::new(admitted, &Options { cache: environment.cache.clone(), watchdog: None })?)
@@ -343,6 +370,9 @@ pub(crate) fn admit(bytes: &[u8], arena: u64, origin: &str) -> Result<gate::Admi
 
 /// Reads the declaration in a user's guest, which lists the settings and features that it supports.
 pub(crate) fn declaration(file: &Path) -> Result<Declaration, Error> {
+    if scripts::is_script(file) {
+        return Ok(Declaration::read(SCRIPT_DECLARATION).expect("the gate admits the interpreter, which has this text"));
+    }
     Ok(gate::declaration(&crates::read_guest(file)?))
 }
 

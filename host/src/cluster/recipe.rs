@@ -13,6 +13,7 @@
 
 use super::guests::{Guests, declaration};
 use super::pace;
+use super::scripts::is_script;
 use super::servers::Servers;
 use super::{Built, Nodes, pitfalls};
 use crate::Error;
@@ -207,6 +208,7 @@ impl Recipe {
         }
         recipe.apply_changes()?;
         recipe.drop_undeclared_faults()?;
+        recipe.fit_arena_to_scripts();
         Ok(recipe)
     }
 
@@ -250,6 +252,16 @@ impl Recipe {
             self.scenario.limit_faults_to(&declaration?, explicit_keys);
         }
         Ok(())
+    }
+
+    /// Gives scripts enough memory for the whole run, unless the user has chosen its size.
+    fn fit_arena_to_scripts(&mut self) {
+        let is_in_file = matches!(&self.origin, Origin::File(file) if file.explicit_keys().has("arena"));
+        let named_guests = self.scenario.guests().into_iter().flatten().map(Path::new);
+        let has_script = named_guests.chain(self.changes.guest.as_deref()).any(is_script);
+        if has_script && !is_in_file && self.changes.arena.is_none() {
+            self.scenario.fit_script();
+        }
     }
 
     /// Fits the scenario to the declaration of its guest.

@@ -53,8 +53,11 @@ impl Nodes {
         events: &'a dyn Fn() -> Events<'a>,
         environment: &Environment,
     ) -> Result<(), Abort> {
-        if self.guests().is_some_and(|guests| guests.all.iter().all(|guest| guest.path.is_none())) {
-            return Ok(());
+        if let Some(guests) = self.guests() {
+            let may_have_line_tables = guests.all.iter().any(|guest| guest.path.is_some() && guest.script().is_none());
+            if account.add_noted_sources(events) || !may_have_line_tables {
+                return Ok(());
+            }
         }
 
         let stacks = account.wanted_stacks(events);

@@ -4,10 +4,11 @@ use super::address::{SiteAddress, node_path};
 use super::{folder, html, lessons};
 use crate::Error;
 use crate::checked_lesson::Checked;
-use crate::cluster::crates::read_guest;
-use crate::cluster::guests::admit;
+use crate::cluster::guests::{admit, read_guest};
+use crate::cluster::scripts;
 use crate::environment::Environment;
 use raftbox_check::history::linearizability::drawing::escaped;
+use raftbox_guest_build::script::{PAGE_PATH, Unbuilt};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::plan::sha256;
@@ -34,7 +35,9 @@ fn is_toml(path: &Path) -> bool {
 }
 
 fn is_node(path: &Path) -> bool {
-    path.extension().is_some_and(|end| end.eq_ignore_ascii_case("wasm")) || path.join("Cargo.toml").is_file()
+    path.extension().is_some_and(|end| end.eq_ignore_ascii_case("wasm"))
+        || scripts::is_script(path)
+        || path.join("Cargo.toml").is_file()
 }
 
 /// Returns a lesson or a node, or all of them in a folder.
@@ -80,6 +83,13 @@ impl<'a> Published<'a> {
     /// Reads the page, and runs the built-in lessons that it lacks.
     pub(crate) fn new(environment: &'a Environment, out: &mut dyn Write) -> Result<Self, Error> {
         let mut files = super::read_page_files(&super::find_or_build_page(environment, out)?, &[])?;
+        if let Entry::Vacant(file) = files.entry(PAGE_PATH.into()) {
+            match scripts::available_interpreter(environment)? {
+                Some(interpreter) => _ = file.insert(interpreter),
+                None => writeln!(out, "warning: the workshop of this site cannot run: {}", Unbuilt::NoZig)?,
+            }
+        }
+
         let _shown = environment.show_progress("running the lessons");
         for (name, _) in LESSONS {
             if let Entry::Vacant(file) = files.entry(lessons::path(name)) {
@@ -115,7 +125,7 @@ impl<'a> Published<'a> {
     }
 
     fn add_node(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
-        let module = read_guest(source)?;
+        let module = read_guest(source, self.environment)?;
         admit(&module, Scenario::default().arena.0, &source.display().to_string())?;
         // The module is stored twice, because a link from `raftbox run --share` knows only its hash.
         let (named, hashed) = (format!("guests/{name}.wasm"), node_path(&sha256(&module)));

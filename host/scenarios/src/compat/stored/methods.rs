@@ -116,6 +116,12 @@ impl Scenario {
         self.change(|scenario| scenario.fit_guest(declaration));
     }
 
+    /// Gives nodes the memory that a script needs.
+    #[doc(hidden)]
+    pub fn fit_script(&mut self) {
+        self.change(crate::Scenario::fit_script);
+    }
+
     /// Whether the nodes run programs instead of Raft guests.
     #[must_use]
     pub fn has_programs(&self) -> bool {

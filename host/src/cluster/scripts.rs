@@ -1,0 +1,64 @@
+//! Turns a *script*, a Raft in JavaScript, into a guest.
+
+use crate::Error;
+use crate::environment::Environment;
+use crate::site;
+use raftbox_gate::script::{self, BYTES_MAX, TooLong};
+use raftbox_guest_build::script::{self as build, Unbuilt};
+use raftbox_guest_bytes::ABI;
+use raftbox_sim::cache;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use std::fs;
+use std::path::Path;
+
+/// In UTF-16, the line end of Windows takes four bytes of a file for one byte of a script.
+const FILE_BYTES_MAX: usize = 4 * BYTES_MAX;
+
+/// Whether a guest's path names a script.
+pub(crate) fn is_script(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("js")) && !path.is_dir()
+}
+
+/// Reads the text of a script.
+pub(crate) fn read_text(path: &Path) -> Result<String, Error> {
+    let file_bytes = fs::metadata(path).map_or(0, |metadata| metadata.len().try_into().unwrap_or(usize::MAX));
+    if file_bytes > FILE_BYTES_MAX {
+        return Err(wrong(format!("{}: {}", path.display(), TooLong(file_bytes))));
+    }
+    files::read_text(path, "script")
+}
+
+/// Returns the guest that runs the script in a file.
+pub(crate) fn read_guest(path: &Path, environment: &Environment) -> Result<Vec<u8>, Error> {
+    let text = read_text(path)?;
+    script::attach(&interpreter(environment)?, &text).map_err(|error| wrong(format!("{}: {error}", path.display())))
+}
+
+/// Returns the interpreter. Its first use builds it, unless the command contains it.
+pub(crate) fn interpreter(environment: &Environment) -> Result<Vec<u8>, Error> {
+    available_interpreter(environment)?.ok_or_else(|| wrong(Unbuilt::NoZig.to_string()))
+}
+
+/// Like [`interpreter`], but returns `None` if the build lacks zig.
+pub(crate) fn available_interpreter(environment: &Environment) -> Result<Option<Vec<u8>>, Error> {
+    if let Some(module) = site::read_embedded_file(build::PAGE_PATH, environment)? {
+        return Ok(Some(module));
+    }
+
+    // A checkout shares the build with its page.
+    let cache_folder = environment.builds();
+    let _cache_lock = cache::hold(&cache_folder);
+    let folder = match &environment.checkout {
+        Some(checkout) => raftbox_mutants::target_dir(checkout).join(build::NAME),
+        None => cache_folder.join("rust-interpreter"),
+    };
+    let built = build::interpreter(&folder, ABI);
+    cache::mark_used(&folder);
+
+    match built {
+        Ok(module) => Ok(Some(module)),
+        Err(Unbuilt::NoZig) => Ok(None),
+        Err(error) => Err(wrong(error.to_string())),
+    }
+}
