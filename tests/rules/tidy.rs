@@ -138,12 +138,13 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
     assert_eq!(others("web/engine/Cargo.toml"), ["raftbox-guest-bytes", "raftbox-abi"]);
     assert_eq!(others("web/explain/Cargo.toml"), ["raftbox-abi", "raftbox-web-engine"]);
     assert_eq!(others("web/gate/Cargo.toml"), [""; 0]);
+    assert_eq!(others("web/worker/Cargo.toml"), ["raftbox-abi", "raftbox-web-engine"]);
     // An installation runs this crate, and must not compile the library for it again.
     assert_eq!(
         own(&manifest("web/build/Cargo.toml")),
         ["raftbox-guest-build", "raftbox-guest-bytes", "raftbox-mutants"]
     );
-    for package in ["web", "web/engine", "web/explain", "web/gate"] {
+    for package in ["web", "web/engine", "web/explain", "web/gate", "web/worker"] {
         let manifest = manifest(&format!("{package}/Cargo.toml"));
         let mut host = manifest.lines().filter(|line| line.starts_with("raftbox"));
         assert!(!host.any(|line| line.contains("features")), "{package} takes more of the host than it needs");
@@ -333,6 +334,7 @@ fn files_and_functions_stay_small() {
         "web/engine/src",
         "web/explain/src",
         "web/gate/src",
+        "web/worker/src",
     ] {
         for (path, text) in sources(folder) {
             // A table of one line for each kind of event or note is long, and no harder to read for it.

@@ -23,6 +23,7 @@ mod site;
 mod stage;
 mod taught;
 mod wishes;
+mod workshop;
 mod worlds;
 
 use eyes::{axe, prefer, with_axe};

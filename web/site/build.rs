@@ -34,6 +34,7 @@ fn main() {
         "web/gate",
         "web/src",
         "web/static",
+        "web/worker",
     ] {
         println!("cargo::rerun-if-changed={}", checkout.join(watched).display());
     }

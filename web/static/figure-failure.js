@@ -1,7 +1,8 @@
 // The first screen of a failure, in place of the ring: its picture, and the logs and the source of one step. The run follows that step.
 
 import { FigureView } from "./figure.js";
-import { make, seconds } from "./inspector-lines.js";
+import { button, make, seconds } from "./elements.js";
+import { WIDE, fit } from "./figure-failure-picture.js";
 import { seek } from "./raftbox.js";
 import { download } from "./studio-svg.js";
 
@@ -13,11 +14,8 @@ import { download } from "./studio-svg.js";
  * @typedef {{ picture(width?: number): string, markdown(): string }} Account
  */
 
-/** The least width in which time runs to the right, and the most that a picture uses. */
-const WIDE = 700;
+/** The most width that a picture uses. */
 const WIDTH_MAX = 1800;
-/** The scales that a picture tries, to fit its window. Below the last one, its text would be too small. */
-const SCALES = [1, 0.9, 0.8, 0.72, 0.65];
 /** The height of the bar below the picture, with two lines of text. */
 const BAR_HEIGHT = 52;
 
@@ -57,13 +55,6 @@ main:has(#failure:not([hidden]) section:not([hidden])) .say:has(.decide) { paddi
 `);
 document.adoptedStyleSheets.push(rules);
 
-/** @type {(id: string, text: string, className: string, act: () => void) => HTMLButtonElement} */
-function button(id, text, className, act) {
-  const made = make("button", { type: "button", id, className }, text);
-  made.addEventListener("click", act);
-  return made;
-}
-
 /** @param {Frame} frame */
 const callName = (frame) => `${frame.function} (${frame.file}:${frame.line})`;
 
@@ -92,20 +83,6 @@ function code({ source = [], excerpt }) {
 
   if (excerpt) show(excerpt);
   return buttons.length ? [...stacks, listing] : stacks;
-}
-
-/**
- * Draws an account at the largest scale that fits a height. A smaller scale also leaves more room for each label.
- * On a phone, time runs down and all lanes are in view, so that picture keeps its size.
- * @type {(element: HTMLElement, account: Account, width: number, height: number) => void}
- */
-function fit(element, account, width, height) {
-  for (const scale of width < WIDE ? [1] : SCALES) {
-    element.innerHTML = account.picture(Math.round(width / scale));
-    const svg = /** @type {SVGSVGElement} */ (element.firstElementChild);
-    svg.style.width = `${width}px`;
-    if (svg.viewBox.baseVal.height * scale <= height) return;
-  }
 }
 
 /** Returns the buttons that save an account. @param {Account} account */

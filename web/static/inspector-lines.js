@@ -1,25 +1,9 @@
-// The parts that all views of the inspector have: elements, times, and lists of events.
+// The lists of events that all views of the inspector have.
 
+import { make, seconds } from "./elements.js";
 import { seek } from "./raftbox.js";
 
 /** @typedef {{ event: number, at_us: number, mark: string, text: string, source?: { text: string }[] }} Line */
-
-/**
- * Creates an element. Its children stay text.
- * @template {keyof HTMLElementTagNameMap} Tag
- * @param {Tag} tag
- * @param {Record<string, string | boolean>} properties
- * @param {(Node | string)[]} children
- */
-export function make(tag, properties, ...children) {
-  const element = document.createElement(tag);
-  Object.assign(element, properties);
-  element.append(...children);
-  return element;
-}
-
-/** @param {number} micros */
-export const seconds = (micros) => `${(Math.floor(micros / 1000) / 1000).toFixed(3)} s`;
 
 /**
  * Returns an item of a list, which leads to its event.

@@ -1,6 +1,7 @@
 // The output of all programs in its order, with a search and filters. The list holds the lines around the moment that the page shows.
 
-import { item, make, markTime } from "./inspector-lines.js";
+import { make } from "./elements.js";
+import { item, markTime } from "./inspector-lines.js";
 
 /** @typedef {import("./inspector-lines.js").Line & { history: boolean }} Printed */
 

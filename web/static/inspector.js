@@ -3,7 +3,8 @@
 
 import { describe, failure, logged, misses, place, shownRun } from "./raftbox.js";
 import { failureView } from "./figure-failure.js";
-import { item, list, make, markTime, seconds } from "./inspector-lines.js";
+import { make, seconds } from "./elements.js";
+import { item, list, markTime } from "./inspector-lines.js";
 import { output } from "./inspector-output.js";
 import { shape } from "./figure-pen.js";
 

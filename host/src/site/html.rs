@@ -47,7 +47,10 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'unsafe-in
 /// The prefixes of the page's files that a document does not embed by default.
 ///
 /// It has the styles and `whole.js` inline. It gets guests and lessons only as extra files, and never needs the rest.
-const SKIPPED_PREFIXES: [&str; 20] = [
+const SKIPPED_PREFIXES: [&str; 23] = [
+    "script/",
+    "worker",
+    "workshop",
     "exercises",
     "index.html",
     "sandbox.html",

@@ -41,6 +41,7 @@ mod simplify;
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
 pub mod suspects;
+#[cfg(not(target_family = "wasm"))]
 mod text;
 mod times;
 mod trial;
@@ -48,6 +49,7 @@ mod trial;
 pub use delta_debugging::{minimize, without};
 pub(crate) use materialize::materialize_run;
 pub use materialize::materialized;
+#[cfg(not(target_family = "wasm"))]
 pub use text::told;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) use trial::TrialEnd;

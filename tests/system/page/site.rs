@@ -25,7 +25,7 @@ fn send_file(root: &Path, mut stream: &TcpStream) -> Option<()> {
 
 /// Serves a folder until the process ends, and returns its address.
 #[allow(clippy::disallowed_methods, reason = "the threads of a server make no run")]
-fn serve(root: PathBuf) -> String {
+pub(super) fn serve(root: PathBuf) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}/", listener.local_addr().unwrap());
     std::thread::spawn(move || {

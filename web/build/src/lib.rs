@@ -32,8 +32,12 @@ use wasm_bindgen_cli_support::Bindgen;
 const TARGET: &str = "wasm32-unknown-unknown";
 
 /// The modules: the package that each is built from, and the name of its files. The first is the page itself.
-const MODULES: [(&str, &str); 3] =
-    [("raftbox-web", "raftbox"), ("raftbox-web-gate", "gate"), ("raftbox-web-explain", "explain")];
+const MODULES: [(&str, &str); 4] = [
+    ("raftbox-web", "raftbox"),
+    ("raftbox-web-gate", "gate"),
+    ("raftbox-web-explain", "explain"),
+    ("raftbox-web-worker", "worker"),
+];
 
 /// The code that [`bind`] runs. The version of wasm-bindgen is in the modules.
 const SOURCES: [&str; 3] = [include_str!("lib.rs"), include_str!("imports.rs"), include_str!("order.rs")];
@@ -69,7 +73,7 @@ pub fn target() -> PathBuf {
 pub fn code(folder: &Path) -> Result<()> {
     let modules = modules()?;
     let paths = MODULES.map(|(package, _)| modules.join(file_name(package)));
-    let [page, gate, explain] =
+    let [page, gate, explain, worker] =
         paths.map(|path| fs::read(&path).with_context(|| format!("{} cannot be read", path.display())));
     let page = page?;
     let guest = raftbox_guest_bytes::BYTES;
@@ -78,7 +82,7 @@ pub fn code(folder: &Path) -> Result<()> {
         "the page's guest is another than the command's, so that their runs would differ; remove the target folder, and \
          build both again"
     );
-    let input = ([page, gate?, explain?], SOURCES);
+    let input = ([page, gate?, explain?, worker?], SOURCES);
     copy(&kept("bound", &input, |folder| bind(&modules, folder))?, folder)?;
     copy(&workspace().join("web").join("static"), folder)?;
     script::write(folder)?;

@@ -37,7 +37,11 @@ use std::path::{Path, PathBuf};
 pub const BUDGET: u64 = 828_500;
 
 /// Paths with these prefixes do not count for the budget. The page loads them later, or loads only one of their kind.
-const UNBUDGETED_PREFIXES: [&str; 22] = [
+const UNBUDGETED_PREFIXES: [&str; 26] = [
+    "script/",
+    "elements",
+    "worker",
+    "workshop",
     "exercises",
     "figure-failure",
     "inspector",

@@ -88,10 +88,25 @@ async function judge(name, bytes, arena, done) {
   }
 }
 
-// The same for the guest that somebody picked in an input.
+// Passes a script to the workshop, whose workers keep a slow script from freezing the page.
+function openInWorkshop(name, bytes, done) {
+  if (whole) return done(undefined, `${name} needs the workshop: run “raftbox serve”`);
+  try {
+    sessionStorage.setItem("raftbox workshop file", new TextDecoder("utf-8", { fatal: true }).decode(bytes));
+    location.assign("workshop.html#file");
+  } catch (error) {
+    done(undefined, `${name} cannot be read: ${error.message}`);
+  }
+}
+
+// Has the gate judge the guest that somebody picked in an input.
 export function bring(id, arena, done) {
   const { name } = document.getElementById(id).files[0] ?? {};
-  picked(id, (bytes, problem) => (bytes ? judge(name, bytes, arena, done) : done(undefined, problem)));
+  picked(id, (bytes, problem) => {
+    if (!bytes) done(undefined, problem);
+    else if (/\.js$/i.test(name)) openInWorkshop(name, bytes, done);
+    else judge(name, bytes, arena, done);
+  });
 }
 
 // The same for one that lies where the page does.

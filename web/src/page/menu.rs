@@ -320,7 +320,7 @@ fn Keeping() -> impl IntoView {
             <label class="act file">"Open run"<input type="file" id="open" accept=".run" on:change=picked /></label>
             <button type="button" class="act" id="save" on:click=save>"Save run"</button>
             {move || (!page.has_programs.get()).then(|| view! {
-                <label class="act file" title="A WebAssembly module that implements the guest boundary">"Open guest"<input type="file" id="guest" accept=".wasm" on:change=bring /></label>
+                <label class="act file" title="A WebAssembly module that implements the guest boundary, or a script">"Open guest"<input type="file" id="guest" accept=".wasm,.js" on:change=bring /></label>
             })}
             {move || brought.get().map(|UserGuest { sha256: hash, .. }| view! {
                 <button type="button" class="act" id="built-in" title=format!("The nodes run guest {hash}") on:click=move |_| branches::run_by(page, None)>"Use the built-in guest"</button>

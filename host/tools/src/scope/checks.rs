@@ -103,6 +103,7 @@ impl Scope {
     }
 
     /// Adds the findings that do not fail a guest, each with its property.
+    #[cfg(not(target_family = "wasm"))]
     pub(crate) fn add_warnings(&mut self, warnings: &[(&str, &str)]) {
         for (property, warning) in warnings {
             self.add(Topic::Raft, property, Item::counted(0).if_absent(Absence::Notable, warning));

@@ -1,0 +1,271 @@
+//! The workshop: its editor, its runs, its links, and scripts that misbehave.
+
+use super::eyes::{axe, prefer, resize, with_axe};
+use super::site::serve;
+use super::stage::{Page, with_browser, with_page};
+use raftbox_test_support::command::complete_command;
+use serde_json::{Value, json};
+use std::fs;
+
+const RAFT: &str = include_str!("../../../node-guest/script/raft.js");
+
+/// The modifiers of the DevTools protocol.
+const CONTROL: u8 = 2;
+const SHIFT: u8 = 8;
+
+/// Opens the workshop as in a new tab, and waits for its script.
+fn open(page: &Page<'_>, fragment: &str) {
+    page.visit(&format!("workshop.html#{fragment}"));
+    page.eval("await until('started', () => !$('#script').disabled || !$('#missing').hidden)");
+    assert_eq!(page.count("#missing[hidden]"), 1, "this test needs zig; the page was built without it");
+}
+
+fn script(page: &Page<'_>) -> Value {
+    page.eval("return $('#script').value")
+}
+
+fn select(page: &Page<'_>, text: &str) {
+    let select = "const start = $('#script').value.indexOf(args);
+        $('#script').focus();
+        $('#script').setSelectionRange(start, start + args.length)";
+    page.js(select, &json!(text));
+}
+
+fn type_text(page: &Page<'_>, text: &str) {
+    page.devtools("Input.insertText", &json!({ "text": text }));
+}
+
+fn shortcut(page: &Page<'_>, modifiers: u8, key: &str, code: u32) {
+    let params = json!({ "type": "rawKeyDown", "key": key, "modifiers": modifiers, "windowsVirtualKeyCode": code });
+    page.devtools("Input.dispatchKeyEvent", &params);
+}
+
+fn run(page: &Page<'_>, script: &str) {
+    page.set("#script", script, "input");
+    page.click("#run");
+}
+
+fn wait_until_idle(page: &Page<'_>) {
+    page.eval("await until('became idle', () => $('#stop').hidden)");
+}
+
+/// Waits for a mark in the editor, and returns the numbers of its lines.
+fn marked(page: &Page<'_>, kind: &str) -> Value {
+    let lines = "await until('marked a line', () => $(`.listing .${args}`));
+        return [...$('.listing').children].flatMap((row, index) => (row.matches(`.${args}`) ? index + 1 : []))";
+    page.js(lines, &json!(kind))
+}
+
+/// Returns the fragment of the link to the screen, and the digest that the dialog shows.
+fn share(page: &Page<'_>) -> (String, String) {
+    page.click("#share");
+    let shared = page.eval("return [new URL($('#link').value).hash.slice(1), $('#digest').textContent]");
+    page.click("#close-sharing");
+    serde_json::from_value(shared).unwrap()
+}
+
+#[test]
+fn an_edited_line_is_marked_and_its_link_has_the_digest_of_the_command() {
+    with_browser(|page| {
+        open(page, "break");
+        select(page, " && log[n].term === currentTerm");
+        page.key("Backspace", 8);
+        shortcut(page, CONTROL, "Enter", 13);
+        assert_eq!(marked(page, "wrong"), json!([170]));
+        assert_eq!(marked(page, "caller"), json!([38, 158]));
+        wait_until_idle(page);
+        page.wait_for("#failure", "Wrong step");
+        page.wait_for("#caption", "Wrong step");
+
+        let (link, digest) = share(page);
+        let (output, code) = complete_command(&["run", "--link", &link, "--format", "json"]);
+        assert_eq!(code, 1, "{output}");
+        assert_eq!(serde_json::from_str::<Value>(&output).unwrap()["digest"], digest);
+
+        page.click("Start over");
+        open(page, &link);
+        assert_eq!(marked(page, "wrong"), json!([170]));
+        page.wait_for("#activity", &format!("Digest {digest}, as in the link"));
+        for (scheme, width) in [("light", 1440), ("dark", 360)] {
+            prefer(page, "prefers-color-scheme", scheme);
+            resize(page, width);
+            assert_eq!(with_axe(page, &axe(), "return serious()", &Value::Null), json!([]));
+            assert_eq!(page.eval("return document.documentElement.scrollWidth"), width);
+        }
+    });
+}
+
+#[test]
+fn work_survives_a_reload_and_a_link() {
+    with_browser(|page| {
+        open(page, "write");
+        run(page, RAFT);
+        page.wait_for("#verdict", "runs pass");
+        let (link, _) = share(page);
+        page.click("#next");
+        page.wait_for("#title", "Stage 2");
+        page.click("#hint");
+        page.set("#script", "// written", "input");
+        open(page, "break");
+        page.set("#script", "// broken", "input");
+
+        open(page, &link);
+        assert_eq!(script(page), RAFT);
+        page.set("#script", "// shared", "input");
+        open(page, &link[..link.len() / 2]);
+        page.wait_for("#problem", "This link cannot be opened");
+
+        for (fragment, expected) in [(&*link, "// shared"), ("break", "// broken"), ("write", "// written")] {
+            open(page, fragment);
+            assert_eq!(script(page), expected);
+        }
+        assert_eq!(page.texts("#steps .done"), ["1"]);
+        assert_eq!(page.texts("#steps [aria-current]"), ["2"]);
+        assert_eq!(page.count(".hints li"), 1);
+    });
+}
+
+#[test]
+fn an_invitation_edits_its_line_and_the_next_one_restores_it() {
+    with_browser(|page| {
+        open(page, "break");
+        page.click("#steps [title='Is line 72 needed?']");
+        assert_eq!(marked(page, "invited"), json!([72]));
+        page.click("#try");
+        assert_eq!(marked(page, "wrong"), json!([75]));
+        page.wait_for("#task", "forget its vote");
+        page.click("#next");
+        assert_eq!(script(page), RAFT);
+    });
+}
+
+#[test]
+fn the_editor_indents_comments_and_undoes() {
+    with_browser(|page| {
+        open(page, "write");
+        let folder = tempfile::tempdir().unwrap();
+        page.pick(&folder, "#file", "mine.js", "\u{feff}if (a) {b\r\n".as_bytes());
+        page.wait_for("#problem", "mine.js has replaced");
+        select(page, "b");
+        page.key("Enter", 13);
+        type_text(page, "c();");
+        page.key("Enter", 13);
+        page.key("}", 0);
+        assert_eq!(script(page), "if (a) {\n  c();\n}\n");
+        assert_eq!(page.texts(".listing .keyword"), ["if"]);
+
+        select(page, "c();\n}\n");
+        page.key("Tab", 9);
+        shortcut(page, CONTROL, "/", 191);
+        assert_eq!(script(page), "if (a) {\n  //   c();\n  // }\n");
+        shortcut(page, CONTROL, "z", 90);
+        assert_eq!(page.texts(".listing > div"), ["if (a) {", "    c();", "  }", ""]);
+        shortcut(page, SHIFT, "Tab", 9);
+        assert_eq!(script(page), "if (a) {\n  c();\n}\n");
+
+        page.key("Escape", 27);
+        page.key("Tab", 9);
+        assert_eq!(page.count("#script:focus"), 0);
+    });
+}
+
+#[test]
+fn an_endless_loop_gets_its_line_and_a_slow_script_can_be_stopped() {
+    with_browser(|page| {
+        open(page, "break");
+        // Each turn is within its budget, but all runs together take many minutes.
+        let handler = "function onMessage(from, m) {";
+        run(page, &RAFT.replace(handler, &format!("{handler} for (let i = 0; i < 200000; i++) {{}}")));
+        page.wait_for("#activity", "Run ");
+        page.click("#stop");
+        page.wait_for("#verdict", "Stopped");
+
+        run(page, &RAFT.replace(handler, &format!("{handler}\nwhile (true) {{}}")));
+        assert_eq!(marked(page, "wrong"), json!([28]));
+    });
+}
+
+#[test]
+fn variables_and_output_follow_the_time_and_stay_text() {
+    with_browser(|page| {
+        let markup = "</text></svg><u>hi</u>";
+        let text = format!(
+            "let word = 'early';
+            function onMessage() {{}}
+            function onCommand() {{}}
+            function onStart() {{
+              setTimeout(() => {{ word = '{markup}'; for (let i = 0; i < 150; i++) console.log(word); }}, 20);
+              setTimeout(() => {{ throw new Error(word); }}, 60);
+            }}"
+        );
+        open(page, "write");
+        run(page, &text);
+        page.wait_for("#verdict", markup);
+        wait_until_idle(page);
+        page.click("#tab-console");
+        for panel in ["#failure", "#console", "#variables"] {
+            page.wait_for(panel, markup);
+        }
+        page.set("#server", "2", "change");
+        page.wait_for("#console", "50 earlier lines");
+        assert_eq!(page.count("u"), 0);
+        assert_eq!(page.eval("return typeof onStart"), "undefined");
+
+        page.click("#console .link");
+        page.wait_for("#clock", "0.020 s");
+        page.click("#step-back");
+        page.wait_for("#console", "No output");
+        page.wait_for("#variables", "early");
+        page.click("#step-on");
+        page.wait_for("#console", markup);
+    });
+}
+
+#[test]
+fn a_site_runs_scripts_under_a_sub_path_and_names_the_command_for_a_missing_interpreter() {
+    with_browser(|usual| {
+        let root = tempfile::tempdir().unwrap();
+        let site = root.path().join("raft");
+        assert_eq!(complete_command(&["site", site.to_str().unwrap()]).1, 0);
+        let page = &Page { browser: usual.browser, address: serve(root.path().into()) + "raft/" };
+        open(page, "break");
+        run(page, "\nlet = = 1;");
+        assert_eq!(marked(page, "wrong"), json!([2]));
+
+        fs::remove_file(site.join("script/interpreter.wasm")).unwrap();
+        page.visit("workshop.html");
+        page.wait_for("#missing:not([hidden])", "pip install ziglang");
+        let mut console = page.browser.console().unwrap();
+        console.retain(|line| line.contains("SEVERE") && !line.contains("script/interpreter.wasm"));
+        assert_eq!(console, [""; 0]);
+        open(usual, "break");
+    });
+}
+
+#[test]
+fn other_pages_lead_to_the_workshop_and_load_none_of_it() {
+    with_page(|page| {
+        let loaded = "return performance.getEntriesByType('resource')
+            .some(({ name }) => /\\/(worker|workshop|script)/.test(name))";
+        assert_eq!(page.eval(loaded), false);
+
+        let folder = tempfile::tempdir().unwrap();
+        page.pick(&folder, "#guest", "raft.js", b"// mine");
+        // A script fails if its document is replaced meanwhile.
+        let has_arrived = "return document.querySelector('#script')?.value === '// mine'";
+        assert!((0..20_000).any(|_| page.browser.run(has_arrived, &Value::Null) == Ok(json!(true))));
+        assert_eq!(page.eval(loaded), true);
+
+        page.open_written(&folder, "run first-write", 0);
+        let embedded = "return Object.keys(JSON.parse($('#files').textContent))
+            .filter((path) => /^(worker|workshop|script|gate_bg)/.test(path))";
+        assert_eq!(page.eval(embedded), json!(["gate_bg.wasm"]));
+
+        for address in ["lesson.html#lesson=figure-8", "index.html"] {
+            page.visit(address);
+            page.eval("await until('started', () => performance.getEntriesByName('interactive').length)");
+            assert_eq!(page.eval(loaded), false, "{address}");
+        }
+        assert_eq!(page.count(".bar [href='workshop.html']"), 1);
+    });
+}

@@ -1,0 +1,25 @@
+// Creates elements whose content stays text, and formats times for them.
+
+/**
+ * Creates an element. Its children stay text.
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Record<string, string | boolean>} properties
+ * @param {(Node | string)[]} children
+ */
+export function make(tag, properties, ...children) {
+  const element = document.createElement(tag);
+  Object.assign(element, properties);
+  element.append(...children);
+  return element;
+}
+
+/** @param {number} micros */
+export const seconds = (micros) => `${(Math.floor(micros / 1000) / 1000).toFixed(3)} s`;
+
+/** @type {(id: string, text: string, className: string, act: () => void) => HTMLButtonElement} */
+export function button(id, text, className, act) {
+  const made = make("button", { type: "button", id, className }, text);
+  made.addEventListener("click", act);
+  return made;
+}

@@ -1,0 +1,49 @@
+// The exports of `web/worker`. Strings with structured results are JSON; `workshop-types.d.ts` has their types.
+
+export default function init(options: { module_or_path: unknown }): Promise<unknown>;
+export function catalog(): string;
+export function invitations(script: string): string;
+export function apply_invitation(script: string, id: string): string | undefined;
+export function admit(interpreter: Uint8Array): Uint8Array;
+
+export class Account {
+  constructor(text: string);
+  picture(width?: number): string;
+  free(): void;
+}
+
+export class Link {
+  constructor(script: string, stage: string, interpreter: Uint8Array);
+  static decode(text: string): Link | undefined;
+  set_run(file: Uint8Array, cursor: bigint, digest?: string | null): void;
+  encode(): string;
+  content(interpreter: Uint8Array): string;
+  file(interpreter: Uint8Array): Uint8Array | undefined;
+}
+
+export class Run {
+  file: Uint8Array;
+  json: string;
+  free(): void;
+}
+
+export class Script {
+  constructor(interpreter: Uint8Array, admitted: Uint8Array, text: string);
+  runs(stage: string): Run[];
+  judge(file: Uint8Array): Run;
+  shrink(progress: { report(trials: bigint): void }): Run | undefined;
+  replay(file: Uint8Array): Replay;
+  free(): void;
+}
+
+export class Replay {
+  advance(): boolean;
+  events(): bigint;
+  timeline(): string;
+  event_at(at: bigint): bigint;
+  frame(event: bigint, since?: bigint): string;
+  beats(account: Account): string;
+  approach(end: bigint): boolean;
+  servers(): string;
+  free(): void;
+}

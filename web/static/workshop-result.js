@@ -1,0 +1,81 @@
+// The result below the editor, with the progress of a search, and the marks of a failure in the code.
+
+import { button, make } from "./elements.js";
+import { byId, redraw, withCode } from "./workshop-parts.js";
+
+/** @import { Editor } from "./workshop-editor.js" */
+/** @import { Finding } from "./workshop-types.js" */
+
+export class Result {
+  /** The script that the result is about. @type {string | undefined} */
+  #script;
+  /** The wrong line, and then its callers. @type {number[]} */
+  #lines = [];
+
+  /** @param {Editor} editor */
+  constructor(editor) {
+    this.editor = editor;
+  }
+
+  /**
+   * @param {"idle" | "running" | "stopped" | "passed" | "failed"} state
+   * @param {string | undefined} script
+   * @param {string} title
+   * @param {(Node | string)[]} details
+   */
+  show(state, script, title, ...details) {
+    this.#script = script;
+    this.#lines = [];
+    this.#markLines();
+    byId("result").dataset.state = state;
+    redraw(byId("verdict"), make("h2", {}, title), ...details);
+    this.showProgress("");
+    this.followEdit();
+  }
+
+  /** @param {string} script @param {Finding} finding */
+  showFinding(script, { property, sentence, stack, duty }) {
+    const calls = stack.flatMap((call, index) => {
+      const link = button(`call-${index}`, `${call.function}, line ${call.line}`, "link", () => this.editor.goTo(call.line));
+      return [index ? " ← " : " · in ", link];
+    });
+    const isError = property === "guest-trap";
+    let title = isError ? "The script has an error." : "This run fails.";
+    if (stack.length) title = isError ? `The script fails in line ${stack[0].line}.` : `The run goes wrong at line ${stack[0].line}.`;
+    if (duty) title = "A step is missing.";
+
+    const reasons = [make("p", { className: duty ? "faint" : "" }, ...withCode(sentence))];
+    if (duty) reasons.unshift(make("p", {}, make("b", {}, duty.text)), make("p", {}, ...withCode(duty.rule)));
+    this.show("failed", script, title, ...reasons, make("p", { className: "faint" }, property, ...calls));
+
+    this.#lines = stack.map(({ line }) => line);
+    this.followEdit();
+  }
+
+  get hasVerdict() {
+    return ["passed", "failed"].includes(byId("result").dataset.state ?? "");
+  }
+
+  revealWrongLine() {
+    if (this.#script === this.editor.text) this.editor.reveal(this.#lines[0]);
+  }
+
+  /** @param {Node | string} text @param {number} [fraction] from 0 to 1, if it is known */
+  showProgress(text, fraction) {
+    byId("activity").replaceChildren(text);
+    byId("progress").hidden = fraction === undefined;
+    byId("progress").setAttribute("value", `${fraction ?? 0}`);
+  }
+
+  /** Says whether the result is still about the text in the editor. Only then do its line numbers apply. */
+  followEdit() {
+    const isCurrent = this.#script === undefined || this.#script === this.editor.text;
+    byId("stale").hidden = isCurrent;
+    if (isCurrent) this.#markLines();
+  }
+
+  #markLines() {
+    this.editor.mark("wrong", this.#lines.slice(0, 1));
+    this.editor.mark("caller", this.#lines.slice(1));
+  }
+}

@@ -1,0 +1,73 @@
+// A worker of the workshop. Only here does a script run, and only inside its guest: for this file, it is a string.
+//
+// The page has two such workers. One judges and shrinks, and the other replays the run on the screen.
+
+import init, { Account, Script, admit } from "./worker.js";
+import { serve, workFor } from "./worker-server.js";
+
+/** @import { Beat, Frame, Guest, Run, Server, Timeline } from "./workshop-types.js" */
+
+/** After this time, a replay returns to the page, so that requests for frames need not wait. */
+const SLICE_MS = 40;
+
+/** @type {Script} */
+let script;
+/** @type {import("./worker.js").Replay} */
+let replay;
+
+/** @param {import("./worker.js").Run} run @returns {Run} */
+function toPlain(run) {
+  const plain = { file: run.file, ...JSON.parse(run.json) };
+  run.free();
+  return plain;
+}
+
+export const handlers = {
+  admit,
+
+  /** Sets the script of all later calls. @param {Guest} guest */
+  load({ interpreter, admitted, text }) {
+    script?.free();
+    script = new Script(interpreter, admitted, text);
+  },
+
+  /** @param {string} stage */
+  runs: (stage) => script.runs(stage).map(toPlain),
+
+  /** @param {Uint8Array} file */
+  judge: (file) => toPlain(script.judge(file)),
+
+  /** @param {null} _ @param {(trials: number) => void} report */
+  shrink(_, report) {
+    const smaller = script.shrink({ report: (trials) => report(Number(trials)) });
+    return smaller && toPlain(smaller);
+  },
+
+  /** Sets the run of all later calls. @param {Uint8Array} file */
+  open(file) {
+    replay?.free();
+    replay = script.replay(file);
+  },
+
+  record() {
+    const isOver = workFor(SLICE_MS, () => replay.advance());
+    return { isOver, events: Number(replay.events()) };
+  },
+
+  /** @returns {Timeline} */
+  timeline: () => JSON.parse(replay.timeline()),
+
+  /** @param {string} account @returns {Beat[]} */
+  beats: (account) => JSON.parse(replay.beats(new Account(account))),
+
+  /** @param {{ event: number } | { at: number, since: number }} moment @returns {Frame} */
+  frame(moment) {
+    if ("event" in moment) return JSON.parse(replay.frame(BigInt(moment.event)));
+    return JSON.parse(replay.frame(replay.event_at(BigInt(moment.at)), BigInt(moment.since)));
+  },
+
+  /** Returns null if it needs another call to reach the end of that frame. @param {number} end @returns {Server[] | null} */
+  servers: (end) => (workFor(SLICE_MS, () => replay.approach(BigInt(end))) ? JSON.parse(replay.servers()) : null),
+};
+
+serve((module) => init({ module_or_path: module }), handlers);

@@ -1,0 +1,174 @@
+//! Records a run, and returns the data that the page draws for any moment of it.
+//!
+//! A *step* is one cause with its effects, mostly one call into one server. The page shows only the ends of steps,
+//! because a server's variables are known only there. A call of this file simulates at most one step. So the worker
+//! can watch its clock, and answer other requests in between.
+
+use crate::probe::{Probe, for_page};
+use crate::workshop::Account;
+use raftbox_abi::source;
+use raftbox_event::trace::Keep;
+use raftbox_event::{Effect, Event, Micros};
+use raftbox_explain::figure::{self, Figure};
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_explain::view::picture::Picture;
+use raftbox_explain::view::{Recording, View, note};
+use raftbox_sim::engine::{Abort, Engine as _, Node};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
+use raftbox_tools::run_file::RunFile;
+use raftbox_web_engine::engine::{Browser, BrowserNode};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use wasm_bindgen::JsError;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+/// A recording ends early at this number of events, or of their bytes, so that a flood cannot exhaust the memory.
+const EVENTS_MAX: u64 = 1_000_000;
+const BYTES_MAX: u64 = 128 << 20;
+/// The most effects that the description of a step has.
+const EFFECTS_MAX: usize = 8;
+
+/// A run with its recording so far.
+#[wasm_bindgen]
+pub struct Replay {
+    simulation: Simulation<Browser>,
+    /// This node never boots. It only describes messages.
+    describer: BrowserNode,
+    probe: Probe,
+    recording: Recording,
+    /// The state that was last asked for. The next one is usually near.
+    view: View,
+    /// The number of events at the end of each step.
+    step_ends: Vec<u64>,
+    is_complete: bool,
+}
+
+impl Replay {
+    pub(crate) fn start(engine: &Rc<Browser>, file: &RunFile) -> Result<Self, Abort> {
+        let header = file.header();
+        let simulate = |keep| Simulation::start_as(Rc::clone(engine), &header, file.identity(), keep);
+        let recording = Recording::of(&header.plan.scenario);
+        Ok(Self {
+            simulation: simulate(Keep::All)?,
+            describer: engine.node(0)?,
+            probe: Probe::new(simulate(Keep::Nothing)?),
+            view: recording.start().clone(),
+            recording,
+            step_ends: Vec::new(),
+            is_complete: false,
+        })
+    }
+
+    fn is_full(&self) -> bool {
+        self.recording.events() >= EVENTS_MAX || self.recording.bytes() >= BYTES_MAX
+    }
+
+    /// Returns the sentences of a step, and the source lines that caused its effects.
+    fn describe_step(&self, start: u64, end: u64) -> Value {
+        let mut effects = Vec::new();
+        let mut lines = BTreeSet::new();
+        for (moment, event) in self.recording.iter(start).take_while(|(moment, _)| moment.event < end) {
+            match event {
+                Event::Effect(Effect::Note { kind: source::LOCATION, body, .. }) => {
+                    lines.extend(source::decode(body).and_then(|stack| Some(stack.first()?.line)));
+                }
+                Event::Effect(Effect::Sent { .. } | Effect::Trapped { .. }) => effects.push(moment.event),
+                _ if note(&event).is_some() => effects.push(moment.event),
+                _ => {}
+            }
+        }
+
+        let sentence = |event: &u64| self.recording.sentence(*event).map(|entry| for_page(&entry.text));
+        json!({
+            "cause": sentence(&start),
+            "effects": Vec::from_iter(effects.iter().take(EFFECTS_MAX).filter_map(sentence)),
+            "omittedEffects": effects.len().saturating_sub(EFFECTS_MAX),
+            "lines": lines,
+        })
+    }
+}
+
+#[wasm_bindgen]
+impl Replay {
+    /// Records the next step. Returns `false` if the recording is over.
+    ///
+    /// # Errors
+    /// If the browser failed.
+    pub fn advance(&mut self) -> Result<bool, JsError> {
+        if self.is_complete || self.is_full() {
+            return Ok(false);
+        }
+        if !self.simulation.step(|_| ())? {
+            self.is_complete = true;
+            self.recording.finish();
+            return Ok(false);
+        }
+
+        let describe = |message: &[u8]| Node::<Turn>::describe(&mut self.describer, message);
+        self.recording.follow(&self.simulation.record().trace, describe);
+        self.step_ends.push(self.recording.events());
+        Ok(true)
+    }
+
+    /// Returns the number of recorded events.
+    #[must_use]
+    pub fn events(&self) -> u64 {
+        self.recording.events()
+    }
+
+    /// Returns the pace of the recording so far, and the digest of a complete run.
+    #[must_use]
+    pub fn timeline(&self) -> String {
+        let pace = Film::new(&self.recording, Speed::Detail(0), Vec::new()).pace;
+        let (run, film): (Vec<Micros>, Vec<Micros>) = pace.knots().iter().copied().unzip();
+        let digest = self.is_complete.then(|| self.simulation.record().trace.digest().to_string());
+        json!({ "run": run, "film": film, "events": self.events(), "digest": digest }).to_string()
+    }
+
+    /// Returns the last event up to a time.
+    #[must_use]
+    pub fn event_at(&self, at: Micros) -> u64 {
+        self.recording.event_at(at).unwrap_or(0)
+    }
+
+    /// Returns the cluster after the step that has an event. It includes the messages that arrived after `since`.
+    pub fn frame(&mut self, event: u64, since: Option<Micros>) -> String {
+        let event = event.min(self.events().saturating_sub(1));
+        let step = self.step_ends.partition_point(|end| *end <= event);
+        let start = self.step_ends[..step].last().copied().unwrap_or(0);
+        let end = self.step_ends.get(step).copied().unwrap_or(0);
+        self.recording.seek(&mut self.view, end.saturating_sub(1));
+
+        let story = self.recording.story().iter().rfind(|entry| entry.event < end);
+        let frame = json!({
+            "start": start,
+            "end": end,
+            "picture": Picture::new(&self.recording, &self.view, since.unwrap_or(self.view.at())),
+            "figure": Figure::live(&self.recording, &self.view),
+            "story": story.map(|entry| for_page(&entry.text)),
+            "step": self.describe_step(start, end),
+        });
+        frame.to_string()
+    }
+
+    /// Returns the steps of a failure with their figures. The recording must have reached the failure.
+    #[must_use]
+    pub fn beats(&self, account: &Account) -> String {
+        json!(figure::of_failure(&self.recording, &account.0)).to_string()
+    }
+
+    /// Prepares [`Self::servers`] for the `end` of a frame. Call it until it returns `false`.
+    ///
+    /// # Errors
+    /// If the browser failed.
+    pub fn approach(&mut self, end: u64) -> Result<bool, JsError> {
+        Ok(self.probe.approach(end)?)
+    }
+
+    /// Returns the variables and the latest log lines of each server.
+    pub fn servers(&mut self) -> String {
+        Value::from_iter(self.view.shown().map(|(id, _)| self.probe.server(id))).to_string()
+    }
+}
