@@ -29,7 +29,7 @@
 //! | `report` | prints the result of one run, as text or as JSON |
 //! | `json` | the fields of runs and searches in JSON |
 //! | `account`, `kept`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
-//! | `plan` | links of runs, and warnings about a plan |
+//! | `plan`, `script_link` | links of runs, and warnings about a plan |
 //! | `run_files` | writes the files of one run: `--out`, `--history`, `--html` and `--perfetto` |
 //! | `difference` | finds and prints the first event in which two runs differ |
 //! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
@@ -88,6 +88,7 @@ mod run_files;
 mod scenarios;
 mod schedules;
 pub(crate) mod scope;
+mod script_link;
 mod search;
 mod seeds;
 pub mod serve;
@@ -100,6 +101,7 @@ mod tool_flags;
 mod waiting;
 mod watch;
 mod words;
+mod workshop;
 
 pub use crate::environment::Environment;
 pub use interrupts::{Signal, interrupt, signal};
@@ -249,6 +251,8 @@ enum Command {
     Serve(Serve),
     /// Explain a Raft situation with a real run
     Lesson(lesson::Args),
+    /// Check Rafts in JavaScript against the stages of the workshop
+    Workshop(workshop::Args),
     /// Write the page for a static web host, with your own lessons
     Site(site::Args),
     /// List or print the built-in scenarios, or their guide

@@ -217,7 +217,11 @@ pub(super) fn title(seed: u64) -> String {
 }
 
 /// Prints rows of an account, and flushes them. A row has a label, such as a time, a mark and a sentence.
-fn print_rows(rows: Vec<(String, char, String)>, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+pub(super) fn print_rows(
+    rows: Vec<(String, char, String)>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     for (label, mark, text) in rows {
         let style = match (mark, label.as_str()) {
             // The wrong step and the broken rule stand out. A row without a label adds to the one above it.

@@ -6,6 +6,7 @@
 //! The functions take an engine, which runs the nodes' code, because only that code can describe its messages.
 
 use super::paint::{BOLD, FAINT, cut, format_thousands};
+use super::script_link::ScriptLink;
 use super::watch::datagram_describer;
 use super::{Environment, Error, wrong};
 use crate::cluster::guests::Guests;
@@ -54,12 +55,16 @@ impl FirstDifference {
     /// Runs a shared link with its own node, and compares that with a run of the same plan by other `nodes`.
     pub(super) fn from_link(
         written: &Written,
+        script: Option<&ScriptLink>,
         record: &Record,
         nodes: &Nodes,
         environment: &Environment,
     ) -> Result<Option<Self>, Error> {
         let plan = &written.link.plan.load();
-        let guests = Guests::for_link(&written.link, environment)?;
+        let guests = match script {
+            Some(script) => script.guests(&plan.scenario, environment)?,
+            None => Guests::for_link(&written.link, environment)?,
+        };
         let header = Header::by(plan.clone(), guests.sha256());
         if !written.link.is_by(&header.guests[0]) {
             return Err(wrong(

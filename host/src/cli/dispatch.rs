@@ -6,7 +6,7 @@ use super::paint::FAINT;
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs, project};
 use super::{cache, cargo, check, cluster, completions, conformance, diff, go, help, hunt, lesson, lint, merge, new};
-use super::{programs, replay, run, scenarios, serve, show, shrink, site};
+use super::{programs, replay, run, scenarios, serve, show, shrink, site, workshop};
 use clap::error::ErrorKind;
 use raftbox_scenario::GUIDE;
 use std::io::Write;
@@ -100,6 +100,7 @@ fn run_command(
         Command::New(args) => new::run(&args, out),
         Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, environment, out),
         Command::Lesson(args) => lesson::lesson(&args, environment, out),
+        Command::Workshop(args) => workshop::run(&args, environment, out, err),
         Command::Site(args) => site::site(&args, environment, out),
         Command::Serve(args) => serve::serve(&args, environment, out),
         Command::Cache(args) => cache::run(&args, environment, out),

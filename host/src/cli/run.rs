@@ -15,6 +15,7 @@ use super::paint::{FAINT, format_thousands};
 use super::plan::{self, OpenedLink, PreparedRun, RunSource, reproduce_command};
 use super::report::Report;
 use super::run_files::OutputFiles;
+use super::script_link::ScriptLink;
 use super::watch::Watch;
 use super::{Environment, Error, OutputOptions, Run, brief, files, interrupts, json, output_if, project, scope, wrong};
 use crate::cluster::{Built, Nodes};
@@ -44,7 +45,8 @@ pub(super) fn run(
     let source = RunSource::of(args)?;
     args.bug_report.check()?;
     let output_files = OutputFiles::prepare(&args.paths, environment)?;
-    let PreparedRun { built, header, link } = source.build(args, environment, &mut output_if(is_text, out))?;
+    let PreparedRun { built, header, link, script } = source.build(args, environment, &mut output_if(is_text, out))?;
+    let script = script.as_ref();
     let nodes = &built.nodes;
     let disk = nodes.disk().recorder();
 
@@ -64,14 +66,14 @@ pub(super) fn run(
     if link.is_none() {
         report.require_scope_of(&built);
     }
-    let opened_link = link.as_ref().map(|link| OpenedLink::of(link, &header, report.digest(), args.current));
+    let opened_link = link.as_ref().map(|link| OpenedLink::of(link, script, &header, report.digest(), args.current));
     let conclusion = if opened_link.as_ref().is_some_and(OpenedLink::fails_to_repeat) {
         Conclusion::Failure
     } else {
         report.conclusion()
     };
     let difference = match &link {
-        Some(link) if args.current => FirstDifference::from_link(link, &report.record, nodes, environment)?,
+        Some(link) if args.current => FirstDifference::from_link(link, script, &report.record, nodes, environment)?,
         _ => None,
     };
 
@@ -85,7 +87,8 @@ pub(super) fn run(
     let privacy_note = output_files.privacy_note(nodes, &disk);
     let files_result = output_files.write(&header, full_accounts, &report.record, nodes, &disk);
     let run_file_size = files_result.as_ref().ok().copied().flatten();
-    let new_link = if args.sharing.share { Some(make_link(args, &report, nodes, repeated_link)?) } else { None };
+    let new_link =
+        if args.sharing.share { Some(make_link(args, &report, nodes, repeated_link, script)?) } else { None };
 
     let footer = Footer { args, built: &built, report: &report, opened_link, difference, new_link, privacy_note };
     if is_text {
@@ -317,10 +320,18 @@ fn explain(
 }
 
 /// Returns the link of `--share`. With `--site`, that is the URL which opens the run there.
-fn make_link(args: &Run, report: &Report<'_>, nodes: &Nodes, repeated_link: Option<&Written>) -> Result<String, Error> {
+fn make_link(
+    args: &Run,
+    report: &Report<'_>,
+    nodes: &Nodes,
+    repeated_link: Option<&Written>,
+    script: Option<&ScriptLink>,
+) -> Result<String, Error> {
     let header = report.header;
     let link = match nodes.guests() {
-        Some(_) => plan::link_of_guests(header, report.digest(), repeated_link).map_err(link_too_long)?,
+        Some(guests) => {
+            plan::link_of_guests(guests, header, report.digest(), repeated_link, script).map_err(link_too_long)?
+        }
         None => link_of_programs(nodes, header)?,
     };
 

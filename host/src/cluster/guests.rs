@@ -215,6 +215,21 @@ impl Guests {
         Ok(Self::new(guests))
     }
 
+    /// Like [`Self::read`], but the default guest is a module without a file. `origin` names it in messages.
+    #[cfg(feature = "cli")]
+    pub(crate) fn with_default(
+        scenario: &Scenario,
+        module: &[u8],
+        origin: &str,
+        environment: &Environment,
+    ) -> Result<Self, Error> {
+        let mut guests = Self::read(scenario, None, environment)?;
+        if let Some(default) = guests.all.iter_mut().find(|guest| guest.name.is_none()) {
+            *default = Guest::new(module.to_vec(), Some(origin.into()));
+        }
+        Ok(guests)
+    }
+
     /// Returns the guests of the pack `file`. Each of its modules comes with its name in the scenario.
     pub(crate) fn from_pack(modules: Vec<(Option<String>, Vec<u8>)>, file: &Path) -> Self {
         let mut guests = Vec::new();

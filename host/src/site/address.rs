@@ -1,5 +1,6 @@
 //! The public URL of a site that `raftbox site` has written, and the URLs of links in it.
 
+use raftbox_tools::workshop::WorkshopLink;
 use std::str::FromStr;
 
 /// The URL of the folder with the page. It ends with a slash.
@@ -39,6 +40,7 @@ impl SiteAddress {
     pub(crate) fn of_link(site: Option<&Self>, link: String, node: Option<&String>) -> String {
         match (site, node) {
             (None, _) => link,
+            _ if WorkshopLink::is_one(&link) => Self::of(site, &format!("workshop.html#{link}")),
             (_, None) => Self::of(site, &format!("sandbox.html#{link}")),
             (_, Some(hash)) => Self::of(site, &format!("sandbox.html#link={link}&guest={}", node_path(hash))),
         }
