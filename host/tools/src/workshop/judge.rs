@@ -130,6 +130,7 @@ fn explain<E: Engine<Turn>>(engine: &E, header: &Header, trace: &Trace, breach: 
     let evidence = Evidence::collect(&header.plan, trace.iter(), Some(breach), describe);
     let mut account = FailureAccount::new(&evidence, breach);
     account.add_lanes(&header.plan.scenario, trace.iter(), describe);
+    account.add_noted_sources(&|| trace.iter());
 
     Ok(Finding {
         header: header.clone(),
