@@ -10,6 +10,8 @@ const INDENT = "  ";
 /** Beyond these sizes a listing would make typing slow, so the textarea shows its own text. */
 const LISTED_LINES_MAX = 5000;
 const LISTED_LENGTH_MAX = 100_000;
+/** Chromium lays out the whole text for each line of an edit that it can undo. Longer edits would take many seconds. */
+const UNDOABLE_LINES_MAX = 400;
 
 /** Returns the numbers of equal items at the start and at the end of two lists. @type {(a: ArrayLike<string>, b: ArrayLike<string>) => [number, number]} */
 function commonEnds(a, b) {
@@ -132,7 +134,8 @@ export class Editor {
 
     // Only this command adds to the browser's history for undo. It can fire an event for each line.
     this.#isInserting = true;
-    if (!document.execCommand(text ? "insertText" : "delete", false, text)) this.input.setRangeText(text, start, end, "end");
+    const isDone = text.split("\n").length <= UNDOABLE_LINES_MAX && document.execCommand(text ? "insertText" : "delete", false, text);
+    if (!isDone) this.input.setRangeText(text, start, end, "end");
     this.#isInserting = false;
 
     // After the edit of a button, a phone must not open its keyboard.

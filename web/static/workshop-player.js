@@ -91,6 +91,7 @@ export class Player {
     this.stopRecording();
     this.#views.reset();
     this.#servers.show([]);
+    this.#drawTime();
     this.onLines([]);
     byId("details").ariaBusy = "false";
     byId("time").inert = true;
@@ -184,7 +185,8 @@ export class Player {
     this.isTouched = true;
     this.#event = undefined;
     if (!this.#isPlaying) {
-      if (this.#time >= this.#length) this.#time = 0;
+      // A failure is often so close to the end that nothing would be left to see.
+      if (this.#time + TRAIL >= this.#length) this.#time = 0;
       byId("tab-cluster").click();
     }
     this.#setPlaying(!this.#isPlaying);

@@ -102,8 +102,11 @@ export class Runner {
   /** @param {unknown} error */
   #showInterruption(error) {
     const reason = error instanceof Error ? error.message : String(error);
-    if (this.result.hasVerdict) this.result.showProgress(error instanceof Stopped ? "Stopped." : `Stopped: ${reason}`);
-    else if (error instanceof Stopped) this.result.show("stopped", undefined, "Stopped, without a result.");
+    if (this.result.hasVerdict) return this.result.showProgress(error instanceof Stopped ? "Stopped." : `Stopped: ${reason}`);
+
+    // The run on the screen is that of an earlier result.
+    this.player.close();
+    if (error instanceof Stopped) this.result.show("stopped", undefined, "Stopped, without a result.");
     else this.result.show("stopped", undefined, "The script could not run.", ...paragraphs(reason));
   }
 

@@ -19,7 +19,6 @@ use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::RunFile;
 use raftbox_web_engine::engine::{Browser, BrowserNode};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -68,11 +67,12 @@ impl Replay {
     /// Returns the sentences of a step, and the source lines that caused its effects.
     fn describe_step(&self, start: u64, end: u64) -> Value {
         let mut effects = Vec::new();
-        let mut lines = BTreeSet::new();
+        let mut lines = Vec::new();
         for (moment, event) in self.recording.iter(start).take_while(|(moment, _)| moment.event < end) {
             match event {
                 Event::Effect(Effect::Note { kind: source::LOCATION, body, .. }) => {
-                    lines.extend(source::decode(body).and_then(|stack| Some(stack.first()?.line)));
+                    let line = source::decode(body).and_then(|stack| Some(stack.first()?.line));
+                    lines.extend(line.filter(|line| !lines.contains(line)));
                 }
                 Event::Effect(Effect::Sent { .. } | Effect::Trapped { .. }) => effects.push(moment.event),
                 _ if note(&event).is_some() => effects.push(moment.event),
