@@ -44,8 +44,8 @@ export class Result {
     if (stack.length) title = isError ? `The script fails in line ${stack[0].line}.` : `The run goes wrong at line ${stack[0].line}.`;
     if (duty) title = "A step is missing.";
 
-    const reasons = [make("p", { className: duty ? "faint" : "" }, ...withCode(sentence))];
-    if (duty) reasons.unshift(make("p", {}, make("b", {}, duty.text)), make("p", {}, ...withCode(duty.rule)));
+    const reasons = [make("p", { className: duty ? "sentence faint" : "sentence" }, ...withCode(sentence))];
+    if (duty) reasons.unshift(make("p", { className: "sentence" }, duty.text), make("p", {}, make("b", {}, "Rule: "), ...withCode(duty.rule)));
     this.show("failed", script, title, ...reasons, make("p", { className: "faint" }, property, ...calls));
 
     this.#lines = stack.map(({ line }) => line);

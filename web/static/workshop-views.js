@@ -58,7 +58,7 @@ export class Views {
    */
   show(frame, isPlaying, event) {
     const beats = isPlaying ? [] : this.beats.filter((beat) => beat.event >= frame.start && beat.event < frame.end);
-    this.#beat = beats.find((beat) => beat.event === event) ?? beats[0];
+    this.#beat = beats.find((beat) => beat.event === event) ?? beats.find(({ mark }) => mark === "!") ?? beats[0];
 
     this.stage.pause(!isPlaying);
     this.stage.set(frame.picture);

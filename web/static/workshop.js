@@ -117,6 +117,8 @@ class Workshop {
   }
 
   #onEdit() {
+    // The button "Undo" of a notice would now discard this edit too.
+    if (document.getElementById("undo")) notify();
     this.mode.store.set(this.mode.key, this.editor.text);
     this.mode.followEdit?.();
     this.runner.result.followEdit();
@@ -143,12 +145,9 @@ class Workshop {
   #replaceScript(text, message) {
     const before = this.editor.text;
     if (text === before) return;
-    const undo = button("undo", "Undo", "link", () => {
-      notify();
-      this.editor.replace(before);
-    });
-    notify(message, " ", undo);
+    const undo = button("undo", "Undo", "link", () => this.editor.replace(before));
     this.editor.replace(text);
+    notify(message, " ", undo);
   }
 }
 

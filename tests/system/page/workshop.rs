@@ -4,6 +4,7 @@ use super::eyes::{axe, prefer, resize, with_axe};
 use super::site::serve;
 use super::stage::{Page, with_browser, with_page};
 use raftbox_test_support::command::complete_command;
+use raftbox_tools::workshop::{UNKNOWN_INTERPRETER, WorkshopLink};
 use serde_json::{Value, json};
 use std::fs;
 
@@ -112,6 +113,9 @@ fn work_survives_a_reload_and_a_link() {
         open(page, &link);
         assert_eq!(script(page), RAFT);
         page.set("#script", "// shared", "input");
+        let foreign = WorkshopLink { interpreter: "0".repeat(64), ..WorkshopLink::decode(&link).unwrap() };
+        open(page, &foreign.encode().unwrap());
+        page.wait_for("#problem", UNKNOWN_INTERPRETER);
         open(page, &link[..link.len() / 2]);
         page.wait_for("#problem", "This link cannot be opened");
 
