@@ -491,7 +491,8 @@ impl Generator for Registers {
     fn value_text(&self, value: u64) -> String {
         let mut rng = RandomStream::new(value, Purpose::Program);
 
-        // Only odd numbers have padding. Its limit is the whole maximum, 1/8 or 1/64 of it: 2,000, 250 or 31 bytes.
+        // An odd number has padding up to the whole maximum, 1/8 or 1/64 of it: 2,000, 250 or 31 bytes.
+        // The large values of moves always have the maximum.
         let limit = if value.is_multiple_of(2) { 0 } else { self.padding_max >> (3 * rng.below(3)) };
         let padding = if LARGE_VALUES.contains(&value) { self.padding_max } else { rng.below(limit + 1) };
         format!("{value}{}", "x".repeat(usize::try_from(padding).expect("padding is small")))
