@@ -127,6 +127,7 @@ fn build(folder: &BuildFolder, zig: &Zig, abi: &[(&str, &str)]) -> Result<(), Un
     let (quickjs, _) = quickjs.ok_or(format!("cargo has not downloaded {QUICKJS_CRATE}"))?;
 
     let sources = folder.path.join(NAME).join("src");
+    copy_with_statement_lines(&quickjs.join("quickjs/quickjs.c"), &sources.join("quickjs.c"))?;
     let mut link_args = vec![format!("-zstack-size={STACK_BYTES}")];
     for source in QUICKJS_FILES.iter().map(PathBuf::from).chain([sources.join("glue.c")]) {
         link_args.push(compile_c(zig, quickjs, &source, &folder.path)?);
@@ -156,6 +157,17 @@ fn write_workspace(folder: &Path, abi: &[(&str, &str)]) -> io::Result<()> {
     write_if_new(&folder.join("download/Cargo.toml"), manifest.as_bytes())?;
     fs::write(folder.join("Cargo.lock"), workspace::lock_file_with(QUICKJS_CRATE, QUICKJS_VERSION, QUICKJS_CHECKSUM))?;
     workspace::write_manifests(folder, NAME, &["download"])
+}
+
+/// Copies QuickJS with one more call in its parser. Without that, a statement such as `var log = []` has no line.
+fn copy_with_statement_lines(original: &Path, copy: &Path) -> Result<(), Unbuilt> {
+    const STATEMENT_START: &str = "label_name = JS_ATOM_NULL;";
+
+    let text = fs::read_to_string(original)?;
+    if text.matches(STATEMENT_START).count() != 1 {
+        return Err(format!("{} has another parser of statements", original.display()).into());
+    }
+    Ok(write_if_new(copy, text.replace(STATEMENT_START, &format!("emit_source_loc(s); {STATEMENT_START}")).as_bytes())?)
 }
 
 /// Compiles a file of C into `folder`, and returns the name of the object. zig has a cache of its own.

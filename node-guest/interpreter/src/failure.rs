@@ -2,7 +2,7 @@
 
 use crate::exports;
 use crate::location::Location;
-use crate::quickjs::{Exception, FILE_NAME};
+use crate::quickjs::{Exception, FILE_NAME, TOP_LEVEL};
 use raftbox_abi::source;
 
 /// A script can throw a text of any length.
@@ -38,7 +38,13 @@ impl Failure {
 impl From<Exception> for Failure {
     fn from(exception: Exception) -> Self {
         let calls = exception.backtrace.lines().filter_map(parse_call);
-        Self { location: Location::from_calls(calls), reason: exception.message }
+        let reason = match &*exception.message {
+            "RangeError: Maximum call stack size exceeded" => {
+                "too many calls are nested; does a function call itself without end?"
+            }
+            message => message,
+        };
+        Self { location: Location::from_calls(calls), reason: reason.into() }
     }
 }
 
@@ -46,7 +52,7 @@ impl From<Exception> for Failure {
 /// `at raft.js:7:12` for a syntax error.
 fn parse_call(text: &str) -> Option<(String, u32)> {
     let call = text.trim_start().strip_prefix("at ")?;
-    let (function, position) = call.rsplit_once(" (").unwrap_or(("<eval>", call));
+    let (function, position) = call.rsplit_once(" (").unwrap_or((TOP_LEVEL, call));
     let line = position.strip_prefix(FILE_NAME)?.split(':').nth(1)?;
     Some((function.to_owned(), line.parse().ok()?))
 }

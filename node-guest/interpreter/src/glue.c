@@ -1,6 +1,6 @@
 // The C side of `quickjs.rs`, which documents each function with the prefix `quickjs_`.
 //
-// It includes QuickJS, unchanged, because the public API offers neither the call stack nor the top-level variables.
+// It includes the source of QuickJS, because the public API offers neither the call stack nor the top-level variables.
 #include "quickjs.c"
 
 typedef struct {
@@ -148,6 +148,17 @@ void quickjs_compile(const char *text, size_t length, const char *file_name) {
     int flags = JS_EVAL_FLAG_STRICT | JS_EVAL_FLAG_COMPILE_ONLY;
     set_value(context, &compiled_script, JS_Eval(context, text, length, file_name, flags));
     check_result(js_dup(compiled_script));
+}
+
+uint32_t quickjs_function_line(const char *name, size_t length) {
+    JSAtom atom = JS_NewAtomLen(context, name, length);
+    JSFunctionBytecode *top_level = JS_VALUE_GET_PTR(compiled_script);
+    for (int i = 0; i < top_level->cpool_count; i++) {
+        if (JS_VALUE_GET_TAG(top_level->cpool[i]) != JS_TAG_FUNCTION_BYTECODE) continue;
+        JSFunctionBytecode *function = JS_VALUE_GET_PTR(top_level->cpool[i]);
+        if (function->func_name == atom) return function->line_num;
+    }
+    return 0;
 }
 
 void quickjs_run_script(void) {

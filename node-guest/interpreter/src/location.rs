@@ -3,7 +3,7 @@
 //! The same few stacks occur again and again. So each one is resolved to lines once, and then has a number.
 
 use crate::exports;
-use crate::quickjs::{self, FILE_NAME, Position};
+use crate::quickjs::{self, FILE_NAME, Position, TOP_LEVEL};
 use raftbox_abi::source::{self, Call};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -58,6 +58,10 @@ impl Location {
         location
     }
 
+    pub(crate) fn at_top_level(line: u32) -> Self {
+        Self::from_calls([(TOP_LEVEL.into(), line)].into_iter())
+    }
+
     fn bytes(self) -> &'static [u8] {
         let index = (self.0 as usize).checked_sub(1);
         NOTES.with_borrow(|notes| notes.get(index?).copied()).unwrap_or_default()
@@ -85,7 +89,7 @@ impl Location {
 fn function_name(name: &str) -> &str {
     match name {
         "" | "<anonymous>" => "a function",
-        "<eval>" => "the top level",
+        TOP_LEVEL => "the top level",
         name => name,
     }
 }

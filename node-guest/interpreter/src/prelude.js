@@ -3,7 +3,7 @@
 // The value of this file is one function. It returns the functions that `node.rs` calls. A *location* is the number of a
 // call stack in the script, or 0 for none. A name that ends with `At` holds one.
 
-/* global me, peers, onStart, onMessage, onCommand */
+/* global onStart, onMessage, onCommand */
 
 /**
  * The native functions of `steps.rs`.
@@ -108,7 +108,7 @@
 
   let hasStarted = false;
   let term = 0;
-  /** @type {number | null | undefined} */
+  /** @type {number | null} */
   let vote = null;
   let hardStateChangedAt = 0;
 
@@ -381,9 +381,6 @@
   // ---- The script's globals, and the node's entry points
 
   Object.assign(globalThis, {
-    send,
-    persist,
-    apply,
     setTimeout: (/** @type {unknown[]} */ ...parameters) => startTimer("setTimeout", parameters),
     setInterval: (/** @type {unknown[]} */ ...parameters) => startTimer("setInterval", parameters),
     clearTimeout: clearTimer,
@@ -397,7 +394,8 @@
   return {
     /** @param {string} json */
     defineGlobals(json) {
-      for (const [name, value] of Object.entries(parse(json))) Object.defineProperty(globalThis, name, { value: freeze(value) });
+      const constants = { ...parse(json), send, persist, apply };
+      for (const [name, value] of Object.entries(constants)) Object.defineProperty(globalThis, name, { value: freeze(value) });
     },
 
     /** @param {string} json */

@@ -10,6 +10,8 @@ use std::ffi::{CStr, c_char};
 /// The name of the script in stacks and errors.
 pub(crate) const FILE_NAME: &str = "raft.js";
 const C_FILE_NAME: &CStr = c"raft.js";
+/// The name that QuickJS gives to the code outside all functions.
+pub(crate) const TOP_LEVEL: &str = "<eval>";
 
 /// The arguments of a native function. Missing ones are 0, or empty.
 pub(crate) type Arguments = [Argument; 7];
@@ -78,6 +80,7 @@ unsafe extern "C" {
     fn quickjs_define_native(name: *const c_char, number: usize);
     fn quickjs_run_prelude(text: *const u8, length: usize);
     fn quickjs_compile(text: *const u8, length: usize, file_name: *const c_char);
+    fn quickjs_function_line(name: *const u8, length: usize) -> u32;
     safe fn quickjs_run_script();
     fn quickjs_call(name: *const c_char, number: f64, text: *const u8, length: usize);
     safe fn quickjs_run_jobs();
@@ -112,6 +115,13 @@ pub(crate) fn compile(text: &str) -> Result<(), Exception> {
     // SAFETY: both texts outlive the call, and end with a zero.
     unsafe { quickjs_compile(terminated.as_ptr(), text.len(), C_FILE_NAME.as_ptr()) };
     last_result()
+}
+
+/// Returns the line of a function at the top level of the script, which must have compiled.
+pub(crate) fn function_line(name: &str) -> Option<u32> {
+    // SAFETY: the text outlives the call.
+    let line = unsafe { quickjs_function_line(name.as_ptr(), name.len()) };
+    (line > 0).then_some(line)
 }
 
 /// Runs the top level of the compiled script.

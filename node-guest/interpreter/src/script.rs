@@ -38,21 +38,43 @@ pub(crate) fn load(text: &str) {
 fn compile(text: &str) -> Result<(), Failure> {
     // A line with `#!` is valid only at the very start.
     let comment = if text.starts_with("#!") { "//" } else { "" };
-    let compile_behind = |declarations: &str| quickjs::compile(&[declarations, comment, text].concat());
+    let compile_behind = |declarations: &str| quickjs::compile(&[declarations, comment, text, "\n"].concat());
 
     if compile_behind(&format!("var {}; let {};", WATCHED_NAMES.join(","), PROVIDED_NAMES.join(","))).is_err() {
         // An ordinary syntax error comes first.
-        compile_behind("")?;
+        compile_behind("").map_err(|error| explain_syntax_error(error.into(), text))?;
         for name in WATCHED_NAMES {
             let reason = format!("write `var {name}`: raftbox cannot watch a variable of `let` or `const`");
             compile_behind(&format!("var {name};")).map_err(|error| Failure::from(error).with_reason(reason))?;
         }
         for name in PROVIDED_NAMES {
-            let reason = format!("raftbox provides `{name}`; remove this declaration, or choose another name");
+            let reason = name_is_taken(name);
             compile_behind(&format!("let {name};")).map_err(|error| Failure::from(error).with_reason(reason))?;
         }
     }
-    Ok(compile_behind("")?)
+    compile_behind("")?;
+
+    // QuickJS compares the name of a function with the globals only at run time, and then has no line.
+    for name in WATCHED_NAMES.into_iter().chain(PROVIDED_NAMES) {
+        if let Some(line) = quickjs::function_line(name) {
+            return Err(Failure { location: Location::at_top_level(line), reason: name_is_taken(name) });
+        }
+    }
+    Ok(())
+}
+
+/// Rewords an error behind the last line, which is about a token that nobody can see.
+fn explain_syntax_error(failure: Failure, text: &str) -> Failure {
+    let last_line = text.trim_end().lines().count() as u32;
+    if failure.location.line() <= Some(last_line) {
+        return failure;
+    }
+    let reason = "the script ends too early: a closing bracket, such as }, is missing above".into();
+    Failure { location: Location::at_top_level(last_line), reason }
+}
+
+fn name_is_taken(name: &str) -> String {
+    format!("raftbox provides `{name}`; remove this declaration, or choose another name")
 }
 
 /// Runs the top level of the script. `globals` has `me`, `peers` and `settings`, as JSON.
