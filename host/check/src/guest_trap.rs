@@ -11,8 +11,7 @@ use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
 use super::{Breach, BreachKind, Status};
 use crate::excuse::{ExcuseReason, Excuses};
-use raftbox_abi::source;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId, printable};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
 
@@ -27,8 +26,8 @@ pub(super) struct GuestTrap {
     pub(super) builds: Builds,
     /// The nodes whose disk has had a fault.
     nodes_with_disk_faults: Vec<NodeId>,
-    /// The node that is about to trap, and the reason that it has noted.
-    noted_error: Option<(NodeId, String)>,
+    /// The node that has noted an error in one of its own lines. Its trap follows, and that line is certainly wrong.
+    pub(super) node_with_error: Option<NodeId>,
 }
 
 impl GuestTrap {
@@ -39,11 +38,13 @@ impl GuestTrap {
                 let node = step.node;
                 let boot = model.node(node).boots;
                 let build = self.builds.beside(node, boot);
-                let sentence = match &self.noted_error {
-                    Some((failed, reason)) if *failed == node => format!("S{node}{build} stopped at {reason}"),
-                    _ => format!("S{node}{build} trapped in boot {boot}"),
+                let has_noted_error = self.node_with_error == Some(node);
+                let sentence = if has_noted_error {
+                    format!("S{node}{build} stopped with an error")
+                } else {
+                    format!("S{node}{build} trapped in boot {boot}")
                 };
-                step.breach(NAME, sentence).kind(BreachKind::Trap)
+                step.breach(NAME, sentence).kind(BreachKind::Trap).wrong_step(has_noted_error)
             }),
             _ => {}
         }
@@ -64,9 +65,6 @@ impl GuestTrap {
                 | Cause::Decide { node, decision: Decision::Failed { .. } | Decision::Misdirected { .. }, .. },
             ) => self.nodes_with_disk_faults.push(node),
 
-            Event::Effect(Effect::Note { node, kind: source::ERROR, body }) => {
-                self.noted_error = Some((node, printable(&String::from_utf8_lossy(body)).to_string()));
-            }
             Event::Effect(Effect::Halted { node, code, .. }) => {
                 let had_disk_fault = self.nodes_with_disk_faults.contains(&node);
                 let reason = if had_disk_fault { ExcuseReason::DiskHalt } else { ExcuseReason::Halt };

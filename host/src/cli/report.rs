@@ -403,8 +403,9 @@ impl Report<'_> {
             print_marked('!', BAD, &error, environment.width, out)?;
         }
 
-        let has_trapped = self.rulings.iter().any(|ruling| ruling.property == TRAP && ruling.is_violated());
-        if self.has_own_guest && has_trapped {
+        // A trap is a wrong step if its guest has named the line itself, as a script does. That needs no debugger.
+        let mut breaches = self.rulings.iter().filter_map(Ruling::breach);
+        if self.has_own_guest && breaches.any(|breach| breach.property == TRAP && !breach.is_wrong_step) {
             print_marked('·', DOUBT, &debugger_hint(self.header.plan.seed), environment.width, out)?;
         }
         Ok(())
