@@ -35,9 +35,7 @@ fn is_toml(path: &Path) -> bool {
 }
 
 fn is_node(path: &Path) -> bool {
-    path.extension().is_some_and(|end| end.eq_ignore_ascii_case("wasm"))
-        || scripts::is_script(path)
-        || path.join("Cargo.toml").is_file()
+    path.extension().is_some_and(|end| end.eq_ignore_ascii_case("wasm")) || path.join("Cargo.toml").is_file()
 }
 
 /// Returns a lesson or a node, or all of them in a folder.
@@ -46,7 +44,8 @@ pub(crate) fn sources(path: &Path) -> Result<Vec<PathBuf>, Error> {
     if !path.exists() {
         return Err(mistake(&"there is no such file or folder"));
     }
-    if is_toml(path) || is_node(path) {
+    // A folder can have JavaScript for other purposes, so a script counts only if the user names it.
+    if is_toml(path) || is_node(path) || scripts::is_script(path) {
         return Ok(vec![path.to_owned()]);
     }
     let mut all = Vec::new();
