@@ -2,6 +2,9 @@
 # The parts of CI. Each one belongs to .ci/run or to .ci/release, and to a job in .github/workflows/ci.yml. `script_lints` checks that.
 source .ci/runner.sh
 
+# The compiler of C, for the interpreter of scripts. `tools` installs it.
+zig=$PWD/target/tools/zig/bin/python-zig
+
 have() { command -v "$1" > /dev/null; }
 
 # Fails unless a program, which printed this version, has at least that one. The packages of Debian are too old.
@@ -51,15 +54,15 @@ readme_tests() { cargo test --release; }
 
 # Runs a command with the page, which is built once in a run. A page that the command has built lacks the compressed copies.
 with_page() {
-  [ -e web/dist/index.html.br ] || sharing cargo web
+  [ -e web/dist/index.html.br ] || RAFTBOX_ZIG=$zig sharing cargo web
   RAFTBOX_PAGE_IS_BUILT=1 sharing "$@"
 }
 
 examples() { RAFTBOX=$results/raftbox with_page bash .ci/examples; }
 
-installation() { bash .ci/install --checkout; }
+installation() { RAFTBOX_ZIG=$zig bash .ci/install --checkout; }
 
-all_installations() { bash .ci/install; }
+all_installations() { RAFTBOX_ZIG=$zig bash .ci/install; }
 
 # The system tests whose names contain one of these texts run in .ci/release, and all others in .ci/run.
 costly=(
@@ -145,7 +148,7 @@ rust_lints() { cargo clippy --locked --release --workspace --all-targets -- -D w
 
 # With the profile and the folder of the page, this reuses its macros. It locks that folder, so it must not run beside `page_tests`.
 page_lints() {
-  cargo clippy --locked --lib --no-default-features -p raftbox-abi -p raftbox-node -p raftbox -p raftbox-web -p raftbox-web-engine \
+  cargo clippy --locked --lib --no-default-features -p raftbox-abi -p raftbox-node -p raftbox-interpreter -p raftbox -p raftbox-web -p raftbox-web-engine \
     -p raftbox-web-explain -p raftbox-web-gate -p raftbox-web-worker --target wasm32-unknown-unknown --profile web --target-dir target/web -- -D warnings
 }
 

@@ -41,6 +41,8 @@ jobs:
       - uses: actions/checkout@v7
       # A link names the hash of the built-in guest, which depends on the version of the compiler.
       - run: rustup default 1.95.0 && rustup target add wasm32-unknown-unknown
+      - name: Install zig, which compiles the interpreter of the workshop
+        run: pipx install ziglang==0.17.1 && echo "RAFTBOX_ZIG=python-zig" >> "$GITHUB_ENV"
       - name: Write the site
         run: |
           own=()
