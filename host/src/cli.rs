@@ -350,7 +350,7 @@ struct RunOptions {
     /// Random faults that do not happen, such as replace,rot; the others stay the same
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help_heading = "Run options")]
     without: Vec<String>,
-    /// Your own Raft node: a WebAssembly module, or the folder of its crate, which raftbox builds
+    /// Your own Raft node: a script (.js), a WebAssembly module, or the folder of its crate, which raftbox builds
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Run options")]
     guest: Option<PathBuf>,
     /// Older build of your node, to run beside the other one: on every second node, or as the scenario says (see

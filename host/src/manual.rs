@@ -139,6 +139,7 @@ pages! {
         "situations-that-teach-raft"
         "tests-of-raft-courses"
     ]
+    scripts "scripts.md" []
     taps "taps.md" [
         "durability"
         "from-the-wrong-step-to-the-harm"

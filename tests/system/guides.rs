@@ -165,6 +165,11 @@ fn your_raft() {
 }
 
 #[test]
+fn scripts() {
+    Session { has_zig: true, ..Session::new() }.follow_page("scripts.md");
+}
+
+#[test]
 fn your_servers() {
     needs_go();
     let mut session = Session::new();

@@ -18,6 +18,7 @@ mod page;
 mod portable;
 mod released;
 mod schedulers;
+mod scripts;
 mod servers;
 mod situations;
 mod tokio;

@@ -59,7 +59,7 @@ Examples:
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// Your own Raft node: a WebAssembly module, or the folder of its crate, which raftbox builds [default: the built-in node]
+    /// Your own Raft node: a script (.js), a WebAssembly module, or the folder of its crate, which raftbox builds [default: the built-in node]
     #[arg(value_name = "GUEST", value_hint = ValueHint::FilePath)]
     guest: Option<PathBuf>,
     /// The same as GUEST, as other commands have it
