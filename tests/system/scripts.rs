@@ -66,7 +66,12 @@ fn the_complete_raft_passes_and_repeats() {
 
 #[test]
 fn other_correct_styles_pass() {
-    let styles: [&[(&str, &str)]; 5] = [
+    let styles: [&[(&str, &str)]; 6] = [
+        // A timer may expire unused, instead of being cleared.
+        &[(
+            "clearTimeout(timer);\n  timer = setTimeout(startElection,",
+            "if (role === 'leader') clearTimeout(timer);\n  const id = timer = setTimeout(() => id === timer && startElection(),",
+        )],
         &[("log.length = index", "log = log.slice(0, index)"), ("log.push(entry)", "log = [...log, { ...entry }]")],
         &[("log.length = index", "while (log.length > index) log.pop()")],
         &[("  sendHeartbeats();", "  log.push({ term: currentTerm, command: null }); persist(); sendHeartbeats();")],
@@ -137,7 +142,7 @@ fn each_limit_ends_a_script_in_its_line() {
         ("while (true) {}", "this loop does not end"),
         ("startElection();", "too many calls are nested"),
         ("for (const all = []; ; ) all.push(new Uint8Array(99999));", "the server's 8 MiB of memory are full"),
-        ("for (;;) setTimeout(onStart, 9);", "10,000 timers are waiting"),
+        ("for (;;) setTimeout(onStart, 9);", "1,000 timers are waiting"),
     ] {
         assert_error(&with_code(code), 54, reason);
     }

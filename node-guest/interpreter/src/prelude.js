@@ -39,7 +39,7 @@
  */
 (host, lexicals) => {
   const NOBODY = 0;
-  const TIMERS_MAX = 10_000;
+  const TIMERS_MAX = 1_000;
   const OUTPUTS_MAX = 1_000;
   const LINE_LENGTH_MAX = 1_000;
   const SHOWN_ITEMS_MAX = 10;
@@ -341,6 +341,8 @@
 
   /** @type {Timer[]} */
   const timers = [];
+  /** @type {Map<unknown, Timer>} */
+  const timersById = new Map();
   let lastTimerId = 0;
   let alarmTime = Infinity;
   let timersChangedAt = 0;
@@ -351,7 +353,7 @@
     const milliseconds = parameters.length > 1 ? parameters[1] : 0;
     if (typeof callback !== "function") refuse(`the first argument of ${name}`, "a function, without () behind it", callback);
     if (!Number.isFinite(milliseconds)) refuse(`the second argument of ${name}`, "a number of milliseconds", milliseconds);
-    if (timers.length >= TIMERS_MAX) fail("10,000 timers are waiting; is a clearTimeout missing?");
+    if (timers.length >= TIMERS_MAX) fail("1,000 timers are waiting; is a clearTimeout missing?");
 
     // Without a least delay, a timer that starts itself again would stop the clock.
     const delay = Math.ceil(Math.max(milliseconds, 1) * 1000);
@@ -361,21 +363,39 @@
     return lastTimerId;
   }
 
+  /**
+   * Returns the index that a timer has in `timers`, or would have. A script without `clearTimeout` can have hundreds.
+   * @param {Timer} timer
+   */
+  function searchTimer({ time, id }) {
+    let low = 0;
+    let high = timers.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const other = timers[middle];
+      if (other.time < time || (other.time === time && other.id < id)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
   /** @param {Timer} timer */
   function insertTimer(timer) {
-    let index = timers.length;
-    for (; index > 0 && timers[index - 1].time > timer.time; index--) timers[index] = timers[index - 1];
+    // `splice` is slow in QuickJS if it has to lengthen the array.
+    const index = searchTimer(timer);
+    timers.push(timer);
+    timers.copyWithin(index + 1, index);
     timers[index] = timer;
+    timersById.set(timer.id, timer);
   }
 
   /** @param {unknown} id */
   function clearTimer(id) {
-    for (let index = 0; index < timers.length; index++) {
-      if (timers[index].id === id) {
-        timers.splice(index, 1);
-        timersChangedAt = host.location();
-      }
-    }
+    const timer = timersById.get(id);
+    if (!timer) return;
+    timers.splice(searchTimer(timer), 1);
+    timersById.delete(id);
+    timersChangedAt = host.location();
   }
 
   // ---- The script's globals, and the node's entry points
@@ -448,6 +468,7 @@
       if (!timer || timer.time > host.now()) return;
 
       timers.shift();
+      timersById.delete(timer.id);
       if (timer.interval > 0) insertTimer({ ...timer, time: host.now() + timer.interval });
       timer.callback.apply(undefined, timer.values);
     },
