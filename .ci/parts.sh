@@ -75,6 +75,7 @@ costly=(
   go::clusters::go_programs_speak go::stores:: go::replicas::each_bug data::reports:: captions::each_caption
   go::course::each_ go::course::a_standstill go::course::a_lab_without go::moves::each_move go::edits::each_edit
   go::tests::interruptions_find go::looking::a_failure_stays go::looking::tests_overlap adapters::a_rejection mutants::every_broken_node
+  workshop::each_correct_style workshop::large_messages
   # Long searches.
   long::acts:: long::campaign:: long::conformance:: long::crashes:: long::disk_model:: long::shrink:: long::walks:: page::monkey::
 )

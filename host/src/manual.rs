@@ -148,6 +148,7 @@ pages! {
         "print-facts"
         "tests"
     ]
+    workshop "workshop.md" []
     your_raft "your-raft.md" []
     your_servers "your-servers.md" [
         "judge-each-step"

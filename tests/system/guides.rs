@@ -170,6 +170,11 @@ fn scripts() {
 }
 
 #[test]
+fn workshop() {
+    Session { has_zig: true, ..Session::new() }.follow_page("workshop.md");
+}
+
+#[test]
 fn your_servers() {
     needs_go();
     let mut session = Session::new();

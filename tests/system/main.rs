@@ -23,3 +23,4 @@ mod servers;
 mod situations;
 mod tokio;
 mod tools;
+mod workshop;

@@ -88,6 +88,7 @@ pub(super) struct Started {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) link: Option<String>,
     /// With `--link`: whether it is the `same` run and the `same_guest`, and the link's `cursor` and `release`.
+    /// `unknown_interpreter` is true if raftbox lacks the interpreter of a script's link.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) opened: Option<OpenedLink>,
 }

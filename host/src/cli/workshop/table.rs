@@ -89,6 +89,9 @@ impl<'a> Table<'a> {
             let code = abridged(code.map_or("", |(_, code)| code.trim()), CODE_MAX);
             writeln!(out, "{}", cut(&printable(&format!("  {}:{}: {code}", grade.script, frame.line)), width))?;
         }
+        if let Some(caller) = finding.stack.get(1) {
+            writeln!(out, "  {FAINT}called from line {}, in {}{FAINT:#}", caller.line, caller.function)?;
+        }
 
         if self.scripts.len() == 1 || self.args.verbose {
             let rows = finding.account.iter().flat_map(FailureAccount::brief_rows);

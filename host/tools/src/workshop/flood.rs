@@ -4,7 +4,7 @@
 //! stands still. Each limit applies to all servers together, in each second of the run.
 
 use raftbox_abi::source;
-use raftbox_event::{Cause, Effect, Event, Micros};
+use raftbox_event::{Cause, Effect, Event, Micros, printable};
 use raftbox_observe::Observed;
 use raftbox_observe::source::Frame;
 use std::collections::BTreeMap;
@@ -93,8 +93,8 @@ impl FloodMeter {
         let busiest = self.bytes_by_location.iter().max_by_key(|(_, bytes)| **bytes);
         let calls = busiest.and_then(|(location, _)| source::decode(location)).unwrap_or_default();
         let to_frame = |call: source::Call<'_>| Frame {
-            function: call.function.into(),
-            file: call.file.into(),
+            function: printable(call.function).into(),
+            file: printable(call.file).into(),
             line: call.line,
             in_dependency: false,
         };

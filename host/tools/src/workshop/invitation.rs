@@ -46,12 +46,10 @@ pub struct Invitation {
     pub lesson: String,
 }
 
-/// Returns the invitations whose code a script has exactly once, in the order of their lines.
+/// Returns the invitations whose code a script has exactly once, the best ones for a beginner first.
 #[must_use]
 pub fn invitations(script: &str) -> Vec<Invitation> {
-    let mut found = Vec::from_iter(FILE.invitation.iter().filter_map(|template| template.find_in(script)));
-    found.sort_by_key(|invitation| invitation.line);
-    found
+    FILE.invitation.iter().filter_map(|template| template.find_in(script)).collect()
 }
 
 impl Template {

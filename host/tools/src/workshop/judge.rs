@@ -6,15 +6,14 @@ use crate::share_link::{self, ShareLink, Written};
 use crate::shrink::{self, Shrunk};
 use raftbox_check::programs::LIVENESS;
 use raftbox_check::{Breach, BreachKind};
-use raftbox_event::Micros;
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::Span;
+use raftbox_event::{Micros, printable};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_observe::EventRef;
 use raftbox_observe::source::Frame;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::expectation::Expectation;
 use raftbox_scenario::judgement::{EXPECTATION, failures, first_breach};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, When};
@@ -84,12 +83,11 @@ pub fn judge_until<E: Engine<Turn>>(
     // A missed goal does not end the run, because a later violation explains more.
     let mut simulation = Simulation::start(Rc::clone(engine), header, Keep::All)?;
     let mut meter = FloodMeter::default();
-    let mut goals_met_until = EventRef::default();
+    let mut goal_missed_at = None;
     while simulation.step(|observed| meter.observe(observed))? {
         check_deadline()?;
-        if simulation.step_expectations().iter().all(Expectation::is_met) {
-            let trace = &simulation.record().trace;
-            goals_met_until = EventRef { event: trace.events() - 1, at: trace.at() };
+        if simulation.first_unmet_fact().is_some() {
+            goal_missed_at.get_or_insert(last_moment(&simulation.record().trace));
         }
         if meter.flood().is_some() || simulation.record().checkers.first_breach().is_some_and(is_judged) {
             break;
@@ -97,7 +95,7 @@ pub fn judge_until<E: Engine<Turn>>(
     }
 
     let record = simulation.record();
-    let last_event = record.trace.events().saturating_sub(1);
+    let last_event = last_moment(&record.trace).event;
     let failures = failures(scenario, Some(&simulation.judge_expectations().results), &record.rulings(), last_event);
     if let Some(breach) = first_breach(&failures) {
         return explain(&**engine, header, &record.trace, breach).map(Some);
@@ -113,14 +111,22 @@ pub fn judge_until<E: Engine<Turn>>(
 
     // As a standstill, a missed goal gets an account that names the missing duty.
     if let Some(missed_goal) = failures.iter().find(|failure| failure.property == EXPECTATION) {
-        let sentence = format!("{} But {}", scenario.about, missed_goal.what);
-        let breach = Breach::new(EXPECTATION, goals_met_until, sentence).kind(BreachKind::Standstill);
+        let sentence = match simulation.first_unmet_fact() {
+            Some((fact, value)) => format!("the goal was \"{fact}\", but the value is {value}"),
+            None => missed_goal.what.clone(),
+        };
+        let moment = goal_missed_at.unwrap_or(last_moment(&record.trace));
+        let breach = Breach::new(EXPECTATION, moment, sentence).kind(BreachKind::Standstill);
         return explain(&**engine, header, &record.trace, &breach).map(Some);
     }
     match failures.first() {
         Some(undecided) => Err(Abort(format!("raftbox could not decide {undecided}"))),
         None => Ok(None),
     }
+}
+
+fn last_moment(trace: &Trace) -> EventRef {
+    EventRef { event: trace.events().saturating_sub(1), at: trace.at() }
 }
 
 fn explain<E: Engine<Turn>>(engine: &E, header: &Header, trace: &Trace, breach: &Breach) -> Result<Finding, Abort> {
@@ -132,10 +138,17 @@ fn explain<E: Engine<Turn>>(engine: &E, header: &Header, trace: &Trace, breach: 
     account.add_lanes(&header.plan.scenario, trace.iter(), describe);
     account.add_noted_sources(&|| trace.iter());
 
+    // A goal is no rule of Raft, so only the description of its run gives its reason.
+    let mut sentence = account.broken.clone();
+    if breach.property == EXPECTATION {
+        account.promise = printable(header.plan.scenario.about.trim_end_matches('.')).into();
+        sentence = format!("{}: {sentence}", account.promise);
+    }
+
     Ok(Finding {
         header: header.clone(),
         property: account.property.clone(),
-        sentence: account.broken.clone(),
+        sentence,
         event: breach.event.get(),
         stack: account.marked_stack().to_vec(),
         account: Some(account),
