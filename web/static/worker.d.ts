@@ -40,8 +40,8 @@ export class Replay {
   advance(): boolean;
   events(): bigint;
   timeline(): string;
-  event_at(at: bigint): bigint;
-  frame(event: bigint, since?: bigint): string;
+  frame_at(filmTime: bigint): string;
+  frame_after(event: bigint): string;
   beats(account: Account): string;
   approach(end: bigint): boolean;
   servers(): string;

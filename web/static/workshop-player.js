@@ -10,8 +10,8 @@ import { Views } from "./workshop-views.js";
 
 /** @import { Client, Frame, Guest, Run, Timeline } from "./workshop-types.js" */
 
-/** The seconds on the screen for which a message stays visible after its arrival. */
-const TRAIL = 0.6;
+/** "Play" starts from the beginning if fewer seconds are left, as they often are at a failure. */
+const REST_MIN = 1;
 /** While a run plays, variables change no faster than people can read. */
 const SERVERS_EVERY_MS = 250;
 
@@ -185,8 +185,7 @@ export class Player {
     this.isTouched = true;
     this.#event = undefined;
     if (!this.#isPlaying) {
-      // A failure is often so close to the end that nothing would be left to see.
-      if (this.#time + TRAIL >= this.#length) this.#time = 0;
+      if (this.#time + REST_MIN >= this.#length) this.#time = 0;
       byId("tab-cluster").click();
     }
     this.#setPlaying(!this.#isPlaying);
@@ -227,8 +226,7 @@ export class Player {
     if (!shown?.timeline) return;
     const { stage } = this.#views;
     const event = this.#event;
-    const runTime = (/** @type {number} */ time) => Math.round(stage.map.run(time));
-    const frame = await this.worker.call("frame", event === undefined ? { at: runTime(this.#time), since: runTime(this.#time - TRAIL) } : { event });
+    const frame = await (event === undefined ? this.worker.call("frameAt", this.#time) : this.worker.call("frameAfter", event));
 
     shown.frame = frame;
     if (event !== undefined && event === this.#event) this.#time = stage.map.film(frame.picture.at);

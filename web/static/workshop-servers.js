@@ -50,8 +50,7 @@ export class ServerPanels {
       const cells = columns.map((column, index) => {
         const value = column.get(name) ?? "";
         const isChanged = value !== "" && (oldColumns[index]?.get(name) ?? value) !== value;
-        const text = make("div", { title: value }, value);
-        return make("td", { className: isChanged ? "changed" : "" }, text);
+        return make("td", { className: isChanged ? "changed" : "", title: value }, value);
       });
       return make("tr", {}, make("th", { scope: "row" }, name), ...cells);
     });

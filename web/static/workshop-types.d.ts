@@ -46,7 +46,7 @@ export type Frame = {
   end: number;
   picture: Picture;
   figure: Figure;
-  story: string | null;
+  caption: string | null;
   step: { cause: string | null; effects: string[]; omittedEffects: number; lines: number[] };
 };
 

@@ -66,7 +66,7 @@ export class Views {
     showRows(byId("rows"), JSON.stringify(frame.figure), 0);
     this.#drawBeat();
     byId("caption").ariaLive = isPlaying ? "off" : "polite";
-    byId("caption").replaceChildren(...(isPlaying ? [make("b", {}, frame.story ?? "")] : this.#describe(frame)));
+    byId("caption").replaceChildren(...(isPlaying ? [make("b", {}, frame.caption ?? ""), make("p", {}, "Pause, and step through the run to see what each line does.")] : this.#describe(frame)));
 
     if (isPlaying) return [];
     return this.#beat?.source?.flatMap(({ stack }) => stack[0]?.line ?? []) ?? frame.step.lines;

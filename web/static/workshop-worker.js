@@ -60,11 +60,11 @@ export const handlers = {
   /** @param {string} account @returns {Beat[]} */
   beats: (account) => JSON.parse(replay.beats(new Account(account))),
 
-  /** @param {{ event: number } | { at: number, since: number }} moment @returns {Frame} */
-  frame(moment) {
-    if ("event" in moment) return JSON.parse(replay.frame(BigInt(moment.event)));
-    return JSON.parse(replay.frame(replay.event_at(BigInt(moment.at)), BigInt(moment.since)));
-  },
+  /** @param {number} seconds on the screen @returns {Frame} */
+  frameAt: (seconds) => JSON.parse(replay.frame_at(BigInt(Math.round(seconds * 1e6)))),
+
+  /** @param {number} event @returns {Frame} */
+  frameAfter: (event) => JSON.parse(replay.frame_after(BigInt(event))),
 
   /** Returns null if it needs another call to reach the end of that frame. @param {number} end @returns {Server[] | null} */
   servers: (end) => (workFor(SLICE_MS, () => replay.approach(BigInt(end))) ? JSON.parse(replay.servers()) : null),

@@ -133,6 +133,11 @@ fn work_survives_a_reload_and_a_link() {
 fn an_invitation_edits_its_line_and_the_next_one_restores_it() {
     with_browser(|page| {
         open(page, "break");
+        wait_until_idle(page);
+        page.click("#play");
+        page.wait_for("#caption b", "S1");
+        page.wait_for("#rows", "leader");
+
         page.click("#steps [title='Is line 72 needed?']");
         assert_eq!(marked(page, "invited"), json!([72]));
         page.click("#try");
@@ -184,7 +189,7 @@ fn an_endless_loop_gets_its_line_and_a_slow_script_can_be_stopped() {
         page.click("#stop");
         page.wait_for("#verdict", "Stopped");
 
-        run(page, &RAFT.replace(handler, &format!("{handler}\nwhile (true) {{}}")));
+        run(page, &RAFT.replace(handler, &format!("{handler}\nwhile (m.term > 0) {{}}")));
         assert_eq!(marked(page, "wrong"), json!([28]));
     });
 }
@@ -195,11 +200,11 @@ fn variables_and_output_follow_the_time_and_stay_text() {
         let markup = "</text></svg><u>hi</u>";
         let text = format!(
             "let word = 'early';
-            function onMessage() {{}}
+            function onMessage(from, m) {{ throw new Error(m.word); }}
             function onCommand() {{}}
             function onStart() {{
               setTimeout(() => {{ word = '{markup}'; for (let i = 0; i < 150; i++) console.log(word); }}, 20);
-              setTimeout(() => {{ throw new Error(word); }}, 60);
+              setTimeout(() => send(peers[0], {{ type: 'RequestVoteReply', term: 0, voteGranted: false, word }}), 60);
             }}"
         );
         open(page, "write");
@@ -211,7 +216,8 @@ fn variables_and_output_follow_the_time_and_stay_text() {
             page.wait_for(panel, markup);
         }
         page.set("#server", "2", "change");
-        page.wait_for("#console", "50 earlier lines");
+        page.wait_for("#console", "earlier lines are not shown");
+        assert_eq!(page.count("#console li"), 100);
         assert_eq!(page.count("u"), 0);
         assert_eq!(page.eval("return typeof onStart"), "undefined");
 

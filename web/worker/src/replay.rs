@@ -10,6 +10,7 @@ use raftbox_abi::source;
 use raftbox_event::trace::Keep;
 use raftbox_event::{Effect, Event, Micros};
 use raftbox_explain::figure::{self, Figure};
+use raftbox_explain::film_clip::TRAIL;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, View, note};
@@ -37,6 +38,8 @@ pub struct Replay {
     describer: BrowserNode,
     probe: Probe,
     recording: Recording,
+    /// The film of the last timeline.
+    film: Film,
     /// The state that was last asked for. The next one is usually near.
     view: View,
     /// The number of events at the end of each step.
@@ -55,6 +58,7 @@ impl Replay {
             probe: Probe::new(simulate(Keep::Nothing)?),
             view: recording.start().clone(),
             recording,
+            film: Film::default(),
             step_ends: Vec::new(),
             is_complete: false,
         })
@@ -119,35 +123,40 @@ impl Replay {
     }
 
     /// Returns the pace of the recording so far, and the digest of a complete run.
-    #[must_use]
-    pub fn timeline(&self) -> String {
-        let pace = Film::new(&self.recording, Speed::Detail(0), Vec::new()).pace;
-        let (run, film): (Vec<Micros>, Vec<Micros>) = pace.knots().iter().copied().unzip();
+    pub fn timeline(&mut self) -> String {
+        self.film = Film::new(&self.recording, Speed::Detail(0), Vec::new());
+        let (run, film): (Vec<Micros>, Vec<Micros>) = self.film.pace.knots().iter().copied().unzip();
         let digest = self.is_complete.then(|| self.simulation.record().trace.digest().to_string());
         json!({ "run": run, "film": film, "events": self.events(), "digest": digest }).to_string()
     }
 
-    /// Returns the last event up to a time.
-    #[must_use]
-    pub fn event_at(&self, at: Micros) -> u64 {
-        self.recording.event_at(at).unwrap_or(0)
+    /// Returns the cluster at a time on the screen, with the messages that have just arrived.
+    pub fn frame_at(&mut self, film_time: Micros) -> String {
+        let event = self.recording.event_at(self.film.pace.run(film_time));
+        self.frame(event.unwrap_or(0), Some(film_time))
     }
 
-    /// Returns the cluster after the step that has an event. It includes the messages that arrived after `since`.
-    pub fn frame(&mut self, event: u64, since: Option<Micros>) -> String {
+    /// Returns the cluster after the step that has an event.
+    pub fn frame_after(&mut self, event: u64) -> String {
+        self.frame(event, None)
+    }
+
+    fn frame(&mut self, event: u64, film_time: Option<Micros>) -> String {
         let event = event.min(self.events().saturating_sub(1));
         let step = self.step_ends.partition_point(|end| *end <= event);
         let start = self.step_ends[..step].last().copied().unwrap_or(0);
         let end = self.step_ends.get(step).copied().unwrap_or(0);
         self.recording.seek(&mut self.view, end.saturating_sub(1));
 
-        let story = self.recording.story().iter().rfind(|entry| entry.event < end);
+        let since = film_time.map_or(self.view.at(), |time| self.film.pace.run(time.saturating_sub(TRAIL)));
+        // The second sentence of a caption explains a correct Raft, which this guest need not be.
+        let caption = film_time.and_then(|time| self.film.said(time, &self.recording, &self.view, false));
         let frame = json!({
             "start": start,
             "end": end,
-            "picture": Picture::new(&self.recording, &self.view, since.unwrap_or(self.view.at())),
+            "picture": Picture::new(&self.recording, &self.view, since),
             "figure": Figure::live(&self.recording, &self.view),
-            "story": story.map(|entry| for_page(&entry.text)),
+            "caption": caption.map(|line| for_page(&line.text)),
             "step": self.describe_step(start, end),
         });
         frame.to_string()
