@@ -189,7 +189,7 @@ fn an_endless_loop_gets_its_line_and_a_slow_script_can_be_stopped() {
         page.click("#stop");
         page.wait_for("#verdict", "Stopped");
 
-        run(page, &RAFT.replace(handler, &format!("{handler}\nwhile (m.term > 0) {{}}")));
+        run(page, &RAFT.replace(handler, &format!("{handler}\nwhile (true) {{}}")));
         assert_eq!(marked(page, "wrong"), json!([28]));
     });
 }

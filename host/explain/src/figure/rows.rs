@@ -71,6 +71,7 @@ impl Scene<'_> {
             }
             (State::Up, Some(role)) => role.word(),
             _ if self.is_wiped(id) => "erased",
+            (State::Down, _) if noted.boots == 0 => "starting",
             (State::Down, _) => "crashed",
             (State::Trapped, _) => "failed",
             (state, _) => state.word(),
