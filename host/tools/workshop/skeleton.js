@@ -1,21 +1,15 @@
-// Raft, as in figure 2 of the paper. Each server runs its own copy of this file. It gets:
-//
-//   me, peers           the number of this server, and an array with those of the others
-//   settings            electionMin, electionMax and heartbeat in ms; batch, a good number of entries for one message
-//   send(to, message)   the message can get lost, arrive late, or arrive twice
-//   persist()           saves currentTerm, votedFor and log, and returns when they are on disk
-//   apply(index)        executes the command of log[index], and answers its client
-//   setTimeout, clearTimeout, setInterval, clearInterval, Math.random, Date.now, console.log
-//
-// There are four messages. You can add your own fields to them.
+// Raft, as in figure 2 of the paper. Each server runs its own copy.
+// It gets: me, peers, settings, send(to, message), persist(), apply(index),
+// timers and console.log. You can add your own fields to the four messages:
 //
 //   { type: "RequestVote", term, lastLogIndex, lastLogTerm }
 //   { type: "RequestVoteReply", term, voteGranted }
-//   { type: "AppendEntries", term, prevLogIndex, prevLogTerm, entries, leaderCommit }
+//   { type: "AppendEntries", term, prevLogIndex, prevLogTerm, entries,
+//     leaderCommit }
 //   { type: "AppendEntriesReply", term, success, matchIndex }
 //
-// A reply does not say which request it answers. So a successful AppendEntriesReply has a field
-// that the paper lacks: matchIndex, which is prevLogIndex + entries.length of its request.
+// The paper's reply has no matchIndex. After a success, it is
+// prevLogIndex + entries.length of the request.
 
 // ---- State. raftbox watches the five `var`s, so keep their names.
 
@@ -37,7 +31,7 @@ function onStart() {
 
 // The server `from` has sent the message `m`.
 function onMessage(from, m) {
-  // Stage 1: a later term in any message makes this server a follower in that term.
+  // Stage 1: a later term in any message makes this server a follower.
 
   if (m.type === "RequestVote") onRequestVote(from, m);
   if (m.type === "RequestVoteReply") onRequestVoteReply(from, m);
@@ -45,7 +39,7 @@ function onMessage(from, m) {
   if (m.type === "AppendEntriesReply") onAppendEntriesReply(from, m);
 }
 
-// A client has sent a command, which is a string. Only a leader gets commands.
+// A client has sent a command, a string. Only a leader gets commands.
 function onCommand(command) {
   // Stage 4: append it to the log.
 }
