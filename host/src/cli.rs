@@ -347,7 +347,7 @@ struct RunOptions {
     /// Setting such as election_min=300ms, for each node whose version does not set it; or the value of {NAME} in a cluster file; can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting, help_heading = "Run options")]
     set: Vec<(String, String)>,
-    /// Random faults that do not happen, such as replace,rot; the others stay the same
+    /// Random faults that do not happen, such as replace,rot; the others stay the same, except in bursts
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help_heading = "Run options")]
     without: Vec<String>,
     /// Your own Raft node: a script (.js), a WebAssembly module, or the folder of its crate, which raftbox builds

@@ -15,15 +15,18 @@
 //!
 //! # Adding a rule
 //!
-//! A rule is a file beside this one, such as `election_safety.rs`, and a row in `rules!` below. The file has:
+//! A rule is a file beside this one, such as `election_safety.rs`, with its `mod` line in `lib.rs` and a row in
+//! `rules!` below. The first `STATE_RULE_COUNT` rows judge states, and the others single steps. The file has:
 //!
-//! - A header. Its first paragraph and the list at its end become the rule's row in `docs/checkers.md`.
+//! - A header. Its first paragraph and the list at its end become the rule's row in `docs/checkers.md`. The
+//!   items of that list begin with `Inconclusive without:`, `For servers:` or `Servers need:`.
 //! - The constants `NAME` and `CLAIM`.
 //! - A struct with the field `finding`, which keeps the first violation and counts the examined steps.
 //! - The method `observe`, which gets each step with the model *after* that step, and `status`, for the result.
 //!
 //! A rule that reads a frequent transition must also be listed in [`Rules::observe`]. A rule also judges the facts of
-//! real servers, unless `GUEST_ONLY_RULES` in `facts/rulings.rs` lists it. Test it with a script in
+//! real servers, unless `GUEST_ONLY_RULES` in `facts/rulings.rs` lists it. A lab reports it only if `OF_JUDGE` in
+//! `host/course` lists it. If lost data can break it, add it to `DISKS` in `assumptions.rs`. Test it with a script in
 //! `tests/scripts/check`: once where it fires, and once where it stays silent.
 
 use crate::compat::violation::Kept;

@@ -180,7 +180,7 @@ macro_rules! faults {
     };
 }
 
-// `swarm` draws for the rows in this order, so a new row belongs at the end.
+// `swarm` draws for the rows in this order, so a new row belongs at the end, with the highest number plus one.
 faults! {
     /// A node crashes and restarts. It can lose unsynced writes.
     crash: Crashes = Crash(1) [Machine, Required],

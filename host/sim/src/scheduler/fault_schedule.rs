@@ -11,6 +11,7 @@
 //! ```
 //!
 //! Each fault has its own generator, keyed by its kind and its number. So a new kind shifts no draw of the others.
+//! But it can displace another kind from a burst, unless `Burst::eligible_kinds` leaves it out.
 //! Within one fault, the order of the draws must stay. To add a kind, write a method like `draw_pauses`, and call it at
 //! the end of `draw_schedule`. The mix of a seed has other draws, which a new kind can shift: give it a draw of its own
 //! in `vary_intervals` of [`swarm`](super::swarm).
