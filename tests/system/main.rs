@@ -7,6 +7,7 @@ mod answer;
 mod c;
 mod captions;
 mod data;
+mod duties;
 mod endings;
 mod go;
 mod guests;

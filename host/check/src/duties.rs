@@ -33,7 +33,9 @@ pub use missed::{MissedDuty, Rejections};
 
 use crate::calm::Calm;
 use crate::model::{Model, NodeStep, Transition};
-use crate::{Breach, BreachKind, Caveat, Timing, commit_monotonic, member_catches_up, stable_leader};
+use crate::{
+    Breach, BreachKind, Caveat, Timing, commit_is_durable, commit_monotonic, member_catches_up, stable_leader,
+};
 use raftbox_abi::figure2::ReplicationNote;
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::source;
@@ -118,6 +120,7 @@ impl Duties {
                 self.running = Some(node);
                 self.on_delivery(node, from);
             }
+            Event::Effect(Effect::Sync { node, .. }) => self.close(Duty::SaveEntries, node, NO_PEER),
             Event::Effect(Effect::WakeAt { node, at, .. }) if self.calm.is_up(node) => {
                 self.voter(node).has_alarm = at != u64::MAX;
             }
@@ -142,7 +145,7 @@ impl Duties {
                 self.exchanges[node_index(node)].fill(replication::Exchange::default());
                 self.campaigns.on_election(self.now);
             }
-            Transition::Appended { .. } => self.close(Duty::AppendCommand, node, NO_PEER),
+            Transition::Appended { id, .. } => self.on_new_entry(node, self.model.tree.index(id)),
             Transition::Committed { index, before, .. } => self.on_commit(node, before, index),
             _ => {}
         }
@@ -203,24 +206,33 @@ impl Duties {
         }
 
         let culprit = breach.culprit.map(Endpoint::program);
-        let of_culprit = |fits: &dyn Fn(Duty) -> bool| {
-            self.open.iter().map(|open| open.missed).find(|missed| Some(missed.node) == culprit && fits(missed.duty))
-        };
         let missed = match &*breach.property {
             stable_leader::NAME => self.explain_timeout(culprit?, breach.term?),
             member_catches_up::NAME => self.explain_replication(culprit),
-            commit_monotonic::NAME => of_culprit(&|duty| duty == Duty::KeepCommit),
             _ if breach.kind == BreachKind::Standstill => self.explain_standstill(),
-            _ if !self.is_script() || self.has_reported_error => None,
-            // The host has stopped a script for its number of events.
-            _ if breach.kind == BreachKind::Trap => self.explain_storm(),
-            // A node notes its vote only after the sync.
-            _ => {
-                let is_syncing = self.calm.is_syncing(culprit?);
-                of_culprit(&|duty| duty.is_needed_for_safety() && !(duty == Duty::OwnVote && is_syncing))
-            }
+            _ if !self.is_script() => None,
+            // The host has stopped the script at one of its limits.
+            _ if breach.kind == BreachKind::Trap && !self.has_reported_error => self.explain_storm(),
+            _ => self.open.iter().map(|open| open.missed).find(|missed| self.leads_to(missed, breach)),
         }?;
         Some(MissedDuty { waited: self.now.at - missed.moment.at, ..missed })
+    }
+
+    /// Whether an open duty of a script can have led to a broken rule, or to an error.
+    fn leads_to(&self, missed: &MissedDuty, breach: &Breach) -> bool {
+        let is_culprit = |node| breach.culprit == Some(Endpoint::Node(node));
+        match missed.duty {
+            // An error explains itself, except that about an entry of term 0.
+            _ if self.has_reported_error => missed.duty == Duty::NewTerm && self.model.leadership(0).is_some(),
+            // The receivers of such requests break the rules.
+            Duty::StopHeartbeats => true,
+            _ if !is_culprit(missed.node) => false,
+            Duty::KeepCommit => breach.property == commit_monotonic::NAME,
+            Duty::SaveEntries => breach.property == commit_is_durable::NAME && breach.entry >= Some(missed.index),
+            // A node notes its vote only after the sync.
+            Duty::OwnVote => !self.calm.is_syncing(missed.node),
+            duty => duty.is_needed_for_safety(),
+        }
     }
 
     fn explain_standstill(&self) -> Option<MissedDuty> {

@@ -33,7 +33,7 @@ use crate::account_line::Line;
 use crate::incident::{Category, Incident};
 use crate::phrases::Describe;
 use clue_tracer::ClueTracer;
-use raftbox_check::duties::MissedDuty;
+use raftbox_check::duties::{Duty, MissedDuty};
 use raftbox_check::{Breach, Clue};
 use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;
@@ -87,11 +87,22 @@ impl CausalTurns {
             }
         }
 
-        if let Some(missed) = missed_duty {
-            tracer.trace_duty(&missed);
+        // No single turn calls for a duty of the whole cluster.
+        let missed_duty =
+            missed_duty.filter(|missed| !matches!(missed.duty, Duty::StartElection | Duty::EndSplitVotes));
+        if let Some(missed) = &missed_duty {
+            tracer.trace_duty(missed);
         }
+
+        // The last states of other running nodes would only distract from a missing step.
+        let is_bystander = |node| {
+            missed_duty.is_some_and(|missed| node != missed.node && node != missed.peer)
+                && turns.nodes.get(node).is_some_and(|node| node.state.is_up())
+        };
         for &clue in &turns.clues {
-            tracer.trace(clue);
+            if !matches!(clue, Clue::Progress(node, _) if is_bystander(node)) {
+                tracer.trace(clue);
+            }
         }
         tracer.into_lines(incidents, describe)
     }

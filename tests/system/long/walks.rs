@@ -73,3 +73,28 @@ fn a_walk_says_that_it_needs_notes_and_takes_no_other_random_faults() {
     let (text, code) = folder.command("hunt @both.toml");
     assert!(code == 2 && text.contains("a walk draws its own faults"), "{text}");
 }
+
+#[test]
+fn only_comebacks_find_a_leader_that_counts_old_acknowledgements() {
+    let folder =
+        new_node("raft.rs", "if term < self.term {", "if term < self.term && !matches!(kind, Kind::Accepted) {");
+    let (text, code) = folder.command("hunt deep --seeds 0..60 --fail-fast --guest @my-raft");
+    assert!(code == 1 && text.contains("commit-is-durable") && text.contains("arrives now"), "{text}");
+
+    folder.write("without.toml", "profile = 'deep'\nfor = '20s'\nfaults.comebacks = false");
+    let (text, code) = folder.command("hunt @without.toml --seeds 0..60 --guest @my-raft");
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn a_guest_whose_leaders_keep_changing_passes_with_a_warning() {
+    let folder = new_node("lib.rs", "number(\"heartbeat\", 50_000)", "400_000");
+    folder.write(
+        "idle.toml",
+        "profile = 'scripted'\nfor = '5s'\nnode = { election_min = '150ms', election_max = '300ms' }",
+    );
+    for command in ["run @idle.toml", "hunt @idle.toml --seeds 0..2"] {
+        let (text, code) = folder.command(&format!("{command} --guest @my-raft"));
+        assert!(code == 0 && text.contains("warning: leaders keep changing"), "{text}");
+    }
+}

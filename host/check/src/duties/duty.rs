@@ -55,9 +55,11 @@ duties! {
     ResetTimer "reset-timer" "heartbeat"
         "A server cancels and restarts its election timer when it grants a vote, or hears from its leader",
     StopTimer "stop-timer" "heartbeat" "A leader stops its election timer",
+    StopHeartbeats "stop-heartbeats" "heartbeat" "A leader that steps down stops sending `AppendEntries`",
 
     // Entries.
     AppendCommand "append-command" "log-replication" "A leader appends each command of a client to its log",
+    SaveEntries "save-entries" "log-replication" "A leader saves a new entry before it counts its own copy",
     SendEntries "send-entries" "log-replication" "A leader sends each follower the entries from its `nextIndex` on",
     AnswerAppend "answer-append" "log-replication" "A server replies to each `AppendEntries`",
     AcceptEntries "accept-entries" "log-replication"
@@ -85,7 +87,15 @@ impl Duty {
 
     /// Whether a node that misses it goes on to break a rule.
     pub(super) fn is_needed_for_safety(self) -> bool {
-        matches!(self, Self::BecomeCandidate | Self::NewTerm | Self::OwnVote | Self::AdoptTerm | Self::StepDown)
+        matches!(
+            self,
+            Self::BecomeCandidate
+                | Self::NewTerm
+                | Self::OwnVote
+                | Self::AdoptTerm
+                | Self::StepDown
+                | Self::StopHeartbeats
+        )
     }
 
     /// Whether it stays open when a leader is elected.

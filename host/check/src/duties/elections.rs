@@ -221,9 +221,10 @@ impl Duties {
             });
         }
 
-        // A follower that has waited for a whole timeout is right to campaign.
+        // A follower that has waited for a whole timeout is right to campaign. A script can have a shorter timeout than
+        // its scenario, so three missing heartbeats count too.
         let last_heard = self.exchanges[node_index(node)][node_index(leader)].last_heard;
-        if self.now.at - last_heard.at < self.timing.election_min {
+        if self.now.at - last_heard.at < self.timing.election_min.min(self.timing.heartbeat.saturating_mul(3)) {
             return Some(MissedDuty { moment: last_heard, ..self.due(Duty::ResetTimer, node, leader) });
         }
         Some(self.silence(leader, node))

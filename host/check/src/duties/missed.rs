@@ -143,8 +143,10 @@ impl fmt::Display for MissedDuty {
             Duty::Heartbeat => format!("S{node}, the leader, has sent nothing to S{peer} for {time}"),
             Duty::ResetTimer => format!("S{node} began an election only {time} after a message of its leader S{peer}"),
             Duty::StopTimer => format!("S{node} began an election while it led term {term}"),
+Duty::StopHeartbeats => format!("S{node} sent AppendEntries in term {term}, which it did not lead"),
 
             Duty::AppendCommand => format!("S{node}, the leader, got a command and appended no entry"),
+Duty::SaveEntries => format!("S{node} appended entry {index}, and did not save it"),
             Duty::SendEntries => format!("S{node} has entry {index}, but sends S{peer} only empty AppendEntries"),
             Duty::AnswerAppend => format!("S{node} got AppendEntries from S{peer}, and sent no AppendEntriesReply"),
             Duty::AcceptEntries => {

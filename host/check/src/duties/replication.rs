@@ -79,6 +79,8 @@ impl Duties {
                     self.on_append_received(node, peer, append);
                 } else if self.leads(node, term) {
                     self.on_append_sent(node, peer, append);
+                } else if self.model.leaderships_in(term).all(|leadership| leadership.node != node) {
+                    self.open(MissedDuty { term, ..self.due(Duty::StopHeartbeats, node, peer) });
                 }
             }
             Replication::Reject { .. } if is_sent => self.close(Duty::AnswerAppend, node, peer),
@@ -130,6 +132,13 @@ impl Duties {
     }
 
     // The leader.
+
+    pub(super) fn on_new_entry(&mut self, node: NodeId, index: u64) {
+        self.close(Duty::AppendCommand, node, NO_PEER);
+        if self.is_script() && self.model.leader() == Some(node) {
+            self.open(MissedDuty { index, ..self.due(Duty::SaveEntries, node, NO_PEER) });
+        }
+    }
 
     fn on_append_sent(&mut self, leader: NodeId, peer: NodeId, append: Append) {
         let now = self.now.at;
@@ -195,10 +204,12 @@ impl Duties {
 
         if self.is_script() || self.model.highest_commit() > 0 {
             let index = self.committable_index(node).unwrap_or(0);
-            self.set_open(
-                index > commit,
-                MissedDuty { index, reached: commit, ..self.due(Duty::Commit, node, NO_PEER) },
-            );
+            if index > commit {
+                self.open(MissedDuty { index, reached: commit, ..self.due(Duty::Commit, node, NO_PEER) });
+            } else if commit == self.model.node(node).last_index() {
+                // A leader that commits each entry only with the next command never gets here.
+                self.close(Duty::Commit, node, NO_PEER);
+            }
         }
     }
 
@@ -218,6 +229,9 @@ impl Duties {
 
     /// Returns an open duty as it stands now. A leader's requests prove nothing once their receiver is silent.
     pub(super) fn update(&self, missed: MissedDuty) -> Option<MissedDuty> {
+        if missed.duty == Duty::Commit {
+            return (self.model.commit_of(missed.node) == missed.reached).then_some(missed);
+        }
         if !matches!(missed.duty, Duty::SendEntries | Duty::AdvanceNextIndex | Duty::AnnounceCommit | Duty::Retry) {
             return Some(missed);
         }

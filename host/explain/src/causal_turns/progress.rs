@@ -4,17 +4,13 @@ use super::clue_tracer::ClueTracer;
 use super::turns::{Act, Action};
 use crate::timeline::seconds;
 use raftbox_abi::note::{Body, Role};
-use raftbox_check::duties::{Duty, MissedDuty};
+use raftbox_check::duties::MissedDuty;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::nodes::{Node, State};
 
 impl<'t> ClueTracer<'t> {
     /// Adds the turn that has called for a missing step, with the role that the node takes or the message that it sends.
     pub(super) fn trace_duty(&mut self, missed: &MissedDuty) {
-        // No single turn calls for these.
-        if matches!(missed.duty, Duty::StartElection | Duty::EndSplitVotes) {
-            return;
-        }
         let turns = self.turns;
         let Some(turn) = turns.all.iter().rposition(|turn| turn.node == missed.node && turn.began <= missed.moment)
         else {

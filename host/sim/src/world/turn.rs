@@ -24,7 +24,7 @@ use crate::world::injector::{Injector, Site};
 use raftbox_abi::boundary::{
     FILE_BYTES_MAX, FILE_MAX, NOTE_BYTES_MAX, TRANSFER_BYTES_MAX, TURN_BYTES_MAX, TURN_EFFECTS_MAX, status,
 };
-use raftbox_abi::source;
+use raftbox_abi::{figure2, source};
 use raftbox_event::clock::Clock;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, Micros, NodeId, one_line};
@@ -33,6 +33,9 @@ use raftbox_observe::roster::Roster;
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
 /// message storms, for example of nodes that reply to every reply.
 pub const EVENTS_MAX: u32 = 1_000_000;
+/// The most messages that a script may send in one simulated second. A busy leader sends a few hundred. An interpreter
+/// is so slow that a storm below [`EVENTS_MAX`] would run for many minutes.
+const SCRIPT_MESSAGES_MAX: u32 = 10_000;
 /// The limit for the total size of messages in flight, in bytes.
 const IN_FLIGHT_BYTES_MAX: u64 = 1 << 30;
 /// The limit for the size of a node's files with their unsynced writes, in bytes.
@@ -71,6 +74,8 @@ pub struct NodeContext {
     counted_second: u64,
     /// The number of events that it has caused in that second.
     events_in_second: u32,
+    /// For a script: the number of messages that it has sent in that second.
+    script_messages_in_second: Option<u32>,
     /// For a program: whether `stream` has changed, and the program does not know it yet.
     pub(super) is_reseeded: bool,
     /// For a program: the levers and orders of this boot.
@@ -94,6 +99,7 @@ impl NodeContext {
             has_exited: false,
             counted_second: 0,
             events_in_second: 0,
+            script_messages_in_second: None,
             is_reseeded: false,
             inbox: Inbox::default(),
         }
@@ -107,6 +113,7 @@ impl NodeContext {
         if self.counted_second != second && self.events_in_second <= EVENTS_MAX {
             self.counted_second = second;
             self.events_in_second = 0;
+            self.script_messages_in_second = self.script_messages_in_second.and(Some(0));
         }
         self.count_event()
     }
@@ -438,6 +445,14 @@ impl Host for Turn {
     #[inline]
     fn send(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
         self.count_bytes("a datagram", datagram.len(), TRANSFER_BYTES_MAX)?;
+        if let Some(count) = &mut self.context().script_messages_in_second {
+            *count += 1;
+            if *count > SCRIPT_MESSAGES_MAX {
+                return Err(forbidden(format_args!(
+                    "the script sent more than {SCRIPT_MESSAGES_MAX} messages in one simulated second"
+                )));
+            }
+        }
         self.send_message(Endpoint::Node(to), 0, datagram)
     }
 
@@ -515,6 +530,9 @@ impl Host for Turn {
     #[inline]
     fn note(&mut self, kind: u32, body: &[u8]) -> Result<(), Stop> {
         self.count_report("a note", body.len())?;
+        if kind == figure2::COMPLETE {
+            self.context().script_messages_in_second.get_or_insert(0);
+        }
         let node = self.node();
         self.step.effect(&Effect::Note { node, kind, body });
         Ok(())

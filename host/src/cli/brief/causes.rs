@@ -101,6 +101,7 @@ pub(super) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccoun
 pub(super) fn account(seed_account: &SeedAccount, height: usize, environment: &Environment) -> Screen {
     let legend = match seed_account.account.chain.iter().any(Line::is_wrong) {
         true => "! marks the wrong step",
+        false if seed_account.account.duty.is_some() => "a step is missing",
         false => "raftbox cannot identify the wrong step",
     };
     let mut screen = Screen::new(environment.width);

@@ -69,8 +69,9 @@ pub(super) fn print(
 
 /// Adds the turn in which the violation happened, with its place in the source, and any missing step.
 fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usize>) {
-    for BriefRow { label, text, kind, .. } in account {
+    for BriefRow { label, mark, text, kind } in account {
         match kind {
+            RowKind::MarkedStep if *mark == WRONG => screen.add(screen.marked(WRONG, Style::new(), text)),
             RowKind::MarkedStep => screen.add(screen.marked(' ', Style::new(), text)),
             RowKind::MarkedSource => screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(text, 2, width))),
             RowKind::Duty => screen.add(screen.marked(' ', BOLD, &format!("{label}: {text}"))),
