@@ -11,8 +11,7 @@ const CALM: &str = "profile = 'calm'\nnodes = 3\nfor = '2s'\nsettle = '4s'\nclie
 /// Without any jitter, equal timeouts end at the same time.
 const EVEN: &str = "profile = 'scripted'\nnodes = 3\nfor = '1s'\nsettle = '4s'\nnode = { election_min = '150ms', election_max = '300ms' }";
 /// S3 lacks many entries when a new leader begins.
-const LONG_GAP: &str =
-    "profile = 'calm'\nnodes = 3\nfor = '9s'\nnode.batch = 1\nclients.count = 1\nsettle = '4s'\nstep = [
+const LONG_GAP: &str = "profile = 'calm'\nnodes = 3\nfor = '6s'\nnode.batch = 1\nsettle = '4s'\nstep = [
     { at = '1ms', do = 'crash', node = 'S3' },
     { at = '3s', do = 'crash', node = 'S1' },
     { at = '3s', do = 'crash', node = 'S2' },
@@ -142,7 +141,7 @@ fn a_script_may_take_its_steps_late() {
 
 #[test]
 fn a_script_is_not_blamed_for_leaders_that_its_scenario_deposes() {
-    let jitter = "network.latency = '1ms..95ms'\nnode = { election_min = '55ms', election_max = '150ms' }";
+    let jitter = "network.latency = ['1ms', '95ms']\nnode = { election_min = '55ms', election_max = '150ms' }";
     for keys in [jitter, "node = { heartbeat = '400ms', election_min = '150ms', election_max = '300ms' }"] {
         let scenario =
             format!("profile = 'scripted'\nnodes = 3\nfor = '10s'\nexpect.facts = ['elections > 3']\n{keys}");
