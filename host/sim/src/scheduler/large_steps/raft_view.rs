@@ -5,6 +5,7 @@
 
 use crate::scheduler::disks::Disks;
 use crate::scheduler::timeline::Timeline;
+use raftbox_abi::figure2;
 use raftbox_abi::note::Role;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId, node_index};
 use raftbox_observe::Observed;
@@ -29,6 +30,8 @@ pub(crate) struct RaftView {
     unstarted_spares: NodeSet,
     /// The nodes that have been the only voter of a configuration.
     sole_voters: NodeSet,
+    /// The nodes that run a script.
+    scripts: NodeSet,
     followers_report_commits: bool,
     /// Whether the scenario lets `replace` wipe a node as soon as its removal is committed.
     allows_unsafe_replace: bool,
@@ -43,9 +46,14 @@ impl RaftView {
             members: vec![Members { voters, ..Members::default() }; node_count as usize],
             unstarted_spares: if scenario.has_large_steps() { spares } else { NodeSet::EMPTY },
             sole_voters: if voters.len() == 1 { voters } else { NodeSet::EMPTY },
+            scripts: NodeSet::EMPTY,
             followers_report_commits: false,
             allows_unsafe_replace: scenario.faults.unsafe_replace,
         }
+    }
+
+    pub(super) fn is_script(&self, node: NodeId) -> bool {
+        self.scripts.has(node)
     }
 
     /// Updates the view with an event, and boots the spares that a new configuration names.
@@ -55,6 +63,9 @@ impl RaftView {
         match *observed.event {
             Event::Cause(Cause::Boot { node, .. }) => {
                 self.unstarted_spares = self.unstarted_spares - NodeSet::only(node);
+            }
+            Event::Effect(Effect::Note { node, kind: figure2::COMPLETE, .. }) => {
+                self.scripts = self.scripts | NodeSet::only(node);
             }
             Event::Effect(Effect::Note { node, .. }) if observed.is_commit() => {
                 self.followers_report_commits |= self.node(node).role != Some(Role::Leader);

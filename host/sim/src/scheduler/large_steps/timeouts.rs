@@ -26,7 +26,7 @@ use crate::scheduler::links;
 use crate::scheduler::queue::Item;
 use crate::scheduler::script::StepResult;
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Micros, NodeId};
+use raftbox_event::{Cause, Endpoint, Micros, NodeId};
 use raftbox_observe::members::NodeSet;
 
 /// The most attempts of a node that can win.
@@ -77,9 +77,19 @@ impl Timeout {
         Self { node, began_at: now, role_before: state.role, term_before: state.term, alarms_rung: 0, reactions: 0 }
     }
 
-    fn is_over(&self, actor: NodeId, now: Micros, raft: &RaftView, disks: &Disks) -> bool {
-        let must_step_down = self.node != actor && self.role_before == Some(Role::Leader);
-        let reactions_max = if must_step_down { HEARTBEATS_MAX } else { 1 };
+    fn is_over(
+        &self,
+        conversation: &Conversation,
+        now: Micros,
+        raft: &RaftView,
+        rounds: &Rounds,
+        disks: &Disks,
+    ) -> bool {
+        let was_leader = self.role_before == Some(Role::Leader);
+        let must_step_down = was_leader && self.node != conversation.actor;
+        // A script can have a timer for each peer. Other guests stop at their first message, as their saved runs do.
+        let owes_heartbeat = was_leader && raft.is_script(self.node) && !has_sent_to_all(conversation, raft, rounds);
+        let reactions_max = if must_step_down || owes_heartbeat { HEARTBEATS_MAX } else { 1 };
         let may_never_act = disks.is_stalled(self.node) || !raft.is_voter(self.node);
         let alarms_max = if may_never_act { 1 } else { ALARMS_MAX };
 
@@ -187,7 +197,7 @@ impl Timeouts {
         if was_active && timeout.alarms_rung > 0 {
             timeout.reactions += 1;
         }
-        let is_over = timeout.is_over(conversation.actor, now, raft, context.disks);
+        let is_over = timeout.is_over(conversation, now, raft, rounds, context.disks);
 
         let is_final = self.pending_nodes.len() == 1;
         if !is_final && rounds.next_lost_round(now) {
@@ -221,6 +231,15 @@ impl Timeouts {
         self.current = None;
         self.pending_nodes.pop();
     }
+}
+
+/// Whether a message of the actor is under way to each node that it talks to.
+fn has_sent_to_all(conversation: &Conversation, raft: &RaftView, rounds: &Rounds) -> bool {
+    let actor = conversation.actor;
+    let peers = (conversation.participants & raft.up()) - NodeSet::only(actor);
+    let has_sent_to =
+        |peer| rounds.held_names().any(|name| name.from == Endpoint::Node(actor) && name.to == Endpoint::Node(peer));
+    peers.iter().all(has_sent_to)
 }
 
 /// Whether the actor leads, and no node that it talks to knows a later term.
