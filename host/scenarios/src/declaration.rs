@@ -159,6 +159,13 @@ impl Scenario {
         self.arena.0 = self.arena.0.max(mebibytes << 20);
     }
 
+    /// Ends the faults of all nodes, and not only of a majority, as the Raft of figure 2 needs it.
+    ///
+    /// In that Raft, a leader that can send but not receive prevents each election. Only the thesis has a remedy (6.2).
+    pub fn heal_all_nodes(&mut self) {
+        self.faults.core = false;
+    }
+
     /// Like [`fit_guest`](Self::fit_guest), but keeps each key that a user's own file writes.
     #[doc(hidden)]
     pub fn fit(&mut self, declaration: &Declaration, file: OwnFile<'_>) {

@@ -208,7 +208,7 @@ impl Recipe {
         }
         recipe.apply_changes()?;
         recipe.drop_undeclared_faults()?;
-        recipe.fit_arena_to_scripts();
+        recipe.fit_scripts();
         Ok(recipe)
     }
 
@@ -254,13 +254,20 @@ impl Recipe {
         Ok(())
     }
 
-    /// Gives scripts enough memory for the whole run, unless the user has chosen its size.
-    fn fit_arena_to_scripts(&mut self) {
-        let is_in_file = matches!(&self.origin, Origin::File(file) if file.explicit_keys().has("arena"));
+    /// Fits the memory and the end of the faults to scripts, unless the user has chosen them.
+    fn fit_scripts(&mut self) {
         let named_guests = self.scenario.guests().into_iter().flatten().map(Path::new);
         let has_script = named_guests.chain(self.changes.guest.as_deref()).any(is_script);
-        if has_script && !is_in_file && self.changes.arena.is_none() {
+        if !has_script || matches!(self.origin, Origin::Pack(_)) {
+            return;
+        }
+
+        let is_in_file = |key| matches!(&self.origin, Origin::File(file) if file.explicit_keys().has(key));
+        if !is_in_file("arena") && self.changes.arena.is_none() {
             self.scenario.fit_script();
+        }
+        if !is_in_file("faults.core") {
+            self.scenario.heal_all_nodes();
         }
     }
 

@@ -118,6 +118,7 @@ impl Stage {
         let mut scenario = Scenario::read(&run.name, &text, None).unwrap_or_else(|mistake| panic!("{mistake}"));
         scenario.name.clone_from(&run.name);
         scenario.fit_guest(declaration);
+        scenario.heal_all_nodes();
         scenario.arena = Size(ARENA);
 
         // The table `[expect]` would excuse a script that never commits, as a guest that lacks this kind of note.
