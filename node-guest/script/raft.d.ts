@@ -49,7 +49,7 @@ type Widened<M> = M extends Message ? { [Field in keyof M]: Field extends "type"
 declare const me: number;
 /** The numbers of all other servers. */
 declare const peers: readonly number[];
-/** The scenario's times in milliseconds, and the most entries for one message. */
+/** The scenario's times in milliseconds, and a good limit for the entries of one message. */
 declare const settings: Readonly<{ electionMin: number; electionMax: number; heartbeat: number; batch: number }>;
 
 /** Sends a message, which the network can lose, delay or duplicate. A reply arrives as a message of its own. */

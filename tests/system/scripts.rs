@@ -135,6 +135,13 @@ fn an_error_at_run_time_has_its_line() {
 }
 
 #[test]
+fn a_method_and_an_arrow_function_have_their_names() {
+    for code in ["const lead = () => { role = 1; }; lead();", "({ lead() { role = 1; } }).lead();"] {
+        assert_result(run_script(&with_code(code), SHORT_RUN), 1, &["error in lead (raft.js:54)"]);
+    }
+}
+
+#[test]
 fn each_limit_ends_a_script_in_its_line() {
     for (code, reason) in [
         ("while (lastTerm() === 0) lastIndex();", "this loop does not end"),

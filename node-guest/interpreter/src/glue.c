@@ -101,6 +101,13 @@ size_t quickjs_stack(Position *positions, size_t capacity) {
         JSFunctionBytecode *function = JS_GetFunctionBytecode(frame->cur_func);
         if (!function || function->filename != script_file) continue;
 
+        // A method or an arrow function gets its name only at run time.
+        if (function->func_name == JS_ATOM_NULL) {
+            const char *name = get_func_name(context, frame->cur_func);
+            function->func_name = JS_NewAtom(context, name ? name : "");
+            JS_FreeCString(context, name);
+        }
+
         uint32_t offset = frame->cur_pc > function->byte_code_buf ? frame->cur_pc - function->byte_code_buf - 1 : 0;
         if (depth < capacity) positions[depth] = (Position){function, offset};
         depth += 1;
@@ -111,7 +118,7 @@ size_t quickjs_stack(Position *positions, size_t capacity) {
 uint32_t quickjs_resolve(const Position *position, char *name, size_t capacity) {
     JSAtom atom = position->function->func_name;
     char buffer[ATOM_GET_STR_BUF_SIZE];
-    js__pstrcpy(name, capacity, atom == JS_ATOM_NULL ? "" : JS_AtomGetStr(context, buffer, sizeof buffer, atom));
+    js__pstrcpy(name, capacity, JS_AtomGetStr(context, buffer, sizeof buffer, atom));
 
     int column;
     return find_line_num(context, position->function, position->offset, &column);

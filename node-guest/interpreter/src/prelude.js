@@ -68,7 +68,9 @@
     if (isArray(value)) return `[${showList(value, showItem)}]`;
     if (value instanceof Set) return `Set {${showList([...value], showItem)}}`;
     if (value instanceof Map) return `Map {${showList([...value], (pair) => pair.map(showItem).join(": "))}}`;
-    return `{${showList(keys(value), (key) => `${key}: ${showItem(value[key])}`)}}`;
+
+    const className = value.constructor && value.constructor !== Object ? `${value.constructor.name} ` : "";
+    return `${className}{${showList(keys(value), (key) => `${key}: ${showItem(value[key])}`)}}`;
   }
 
   /**
@@ -79,6 +81,14 @@
   function showList(items, showItem) {
     const shown = items.slice(-SHOWN_ITEMS_MAX).map(showItem).join(", ");
     return items.length > SHOWN_ITEMS_MAX ? `… ${items.length - SHOWN_ITEMS_MAX} more, ${shown}` : shown;
+  }
+
+  // The newest entry comes first, so that even a narrow column shows where two logs differ.
+  function showLog() {
+    const firstShown = Math.max(1, entries.length - SHOWN_ITEMS_MAX);
+    const shown = entries.slice(firstShown).map(({ term, command }, offset) => `${firstShown + offset}@${term} ${show(command)}`);
+    if (shown.length === 0) return "only log[0]";
+    return `ends with ${shown.reverse().join(" after ")}${firstShown > 1 ? " after …" : ""}`;
   }
 
   /** @param {string} text */
@@ -506,7 +516,8 @@
       const globalNames = [...WATCHED_NAMES, ...keys(globalThis).filter((name) => !builtInNames.includes(name))];
       const variables = [...globalNames.map((name) => [name, Reflect.get(globalThis, name)]), ...Object.entries(lexicals)];
       const data = variables.filter(([, value]) => typeof value !== "function");
-      host.describe(data.map(([name, value]) => shorten(`${name} = ${show(value)}`).replaceAll("\n", " ")).join("\n"));
+      const lines = data.map(([name, value]) => shorten(`${name} = ${name === "log" ? showLog() : show(value)}`));
+      host.describe(lines.map((line) => line.replaceAll("\n", " ")).join("\n"));
     },
   };
 };
