@@ -96,7 +96,8 @@ pub fn judge_until<E: Engine<Turn>>(
 
     let record = simulation.record();
     let last_event = last_moment(&record.trace).event;
-    let failures = failures(scenario, Some(&simulation.judge_expectations().results), &record.rulings(), last_event);
+    let checked_goals = simulation.judge_expectations().results;
+    let failures = failures(scenario, Some(&checked_goals), &record.rulings(), last_event);
     if let Some(breach) = first_breach(&failures) {
         return explain(&**engine, header, &record.trace, breach).map(Some);
     }
@@ -109,12 +110,19 @@ pub fn judge_until<E: Engine<Turn>>(
         return Ok(Some(Finding { header, property: FLOOD.into(), sentence, event: last_event, stack, account: None }));
     }
 
+    // A step that lasts until the end of `for`, such as a hopeless election, makes the run skip the goals after it.
+    let goal_count = scenario.step.iter().filter(|step| matches!(step.act, Act::Expect(_))).count();
+    let missed_goal = match (simulation.first_unmet_fact(), failures.iter().find(|one| one.property == EXPECTATION)) {
+        (Some((fact, value)), Some(_)) => Some(format!("the goal was \"{fact}\", but the value is {value}")),
+        (None, Some(failure)) => Some(failure.what.clone()),
+        _ if checked_goals.len() < goal_count => {
+            Some(format!("the servers did not get that far in {}", scenario.duration))
+        }
+        _ => None,
+    };
+
     // As a standstill, a missed goal gets an account that names the missing duty.
-    if let Some(missed_goal) = failures.iter().find(|failure| failure.property == EXPECTATION) {
-        let sentence = match simulation.first_unmet_fact() {
-            Some((fact, value)) => format!("the goal was \"{fact}\", but the value is {value}"),
-            None => missed_goal.what.clone(),
-        };
+    if let Some(sentence) = missed_goal {
         let moment = goal_missed_at.unwrap_or(last_moment(&record.trace));
         let breach = Breach::new(EXPECTATION, moment, sentence).kind(BreachKind::Standstill);
         return explain(&**engine, header, &record.trace, &breach).map(Some);
