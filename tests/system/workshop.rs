@@ -128,6 +128,28 @@ fn each_invitation_fails_at_its_wrong_step_or_duty() {
 }
 
 #[test]
+fn a_forgotten_timer_copy_or_bound_fails_its_own_stage() {
+    let no_timer = edited(&[("\"leader\") resetElectionTimer();", "\"leader\") clearTimeout(timer);")]);
+    assert_eq!(diagnosis(&grade(&no_timer, "--stage re-election")[0]), "election-timer");
+
+    let no_own_copy = edited(&[("copies = 1 + ", "copies = ")]);
+    assert_eq!(diagnosis(&grade(&no_own_copy, "--stage commit")[0]), "commit");
+
+    let no_bound = STUDENT.replace(" && nextIndex[from] > matchIndex[from] + 1", "");
+    assert_eq!(grade(&no_bound, "--stage late-messages")[0]["failure"]["property"], "guest-trap");
+}
+
+#[test]
+fn a_goal_that_a_run_never_gets_to_is_missed() {
+    let too_strict = edited(&[("m.lastLogTerm > lastTerm() || (m.lastLogTerm === ", "(m.lastLogTerm >= ")]);
+    assert_eq!(grade(&too_strict, "--stage crashes")[0]["failure"]["property"], "expectation");
+
+    // Slow elections last until the end of the run, so it skips the step that checks their result.
+    let slow = too_strict.replace("(electionMax - electionMin)", "(electionMax - electionMin) + 300");
+    assert_has(&run_script(&slow, "workshop raft.js --stage crashes").0, &["did not get that far in 8s"]);
+}
+
+#[test]
 fn all_lessons_exist() {
     let of_stages = stages().iter().chain(workshop::stage(workshop::BREAK_IT)).map(|stage| stage.lesson.clone());
     for lesson in of_stages.chain(invitations(RAFT).into_iter().map(|invitation| invitation.lesson)) {
