@@ -229,6 +229,7 @@ export class Player {
     const frame = await (event === undefined ? this.worker.call("frameAt", this.#time) : this.worker.call("frameAfter", event));
 
     shown.frame = frame;
+    this.#servers.setChoices(frame.picture.nodes);
     if (event !== undefined && event === this.#event) this.#time = stage.map.film(frame.picture.at);
     const lines = this.#views.show(frame, this.#isPlaying, event);
     // The editor follows steps. With the slider, it would jump all the time.
@@ -239,8 +240,9 @@ export class Player {
 
   #requestServers = coalesced(async () => {
     while (this.#servers.isVisible && this.shown?.frame && this.shown.frame.end !== this.#inspected) {
-      const { end } = this.shown.frame;
-      const servers = await this.worker.call("servers", end);
+      const { start, end, picture } = this.shown.frame;
+      const trapped = picture.nodes.filter(({ state }) => state === "trapped").map(({ id }) => id);
+      const servers = await this.worker.call("servers", { start, end, trapped });
       byId("details").ariaBusy = `${!servers}`;
       if (!servers) continue;
 

@@ -37,7 +37,7 @@ export class Result {
   showFinding(script, { property, sentence, stack, duty }) {
     const calls = stack.flatMap((call, index) => {
       const link = button(`call-${index}`, `${call.function}, line ${call.line}`, "link", () => this.editor.goTo(call.line));
-      return [index ? " ← " : " · in ", link];
+      return [index ? " ← " : "In ", link];
     });
     const isError = property === "guest-trap";
     let title = isError ? "The script has an error." : "This run fails.";
@@ -46,7 +46,9 @@ export class Result {
 
     const reasons = [make("p", { className: duty ? "sentence faint" : "sentence" }, ...withCode(sentence))];
     if (duty) reasons.unshift(make("p", { className: "sentence" }, duty.text), make("p", {}, make("b", {}, "Rule: "), ...withCode(duty.rule)));
-    this.show("failed", script, title, ...reasons, make("p", { className: "faint" }, property, ...calls));
+    // The name of a rule of Raft leads to the manual. These two names would tell a student nothing.
+    const check = isError || property === "expectation" ? "" : property;
+    this.show("failed", script, title, ...reasons, make("p", { className: "faint" }, ...calls, calls.length && check ? " · " : "", check));
 
     this.#lines = stack.map(({ line }) => line);
     this.followEdit();

@@ -28,13 +28,16 @@ export class ServerPanels {
     return !byId("variables").hidden || !byId("console").hidden;
   }
 
+  /** Lists the servers of a run in the console's filter. @param {{ id: number }[]} servers */
+  setChoices(servers) {
+    if (this.#filter.length === servers.length + 1) return;
+    this.#filter.replaceChildren(new Option("All servers", ""), ...servers.map(({ id }) => new Option(`S${id}`, `${id}`)));
+  }
+
   /** @param {Server[]} servers */
   show(servers) {
     const previous = this.#servers;
     this.#servers = servers;
-    if (servers.length && this.#filter.length !== servers.length + 1) {
-      this.#filter.replaceChildren(new Option("All servers", ""), ...servers.map(({ id }) => new Option(`S${id}`, `${id}`)));
-    }
     this.#drawVariables(previous);
     this.#drawConsole();
   }
@@ -52,11 +55,13 @@ export class ServerPanels {
         const isChanged = value !== "" && (oldColumns[index]?.get(name) ?? value) !== value;
         return make("td", { className: isChanged ? "changed" : "", title: value }, value);
       });
-      return make("tr", {}, make("th", { scope: "row" }, name), ...cells);
+      return make("tr", {}, make("th", { scope: "row", title: name }, name), ...cells);
     });
-    const titles = this.#servers.map(({ id, variables, omittedVariables }) => {
-      return make("th", {}, `S${id}`, variables ? "" : " is down", omittedVariables ? ` (${omittedVariables} more not shown)` : "");
+    const titles = this.#servers.map(({ id, variables, omittedVariables, hasFailed }) => {
+      const state = hasFailed ? " before this step" : variables ? "" : " is down";
+      return make("th", {}, `S${id}`, state, omittedVariables ? ` (${omittedVariables} more not shown)` : "");
     });
+    byId("variables").style.setProperty("--name-length", `${Math.max(0, ...[...names].map((name) => name.length))}`);
     byId("variables").replaceChildren(make("table", {}, make("thead", {}, make("tr", {}, make("td", {}), ...titles)), make("tbody", {}, ...rows)));
   }
 

@@ -53,6 +53,8 @@ export type Frame = {
 export type Server = {
   id: number;
   variables: string[] | null;
+  /** Whether it has failed in this step, so that its variables are those from before the step. */
+  hasFailed?: boolean;
   omittedVariables: number;
   lines: { event: number; at: number; text: string }[];
   omittedLines: number;

@@ -22,6 +22,11 @@ function toPlain(run) {
   return plain;
 }
 
+/** @param {number} events @param {number} milliseconds @returns {Server[] | null} */
+function serversAfter(events, milliseconds) {
+  return workFor(milliseconds, () => replay.approach(BigInt(events))) ? JSON.parse(replay.servers()) : null;
+}
+
 export const handlers = {
   admit,
 
@@ -66,8 +71,21 @@ export const handlers = {
   /** @param {number} event @returns {Frame} */
   frameAfter: (event) => JSON.parse(replay.frame_after(BigInt(event))),
 
-  /** Returns null if it needs another call to reach the end of that frame. @param {number} end @returns {Server[] | null} */
-  servers: (end) => (workFor(SLICE_MS, () => replay.approach(BigInt(end))) ? JSON.parse(replay.servers()) : null),
+  /**
+   * Returns the servers after a step, or null if it needs another call to get there.
+   * @param {{ start: number, end: number, trapped: number[] }} step
+   */
+  servers({ start, end, trapped }) {
+    // An error destroys a server's variables just when its author wants to see them.
+    const before = trapped.length ? serversAfter(start, SLICE_MS) : [];
+    const after = before && serversAfter(end, trapped.length ? Infinity : SLICE_MS);
+    if (!after) return null;
+
+    return after.map((server, index) => {
+      const variables = trapped.includes(server.id) && before[index].variables;
+      return variables ? { ...server, variables, hasFailed: true } : server;
+    });
+  },
 };
 
 serve((module) => init({ module_or_path: module }), handlers);

@@ -113,7 +113,8 @@ class Workshop {
 
   #run() {
     this.runner.run(this.mode);
-    byId("result").scrollIntoView({ block: "nearest" });
+    // In a narrow window, the result would cover the marked line.
+    byId("editor").scrollIntoView({ block: "start" });
   }
 
   #onEdit() {

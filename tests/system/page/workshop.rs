@@ -215,6 +215,7 @@ fn variables_and_output_follow_the_time_and_stay_text() {
         for panel in ["#failure", "#console", "#variables"] {
             page.wait_for(panel, markup);
         }
+        page.wait_for("#variables thead", "before this step");
         page.set("#server", "2", "change");
         page.wait_for("#console", "earlier lines are not shown");
         assert_eq!(page.count("#console li"), 100);
