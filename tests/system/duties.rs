@@ -11,7 +11,7 @@ const CALM: &str = "profile = 'calm'\nnodes = 3\nfor = '2s'\nsettle = '4s'\nclie
 /// Without any jitter, equal timeouts end at the same time.
 const EVEN: &str = "profile = 'scripted'\nnodes = 3\nfor = '1s'\nsettle = '4s'\nnode = { election_min = '150ms', election_max = '300ms' }";
 /// S3 lacks many entries when a new leader begins.
-const LONG_GAP: &str = "profile = 'calm'\nnodes = 3\nfor = '6s'\nnode.batch = 1\nsettle = '4s'\nstep = [
+const LONG_GAP: &str = "profile = 'calm'\nnodes = 3\nfor = '8s'\nsettle = '4s'\nstep = [
     { at = '1ms', do = 'crash', node = 'S3' },
     { at = '3s', do = 'crash', node = 'S1' },
     { at = '3s', do = 'crash', node = 'S2' },
