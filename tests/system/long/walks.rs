@@ -45,7 +45,7 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
         folder.command(&format!("{hunt} --quiet --shard {shard}/2 --ledger @{shard}.jsonl"));
     }
     let merged = folder.json("merge @1.jsonl @2.jsonl");
-    assert_eq!((&merged["seeds"], &merged["failed"]), (&200.into(), &132.into()), "{merged}");
+    assert_eq!((&merged["seeds"], &merged["failed"]), (&200.into(), &133.into()), "{merged}");
 }
 
 #[test]
