@@ -82,7 +82,7 @@ impl CausalTurns {
 
             // A trap, such as a panic, says little by itself. So add the node's state, if it has reported one.
             let state = last_action.before;
-            if last_action.act == Act::Trap && state.role.is_some() {
+            if matches!(last_action.act, Act::Trap | Act::Error) && state.role.is_some() {
                 traced.remark(state.to_string());
             }
         }

@@ -62,7 +62,8 @@ impl<'t> ClueTracer<'t> {
     /// Adds the last halt of a node. If the node halts in the same way after each start, adds the first of these halts.
     fn first_halt(&mut self, node: NodeId) {
         let turns = self.turns;
-        let is_stop = |action: &&Action<'_>| action.node == node && matches!(action.act, Act::Halt(..) | Act::Trap);
+        let is_stop =
+            |action: &&Action<'_>| action.node == node && matches!(action.act, Act::Halt(..) | Act::Trap | Act::Error);
         let mut halts = turns.actions.iter().rev().filter(is_stop);
         let Some(mut first) = halts.next() else { return };
         let mut later = 0;

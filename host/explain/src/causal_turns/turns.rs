@@ -4,6 +4,7 @@
 
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, Role};
+use raftbox_abi::source;
 use raftbox_check::{Breach, BreachKind, Clue};
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, EventNumber, MessageName, NodeId};
 use raftbox_observe::EventRef;
@@ -42,6 +43,8 @@ pub(super) enum Act<'a> {
     Rewrite(u32),
     Halt(u32, &'a [u8]),
     Trap,
+    /// A trap after the guest has noted an error in one of its own lines.
+    Error,
 }
 
 /// The state of a node just before an action, as its notes report it.
@@ -108,6 +111,8 @@ pub(crate) struct Turns<'a> {
     indexes: Vec<u64>,
     /// Whether the last cause has begun a turn.
     is_open: bool,
+    /// The last turn that has noted an error.
+    failing_turn: Option<usize>,
 }
 
 impl<'a> Turns<'a> {
@@ -129,6 +134,7 @@ impl<'a> Turns<'a> {
             indexes: clues.iter().copied().filter_map(index).collect(),
             clues,
             is_open: false,
+            failing_turn: None,
         }
     }
 
@@ -202,6 +208,11 @@ impl<'a> Turns<'a> {
             }
             Effect::Write { file, offset: 0, .. } | Effect::Truncate { file, len: 0, .. } => Act::Rewrite(file),
             Effect::Halted { code, reason, .. } => Act::Halt(code, reason),
+            Effect::Note { kind: source::ERROR, .. } => {
+                self.failing_turn = Some(turn);
+                return;
+            }
+            Effect::Trapped { .. } if self.failing_turn == Some(turn) => Act::Error,
             Effect::Trapped { .. } => Act::Trap,
             Effect::Note { .. }
                 if let Some(body) = body

@@ -103,7 +103,7 @@ fn stack_kind(action: &Action<'_>) -> Option<ActionKind> {
         Act::Rewrite(_) => ActionKind::Write,
         Act::Halt(..) => ActionKind::Halt,
         // The message of a panic already has its file and line.
-        Act::Note(_) | Act::Trap => return None,
+        Act::Note(_) | Act::Trap | Act::Error => return None,
     })
 }
 
@@ -154,6 +154,7 @@ fn describe_action(action: &Action<'_>, describe: Describe<'_>) -> Option<String
         Act::Rewrite(file) => format!("writes file {file} from its start"),
         Act::Halt(code, reason) => format!("halts: {} (code {code})", String::from_utf8_lossy(reason)),
         Act::Trap => "traps".into(),
+        Act::Error => "stops with an error".into(),
     })
 }
 
