@@ -121,7 +121,7 @@ impl Runner for Trace {
             "group" => self.group = number(&mut args)?,
             "wait" => self.waited += span(&mut args)?,
             "warnings" => {
-                self.checkers.warnings().iter().try_for_each(|(_, text)| writeln!(self.output, "warning: {text}"))?
+                self.checkers.warnings().iter().try_for_each(|(_, text)| writeln!(self.output, "warning: {text}"))?;
             }
             "duty" => match self.duties.explain(&Breach::default().kind(BreachKind::Standstill)) {
                 Some(missed) => writeln!(self.output, "{}: {missed}", missed.duty.name())?,

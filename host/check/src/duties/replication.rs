@@ -56,7 +56,7 @@ impl Duties {
     pub(super) fn on_delivery(&mut self, node: NodeId, from: Endpoint) {
         match from {
             Endpoint::Node(peer) if self.model.find_node(peer).is_some() => {
-                self.exchange(node, peer).last_heard = self.now
+                self.exchange(node, peer).last_heard = self.now;
             }
             // Other guests can serve a request without an entry.
             Endpoint::Client(_) if self.is_script() && self.model.leader() == Some(node) => {

@@ -118,6 +118,7 @@ impl<'a> Grader<'a> {
     }
 
     /// Returns the failure of the first plan that fails, whatever the number of threads.
+    #[allow(clippy::disallowed_methods, reason = "the timeout can only abort a run, never change it")]
     fn find_failure(&self, compiled: &Compiled, guest_sha256: &str, plans: &[Plan]) -> Result<Option<Finding>, Abort> {
         let timeout = self.args.stage_timeout;
         let started = Instant::now();
