@@ -189,12 +189,13 @@ fn the_name_and_the_encoding_of_the_file_do_not_change_a_run() {
     let windows_text = format!("\u{feff}{}", RAFT.replace('\n', "\r\n"));
     fs::write(folder.path().join("CRLF.JS"), &windows_text).unwrap();
     let utf16 = Vec::from_iter(windows_text.encode_utf16().flat_map(u16::to_le_bytes));
-    fs::write(folder.path().join("utf16.js"), utf16).unwrap();
+    fs::write(folder.path().join("utf16.mjs"), utf16).unwrap();
 
     let digest_of = |file| digest(run_in(&folder, &SHORT_RUN.replace("raft.js", file)));
     assert_eq!(digest_of("CRLF.JS"), digest_of("raft.js"));
-    assert_eq!(digest_of("utf16.js"), digest_of("raft.js"));
+    assert_eq!(digest_of("utf16.mjs"), digest_of("raft.js"));
     assert_ne!(digest_of("comment.js"), digest_of("raft.js"));
+    assert_result(run_in(&folder, "run raft.js"), 2, &["this is a script, not a scenario"]);
 }
 
 #[test]

@@ -184,6 +184,10 @@ impl Recipe {
         let (scenario, seed, origin) = if !is_file {
             let scenario = conformance::scenario(name, profile).map_err(|mistake| wrong(mistake.to_string()))?;
             (scenario, None, Origin::BuiltIn)
+        } else if is_script(Path::new(&path)) {
+            return Err(wrong(format!(
+                "{path}: this is a script, not a scenario; pass it with --guest, or to `raftbox test`"
+            )));
         } else if pack::is_one(Path::new(&path)) {
             let (scenario, seed, packed) = pack::read_cluster(Path::new(&path))?;
             (scenario, seed, Origin::Pack(packed))

@@ -17,7 +17,8 @@ const FILE_BYTES_MAX: usize = 4 * BYTES_MAX;
 
 /// Whether a guest's path names a script.
 pub(crate) fn is_script(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("js")) && !path.is_dir()
+    let extension = path.extension().unwrap_or_default();
+    ["js", "mjs", "cjs"].iter().any(|known| extension.eq_ignore_ascii_case(known)) && !path.is_dir()
 }
 
 /// Reads the text of a script.

@@ -52,7 +52,7 @@ impl Submissions {
         for path in entries {
             if path.is_dir() {
                 self.add_folder(&path, depth + 1);
-            } else if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("js")) {
+            } else if scripts::is_script(&path) {
                 self.add(&path, read(&path));
             }
         }
