@@ -13,6 +13,16 @@ fn new_node(file: &str, old: &str, new: &str) -> Folder {
 }
 
 #[test]
+fn a_guest_whose_followers_never_commit_passes_with_a_warning() {
+    let follow = "self.commit = self.commit.max(commit.min(index));";
+    for (code, has_warning) in [(follow, false), ("_ = commit;", true)] {
+        let (text, exit_code) = new_node("raft.rs", follow, code).command("run calm --for 1s --guest @my-raft");
+        assert_eq!(exit_code, 0, "{text}");
+        assert_eq!(text.contains("only leaders have committed entries"), has_warning, "{text}");
+    }
+}
+
+#[test]
 fn the_counterexample_of_the_readme_is_found_and_repeats() {
     let folder = new_node("raft.rs", " && self.term_at(index) == self.term", "");
     let hunt = "hunt deep --seeds 0..200 --guest @my-raft";
