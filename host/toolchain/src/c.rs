@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// The variable with the path of zig. Users can set it, and raftbox sets it for the wrapper.
-pub(crate) const ZIG: &str = raftbox_guest_build::zig::VARIABLE;
+pub(crate) const ZIG: &str = "RAFTBOX_ZIG";
 /// The variable with the folder of our headers and of zig's cache.
 pub(crate) const FOLDER: &str = "RAFTBOX_C_FOLDER";
 /// The variable with the path of Rust's linker.
