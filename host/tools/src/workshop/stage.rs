@@ -5,7 +5,7 @@ use raftbox_event::units::{Size, Span};
 use raftbox_scenario::fact::Fact;
 use raftbox_scenario::judgement::Known;
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, Step, When};
+use raftbox_scenario::step::{Act, Large, Step, When};
 use raftbox_scenario::{Declaration, Scenario};
 use serde::{Deserialize, Serialize};
 use std::sync::LazyLock;
@@ -18,6 +18,10 @@ pub const ARENA: u64 = 8 << 20;
 
 /// The shortest time in the plans of the workshop.
 pub(super) const MILLISECOND: Span = Span(1_000);
+
+/// The time that a run gets beyond its `for` for each change of the leader. Servers may ignore candidates while they
+/// trust a leader (paper, section 6), and then a step `lead` needs several timeouts of each server.
+const TIME_FOR_NEW_LEADER: Span = Span(2_000_000);
 
 const FILES: [&str; 10] = [
     include_str!("../../workshop/election.toml"),
@@ -120,6 +124,10 @@ impl Stage {
         scenario.fit_guest(declaration);
         scenario.heal_all_nodes();
         scenario.arena = Size(ARENA);
+
+        let election_count =
+            scenario.step.iter().filter(|step| matches!(step.act, Act::Large(Large::Lead(..)))).count();
+        scenario.duration.0 += TIME_FOR_NEW_LEADER.0 * election_count.saturating_sub(1) as u64;
 
         // The table `[expect]` would excuse a script that never commits, as a guest that lacks this kind of note.
         let end = Span(scenario.duration.0 - MILLISECOND.0);
