@@ -1,6 +1,6 @@
 //! Call stacks with source locations, which show where a node's code caused an event or is blocked.
 
-use raftbox_event::{EventNumber, NodeId};
+use raftbox_event::{EventNumber, NodeId, printable};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -32,6 +32,22 @@ pub struct Stack {
     pub frames: Vec<Frame>,
     /// Whether a library has caused the event later in the turn, after these calls had returned.
     pub is_earlier: bool,
+}
+
+impl Stack {
+    /// Reads the note in which a guest names its own source lines. Returns `None` if that is empty or invalid.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn from_note(location: &[u8]) -> Option<Self> {
+        let calls = raftbox_abi::source::decode(location).filter(|calls| !calls.is_empty())?;
+        let frames = calls.iter().map(|call| Frame {
+            function: printable(call.function).into_owned(),
+            file: printable(call.file).into_owned(),
+            line: call.line,
+            in_dependency: false,
+        });
+        Some(Self { frames: frames.collect(), is_earlier: false })
+    }
 }
 
 /// A goroutine or a thread that waits.

@@ -6,7 +6,7 @@
 use raftbox_abi::source;
 use raftbox_event::{Cause, Effect, Event, Micros, printable};
 use raftbox_observe::Observed;
-use raftbox_observe::source::Frame;
+use raftbox_observe::source::{Frame, Stack};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -91,13 +91,6 @@ impl FloodMeter {
     /// Returns the calls that have sent the most bytes, the innermost first.
     pub(super) fn busiest_sender(&self) -> Vec<Frame> {
         let busiest = self.bytes_by_location.iter().max_by_key(|(_, bytes)| **bytes);
-        let calls = busiest.and_then(|(location, _)| source::decode(location)).unwrap_or_default();
-        let to_frame = |call: source::Call<'_>| Frame {
-            function: printable(call.function).into(),
-            file: printable(call.file).into(),
-            line: call.line,
-            in_dependency: false,
-        };
-        calls.into_iter().map(to_frame).collect()
+        busiest.and_then(|(location, _)| Stack::from_note(location)).unwrap_or_default().frames
     }
 }

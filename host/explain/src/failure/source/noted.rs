@@ -5,8 +5,8 @@
 use crate::account_line::ActionKind;
 use crate::failure::FailureAccount;
 use raftbox_abi::{Note, source};
-use raftbox_event::{Cause, Effect, Event, EventNumber, Micros, printable};
-use raftbox_observe::source::{Frame, Sources, Stack};
+use raftbox_event::{Cause, Effect, Event, EventNumber, Micros};
+use raftbox_observe::source::{Sources, Stack};
 
 impl FailureAccount {
     /// Adds the stacks that guests have noted. Returns `false`, and changes nothing, if the run has no such notes.
@@ -34,7 +34,7 @@ impl FailureAccount {
                 Event::Cause(_) => location = &[],
             }
             if numbers.contains(&number) {
-                sources.stacks.extend(decode_stack(location).map(|stack| (number, stack)));
+                sources.stacks.extend(Stack::from_note(location).map(|stack| (number, stack)));
             }
         }
 
@@ -57,16 +57,4 @@ impl FailureAccount {
             }
         }
     }
-}
-
-/// Returns the stack in a note, unless it is empty or invalid.
-fn decode_stack(location: &[u8]) -> Option<Stack> {
-    let calls = source::decode(location).filter(|calls| !calls.is_empty())?;
-    let frames = calls.iter().map(|call| Frame {
-        function: printable(call.function).to_string(),
-        file: printable(call.file).to_string(),
-        line: call.line,
-        in_dependency: false,
-    });
-    Some(Stack { frames: frames.collect(), is_earlier: false })
 }
