@@ -4,7 +4,7 @@
 //! stands still. Each limit applies to all servers together, in each second of the run.
 
 use raftbox_abi::source;
-use raftbox_event::{Cause, Effect, Event, Micros, printable};
+use raftbox_event::{Cause, Effect, Event, Micros};
 use raftbox_observe::Observed;
 use raftbox_observe::source::{Frame, Stack};
 use std::collections::BTreeMap;
