@@ -25,6 +25,11 @@ fn main() {
         return fail("this package has no page in it: packages are made with `cargo dist`");
     };
     for watched in [
+        "ARCHITECTURE.md",
+        "CHANGELOG.md",
+        "CONTRIBUTING.md",
+        "README.md",
+        "docs",
         "host",
         "node-guest",
         "node-guest/mutants",
@@ -32,6 +37,7 @@ fn main() {
         "web/engine",
         "web/explain",
         "web/gate",
+        "web/pictures",
         "web/src",
         "web/static",
         "web/worker",

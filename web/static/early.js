@@ -10,6 +10,9 @@ try {
 // The sandbox was the first page once, and links to it still work. The name of a chapter is short, and has no value.
 if (document.documentElement.dataset.page === "front" && /=|^#(crash|embed)$|.{20}/.test(location.hash)) location.replace(`sandbox.html${location.hash}`);
 
+// A cluster in somebody else's page has no header of the site, not even while it loads.
+if (/[#&]embed\b/.test(location.hash)) document.documentElement.dataset.embedded = "";
+
 // The film that plays first is on its way before the script that shows it. Of a run that the address names nothing is known yet.
 const plain = !location.hash || location.hash === "#crash";
 if (!plain) document.documentElement.dataset.named = "";

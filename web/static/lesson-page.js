@@ -33,7 +33,7 @@ const main = element("main", {}, title, element("div", { id: "about" }, why, rul
 const [printLesson, printLecture] = [button("print", "Print these slides", "", () => printSlides(false)), button("print-all", "Print the whole lecture", "", () => printSlides(true))];
 say.ariaLive = "polite";
 document.body.append(
-  element("nav", {}, ...(lessons.length > 1 ? [link("raftbox", "index.html", "name"), link("All lessons", "lessons.html")] : []), where, printLesson, printLecture, button("present", "Open lecture view (F)", "", () => present())),
+  element("header", { className: "tools" }, where, printLesson, printLecture, button("present", "Open lecture view (F)", "", () => present())),
   main,
 );
 

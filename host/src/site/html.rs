@@ -47,10 +47,12 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'unsafe-in
 /// The prefixes of the page's files that a document does not embed by default.
 ///
 /// It has the styles and `whole.js` inline. It gets guests and lessons only as extra files, and never needs the rest.
-const SKIPPED_PREFIXES: [&str; 23] = [
+const SKIPPED_PREFIXES: &[&str] = &[
     "script/",
     "worker",
     "workshop",
+    "settings",
+    "experiments",
     "exercises",
     "index.html",
     "sandbox.html",
@@ -68,6 +70,10 @@ const SKIPPED_PREFIXES: [&str; 23] = [
     "article.css",
     "guide.html",
     "install.html",
+    "manual",
+    "pictures/",
+    "test-your-raft",
+    "handout",
     "course",
     "lesson",
     "guests",
@@ -193,7 +199,7 @@ impl<'a> HtmlWriter<'a> {
         let poster = site::poster::html(account);
 
         // An extra file replaces a file of the page that has the same path.
-        let page_files = site::read_page_files(&self.page_folder, &SKIPPED_PREFIXES)?;
+        let page_files = site::read_page_files(&self.page_folder, SKIPPED_PREFIXES)?;
         let mut encoded_files = Map::new();
         for (path, bytes) in page_files.into_iter().chain(extra_files) {
             encoded_files.insert(path, BASE64.encode(gzip::pack(&bytes)).into());

@@ -39,7 +39,7 @@ export function flaws(least) {
   const screen = { name: "the screen", left: 0, top: 0, right: innerWidth, bottom: innerHeight };
   const [figure] = visible(".figure").map(areaOf);
   const [texts, entries] = [visible(".figure text").map(areaOf), visible(".figure .entry")];
-  const blocks = visible("nav > *, #title, p#why, #rule, #word, #keys, #say, #choices > *, .beat #figure, #time, .scene, .rows, .caption > *, .offers > *, #event, footer").map(areaOf);
+  const blocks = visible(".site > *, .tools > *, #title, p#why, #rule, #word, #keys, #say, #choices > *, .beat #figure, #time, .scene, .rows, .caption > *, .offers > *, #event, footer").map(areaOf);
   const hasText = (/** @type {Element} */ element) => [...element.childNodes].some((child) => child instanceof Text && child.data.trim());
   const written = [...document.querySelectorAll("body :not(.logo)")].filter((element) => hasText(element) && element.checkVisibility());
   const spills = (/** @type {Element} */ entry) => [...entry.querySelectorAll("text")].some((text) => !isWithin(areaOf(text), areaOf(entry.children[0])));

@@ -277,6 +277,6 @@ fn other_pages_lead_to_the_workshop_and_load_none_of_it() {
             page.eval("await until('started', () => performance.getEntriesByName('interactive').length)");
             assert_eq!(page.eval(loaded), false, "{address}");
         }
-        assert_eq!(page.count(".bar [href='workshop.html']"), 1);
+        assert_eq!(page.count(".site [href='workshop.html']"), 1);
     });
 }

@@ -1,4 +1,4 @@
-//! Builds the code of the page: its modules, the JavaScript that goes with them, the static files, and the scenario guide.
+//! Builds the code of the page: its modules, the JavaScript that goes with them, the static files, and the manual.
 //!
 //! Crates and the cargo at hand do all the work, and no tool is downloaded. This crate does not use the library `raftbox`, so
 //! `cargo install --features full` need not compile that a second time. The command adds the page's data itself.
@@ -6,18 +6,20 @@
 //! | file | purpose |
 //! |---|---|
 //! | [`archive`] | the page and the broken nodes as one file, for the command |
-//! | `guide` | the scenario guide and the installation as pages |
+//! | `header` | the header of all pages |
 //! | `imports` | shorter names for a module's imports |
 //! | [`kept`] | the results of slow steps |
+//! | `manual` | the Markdown files of the repository as pages, with the index of their search |
 //! | `order` | a module that packs well |
 //! | [`script`] | the interpreter of scripts |
 //!
 //! Left out: `wasm-opt`. It takes an eighth off the module, but the result compresses worse, so more bytes are sent.
 
 pub mod archive;
-mod guide;
+mod header;
 mod imports;
 mod kept;
+mod manual;
 mod order;
 pub mod script;
 
@@ -85,11 +87,10 @@ pub fn code(folder: &Path) -> Result<()> {
     let input = ([page, gate?, explain?, worker?], SOURCES);
     copy(&kept("bound", &input, |folder| bind(&modules, folder))?, folder)?;
     copy(&workspace().join("web").join("static"), folder)?;
+    copy(&workspace().join("web").join("pictures"), &folder.join("pictures"))?;
+    header::insert_into_pages(folder)?;
     script::write(folder)?;
-    for (file, title, document) in guide::PAGES {
-        fs::write(folder.join(file), guide::page(&workspace(), title, document)?)?;
-    }
-    Ok(())
+    manual::write(&workspace(), folder)
 }
 
 /// Writes the modules, made small, and their JavaScript into a folder.

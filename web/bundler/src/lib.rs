@@ -3,7 +3,7 @@
 //! `main.rs` and the browser tests call this file. [`build`] puts four things into a folder, usually `web/dist`, which
 //! any static host can then serve:
 //!
-//! 1. The code of the page, which the crate `raftbox-web-build` compiles.
+//! 1. The code of the page and its manual, which the crate `raftbox-web-build` compiles.
 //! 2. Its scenarios, and their *broken nodes*: Raft nodes with a deliberate bug. The crate `raftbox` writes these.
 //! 3. The steps (*beats*) of each lesson with their figures, which come from running the lesson.
 //! 4. Compressed copies of the files.
@@ -37,7 +37,7 @@ use std::path::{Path, PathBuf};
 pub const BUDGET: u64 = 832_000;
 
 /// Paths with these prefixes do not count for the budget. The page loads them later, or loads only one of their kind.
-const UNBUDGETED_PREFIXES: [&str; 26] = [
+const UNBUDGETED_PREFIXES: &[&str] = &[
     "script/",
     "elements",
     "worker",
@@ -61,7 +61,13 @@ const UNBUDGETED_PREFIXES: [&str; 26] = [
     "guide",
     "embed",
     "article",
+    "manual",
+    "pictures/",
+    "test-your-raft",
+    "handout",
     "studio",
+    "settings",
+    "experiments",
     "whole",
     "preview",
 ];
