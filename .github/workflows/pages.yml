@@ -47,7 +47,7 @@ jobs:
         run: |
           own=()
           [ ! -d course ] || own=(course)
-          cargo run --release --locked -- site target/public "${own[@]}" --url "$URL"
+          cargo run --release --locked -- site target/public "${own[@]}" --url "$URL" --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
         env:
           URL: ${{ needs.address.outputs.url }}
       - uses: actions/upload-pages-artifact@v4

@@ -18,9 +18,13 @@
 //! | `published` | assembles the page for a static host, with a teacher's own lessons |
 //! | `folder` | writes that site, without harm to other files in its folder |
 //! | `address` | the public URL of that site |
+//! | `repository` | its links to the source |
+//! | `answers` | removes the answers of homework from it |
 
 #[cfg(feature = "cli")]
 pub(crate) mod address;
+#[cfg(feature = "cli")]
+mod answers;
 #[cfg(feature = "full")]
 mod embedded;
 #[cfg(feature = "cli")]
@@ -33,6 +37,8 @@ pub mod page_data;
 mod poster;
 #[cfg(feature = "cli")]
 pub(crate) mod published;
+#[cfg(feature = "cli")]
+pub(crate) mod repository;
 
 use crate::Error;
 use crate::environment::Environment;

@@ -1,6 +1,6 @@
 // The task of a lesson, beside its run. The tasks of the six rules share one panel, in which a switch opens the run without that rule.
 
-import { SIX_RULES, address, button, copy, element, keep, lessons } from "./lessons.js";
+import { SIX_RULES, address, button, copy, element, hasAnswers, keep, lessons } from "./lessons.js";
 import { aim, moves, play, reached, time, violated } from "./raftbox.js";
 
 /** @import { Lesson } from "./lessons.js" */
@@ -69,7 +69,7 @@ export class Task {
     this.drawn = `${isReached}`;
     if (lesson && isReached && !this.isSolution) keep(lesson.name, { reached: true });
     const isRule = !lesson || Boolean(lesson.rule && lesson.lecture && lessons.length > 1);
-    const solution = lesson && element("a", { className: "act", href: `#lesson=${this.name}&run=lessons/${lesson.name}.run`, onclick: () => (this.opens = true) }, "Show one way");
+    const solution = lesson && hasAnswers && element("a", { className: "act", href: `#lesson=${this.name}&run=lessons/${lesson.name}.run`, onclick: () => (this.opens = true) }, "Show one way");
     const back = lesson ? element("a", { href: address("lesson", `lesson=${lesson.name}&beat=1`) }, "Back to the lesson") : element("a", { href: "lessons.html" }, "All lessons");
     const status = isReached ? "✓ Done. The address of this page is your proof." : "Use the buttons below the logs, or click a server. Pause between moves.";
     this.aside.replaceChildren(

@@ -22,10 +22,12 @@ export const whole = Reflect.get(globalThis, "raftbox");
 export const load = async (path) => (whole ? new Response(await whole.file(path)) : fetch(new URL(path, document.baseURI)));
 
 const answer = await load("lessons.json");
-/** @type {{ lessons: Lesson[], challenges: Challenge[], nodes: { title: string, address: string }[] }} */
+/** @type {{ lessons: Lesson[], challenges: Challenge[], nodes: { title: string, address: string }[], withoutAnswers?: boolean }} */
 const listed = answer.ok ? await answer.json() : { lessons: [], challenges: [], nodes: [] };
 export const { challenges, nodes } = listed;
 export const lessons = framed(listed.lessons);
+/** Whether the site has the answers of exercises and the solutions of tasks. `raftbox site --no-answers` removes them. */
+export const hasAnswers = !listed.withoutAnswers;
 
 /** The name of the task with all six switches, which ends the lecture. */
 export const SIX_RULES = "six-rules";

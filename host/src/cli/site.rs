@@ -4,6 +4,7 @@ use super::paint::FAINT;
 use super::{EXIT_CODES, Environment, Error, code};
 use crate::site::address::SiteAddress;
 use crate::site::published::{Published, sources};
+use crate::site::repository::Repository;
 use clap::ValueHint;
 use std::io::Write;
 use std::path::PathBuf;
@@ -16,6 +17,8 @@ Examples:
       add your own lesson, and your own node
   raftbox site public course
       add all lessons and nodes in the folder course
+  raftbox site public --no-answers
+      leave out the answers, for a class with homework
   raftbox run tour --share --site https://example.org/raft/
       print a link that opens a run in your site";
 
@@ -31,6 +34,12 @@ pub(super) struct Args {
     /// Public address of the folder, for the printed links and for their previews
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
     url: Option<SiteAddress>,
+    /// Address of the repository of raftbox or of your fork; the pages link to it, and their install commands name it
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
+    repository: Option<Repository>,
+    /// Leave out the answers of exercises, the solutions of tasks, and the hints of challenges
+    #[arg(long)]
+    no_answers: bool,
 }
 
 /// Writes the site, and prints the URLs of its pages.
@@ -38,10 +47,23 @@ pub(super) fn site(args: &Args, environment: &Environment, out: &mut dyn Write) 
     let own = args.own.iter().map(|path| sources(path)).collect::<Result<Vec<_>, _>>()?;
     let mut site = Published::new(environment, out)?;
     own.iter().flatten().try_for_each(|source| site.add(source))?;
+    if args.no_answers {
+        site.remove_answers()?;
+    }
+    if let Some(repository) = &args.repository {
+        site.link_to(repository)?;
+    }
     site.write(&args.folder, args.url.as_ref())?;
+
     let megabytes = site.files.values().map(Vec::len).sum::<usize>().div_ceil(1_000_000);
     writeln!(out, "wrote {} files, {megabytes} MB, into {}", site.files.len(), args.folder.display())?;
-    let pages = [("start", "index.html"), ("lecture", "lesson.html"), ("sandbox", "sandbox.html")];
+    let pages = [
+        ("start", "index.html"),
+        ("lecture", "lesson.html"),
+        ("handout", "handout.html"),
+        ("sandbox", "sandbox.html"),
+        ("manual", "manual/index.html"),
+    ];
     for (kind, path) in pages.into_iter().chain(site.own.iter().map(|(kind, path)| (*kind, path.as_str()))) {
         writeln!(out, "{FAINT}{kind:<12}{FAINT:#}{}", SiteAddress::of(args.url.as_ref(), path))?;
     }

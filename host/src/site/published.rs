@@ -1,7 +1,8 @@
 //! Assembles the site of `raftbox site`: the whole page for a static host, with a teacher's own lessons and nodes.
 
 use super::address::{SiteAddress, node_path};
-use super::{folder, html, lessons};
+use super::repository::Repository;
+use super::{answers, folder, html, lessons};
 use crate::Error;
 use crate::checked_lesson::Checked;
 use crate::cluster::guests::{admit, read_guest};
@@ -141,6 +142,23 @@ impl<'a> Published<'a> {
         let mut json: Value = serde_json::from_slice(bytes).map_err(|_| super::outdated_page_error())?;
         json.get_mut(list).and_then(Value::as_array_mut).ok_or_else(super::outdated_page_error)?.push(item);
         *bytes = json.to_string().into();
+        Ok(())
+    }
+
+    /// Removes the answers of all lessons that the site has by now.
+    pub(crate) fn remove_answers(&mut self) -> Result<(), Error> {
+        answers::remove(&mut self.files)
+    }
+
+    /// Adds the links to the source.
+    pub(crate) fn link_to(&mut self, repository: &Repository) -> Result<(), Error> {
+        // An older page has no manual, and no marks for these links.
+        if !self.files.contains_key("manual/index.html") {
+            return Err(super::outdated_page_error());
+        }
+        for (_, page) in self.files.iter_mut().filter(|(path, _)| path.ends_with(".html")) {
+            *page = repository.link_from(&String::from_utf8_lossy(page)).into();
+        }
         Ok(())
     }
 

@@ -1,10 +1,11 @@
 //! `raftbox site`: its folder works under a sub-path of a server that only sends files.
 
 use super::lessons::at;
+use super::manual::check_links;
 use super::stage::{Page, with_browser};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::manual::toml_blocks;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -17,6 +18,7 @@ fn send_file(root: &Path, mut stream: &TcpStream) -> Option<()> {
         "html" => "text/html",
         "js" => "text/javascript",
         "css" => "text/css",
+        "svg" => "image/svg+xml",
         _ => "application/octet-stream",
     };
     let (status, body) = fs::read(file).map_or((404, Vec::new()), |body| (200, body));
@@ -113,5 +115,99 @@ fn a_site_with_an_own_lesson_and_node_works_under_a_sub_path() {
         assert!(code == 2 && said.contains("index.html: `raftbox site` did not write this file"), "{said}");
         let (said, code) = complete_command(&["site", &path("new"), &node, &node]);
         assert!(code == 2 && said.contains("already has the name our-mine"), "{said}");
+    });
+}
+
+#[test]
+fn only_a_site_with_a_repository_links_to_the_source() {
+    const REPOSITORY: &str = "https://example.org/team/raftbox";
+    with_browser(|usual| {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("raft").to_str().unwrap().to_owned();
+        let page = &Page { browser: usual.browser, address: serve(root.path().into()) + "raft/" };
+        let (said, code) = complete_command(&["site", &folder, "--repository", &format!("{REPOSITORY}.git")]);
+        assert_eq!(code, 0, "{said}");
+        check_links(page);
+
+        let links = "return [...document.querySelectorAll('a[href*=\"example.org\"]')].map((link) => link.href)";
+        let file = |path: &str| format!("{REPOSITORY}/blob/HEAD/{path}");
+        assert_eq!(at(page, "lessons.html", "h1", links), json!([REPOSITORY]));
+        assert_eq!(
+            at(page, "manual/reports/findings.html", "h1", links),
+            json!([REPOSITORY, file("tests/findings"), file("docs/reports/findings.md")])
+        );
+        for address in ["manual/install.html", "install.html"] {
+            let text = at(page, address, "h1", "return $('article').textContent");
+            let text = text.as_str().unwrap();
+            assert!(text.contains(&format!("--git {REPOSITORY} raftbox")) && !text.contains("URL"), "{text}");
+        }
+
+        // The same pages without the flag.
+        let script = "return [$('.site').textContent.includes('Source'), $('.source'), $('[data-source][href]')]";
+        assert_eq!(at(usual, "manual/reports/findings.html", "h1", script), json!([false, null, null]));
+        let (said, code) = complete_command(&["site", &folder, "--repository", "team/raftbox"]);
+        assert!(code == 2 && said.contains("expected the address of a repository"), "{said}");
+    });
+}
+
+/// Returns the paths of the files below a folder that contain one of these texts.
+fn files_with(folder: &Path, texts: &[String]) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            found.extend(files_with(&path, texts));
+            continue;
+        }
+        let content = String::from_utf8_lossy(&fs::read(&path).unwrap()).into_owned();
+        if texts.iter().any(|text| content.contains(text)) {
+            found.push(path);
+        }
+    }
+    found
+}
+
+#[test]
+fn no_file_of_a_site_without_answers_has_one() {
+    with_browser(|usual| {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("raft");
+        let course = root.path().join("course");
+        let page = &Page { browser: usual.browser, address: serve(root.path().into()) + "raft/" };
+        let publish = |flags: &[&str]| {
+            let args = [&["site", folder.to_str().unwrap(), course.to_str().unwrap()], flags].concat();
+            let (said, code) = complete_command(&args);
+            assert_eq!(code, 0, "{said}");
+        };
+        write_course(&course);
+
+        // The control: with the answers, the same search finds nine lessons, and the list with the hints.
+        publish(&[]);
+        let script = "const { lessons, challenges } = await import('./lessons.js');
+            const answer = async ({ name }) => (await (await fetch(`lessons/${name}.json`)).json()).exercise[1].say;
+            const answers = await Promise.all(lessons.filter((one) => one.exercise).map(answer));
+            return [...answers, ...challenges.map(({ hints }) => hints.at(-1))].map((text) => text.slice(0, 60));";
+        let answers: Vec<String> = serde_json::from_value(at(page, "lessons.html", "#lessons li", script)).unwrap();
+        let solutions = || ["figure-8", "our-week-3"].map(|name| folder.join(format!("lessons/{name}.run")).exists());
+        assert_eq!(files_with(&folder, &answers).len(), 9 + 1);
+        assert_eq!(solutions(), [true, true]);
+
+        // A teacher changes their mind, and publishes into the same folder.
+        publish(&["--no-answers"]);
+        assert_eq!(files_with(&folder, &answers), [] as [PathBuf; 0]);
+        assert_eq!(solutions(), [false, false]);
+
+        let script = "return [$('#questions').children.length, $('#answers').children.length, $('#with-answers').checkVisibility()]";
+        assert_eq!(at(page, "exercises.html", ".figure text", script), json!([9, 0, false]));
+        for name in ["figure-8:task", "two-truths"] {
+            let offers = at(
+                page,
+                &format!("sandbox.html#lesson={name}"),
+                "#lesson .acts",
+                "return $('#lesson .acts').textContent",
+            );
+            assert_eq!(offers, "Start again", "{name}");
+        }
+        at(usual, "lessons.html", "#lessons li", "");
     });
 }
