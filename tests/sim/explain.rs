@@ -106,6 +106,34 @@ fn the_first_screen_stores_words_for_as_long_as_a_majority_is_connected() {
 }
 
 #[test]
+fn a_split_and_a_repair_lose_a_word_at_any_moment_but_only_without_the_rule() {
+    let nodes = nodes();
+    let play = |tale: &mut Tale<_>, frames| (0..frames).for_each(|_| tale.frame(FRAME).unwrap());
+    for (chapter, lost) in [(Chapter::RuleOff, "Words lost: 1."), (Chapter::Welcome, "Words lost: 0.")] {
+        for frames in (0..600).step_by(13) {
+            let mut tale = Tale::new(Rc::clone(&nodes), chapter, "plum", false).unwrap();
+            play(&mut tale, frames);
+            tale.act("cut-leader").unwrap();
+            play(&mut tale, 12 * 60);
+            assert!(tale.sentence().1.ends_with("Words lost: 0."), "the cut-off servers still have the word");
+            assert_eq!(tale.answer() == Some("doomed"), chapter == Chapter::RuleOff, "{frames}: {:?}", tale.sentence());
+
+            tale.act("repair").unwrap();
+            play(&mut tale, 12 * 60);
+            assert!(tale.sentence().1.ends_with(lost), "{chapter:?}, {frames}: {:?}", tale.sentence());
+        }
+    }
+
+    // The bug alone loses nothing.
+    let mut tale = Tale::new(nodes, Chapter::RuleOff, "plum", false).unwrap();
+    for _ in 0..30 * 60 {
+        play(&mut tale, 1);
+        assert_eq!(tale.answer(), Some("safe"));
+    }
+    assert!(tale.clusters[0].words.len() > 5);
+}
+
+#[test]
 fn the_larger_side_elects_a_leader_whenever_the_cable_is_cut() {
     let nodes = nodes();
     for frames in (0..90).step_by(15) {

@@ -62,6 +62,10 @@ let answered = false;
 const done = { crash: 0, cut: 0, throw: 0 };
 /** The line that is being drawn. @type {[Point, Point] | null} */
 let line = null;
+/** The offer to switch a rule off. It loads at the first attempt to lose a word. @type {import("./front-dare.js").Dare | undefined} */
+let dare;
+/** Whether the film is that of the first screen without its rule. */
+let isRuleOff = false;
 
 /** Writes text into an element, unless it is there already. @type {(element: Element, text: string) => void} */
 function write(element, text) {
@@ -75,12 +79,12 @@ function setWord(text) {
   document.querySelectorAll(".word").forEach((element) => write(element, word));
 }
 
-/** The nodes for a chapter. @param {boolean} isTwin */
-async function nodesFor(isTwin) {
+/** The nodes for a chapter. @param {boolean} needsBroken */
+async function nodesFor(needsBroken) {
   const { Nodes, broken } = await engine;
   const load = async (/** @type {string} */ name) => new Uint8Array(await (await fetch(`guests/${name}.wasm`)).arrayBuffer());
-  const modules = isTwin && !nodes[1] ? await Promise.all(broken().map(load)) : [];
-  return (nodes[Number(isTwin)] ??= new Nodes(...modules));
+  const modules = needsBroken && !nodes[1] ? await Promise.all(broken().map(load)) : [];
+  return (nodes[Number(needsBroken)] ??= new Nodes(...modules));
 }
 
 /** Begins a chapter. @param {string} id */
@@ -97,12 +101,16 @@ async function enter(id) {
     else link.removeAttribute("aria-current");
   });
   try {
-    const isTwin = TWINS.includes(id);
-    const [{ Film }, all] = [await engine, await nodesFor(isTwin)];
+    const lacksRule = id === "welcome" && Boolean(dare?.isRuleOff);
+    const [{ Film }, all] = [await engine, await nodesFor(lacksRule || TWINS.includes(id))];
     if (mine !== begun) return;
     film?.free();
-    film = new Film(all, id, id === "welcome" ? WORD : word, saved);
+    film = new Film(all, lacksRule ? "rule-off" : id, id === "welcome" ? WORD : word, saved);
     filmed = id;
+    isRuleOff = lacksRule;
+    stage.classList.toggle("rule-off", isRuleOff);
+    // A paused picture would still be that of the old film.
+    picture = JSON.parse(film.frame(0));
     if (mine === 1) performance.mark("interactive");
     computers.reset();
     wake();
@@ -123,6 +131,7 @@ function act(what) {
   if (!film) return;
   const [verb] = what.split(/[:-]/);
   if (verb in done) done[/** @type {keyof typeof done} */ (verb)]++;
+  if (verb in done && filmed === "welcome") countAttempt().catch(fail);
   acted = computers.clock;
   if (what === "again") {
     answered = false;
@@ -135,6 +144,16 @@ function act(what) {
   }
   if (paused) pause();
   wake();
+}
+
+/** Counts an attempt to lose a word on the first screen. */
+async function countAttempt() {
+  const { Dare } = await import("./front-dare.js");
+  dare ??= new Dare(find("welcome"), () => {
+    if (paused) pause();
+    enter("welcome");
+  });
+  dare.countAttempt(computers.clock);
 }
 
 /** The texts of two clusters. @type {(world: World, n: number) => void} */
@@ -173,6 +192,7 @@ function speak() {
   section.classList.toggle("waits", !picture.ready);
   find("hint").hidden = !(picture.free && answered && worlds[0].nodes.length === 5);
   if (chapter === "bug" && answered) tell();
+  if (chapter === "welcome") dare?.show(computers.clock, isRuleOff ? picture.answer : null);
   offer(section.querySelector(".acts"));
 }
 

@@ -48,6 +48,34 @@ fn a_reader_follows_a_word_through_the_chapters() {
 }
 
 #[test]
+fn a_reader_who_fails_to_lose_a_word_can_switch_a_rule_off_and_lose_one() {
+    with_browser(|page| {
+        page.visit("index.html");
+        let script = "
+            const loaded = () => ['front-dare', 'guests/'].map((part) => performance.getEntriesByType('resource').some(({ name }) => name.includes(part)));
+            await hears('Words saved: 2');
+            const untouched = [Boolean($('#dare')), ...loaded()];
+            for (const button of ['Split the network', 'Repair everything', 'Split the network', 'Repair everything', 'Crash the leader']) await press(button);
+            await until('offered the rule', () => $('#dare'));
+            const offered = [$('#say span').textContent.endsWith('Words lost: 0.'), ...loaded()];
+
+            await press('Switch this rule off');
+            await until('switched it off', () => $('#dare b').textContent === 'The rule is off.');
+            await press('Split the network');
+            await hears('leads now, and never got');
+            await press('Repair everything');
+            await hears('is gone.');
+            const won = [$('#welcome .ask').textContent, $('#say span').textContent.endsWith('Words lost: 1.')];
+
+            await press('Switch the rule on');
+            await hears('Words lost: 0.');
+            return [untouched, offered, won, $('#dare b').textContent];";
+        let won = json!(["You won: they lost a word.", true]);
+        assert_eq!(read(page, script), json!([[false, false, false], [true, true, false], won, "The rule is on."]));
+    });
+}
+
+#[test]
 fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox() {
     with_browser(|page| {
         page.visit("index.html#split");

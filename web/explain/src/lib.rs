@@ -11,6 +11,7 @@
 //! | [`scene`] | how each chapter begins |
 //! | [`tale`] | a chapter: what the reader can do, when time stops, and when the answer has been shown |
 //! | [`welcome`] | the first screen, where words arrive by themselves |
+//! | `rule_off` | the first screen with a broken node, where the reader can lose a word |
 //! | [`sentence`] | says where the write is |
 //! | [`picture`] | all of it as JSON, for the page's script |
 
@@ -19,6 +20,7 @@ pub mod computer;
 #[cfg(target_arch = "wasm32")]
 pub mod export;
 pub mod picture;
+mod rule_off;
 pub mod scene;
 pub mod sentence;
 pub mod tale;

@@ -8,6 +8,8 @@ use raftbox_event::{Micros, NodeId};
 pub enum Chapter {
     /// A cluster stores one word after the other, and the reader can break it.
     Welcome,
+    /// The same, but the leader answers after two copies. It takes the place of the first screen, and has no address.
+    RuleOff,
     /// One computer stores the word.
     OneComputer,
     /// A second one has a copy.
@@ -36,8 +38,9 @@ pub enum Chapter {
 
 impl Chapter {
     /// All chapters with their names, in the order of the page.
-    pub const ALL: [(&str, Self); 13] = [
+    pub const ALL: [(&str, Self); 14] = [
         ("welcome", Self::Welcome),
+        ("rule-off", Self::RuleOff),
         ("one-computer", Self::OneComputer),
         ("copy", Self::Copy),
         ("leader", Self::Leader),
@@ -56,6 +59,12 @@ impl Chapter {
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().find(|(known, _)| *known == name).map(|(_, chapter)| *chapter)
+    }
+
+    /// Whether words arrive by themselves.
+    #[must_use]
+    pub fn is_first_screen(self) -> bool {
+        matches!(self, Self::Welcome | Self::RuleOff)
     }
 
     /// Whether the reader can crash nodes and cut links. Two clusters have to stay one rule apart, and a race has to stay close.
@@ -168,6 +177,10 @@ impl Scene {
         match chapter {
             Chapter::Welcome => {
                 Self { holders: ALL.into(), patience: [(86, 88), (44, 46), (30, 32), (72, 74), (58, 60)], ..five }
+            }
+            // The timeouts are long enough for a cut-off leader to confirm a word before another one is elected.
+            Chapter::RuleOff => {
+                Self { holders: ALL.into(), patience: [(120, 122), (78, 80), (64, 66), (106, 108), (92, 94)], ..five }
             }
             Chapter::OneComputer => {
                 let wishes = if has_word { vec![(0, Wish::Ask)] } else { Vec::new() };

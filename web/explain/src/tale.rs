@@ -2,6 +2,7 @@
 
 use crate::cluster::{Cluster, Kind, Receipt, SECOND};
 use crate::picture::Picture;
+use crate::rule_off::{self, Progress};
 use crate::scene::{Chapter, Rule, Scene};
 use crate::sentence::{self, Sentence};
 use crate::welcome;
@@ -69,7 +70,11 @@ impl<E: Engine<Turn>> Tale<E> {
             rest: 0,
             before: (0, false, false),
         };
-        let rules: &[Rule] = if chapter == Chapter::Bug { &[Rule::Kept, Rule::AnswersTooEarly] } else { &[Rule::Kept] };
+        let rules: &[Rule] = match chapter {
+            Chapter::Bug => &[Rule::Kept, Rule::AnswersTooEarly],
+            Chapter::RuleOff => &[Rule::AnswersTooEarly],
+            _ => &[Rule::Kept],
+        };
         tale.begin(rules)?;
         if matches!(chapter, Chapter::Votes | Chapter::Tie) {
             tale.run(SECOND * 8 / 5)?;
@@ -127,11 +132,11 @@ impl<E: Engine<Turn>> Tale<E> {
     fn pace(&self) -> u64 {
         let of = |cluster: &Cluster<E>| {
             let votes = |kind: Kind| matches!(kind, Kind::Vote | Kind::Voted(_));
-            if cluster.is_bright() && self.chapter != Chapter::Welcome {
+            if cluster.is_bright() && !self.chapter.is_first_screen() {
                 return if cluster.is_safe || cluster.attempts > 1 { 900 } else { 600 };
             }
             if cluster.flights.iter().any(|flight| votes(flight.kind)) {
-                return if self.chapter == Chapter::Welcome { NORMAL } else { 700 };
+                return if self.chapter.is_first_screen() { NORMAL } else { 700 };
             }
             if cluster.nodes.len() < 5 || cluster.leader().is_some() {
                 return NORMAL;
@@ -159,8 +164,11 @@ impl<E: Engine<Turn>> Tale<E> {
         self.speed = (self.speed * (SECOND - part) + wanted * part) / SECOND;
         self.run(time * self.speed / NORMAL)?;
         match self.chapter {
-            Chapter::Welcome if self.first().words.len() > welcome::WORDS_MAX => self.act("again")?,
-            Chapter::Welcome => welcome::write_on(&mut self.clusters[0])?,
+            Chapter::RuleOff if Progress::of(self.first()).holds_next_word() => {}
+            chapter if chapter.is_first_screen() && self.first().words.len() > welcome::WORDS_MAX => {
+                self.act("again")?;
+            }
+            Chapter::Welcome | Chapter::RuleOff => welcome::write_on(&mut self.clusters[0])?,
             _ => self.notice(),
         }
         Ok(())
@@ -205,6 +213,7 @@ impl<E: Engine<Turn>> Tale<E> {
         let has_crashed = first.copies_at_crash.is_some();
         match self.chapter {
             Chapter::Welcome => welcome::acts(first),
+            Chapter::RuleOff => rule_off::acts(first),
             Chapter::OneComputer => vec![],
             Chapter::Copy if first.computer(1).is_up => vec![act("Crash S1", "crash:1", "danger")],
             Chapter::Copy => vec![act("Start S1", "start:1", "quiet")],
@@ -243,6 +252,7 @@ impl<E: Engine<Turn>> Tale<E> {
         let is_lost = self.second().is_some_and(Cluster::is_lost);
         match self.chapter {
             Chapter::Welcome => when(true),
+            Chapter::RuleOff => Some(Progress::of(first).name()),
             Chapter::OneComputer | Chapter::Leader => when(first.receipt == Receipt::Done),
             Chapter::Copy => when(!first.computer(1).is_up && first.copies() == 2),
             Chapter::Silence => when(first.copies_at_crash.is_some() && first.campaigns > 0),
@@ -341,6 +351,7 @@ impl<E: Engine<Turn>> Tale<E> {
         match self.second() {
             Some(broken) => sentence::of_two(self.first(), broken),
             None if self.chapter == Chapter::Welcome => welcome::sentence(self.first()),
+            None if self.chapter == Chapter::RuleOff => rule_off::sentence(self.first()),
             None if self.chapter == Chapter::Order => sentence::of_order(self.first()),
             None => sentence::of(self.first()),
         }

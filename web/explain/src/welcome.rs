@@ -43,7 +43,12 @@ pub(crate) fn acts<E: Engine<Turn>>(cluster: &Cluster<E>) -> Vec<Act> {
 
 /// Says whether words are stored, or else why not. A saved word counts as lost if no majority has it.
 pub(crate) fn sentence<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
-    let fact = match cluster.leader().map(|leader| leader.node) {
+    say(describe_cluster(cluster), count_words(cluster, cluster.majority()))
+}
+
+/// Says who leads, and whether new words must wait.
+pub(crate) fn describe_cluster<E: Engine<Turn>>(cluster: &Cluster<E>) -> String {
+    match cluster.leader().map(|leader| leader.node) {
         _ if !has_majority(cluster, None) => "No three servers reach each other. New words wait.".into(),
         None => format!("{} New words wait.", of_election(cluster).unwrap_or_default()),
         Some(leader) if !cluster.decides() => format!("S{leader} is cut off. New words wait for a new leader."),
@@ -54,9 +59,13 @@ pub(crate) fn sentence<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
                 missing => format!("S{leader} goes on without {}.", names(missing)),
             }
         }
-    };
+    }
+}
+
+/// Counts the confirmed words, and those of them that have fewer than `copies_min` copies.
+pub(crate) fn count_words<E: Engine<Turn>>(cluster: &Cluster<E>, copies_min: usize) -> String {
     let done = cluster.words.len() - usize::from(cluster.receipt != Receipt::Done);
     let copies = |hash| cluster.nodes.iter().filter(|node| node.find(hash).is_some()).count();
-    let lost = cluster.words[..done].iter().filter(|(hash, _)| copies(*hash) < cluster.majority()).count();
-    say(fact, format!("Words saved: {done}. Words lost: {lost}."))
+    let lost = cluster.words[..done].iter().filter(|(hash, _)| copies(*hash) < copies_min).count();
+    format!("Words saved: {done}. Words lost: {lost}.")
 }
