@@ -10,6 +10,7 @@ use raftbox_check::Verdict;
 use raftbox_scenario::expectation::Expectation;
 use raftbox_scenario::judgement;
 use raftbox_sim::scheduler::script::Remark;
+use raftbox_tools::challenge;
 use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::hunt::coverage;
 use raftbox_tools::hunt::tally::Counts;
@@ -91,6 +92,9 @@ pub(super) struct Started {
     /// `unknown_interpreter` is true if raftbox lacks the interpreter of a script's link.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) opened: Option<OpenedLink>,
+    /// With `--link` of a challenge: the name of the `challenge`, the `result`, the number of `moves`, and a `message`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) challenge: Option<challenge::Verdict>,
 }
 
 #[derive(Serialize)]

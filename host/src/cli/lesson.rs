@@ -1,7 +1,9 @@
-//! `lesson`: explains a Raft situation, with questions that the run answers.
+//! `lesson`: explains a Raft situation, with questions that the run answers. `homework` checks solutions of challenges.
+
+mod homework;
 
 use super::paint::{self, BAD, BOLD, FAINT, GOOD};
-use super::{EXIT_CODES, Environment, Error, code, wrong};
+use super::{EXIT_CODES, Environment, Error, Format, code, wrong};
 use crate::checked_lesson::Checked;
 use crate::cluster::Recipe;
 use crate::environment::quoted;
@@ -28,17 +30,29 @@ Examples:
       check a lesson of your own, and print it
   raftbox lesson my.toml --html my.html
       write it as one file for a browser
+  raftbox lesson --check links.txt
+      say which of your students' links solve their challenge
+  raftbox lesson two-truths --check links.txt
+      the same, but only this challenge counts
   raftbox serve
-      step through the lessons in a browser";
+      step through the lessons in a browser
+
+With --check, the exit code is 1 if any line is no solution.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(mut_arg("format", |format| format.requires("check")))]
 pub(super) struct Args {
-    /// Lesson, topic, or the file of your own lesson [default: list all lessons]
+    /// Lesson, topic, or the file of your own lesson; with --check, the only challenge that counts [default: list all lessons]
     name: Option<String>,
     /// Write a web page with the lesson to this file, instead of printing it
     #[arg(long, value_name = "HTML", value_hint = ValueHint::FilePath, requires = "name")]
     html: Option<PathBuf>,
+    /// Run these links again, and print which ones solve their challenge; a text file has one in each line, with or without a name
+    #[arg(long, value_name = "LINK|FILE", num_args = 1.., value_hint = ValueHint::FilePath, conflicts_with = "html")]
+    check: Vec<String>,
+    #[command(flatten)]
+    format: Format,
 }
 
 const NEEDS_BROKEN: &str = "This needs the broken nodes, which a full installation has.";
@@ -48,6 +62,9 @@ const LETTERS: [char; OPTIONS_MAX] = ['a', 'b', 'c', 'd'];
 
 /// Prints a lesson, or lists all lessons. In a terminal, it waits for an answer to each question.
 pub(super) fn lesson(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    if !args.check.is_empty() {
+        return homework::check(&args.check, args.name.as_deref(), args.format, environment, out);
+    }
     let Some(name) = &args.name else { return contents(environment, out) };
     if !Recipe::is_file(name) && Lesson::built_in(name).is_err() {
         return match args.html {

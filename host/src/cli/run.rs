@@ -11,7 +11,7 @@ use super::account::{Explainer, Questions, SeedAccount};
 use super::deferred::DeferredErrors;
 use super::difference::{FirstDifference, NO_DIFFERENCE};
 use super::last_failure::LastFailure;
-use super::paint::{FAINT, format_thousands};
+use super::paint::{BAD, FAINT, GOOD, format_thousands};
 use super::plan::{self, OpenedLink, PreparedRun, RunSource, reproduce_command};
 use super::report::Report;
 use super::run_files::OutputFiles;
@@ -22,9 +22,10 @@ use crate::cluster::{Built, Nodes};
 use crate::site::address::SiteAddress;
 use crate::tool::Tool;
 use crate::{Summary, compat};
-use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
+use raftbox_event::{Micros, printable};
 use raftbox_scenario::plan::Header;
+use raftbox_tools::challenge::{self, Attempt};
 use raftbox_tools::hunt::{Outcome, cores};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::search::Conclusion;
@@ -127,6 +128,12 @@ struct Footer<'a> {
 }
 
 impl Footer<'_> {
+    /// Judges the run of a link that belongs to a challenge.
+    fn challenge_verdict(&self) -> Option<challenge::Verdict> {
+        self.opened_link.as_ref()?;
+        Some(Attempt::of(&self.report.header.plan)?.verdict(&self.report.rulings))
+    }
+
     /// Prints the lines below the report.
     fn print_text(
         self,
@@ -135,6 +142,7 @@ impl Footer<'_> {
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         let Self { args, built, report, .. } = self;
+        let challenge_verdict = self.challenge_verdict();
         write!(out, "{}", plan::warnings(&report.header.plan.scenario, &built.changes, environment))?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
 
@@ -149,6 +157,10 @@ impl Footer<'_> {
 
         if let Some(opened_link) = self.opened_link {
             opened_link.print(out)?;
+        }
+        if let Some(challenge::Verdict { challenge, result, message, .. }) = challenge_verdict {
+            let (mark, style) = if result == challenge::Outcome::Solved { ('✓', GOOD) } else { ('✗', BAD) };
+            writeln!(out, "{FAINT}challenge   {FAINT:#}{style}{mark} {challenge}: {}{style:#}", printable(&message))?;
         }
         match self.difference {
             Some(difference) => difference.print(["shared", "now"], environment, out)?,
@@ -176,6 +188,7 @@ impl Footer<'_> {
         }
         run.started = Some(json::Started {
             reproduce: reproduce_command(args, seed),
+            challenge: self.challenge_verdict(),
             saved_contains: self.privacy_note,
             link: self.new_link,
             opened: self.opened_link,

@@ -1,0 +1,216 @@
+//! Judges attempts at the challenges. The page and the command both call this code, so their verdicts agree.
+//!
+//! A *challenge* gives a student a scenario whose nodes have a bug, and a property to violate. A *move* is one action of the
+//! student, which a plan stores as an intervention. An *attempt* is a plan whose scenario has the name of a challenge's scenario.
+//! It solves the challenge if it has the challenge's setup, and violates the property within the allowed number of moves.
+//!
+//! | file | content |
+//! |---|---|
+//! | [`clash`] | the two things in a solution that cannot both be true, in plain words |
+//! | [`submissions`] | finds the links and the names in a teacher's list |
+
+pub mod clash;
+pub mod submissions;
+
+use raftbox_check::{Breach, Ruling};
+use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
+use raftbox_scenario::{Library, Scenario};
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+/// The seed with which the page opens each challenge.
+const SEED: u64 = 1;
+/// The most changed keys that a verdict names.
+const CHANGES_MAX: usize = 3;
+
+/// The result of an attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Outcome {
+    /// The moves reach the goal.
+    Solved,
+    /// They reach the goal, but the challenge allows fewer.
+    TooManyMoves,
+    /// They do not reach the goal, or there are none.
+    NotSolved,
+    /// The scenario or the seed is not that of the challenge.
+    ChangedSetup,
+}
+
+/// The verdict on an attempt.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Verdict {
+    /// The name of the challenge.
+    pub challenge: &'static str,
+    /// The result.
+    pub result: Outcome,
+    /// The number of moves.
+    pub moves: usize,
+    /// The result in words, such as "solved, in 2 moves".
+    pub message: String,
+}
+
+/// A plan that belongs to a challenge.
+pub struct Attempt {
+    name: &'static str,
+    challenge: Challenge,
+    moves: usize,
+    /// The keys in which the plan differs from the challenge, such as `node.election_min`.
+    changes: Vec<String>,
+}
+
+impl Attempt {
+    /// Returns `None` if the scenario of the plan belongs to no challenge.
+    #[must_use]
+    pub fn of(plan: &Plan) -> Option<Self> {
+        let mut attempt = Self::without_moves(&plan.scenario.name)?;
+        attempt.moves = plan.interventions.len();
+        attempt.changes = changes_from_built_in(&plan.scenario);
+        if plan.seed != SEED {
+            attempt.changes.insert(0, "seed".into());
+        }
+        Some(attempt)
+    }
+
+    /// Returns the start of the challenge that has this name, or whose scenario has it.
+    #[must_use]
+    pub fn without_moves(name: &str) -> Option<Self> {
+        let mut all = CHALLENGES.iter().filter_map(|(name, _)| Some((*name, Challenge::built_in(name).ok()?)));
+        let (name, challenge) = all.find(|(own, challenge)| *own == name || challenge.scenario() == name)?;
+        Some(Self { name, challenge, moves: 0, changes: Vec::new() })
+    }
+
+    /// The name of its challenge.
+    #[must_use]
+    pub fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// Whether the verdict depends on the run. A changed setup could run for any time, so callers should not start it.
+    #[must_use]
+    pub fn needs_run(&self) -> bool {
+        self.moves > 0 && self.changes.is_empty()
+    }
+
+    /// Returns the violation that the challenge asks for, if the rulings of the run have it.
+    #[must_use]
+    pub fn goal_breach<'a>(&self, rulings: &'a [Ruling]) -> Option<&'a Breach> {
+        let property = self.challenge.goal.violates.as_deref()?;
+        rulings.iter().filter(|ruling| ruling.property == property).find_map(Ruling::breach)
+    }
+
+    /// Judges the attempt by the rulings of its run.
+    #[must_use]
+    pub fn verdict(&self, rulings: &[Ruling]) -> Verdict {
+        let moves = format_moves(self.moves);
+        let allowed = self.challenge.moves;
+
+        let (result, message) = if !self.changes.is_empty() {
+            let keys = format_changes(&self.changes);
+            (Outcome::ChangedSetup, format!("does not count: the run changes the challenge's {keys}"))
+        } else if self.moves == 0 {
+            (Outcome::NotSolved, "not solved: the run has no moves".into())
+        } else if self.goal_breach(rulings).is_none() {
+            (Outcome::NotSolved, format!("not solved: the goal is not reached after {moves}"))
+        } else if self.moves > allowed {
+            (Outcome::TooManyMoves, format!("not solved: the goal took {moves}, and the limit is {allowed}"))
+        } else {
+            (Outcome::Solved, format!("solved, in {moves}"))
+        };
+        Verdict { challenge: self.name, result, moves: self.moves, message }
+    }
+}
+
+fn format_moves(count: usize) -> String {
+    if count == 1 { "1 move".into() } else { format!("{count} moves") }
+}
+
+fn format_changes(keys: &[String]) -> String {
+    let mut named = Vec::from_iter(keys.iter().take(CHANGES_MAX).map(|key| format!("`{key}`")));
+    if keys.len() > CHANGES_MAX {
+        named.push(format!("{} more", keys.len() - CHANGES_MAX));
+    }
+    raftbox_event::names(named)
+}
+
+/// Returns the keys in which a scenario differs from the built-in one with its name.
+///
+/// A link of an earlier release has the scenario of that release, which is no change by the student.
+fn changes_from_built_in(scenario: &Scenario) -> Vec<String> {
+    let changes_from = |library: Library<'_>| {
+        let Ok(built_in) = library.built_in(&scenario.name, None) else { return vec!["scenario".to_owned()] };
+        let mut keys = Vec::new();
+        add_changed_keys("", &setup(&built_in), &setup(scenario), &mut keys);
+        keys
+    };
+
+    let changes = changes_from(Library::CURRENT);
+    let is_of_release = |release: &Release| release.texts().with(changes_from).is_empty();
+    if changes.is_empty() || RELEASES.iter().rev().any(is_of_release) { Vec::new() } else { changes }
+}
+
+/// Returns the keys of a scenario without its description, which changes no run.
+fn setup(scenario: &Scenario) -> Value {
+    json!(Scenario { about: String::new(), ..scenario.clone() })
+}
+
+/// Adds the path of each value that differs between two tables.
+fn add_changed_keys(path: &str, original: &Value, changed: &Value, keys: &mut Vec<String>) {
+    let (Value::Object(original_table), Value::Object(changed_table)) = (original, changed) else {
+        if original != changed {
+            keys.push(path.to_owned());
+        }
+        return;
+    };
+
+    for key in BTreeSet::from_iter(original_table.keys().chain(changed_table.keys())) {
+        let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
+        add_changed_keys(&path, &original[key], &changed[key], keys);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_scenario::Setting;
+
+    fn solution() -> Plan {
+        let challenge = Challenge::built_in("two-truths").unwrap();
+        let scenario = Scenario::built_in(&challenge.scenario(), None).unwrap();
+        Plan { scenario, seed: SEED, interventions: challenge.goal.steps() }
+    }
+
+    fn changes(change: impl FnOnce(&mut Plan)) -> Vec<String> {
+        let mut plan = solution();
+        change(&mut plan);
+        Attempt::of(&plan).unwrap().changes
+    }
+
+    #[test]
+    fn each_change_of_the_setup_is_named_and_a_description_is_none() {
+        assert_eq!(changes(|plan| plan.scenario.about.clear()), [""; 0]);
+        assert_eq!(changes(|plan| plan.seed = 2), ["seed"]);
+        assert_eq!(changes(|plan| plan.scenario.nodes = 3), ["nodes"]);
+        assert_eq!(changes(|plan| plan.scenario.guest = Some("vote_forgotten".into())), ["guest"]);
+        assert_eq!(changes(|plan| plan.scenario.step = plan.interventions.clone()), ["step"]);
+
+        let add_setting = |plan: &mut Plan| drop(plan.scenario.node.insert("heartbeat".into(), Setting::Number(9)));
+        assert_eq!(changes(add_setting), ["node.heartbeat"]);
+    }
+
+    #[test]
+    fn the_scenario_of_an_earlier_release_is_no_change() {
+        let name = solution().scenario.name;
+        let released = RELEASES.last().unwrap().texts().with(|library| library.built_in(&name, None)).unwrap();
+        assert_eq!(changes(|plan| plan.scenario = released), [""; 0]);
+    }
+
+    #[test]
+    fn another_scenario_is_no_attempt() {
+        let scenario = Scenario::built_in("practice", None).unwrap();
+        assert!(Attempt::of(&Plan { scenario, ..solution() }).is_none());
+    }
+}
