@@ -82,6 +82,7 @@ fn Sandbox() -> impl IntoView {
             <menu::Head drawer=drawer />
             <main>
                 <section class="stage" aria-label="The cluster">
+                    <h1 class="aloud">"Raft sandbox"</h1>
                     <menu::Notice />
                     <div class="runs"><div class="own"><stage::compare::Own /><stage::Stage /></div><stage::compare::Compared /><stage::worlds::Failure /></div>
                     <div class="say">

@@ -29,6 +29,9 @@ import { shape } from "./figure-pen.js";
 // The first load of the page has a budget, so these rules come with this module.
 const rules = new CSSStyleSheet();
 rules.replaceSync(`
+#likelihood svg { position: absolute; inset: auto 0 18px; width: 100%; height: 28px; overflow: visible; pointer-events: none; }
+#likelihood polygon { fill: var(--bad); opacity: .12; }
+#likelihood polyline { fill: none; stroke: var(--bad); stroke-width: 2; vector-effect: non-scaling-stroke; }
 #account h3 { font-size: 17px; line-height: 1.35; color: var(--bad); margin: 4px 0; overflow-wrap: anywhere; }
 #account .story, #operation .story { font-size: 14px; margin: 8px -8px; }
 .story .wrong > button span { color: var(--bad); }

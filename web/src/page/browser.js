@@ -44,6 +44,7 @@ export async function picked(id, done) {
   const file = chosen(id);
   if (!file) return;
   try {
+    if (!whole && /\.toml$/i.test(file.name)) return await (await script("settings.js")).openFile(file);
     done(new Uint8Array(await file.arrayBuffer()), "");
   } catch {
     done(undefined, `${file.name} cannot be read`);
@@ -237,8 +238,18 @@ export function reveal(element) {
   element.scrollIntoView({ block: "nearest" });
 }
 
+// Moves the focus into the menu of a node. When a key closes that menu, the focus returns to the node.
 export function focusIn(element) {
+  const leave = () => document.querySelector(`[data-node="${element.ariaLabel.slice(1)}"]`).focus({ preventScroll: true });
+  element.addEventListener("keydown", (event) => event.key === "Escape" && leave());
+  // A click by a key has no count. After a click by the mouse, Space must still pause the run.
+  element.addEventListener("click", (event) => event.detail || leave());
   element.querySelector("button")?.focus({ preventScroll: true, focusVisible: false });
+}
+
+// Calls `changed` with the height of an element in thousandths of its width, whenever its size changes.
+export function proportions(element, changed) {
+  new ResizeObserver(() => element.clientWidth && changed((1000 * element.clientHeight) / element.clientWidth)).observe(element);
 }
 
 export function press(id) {
@@ -263,6 +274,12 @@ export function title(text) {
 
 const script = async (name) => import(whole ? await whole.script(name) : new URL(name, document.baseURI));
 const studio = () => script("studio.js");
+
+export async function settings(plan) {
+  // What is given lies in the memory of the page's module, and only until this waits.
+  const file = plan.slice();
+  (await script("settings.js")).open(file);
+}
 
 let inspector;
 const findings = () => new Promise((done) => load("findings.json", done));
@@ -314,7 +331,7 @@ export function still() {
 export async function lesson(name, begins) {
   if (!holds("lessons.json") || (!name && !document.body.classList.contains("taught"))) return;
   const { show } = await script("lesson.js");
-  show(name, begins);
+  show(name, begins, more);
 }
 
 // Tells whoever listens that a run is known to its end.

@@ -24,6 +24,7 @@ mod js {
         pub(super) fn admitted(hash: &str, arena: f64) -> Option<Vec<u8>>;
         pub(super) fn save(name: &str, kind: &str, bytes: &[u8]);
         pub(super) fn frames(frame: &Closure<dyn FnMut(u32) -> bool>);
+        pub(super) fn proportions(element: &web_sys::Element, changed: &Closure<dyn FnMut(u32) -> bool>);
         #[allow(clippy::type_complexity, reason = "a file, a number, digits and what went wrong")]
         pub(super) fn linked(text: &str, guest: &str, done: &Closure<dyn FnMut(Option<Vec<u8>>, f64, String, String)>);
         pub(super) fn link(file: &[u8], events: f64, digest: &str, done: &Closure<dyn FnMut(String, String)>);
@@ -49,6 +50,8 @@ extern "C" {
     pub(crate) fn has(hash: &str) -> bool;
     /// Leaves out what surrounds the cluster, and tells the page around this one how high it is.
     pub(crate) fn embed();
+    /// Opens the settings of the run with this plan file.
+    pub(crate) fn settings(plan: &[u8]);
     /// Shows the cluster alone and large, or as before.
     pub(crate) fn present();
     /// Ends that, and tells whether it was so.
@@ -75,7 +78,7 @@ extern "C" {
     pub(crate) fn theme();
     /// Scrolls an element into sight, within its panel.
     pub(crate) fn reveal(element: &web_sys::Element);
-    /// Gives the first button in an element the focus.
+    /// Moves the focus into the menu of a node. When a key closes that menu, the focus returns to the node.
     #[wasm_bindgen(js_name = focusIn)]
     pub(crate) fn focus_in(element: &web_sys::Element);
     /// Presses the element of that id.
@@ -251,6 +254,17 @@ pub(crate) fn frames(frame: impl FnMut(u32) -> bool + 'static) {
     let frame: Closure<dyn FnMut(u32) -> bool> = Closure::new(frame);
     js::frames(&frame);
     frame.forget();
+}
+
+/// Calls `changed` with the height of an element in thousandths of its width, whenever its size changes.
+pub(crate) fn proportions(element: &web_sys::Element, changed: impl Fn(u32) + 'static) {
+    // Each type of closure adds code to the page, so this one has the type of `frames`.
+    let changed: Closure<dyn FnMut(u32) -> bool> = Closure::new(move |permille| {
+        changed(permille);
+        true
+    });
+    js::proportions(element, &changed);
+    changed.forget();
 }
 
 /// Calls `changed` whenever what stands behind the `#` changes.

@@ -10,6 +10,7 @@
 mod message;
 mod shapes;
 
+use crate::page::browser;
 use crate::page::list::keyed;
 use crate::page::stage::svg::{Px, moved_to, px};
 use crate::page::state::session::{self, Session};
@@ -30,8 +31,8 @@ use std::sync::Arc;
 const LANE_WIDTH: f64 = 76.0;
 /// The width of the time axis, left of the lanes.
 const AXIS_WIDTH: f64 = 60.0;
-/// The height of the window.
-const HEIGHT: f64 = 300.0;
+/// The height of the diagram in thousandths of its width, until the browser has measured the panel.
+const FIRST_PROPORTION: u32 = 900;
 /// The height of the names above the lanes.
 const HEADER_HEIGHT: f64 = 22.0;
 /// The least vertical distance between two labels in a lane.
@@ -49,7 +50,8 @@ const WINDOWS_PER_ORIGIN: u64 = 64;
 /// Converts times to y coordinates.
 ///
 /// They count from an origin that seldom moves. So elements keep their coordinates while the window moves, and only new
-/// ones are drawn. One transform scrolls them all. With a span of 40 ms, the origin is a multiple of 2,560 ms:
+/// ones are drawn. One transform scrolls them all. With a span of 40 ms and a height of 300, the origin is a
+/// multiple of 2,560 ms:
 ///
 /// ```text
 /// window              origin     y of an event at 2,620 ms   scrolled by   on the screen
@@ -60,17 +62,23 @@ const WINDOWS_PER_ORIGIN: u64 = 64;
 struct Scale {
     origin: Micros,
     span: Micros,
+    /// The height of the window.
+    height: u32,
 }
 
 impl Scale {
-    fn of(window: Window) -> Self {
+    fn of(window: Window, height: u32) -> Self {
         let span = window.span().max(1);
         let period = span.saturating_mul(WINDOWS_PER_ORIGIN);
-        Self { origin: window.from / period * period, span }
+        Self { origin: window.from / period * period, span, height }
+    }
+
+    fn height(self) -> f64 {
+        self.height.into()
     }
 
     fn y(self, at: Micros) -> f64 {
-        (at as f64 - self.origin as f64) * HEIGHT / self.span as f64
+        (at as f64 - self.origin as f64) * self.height() / self.span as f64
     }
 }
 
@@ -98,13 +106,16 @@ struct Layout {
 }
 
 impl Layout {
-    fn of(session: &Session, run: u64, window: Window, clients: bool) -> Self {
+    /// Lays a window out. `proportion` is the height of the diagram in thousandths of its width.
+    #[allow(clippy::cast_sign_loss, reason = "a negative height becomes 0")]
+    fn of(session: &Session, run: u64, window: Window, clients: bool, proportion: u32) -> Self {
         let recording = session.recording();
         // Programs mostly talk to their clients.
         let clients = clients || session.has_programs();
         let query = diagram::Window { from: window.from, to: window.to, most: ITEMS_MAX, clients };
         let contents = recording.diagram(&query);
-        let scale = Scale::of(window);
+        let height = width_of_lanes(contents.lanes.len()) * f64::from(proportion) / 1000.0 - HEADER_HEIGHT;
+        let scale = Scale::of(window, height as u32);
 
         let mut marks = Vec::new();
         for mark in contents.marks {
@@ -122,7 +133,7 @@ impl Layout {
     }
 
     fn width(&self) -> f64 {
-        AXIS_WIDTH + self.lanes.len() as f64 * LANE_WIDTH + 34.0
+        width_of_lanes(self.lanes.len())
     }
 
     /// Returns the x coordinate of a lane, if the diagram has it.
@@ -130,6 +141,11 @@ impl Layout {
         let index = self.lanes.iter().position(|other| *other == lane)?;
         Some(AXIS_WIDTH + 16.0 + index as f64 * LANE_WIDTH)
     }
+}
+
+/// Returns the width of a diagram with this number of lanes.
+fn width_of_lanes(count: usize) -> f64 {
+    AXIS_WIDTH + count as f64 * LANE_WIDTH + 34.0
 }
 
 /// Adds a mark, and shows its label if there is room.
@@ -316,11 +332,12 @@ fn lanes_view(page: Page, layout: &Layout) -> impl IntoView + use<> {
         Endpoint::Node(id) if page.selected.get() == Some(Selected::Node(id)) => "lane-of selected",
         _ => "lane-of",
     };
+    let height = layout.scale.height();
     let line = move |(lane, x): (Endpoint, f64)| {
         view! {
             <g class=move || class(lane)>
-                <rect x=px(x - 14.0) y="0" width="28" height=px(HEIGHT) />
-                <line x1=px(x) x2=px(x) y1="0" y2=px(HEIGHT) />
+                <rect x=px(x - 14.0) y="0" width="28" height=px(height) />
+                <line x1=px(x) x2=px(x) y1="0" y2=px(height) />
             </g>
         }
     };
@@ -332,6 +349,7 @@ fn lanes_view(page: Page, layout: &Layout) -> impl IntoView + use<> {
 pub(crate) fn Diagram() -> impl IntoView {
     let page = page();
     let clients = RwSignal::new(false);
+    let proportion = RwSignal::new(FIRST_PROPORTION);
     let has_programs = page.has_programs.get_untracked();
     if has_programs {
         page.zoom.set(session::with(|session| readable_zoom(session, page.time.get_untracked())).unwrap_or(USUAL_ZOOM));
@@ -342,7 +360,8 @@ pub(crate) fn Diagram() -> impl IntoView {
     let layout = Memo::new(move |_| {
         let (run, window) = window.get();
         let clients = clients.get();
-        session::with(|session| Arc::new(Layout::of(session, run, window, clients))).unwrap_or_default()
+        let proportion = proportion.get();
+        session::with(|session| Arc::new(Layout::of(session, run, window, clients, proportion))).unwrap_or_default()
     });
 
     // During playback, the cone of each event would only flicker.
@@ -367,7 +386,7 @@ pub(crate) fn Diagram() -> impl IntoView {
                 <label><input type="checkbox" id="with-clients" on:change=move |event| clients.set(event_target_checked(&event)) />" clients"</label>
             })}
         </div>
-        <Frame layout=layout current=current />
+        <Frame layout=layout current=current proportion=proportion />
         <p class="legend">"Solid bar: events that may have caused the one shown. Dashed bar: events that it may cause. ✗: no node receives it. Click a mark to go there."</p>
         <p class="faint">{left_out}</p>
     }
@@ -375,13 +394,21 @@ pub(crate) fn Diagram() -> impl IntoView {
 
 /// The SVG of a window. A mark or a message keeps its DOM element for as long as it stays in the window.
 #[component]
-fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>) -> impl IntoView {
+fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>, proportion: RwSignal<u32>) -> impl IntoView {
     let page = page();
+
+    // The style sheet stretches the diagram over the free part of its panel, and the window takes that shape.
+    let room = NodeRef::<leptos::html::Div>::new();
+    Effect::new(move |_| {
+        if let Some(room) = room.get() {
+            browser::proportions(&room, move |permille| proportion.set(permille));
+        }
+    });
 
     // All coordinates depend on these three values. They are part of each element's key, so a change redraws all.
     let basis = move || (layout.read().run, layout.read().scale, layout.read().lanes.len());
     // The lanes and their headers track only this memo, so they are not redrawn when the window moves.
-    let lanes = Memo::new(move |_| (layout.read().lanes.clone(), layout.read().scale.span));
+    let lanes = Memo::new(move |_| (layout.read().lanes.clone(), layout.read().scale.span, layout.read().scale.height));
     let marks = move || {
         let basis = basis();
         layout.read().marks.iter().map(|mark| (basis, mark.clone())).collect::<Vec<_>>()
@@ -398,15 +425,17 @@ fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>) -> impl
         axis_times(layout.window).into_iter().map(text).collect_view()
     };
     let now = move || px(layout.read().scale.y(page.time.get()));
-    let view_box = move || format!("0 0 {} {}", Px(layout.read().width()), Px(HEADER_HEIGHT + HEIGHT));
+    let view_box =
+        move || format!("0 0 {} {}", Px(layout.read().width()), Px(HEADER_HEIGHT + layout.read().scale.height()));
+    let height = move || px(layout.read().scale.height());
     // A narrower diagram would be unreadable, so the panel scrolls instead.
     let min_width = move || format!("{}px", Px(layout.read().width() * 0.75));
     let scroll = move || moved_to(0.0, -layout.read().scale.y(layout.read().window.from));
 
     // SVG paints in order. So the names of faults lie above the messages, and `later` dims all that is yet to happen.
     view! {
-        <svg id="diagram" class="diagram" viewBox=view_box style:min-width=min_width role="group" aria-label="Space-time diagram">
-            <svg y=px(HEADER_HEIGHT) width=move || px(layout.read().width()) height=px(HEIGHT)>
+        <div class="diagram-room" node_ref=room style:min-width=min_width><svg id="diagram" class="diagram" viewBox=view_box role="group" aria-label="Space-time diagram">
+            <svg y=px(HEADER_HEIGHT) width=move || px(layout.read().width()) height=height>
                 {move || { let _ = lanes.read(); lanes_view(page, &layout.get_untracked()) }}
                 <g transform=scroll>
                     {times}
@@ -419,7 +448,7 @@ fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>) -> impl
                         mark_view(page, marked, &layout.get_untracked())
                     })}
                     {move || { let layout = layout.get(); layout.bands.iter().map(|band| band_name(band, &layout)).collect_view() }}
-                    <rect class="later" x=px(AXIS_WIDTH) y=now width=move || px(layout.read().width()) height=px(HEIGHT) />
+                    <rect class="later" x=px(AXIS_WIDTH) y=now width=move || px(layout.read().width()) height=height />
                     <line class="now" x1="0" x2=move || px(layout.read().width()) y1=now y2=now />
                 </g>
             </svg>
@@ -428,6 +457,6 @@ fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>) -> impl
                 let layout = layout.get_untracked();
                 layout.lanes.iter().filter_map(|lane| Some(lane_header(page, *lane, layout.x(*lane)?))).collect_view()
             }}
-        </svg>
+        </svg></div>
     }
 }
