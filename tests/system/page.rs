@@ -4,17 +4,21 @@
 
 mod browser;
 mod by_hand;
+mod challenges;
 mod embedded;
 mod engine;
 mod every_act;
+mod experiments;
 mod explained;
 mod eyes;
 mod failure;
 mod figures;
 mod found;
 mod guests;
+mod handout;
 mod inspector;
 mod lessons;
+mod manual;
 mod monkey;
 mod programs;
 mod read;

@@ -25,12 +25,13 @@ document.addEventListener("ready", place);
 /**
  * Returns the task or the challenge that an address names.
  * @param {string} name
+ * @param {() => Promise<import("./lesson-game.js").Gate>} gate
  */
-function named(name) {
+function named(name, gate) {
   const lesson = lessons.find((one) => `${one.name}:task` === name && one.goal);
   if (lesson || name === `${SIX_RULES}:task`) return new Task(name, lesson);
   const challenge = challenges.find((one) => one.name === name);
-  return challenge && new Game(challenge);
+  return challenge && new Game(challenge, gate);
 }
 
 /**
@@ -49,12 +50,13 @@ function leave(name, begins) {
  * Shows a task or a challenge beside the run; neither, if there is none of that name.
  * @param {string} name
  * @param {boolean} begins whether it chooses the run, as the address names none
+ * @param {() => Promise<import("./lesson-game.js").Gate>} gate loads the module that judges a challenge
  */
-export function show(name, begins) {
+export function show(name, begins, gate) {
   leave(name, begins);
   if (shown?.name !== name) {
     shown?.end();
-    shown = named(name);
+    shown = named(name, gate);
     document.body.classList.toggle("taught", Boolean(shown));
     place();
   }

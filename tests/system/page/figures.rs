@@ -89,6 +89,8 @@ fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
         let script = "await over();
             await go(3);
             key('n');
+            await until('showed the clash', () => $('#clash')?.checkVisibility());
+            $('#clash-account').click();
             await until('showed the failure', () => spoken() && $('#lesson h2'));
             await says('Wrong step');
             const wrong = spoken();

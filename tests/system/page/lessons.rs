@@ -180,7 +180,9 @@ fn the_list_has_the_lecture_with_times_and_finds_lessons() {
         );
         assert!(found[1][0] == "figure-8" && found[2][0] == "disruptive-rejoin", "{found}");
         assert!(found[3] == json!([]) && found[4].as_str().unwrap().starts_with("None of"), "{found}");
-        let script = "await until('drew all', () => [...document.querySelectorAll('.figure')].every((one) => one.children.length));
+        let script = "if ($('#answers').checkVisibility()) return 'the answers show at once';
+            $('#with-answers').click();
+            await until('drew all', () => [...document.querySelectorAll('.figure')].every((one) => one.children.length));
             return ['#questions', '#answers'].map((part) => $(part).querySelectorAll('section .figure').length)";
         assert_eq!(at(page, "exercises.html", "#answers .figure", script), json!([9, 9]));
     });
@@ -286,13 +288,13 @@ fn a_challenge_is_won_by_the_checkers_and_its_link_is_the_proof() {
             key('n');
             await over();
             key('End');
-            await until('noticed it', () => $('#lesson h2')?.textContent.startsWith('Broken in'));
+            await until('noticed it', () => $('#lesson h2')?.textContent.startsWith('Solved in'));
             await until('named the run', () => location.hash.includes('link=') && Number(location.hash.split('at=')[1]) > 4);
             return [before, $('#lesson h2').textContent, location.hash.slice(1)];";
         let told = taught(page, "two-truths", body);
-        assert_eq!((&told[0], &told[1]), (&json!(""), &json!("Broken in one move")));
+        assert_eq!((&told[0], &told[1]), (&json!(""), &json!("Solved in one move")));
         page.open(told[2].as_str().unwrap());
-        page.eval("await until('showed the proof', () => $('#lesson h2')?.textContent === 'Broken in one move')");
+        page.eval("await until('showed the proof', () => $('#lesson h2')?.textContent === 'Solved in one move')");
     });
 }
 

@@ -1,6 +1,6 @@
 //! What few need of the page, as a module of its own that is loaded when somebody does: the module gate, which is as large as
-//! all the rest, `link`, for which TOML is read and written, `programs`, which judges runs of programs, and `inquiry`,
-//! which explains failures.
+//! all the rest, `link`, for which TOML is read and written, `programs`, which judges runs of programs, `inquiry`,
+//! which explains failures, and `challenge`, which judges attempts at a challenge.
 //!
 //! The built-in guest was proved when it was built; a guest that somebody brings to the page is proved here before it runs,
 //! as the command does, and refused with the same words.
@@ -8,6 +8,8 @@
 //! The gate writes the size of a guest's memory into the module. So the page keeps a person's guest as it was, by its
 //! hash, and asks the gate again when a scenario has another `arena`.
 
+#[cfg(target_arch = "wasm32")]
+pub mod challenge;
 #[cfg(target_arch = "wasm32")]
 pub mod inquiry;
 #[cfg(target_arch = "wasm32")]

@@ -1,0 +1,28 @@
+//! Judges the shown run as an attempt at a challenge, for `lesson-game.js`.
+
+use raftbox_explain::view::Recording;
+use raftbox_sim::simulation::Record;
+use raftbox_tools::challenge::Attempt;
+use raftbox_tools::challenge::clash::Clash;
+use raftbox_tools::run_file::RunFile;
+use serde_json::json;
+use wasm_bindgen::JsError;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+/// Returns the `verdict` on a run as JSON. If the run has reached the goal, `clash` has the evidence.
+///
+/// # Errors
+/// If the file is damaged, or its run belongs to no challenge.
+#[wasm_bindgen(js_name = judgeChallenge)]
+pub fn judge_challenge(file: &[u8]) -> Result<String, JsError> {
+    let file = RunFile::read(file)?;
+    let header = file.header();
+    let attempt = Attempt::of(&header.plan).ok_or_else(|| JsError::new("this run belongs to no challenge"))?;
+    let rulings = Record::from_events(&header, file.identity(), file.events(), &mut |_| ()).rulings();
+
+    // The clash needs no descriptions of messages.
+    let mut recording = Recording::of(&header.plan.scenario);
+    recording.extend(file.body(), |_| None)?;
+    let clash = attempt.goal_breach(&rulings).and_then(|breach| Clash::of(&recording, breach));
+    Ok(json!({ "verdict": attempt.verdict(&rulings), "clash": clash }).to_string())
+}
