@@ -26,9 +26,9 @@ enum Kind {
 const SETTINGS: &[(&str, Kind)] = &[
     // The interval of the leader's heartbeats. Default: `"50ms"`.
     ("heartbeat", Kind::Time),
-    // The shortest election timeout. It must exceed `heartbeat`, and the time that the largest command takes to arrive. Default: `"150ms"`.
+    // The shortest election timeout. It should exceed `heartbeat`, and the time that the largest command takes to arrive. Default: `"150ms"`.
     ("election_min", Kind::Time),
-    // The upper limit of the random election timeouts. It must exceed `election_min`. Default: `"300ms"`.
+    // The upper limit of the random election timeouts. If it equals `election_min`, they are not random. Default: `"300ms"`.
     ("election_max", Kind::Time),
     // A node asks whether it could win before it raises its term (thesis, 9.6). Default: `true`.
     ("pre_vote", Kind::Switch),
@@ -69,8 +69,20 @@ const SETTINGS: &[(&str, Kind)] = &[
 /// The least number of microseconds that a time without a unit can mean.
 const BARE_TIME_MIN: u64 = 1_000;
 
-/// The longest election timeout of a node that sets none.
+/// The times of a node that sets none.
+const HEARTBEAT: u64 = 50_000;
+const ELECTION_MIN: u64 = 150_000;
 const ELECTION_MAX: u64 = 300_000;
+
+/// The settings of the built-in node that decide when it starts an election.
+#[doc(hidden)]
+#[allow(missing_docs, reason = "the fields are named after the settings")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Timeouts {
+    pub heartbeat: Span,
+    pub election_min: Span,
+    pub election_max: Span,
+}
 
 /// The built-in node accepts commands up to this part of its memory.
 const COMMANDS_IN_ARENA: u64 = 64;
@@ -187,6 +199,49 @@ impl Scenario {
         self
     }
 
+    /// Returns the times of the built-in node in `[node]`, with its defaults.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn timeouts(&self) -> Timeouts {
+        let time = |key: &str, default: u64| {
+            let micros = self.node.get(key).and_then(|setting| setting.value().ok()?.parse().ok());
+            Span(micros.unwrap_or(default))
+        };
+        Timeouts {
+            heartbeat: time("heartbeat", HEARTBEAT),
+            election_min: time("election_min", ELECTION_MIN),
+            election_max: time("election_max", ELECTION_MAX),
+        }
+    }
+
+    /// Returns a remark about each value that the built-in node accepts, but that is probably a mistake or an experiment.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn remarks_on_settings(&self) -> Vec<String> {
+        let mut remarks = self.times_without_unit();
+        remarks.extend(self.no_leader_possible());
+
+        // A seed can draw other values than these, and a single voter never competes.
+        let is_drawn = |key: &str| !self.node.contains_key(key) && self.draws().any(|(drawn, _)| drawn == key);
+        if self.voters.unwrap_or(self.nodes) == 1 || is_drawn("election_min") {
+            return remarks;
+        }
+
+        let Timeouts { heartbeat, election_min, election_max } = self.timeouts();
+        if election_min == election_max && !is_drawn("election_max") {
+            remarks.push(format!(
+                "all election timeouts are {election_min}, so nodes can split the vote again and again (paper, 5.2)"
+            ));
+        }
+        if heartbeat >= election_min && !is_drawn("heartbeat") {
+            remarks.push(format!(
+                "heartbeats come every {heartbeat}, and a follower can time out after {election_min}, so it can \
+                 depose a healthy leader (paper, 5.6)"
+            ));
+        }
+        remarks
+    }
+
     /// The reason why no built-in node can ever win an election, if there is one: its election timeouts end before an
     /// answer can arrive.
     pub fn no_leader_possible(&self) -> Option<String> {
@@ -278,6 +333,17 @@ mod tests {
             settings.into_values().map(|setting| setting.value().unwrap()).collect::<Vec<_>>()
         };
         assert_eq!(values(&united), values(&read));
+    }
+
+    #[test]
+    fn unwise_timeouts_get_a_remark() {
+        let remarks = |text: &str| Scenario::read("a", text, None).unwrap().remarks_on_settings().concat();
+        assert!(remarks("node.election_max = '150ms'").starts_with("all election timeouts are 150ms"));
+        assert!(remarks("node.heartbeat = '150ms'").starts_with("heartbeats come every 150ms"));
+        for wise in ["", "node.election_max = '151ms'", "nodes = 1\nnode.heartbeat = '1s'"] {
+            assert_eq!(remarks(wise), "", "{wise}");
+        }
+        assert_eq!(remarks("node.heartbeat = '1s'\ndraw = { election_min = ['2s'], election_max = ['3s'] }"), "");
     }
 
     #[test]

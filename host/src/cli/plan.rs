@@ -214,7 +214,7 @@ impl OpenedLink {
     }
 }
 
-/// Returns a warning for each time setting without a unit, and one if no node can ever win an election.
+/// Returns a warning for each setting that is probably a mistake, such as equal election timeouts.
 /// Only the built-in node gets them, because raftbox does not know the settings of other nodes.
 pub(super) fn warnings(scenario: &Scenario, changes: &Changes, environment: &Environment) -> String {
     let has_built_in_node = changes.guest.is_none() && !scenario.has_programs();
@@ -223,7 +223,7 @@ pub(super) fn warnings(scenario: &Scenario, changes: &Changes, environment: &Env
     }
 
     let mut lines = String::new();
-    for warning in scenario.times_without_unit().into_iter().chain(scenario.no_leader_possible()) {
+    for warning in scenario.remarks_on_settings() {
         lines += &format!("{DOUBT}!{DOUBT:#} {}\n", paint::wrap(&warning, 2, environment.width));
     }
     lines

@@ -102,10 +102,10 @@ impl Config {
         };
 
         require(self.heartbeat_us > 0, "heartbeat_us", "above 0")?;
-        // A heartbeat that comes later than the timeout it is meant to prevent would unseat every leader (paper 5.6).
-        require(self.election_min_us > self.heartbeat_us, "election_min_us", "above heartbeat_us")?;
-        // With an empty range all nodes would time out together, and split the vote for ever (paper 5.2).
-        require(self.election_max_us > self.election_min_us, "election_max_us", "above election_min_us")?;
+        // Safety does not depend on timing (paper 5.6). So late heartbeats and equal timeouts are allowed, although they
+        // can keep a cluster from working.
+        require(self.election_min_us > 0, "election_min_us", "above 0")?;
+        require(self.election_max_us >= self.election_min_us, "election_max_us", "at least election_min_us")?;
 
         // A lease relies on followers that refuse votes while they hear from their leader.
         require(!self.lease || self.sticky_leader, "lease", "false without sticky_leader")?;
@@ -131,11 +131,12 @@ impl Config {
         self.election_min_us * slowest_rate / fastest_rate
     }
 
-    /// An election timeout in `[election_min_us, election_max_us)` from one draw.
+    /// An election timeout in `[election_min_us, election_max_us)` from one draw, or their value if both are equal.
     ///
     /// The remainder favours low values by less than one in 2^40 for any sane range: nothing an election notices.
     pub(super) fn election_timeout(&self, draw: u64) -> Micros {
-        self.election_min_us + draw % (self.election_max_us - self.election_min_us)
+        let spread = self.election_max_us - self.election_min_us;
+        self.election_min_us + draw.checked_rem(spread).unwrap_or(0)
     }
 }
 
@@ -161,8 +162,8 @@ mod tests {
             config.check().unwrap_err().to_string()
         };
         assert_eq!(broken(|c| c.heartbeat_us = 0), "heartbeat_us must be above 0");
-        assert_eq!(broken(|c| c.election_min_us = c.heartbeat_us), "election_min_us must be above heartbeat_us");
-        assert_eq!(broken(|c| c.election_max_us = c.election_min_us), "election_max_us must be above election_min_us");
+        assert_eq!(broken(|c| c.election_min_us = 0), "election_min_us must be above 0");
+        assert_eq!(broken(|c| c.election_max_us = 1), "election_max_us must be at least election_min_us");
         assert_eq!(broken(|c| (c.lease, c.sticky_leader) = (true, false)), "lease must be false without sticky_leader");
         assert_eq!(broken(|c| c.lease_drift_ppm = 1_000_000), "lease_drift_ppm must be below 1000000");
         assert_eq!(broken(|c| c.inflight_max = 0), "inflight_max must be above 0");
@@ -180,5 +181,12 @@ mod tests {
         let config = Config { election_min_us: 100, election_max_us: 103, ..Config::default() };
         let timeouts: Vec<_> = [0, 1, 2, 3, u64::MAX].map(|d| config.election_timeout(d)).into();
         assert_eq!(timeouts, [100, 101, 102, 100, 100]);
+    }
+
+    #[test]
+    fn equal_timeouts_and_late_heartbeats_are_allowed() {
+        let config = Config { heartbeat_us: 200, election_min_us: 100, election_max_us: 100, ..Config::default() };
+        assert_eq!(config.check(), Ok(()));
+        assert_eq!([0, 1, u64::MAX].map(|draw| config.election_timeout(draw)), [100; 3]);
     }
 }
