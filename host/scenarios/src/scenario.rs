@@ -18,12 +18,14 @@
 //! |---|---|
 //! | `read` | parses a file, and merges it with its variant and its profile |
 //! | `hints` | describes an unknown key or a value of the wrong type |
+//! | `set` | changes one key, for `--set` |
 //! | `check` | refuses values that do not fit together |
 //! | `unused` | finds keys that can have no effect |
 
 mod check;
 mod hints;
 mod read;
+mod set;
 mod unused;
 
 pub(crate) use read::merge_tables;

@@ -316,6 +316,13 @@ impl Recipe {
         }
 
         for (key, value) in &changes.set {
+            // The name of a node's setting has no dot.
+            if key.contains('.') {
+                scenario.set_key(key, value).map_err(|what| wrong(format!("--set {key}: {what}")))?;
+                flags.push(format!("--set {key}={value}"));
+                continue;
+            }
+
             let setting = parse_setting(value);
             if has_built_in_node {
                 node_settings::check(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
