@@ -20,6 +20,7 @@ pub mod tally;
 
 pub use crate::settings;
 
+use crate::measure::Meter;
 use raftbox_check::{Ruling, Status};
 use raftbox_event::trace::{self, Digest, Keep};
 use raftbox_event::{Decoder, Event, Micros};
@@ -116,22 +117,25 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 ) -> Result<Option<Outcome>, Abort> {
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     let mut tally = Tally::for_plan(&header.plan);
+    let mut meter = Meter::new(&header.plan.scenario);
     while simulation.step_with_log(|observed, _| {
         tally.observe_without_flush(observed);
+        meter.observe(observed);
         observe(observed);
     })? {
         if ends.load(Ordering::Relaxed) {
             return Ok(None);
         }
     }
-    Ok(Some(finished(&simulation, header, tally)))
+    Ok(Some(finished(&simulation, header, tally, meter)))
 }
 
 /// Returns the outcome of a run that has ended.
-fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally) -> Outcome {
+fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally, meter: Meter) -> Outcome {
     let (record, script) = (simulation.record(), ScriptResults::of(simulation));
     let rulings = record.rulings();
     tally.conclude(&header.plan, &record.checkers, &rulings, Some(&script));
+    tally.measurements.extend(meter.finish(&record.checkers).map(|measurement| (header.plan.seed, measurement)));
     Outcome { tally, ..Outcome::ruled(header, record, &rulings, Some(&script.expectations.results)) }
 }
 
@@ -188,9 +192,14 @@ pub(crate) fn twice_until<E: Engine<Turn>>(
     let ([one, other], mut tally) = (engines, Tally::for_plan(&header.plan));
     let mut one = Simulation::start(one, header, Keep::Nothing)?;
     let mut other = Simulation::start(other, header, Keep::Nothing)?;
+    let mut meter = Meter::new(&header.plan.scenario);
     for step in 0.. {
         let event = one.record().trace.events();
-        let go_on = [one.step(|observed| tally.observe_without_flush(observed))?, other.step(|_| ())?];
+        let count = |observed: &Observed<'_>| {
+            tally.observe_without_flush(observed);
+            meter.observe(observed);
+        };
+        let go_on = [one.step(count)?, other.step(|_| ())?];
         let at = one.record().trace.at();
         if one.world().step().bytes() != other.world().step().bytes() || go_on[0] != go_on[1] {
             return Ok(Err(first(event, &mut one, &mut other)));
@@ -210,7 +219,7 @@ pub(crate) fn twice_until<E: Engine<Turn>>(
             break;
         }
     }
-    Ok(Ok((!ends.load(Ordering::Relaxed)).then(|| finished(&one, header, tally))))
+    Ok(Ok((!ends.load(Ordering::Relaxed)).then(|| finished(&one, header, tally, meter))))
 }
 
 /// The name of the property that fails if two runs of a seed differ.

@@ -154,7 +154,8 @@ pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
 }
 
 /// Reads the lines of JSON that programs have printed. The page calls only this reader, and so does not load the others.
-pub(crate) fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
+#[doc(hidden)]
+pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
     read(maps::values(text, form::Syntax::Json)?, false, Order::AsWritten)
 }
 

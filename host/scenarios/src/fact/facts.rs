@@ -463,6 +463,21 @@ impl Facts {
         self.winners.iter().find(|(of, _)| *of == term).map(|(_, node)| *node)
     }
 
+    /// The total time without a leader from the first election to a moment after the last event.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn leaderless_until(&self, at: Micros) -> Micros {
+        let (since, before) = self.leaderless;
+        before + since.map_or(0, |since| at - since)
+    }
+
+    /// Whether any node has the role of the leader.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_leader(&self) -> bool {
+        self.elections > 0 && self.leaderless.0.is_none()
+    }
+
     /// The current value of a quantity.
     #[must_use]
     pub fn value(&self, quantity: Quantity) -> Value {
@@ -478,10 +493,7 @@ impl Facts {
                 let answer = asked.and_then(|(_, asked)| asked.answer.clone());
                 Value::Text(answer.unwrap_or_else(|| "none".into()))
             }
-            Quantity::Leaderless => {
-                let (since, before) = self.leaderless;
-                Value::Time(Span(before + since.map_or(0, |since| self.at - since)))
-            }
+            Quantity::Leaderless => Value::Time(Span(self.leaderless_until(self.at))),
             Quantity::Lines(program) => Value::Number(self.lines.get(&program).copied().unwrap_or(0)),
         }
     }

@@ -14,6 +14,7 @@
 
 use super::coverage::Coverage;
 use crate::compat;
+use crate::measure::Measurement;
 use crate::scope::{Absence, Counter, Item, List, Numbers, Scope, Topic};
 use raftbox_abi::note::{Body, PropertyKind};
 use raftbox_check::programs::Programs;
@@ -64,6 +65,9 @@ pub struct Tally {
     /// The [scope](Self::scope) without the assertions.
     #[doc(hidden)]
     pub recorded: Scope,
+    /// For a cluster: the measurement of each seed.
+    #[doc(hidden)]
+    pub measurements: BTreeMap<u64, Measurement>,
 }
 
 /// The results of the steps of a live run. A replay performs no steps.
@@ -106,6 +110,8 @@ pub(crate) struct StoredTally {
     ignored: Vec<(u32, (u64, String))>,
     #[serde(skip_serializing_if = "Scope::is_empty")]
     scope: Scope,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    measured: Option<Measurement>,
 }
 
 /// Counts without most of their names: first those of a [`List`] in its order, and then the others by name.
@@ -125,7 +131,7 @@ fn unpack_counts(list: List, (by_position, by_name): PackedCounts) -> Counts {
 }
 
 impl StoredTally {
-    pub(crate) fn load(self) -> Tally {
+    pub(crate) fn load(self, seed: u64) -> Tally {
         Tally {
             drawn: self.faults,
             befell: unpack_counts(List::Faults, self.occurred),
@@ -135,6 +141,7 @@ impl StoredTally {
             ignored: self.ignored.into_iter().collect(),
             runs: 1,
             recorded: self.scope,
+            measurements: self.measured.map(|measurement| (seed, measurement)).into_iter().collect(),
             ..Tally::default()
         }
     }
@@ -208,6 +215,7 @@ impl Tally {
             reached: pack_counts(List::Actions, &self.reached),
             properties: self.properties.clone().into_iter().collect(),
             ignored: self.ignored.clone().into_iter().collect(),
+            measured: self.measurements.values().next().copied(),
         })
     }
 
@@ -335,6 +343,7 @@ impl Tally {
         self.notes += other.notes;
         self.recorded.merge(&other.recorded);
         self.coverage.merge(&other.coverage);
+        self.measurements.extend(&other.measurements);
         merge_counts(&mut self.drawn, &other.drawn);
         merge_counts(&mut self.befell, &other.befell);
         merge_counts(&mut self.reached, &other.reached);

@@ -48,7 +48,7 @@ pub(super) struct Line {
     /// The number of events.
     #[serde(default)]
     events: u64,
-    /// The counts that `raftbox merge` adds up. `counts.scope` is the scope of the seed.
+    /// The counts that `raftbox merge` adds up. `counts.scope` is the scope of the seed, and `counts.measured` has its measurements.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     counts: Option<StoredTally>,
     /// For a test: what this seed covers, unless a lower seed of its search is known to cover it too.
@@ -96,7 +96,7 @@ impl Line {
         } else {
             compat::failures::load(&broken)
         };
-        let tally = line.counts.map(StoredTally::load).unwrap_or_default();
+        let tally = line.counts.map(|counts| counts.load(seed)).unwrap_or_default();
         Outcome { seed, digest: Digest(0), events: line.events, failures, tally }
     }
 

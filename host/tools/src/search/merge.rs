@@ -152,7 +152,9 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
     }
 
     subjects.extend(unstarted_programs(&subjects));
-    subjects.sort_by(|left, right| left.about.name.cmp(&right.about.name));
+    subjects.sort_by(|left, right| {
+        (&left.about.compared, &left.about.name).cmp(&(&right.about.compared, &right.about.name))
+    });
     Ok(subjects)
 }
 

@@ -142,6 +142,9 @@ pub struct About {
     /// The messages of the compiler, if its programs do not build.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build: Option<String>,
+    /// With `--compare`: the position of its value in the list, and its label, such as `nodes=3`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compared: Option<(u32, String)>,
 }
 
 impl About {

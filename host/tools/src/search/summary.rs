@@ -15,6 +15,7 @@ use crate::compat;
 use crate::hunt::Outcome;
 use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
+use crate::measure::Series;
 use crate::scope::{Absence, Item, Scope, Topic};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_scenario::compat::released::failures::Broken;
@@ -188,6 +189,19 @@ impl Summary {
         };
         scope.add(Topic::Reached, "seeds", Item::counted(0).if_absent(Absence::Certain, why));
         scope
+    }
+
+    /// Returns the measurements of all seeds, also of those that were skipped.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn series(&self) -> Series {
+        let About { name, flags, compared, command, .. } = &self.about;
+        let label = match compared {
+            Some((_, label)) => label.clone(),
+            None => format!("{name}{flags}"),
+        };
+        let runs = self.skipped.measurements.iter().chain(&self.tally.measurements);
+        Series { label, runs: runs.map(|(seed, run)| (*seed, *run)).collect(), command: command.clone() }
     }
 
     /// Whether the earlier shards have taken all seeds, as for shard 4 of a search with 3 seeds.

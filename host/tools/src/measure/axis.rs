@@ -1,0 +1,94 @@
+//! The horizontal axis of a plot: its range, its marks, and the position of a value.
+
+/// An axis is logarithmic if its largest value is at least this many times its smallest.
+const LOGARITHMIC_FROM: u64 = 20;
+/// The bits after the point in a logarithm.
+const FRACTION_BITS: u32 = 16;
+
+pub(super) struct Axis {
+    pub(super) is_logarithmic: bool,
+    /// The values with a label, in order. The first and the last one are the ends of the axis.
+    pub(super) marks: Vec<u64>,
+}
+
+impl Axis {
+    /// Returns an axis for the values from `low` to `high`, with about `wanted` marks at least `step_min` apart.
+    pub(super) fn new(low: u64, high: u64, step_min: u64, wanted: u64) -> Self {
+        if low > 0 && high / low >= LOGARITHMIC_FROM {
+            return Self::logarithmic(low, high, wanted);
+        }
+
+        let fits = |step: &u64| *step >= step_min && high.div_ceil(*step) <= wanted;
+        let step = round_numbers().find(fits).unwrap_or(high);
+        let marks = (0..=high.div_ceil(step).max(1)).map(|index| index.saturating_mul(step));
+        Self { is_logarithmic: false, marks: marks.collect() }
+    }
+
+    fn logarithmic(low: u64, high: u64, wanted: u64) -> Self {
+        let covering = |candidates: Vec<u64>| {
+            let first = candidates.iter().rposition(|mark| *mark <= low).unwrap_or(0);
+            let last = candidates.iter().position(|mark| *mark >= high).unwrap_or(candidates.len() - 1);
+            candidates[first..=last].to_vec()
+        };
+
+        let mut marks = covering(round_numbers().collect());
+        if marks.len() as u64 > wanted + 2 {
+            marks = covering(round_numbers().step_by(3).collect());
+        }
+        Self { is_logarithmic: true, marks }
+    }
+
+    /// Returns the distance of a value from the start of an axis with this length.
+    pub(super) fn position(&self, value: u64, length: u64) -> u64 {
+        let scale = |value: u64| u128::from(if self.is_logarithmic { logarithm(value) } else { value });
+        let start = scale(self.marks[0]);
+        let end = scale(self.marks[self.marks.len() - 1]);
+        let position = (scale(value).clamp(start, end) - start) * u128::from(length) / (end - start).max(1);
+        u64::try_from(position).unwrap_or(length)
+    }
+}
+
+/// Returns 1, 2, 5, 10, 20 and so on.
+fn round_numbers() -> impl Iterator<Item = u64> {
+    (0..19).flat_map(|exponent| [1, 2, 5].map(|digit| digit * 10_u64.pow(exponent)))
+}
+
+/// Returns the binary logarithm, with [`FRACTION_BITS`]. Squaring a number doubles its logarithm, which reveals the next bit.
+fn logarithm(value: u64) -> u64 {
+    const POINT: u32 = 32;
+
+    let whole = value.max(1).ilog2();
+    let mut mantissa = (u128::from(value) << POINT) >> whole;
+    let mut result = u64::from(whole);
+    for _ in 0..FRACTION_BITS {
+        mantissa = (mantissa * mantissa) >> POINT;
+        let bit = mantissa >> (POINT + 1) != 0;
+        mantissa >>= u32::from(bit);
+        result = result * 2 + u64::from(bit);
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_narrow_range_is_linear_from_zero() {
+        let axis = Axis::new(90, 430, 1, 6);
+        assert_eq!((axis.is_logarithmic, &axis.marks[..]), (false, &[0, 100, 200, 300, 400, 500][..]));
+        assert_eq!(axis.position(250, 1_000), 500);
+        assert_eq!(Axis::new(0, 0, 1_000, 6).marks, [0, 1_000]);
+    }
+
+    #[test]
+    fn a_wide_range_is_logarithmic() {
+        assert_eq!(Axis::new(120, 4_000, 1, 6).marks, [100, 200, 500, 1_000, 2_000, 5_000]);
+
+        let axis = Axis::new(12, 90_000, 1, 6);
+        assert_eq!(axis.marks, [10, 100, 1_000, 10_000, 100_000]);
+        for (value, expected) in [(10, 0), (100, 250), (200, 325), (100_000, 1_000)] {
+            assert!(axis.position(value, 1_000).abs_diff(expected) <= 1, "{value}");
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Follows the events of one run, and measures it.
+//!
+//! Leaders, terms and commits come from [`Facts`], so "time without a leader" means the same as in a scenario's facts.
+//! Every seed of a search has a meter. Most events of guests change none of these facts, and so never reach them.
+
+use super::Measurement;
+use super::writes::Writes;
+use raftbox_abi::note::Body;
+use raftbox_check::Checkers;
+use raftbox_event::{Cause, Effect, Endpoint, Event, Input, Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::fact::{Facts, OfNode, Quantity, Value};
+
+/// Measures the fault window of a run.
+pub struct Meter {
+    facts: Facts,
+    node_count: NodeId,
+    has_programs: bool,
+    /// A walk sets the clocks forward as it likes, so its times mean nothing.
+    is_walk: bool,
+    window_end: Micros,
+    /// The time of the last event. A violation can end a run within its fault window.
+    now: Micros,
+    has_role_notes: bool,
+    leader_lost_at: Option<Micros>,
+    /// When a client of guests last had to try again, or gave up.
+    last_retry_at: Option<Micros>,
+    messages: u64,
+    highest_term: u64,
+    highest_commit: u64,
+}
+
+impl Meter {
+    /// Creates the meter of a run, before its first event.
+    #[must_use]
+    pub fn new(scenario: &Scenario) -> Self {
+        let has_programs = !cfg!(target_family = "wasm") && scenario.has_programs();
+        let logs = if has_programs { Some(scenario.logs()) } else { None };
+        Self {
+            facts: Facts::new(scenario.nodes).with_logs(logs),
+            node_count: scenario.nodes,
+            has_programs,
+            is_walk: scenario.faults.walk,
+            window_end: scenario.duration.0,
+            now: 0,
+            has_role_notes: false,
+            leader_lost_at: None,
+            last_retry_at: None,
+            messages: 0,
+            highest_term: 0,
+            highest_commit: 0,
+        }
+    }
+
+    /// Processes the next event.
+    #[inline]
+    pub fn observe(&mut self, observed: &Observed<'_>) {
+        // The repair begins at the very end of the window.
+        self.now = observed.at;
+        if observed.at >= self.window_end {
+            return;
+        }
+
+        let changes_facts = match observed.event {
+            Event::Effect(Effect::Sent { message, .. }) => {
+                self.messages +=
+                    u64::from(matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_))));
+                false
+            }
+            Event::Effect(Effect::Note { .. }) => match observed.note.map(|note| &note.body) {
+                Some(Body::Role { .. }) => {
+                    self.has_role_notes = true;
+                    true
+                }
+                body => matches!(body, Some(Body::Commit { .. })),
+            },
+            Event::Effect(effect) => matches!(effect, Effect::Halted { .. } | Effect::Trapped { .. }),
+            Event::Cause(Cause::Boot { .. }) => {
+                // A boot forgets the node's term and its commit index.
+                self.read_highest();
+                true
+            }
+            Event::Cause(cause) => {
+                if matches!(cause.input(), Input::Request { attempt: 1.., .. } | Input::ClientTimeout { .. }) {
+                    self.last_retry_at = Some(observed.at);
+                }
+                observed.is_crash()
+            }
+        };
+        if changes_facts || self.has_programs {
+            self.update_facts(observed);
+        }
+    }
+
+    #[inline(never)]
+    fn update_facts(&mut self, observed: &Observed<'_>) {
+        let had_leader = self.facts.has_leader();
+        self.facts.observe(observed);
+        if had_leader && !self.facts.has_leader() {
+            self.leader_lost_at.get_or_insert(observed.at);
+        }
+    }
+
+    fn read_highest(&mut self) {
+        for node in 1..=self.node_count {
+            self.highest_term = self.highest_term.max(self.number(Quantity::Node(OfNode::Term, node)));
+            self.highest_commit = self.highest_commit.max(self.number(Quantity::Node(OfNode::Commit, node)));
+        }
+    }
+
+    fn number(&self, quantity: Quantity) -> u64 {
+        if let Value::Number(number) = self.facts.value(quantity) { number } else { 0 }
+    }
+
+    /// Returns the time at which the cluster first lost its leader.
+    #[must_use]
+    pub fn leader_lost_at(&self) -> Option<Micros> {
+        self.leader_lost_at
+    }
+
+    /// Returns the measurement of a run that has ended. A walk has none.
+    #[must_use]
+    pub fn finish(mut self, checkers: &Checkers) -> Option<Measurement> {
+        if self.is_walk {
+            return None;
+        }
+        self.read_highest();
+        let end = self.now.min(self.window_end);
+        let mut measurement = Measurement::default();
+
+        let programs = checkers.programs().filter(|_| self.has_programs);
+        let [has_roles, has_terms] = match programs {
+            Some(programs) => programs.knows_roles_and_terms(),
+            None => [self.has_role_notes; 2],
+        };
+        if has_roles {
+            // The wait for the first leader counts only if it never ends.
+            let elections = self.number(Quantity::Elections);
+            measurement.leaderless = Some(if elections == 0 { end } else { self.facts.leaderless_until(end) });
+            measurement.ends_without_leader = !self.facts.has_leader();
+            measurement.elections = Some(elections);
+        }
+        if has_terms {
+            measurement.terms = Some(self.highest_term);
+        }
+        if self.highest_commit > 0 {
+            measurement.messages = Some([self.messages, self.highest_commit]);
+        }
+
+        let writes = match programs {
+            Some(programs) => Writes::of_programs(programs, end),
+            None => Writes::of_guests(checkers.recorder(), self.last_retry_at, end),
+        };
+        writes.add_to(&mut measurement);
+        Some(measurement)
+    }
+}

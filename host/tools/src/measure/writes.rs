@@ -1,0 +1,134 @@
+//! Finds the gaps between successful writes, and their latencies, in the history of a run's clients.
+//!
+//! The last gap needs care. It is no outage if the clients have nothing more to write, or if it is an ordinary pause that
+//! the end of the run cuts off. So it counts only if a request has had *trouble* in it: it was repeated, or has failed.
+//!
+//! ```text
+//! successes at     trouble at   end     longest gap
+//! 1 s, 2 s, 5 s    3 s          9 s     3 s
+//! 1 s, 2 s, 5 s    3 s, 6 s     9 s     4 s, and open
+//! 1 s, 2 s, 5 s    3 s, 6 s     7 s     3 s
+//! ```
+
+use super::{Measurement, percentile};
+use raftbox_check::history::recorder::Recorder;
+use raftbox_check::history::{Answer, Call, Operation, edn};
+use raftbox_check::programs::Programs;
+use raftbox_event::Micros;
+use raftbox_event::sorted::SharedSort as _;
+
+/// The writes of a run's fault window.
+#[derive(Default)]
+pub(super) struct Writes {
+    /// The times at which clients learned of a success.
+    successes: Vec<Micros>,
+    latencies: Vec<Micros>,
+    last_trouble_at: Option<Micros>,
+    /// Whether any client has tried to write.
+    has_attempt: bool,
+    end: Micros,
+}
+
+impl Writes {
+    pub(super) fn of_guests(recorder: &Recorder, last_retry_at: Option<Micros>, end: Micros) -> Self {
+        let mut writes = Self { last_trouble_at: last_retry_at, end, ..Self::default() };
+        let operations = recorder.history().operations;
+        for operation in &operations {
+            writes.add(operation, &|place| recorder.time(place));
+        }
+
+        // The history lacks the writes that all nodes have refused. Without a leader, a client cannot even open a session.
+        let mut answers = operations.iter().filter_map(|operation| operation.answered.as_ref());
+        let has_answer = answers.any(|(place, _)| recorder.time(*place) < end);
+        writes.has_attempt |= last_retry_at.is_some() && !has_answer;
+        writes
+    }
+
+    pub(super) fn of_programs(programs: &Programs, end: Micros) -> Self {
+        let mut writes = Self { end, ..Self::default() };
+        let (text, times) = programs.history();
+        // The checker reports a history that cannot be read.
+        let Ok(recorded) = edn::parse_printed(&text) else { return writes };
+        let time_of_line = |line: u64| {
+            let index = usize::try_from(line).ok().and_then(|line| line.checked_sub(1));
+            index.and_then(|index| times.get(index)).copied().unwrap_or(end)
+        };
+
+        for operation in &recorded.history.operations {
+            writes.add(operation, &time_of_line);
+        }
+
+        // A compare-and-set also fails in a healthy cluster.
+        let failed = recorded.failed().iter().filter(|operation| !matches!(operation.call, Call::CompareAndSet(..)));
+        let unanswered = recorded.history.operations.iter().filter(|operation| operation.answered.is_none());
+        for operation in failed.chain(unanswered) {
+            let asked_at = time_of_line(operation.asked);
+            if asked_at < end {
+                writes.has_attempt |= operation.call != Call::Get;
+                writes.last_trouble_at = writes.last_trouble_at.max(Some(asked_at));
+            }
+        }
+        writes
+    }
+
+    /// Adds an operation. `time` translates the places of its history.
+    fn add(&mut self, operation: &Operation, time: &dyn Fn(u64) -> Micros) {
+        let asked_at = time(operation.asked);
+        if operation.call == Call::Get || asked_at >= self.end {
+            return;
+        }
+        self.has_attempt = true;
+
+        if let Some((place, answer)) = &operation.answered
+            && *answer != Answer::Swapped(false)
+            && time(*place) < self.end
+        {
+            self.successes.push(time(*place));
+            self.latencies.push(time(*place).saturating_sub(asked_at));
+        }
+    }
+
+    pub(super) fn add_to(mut self, measurement: &mut Measurement) {
+        self.latencies.shared_sort();
+        let median = percentile(&self.latencies, 50);
+        let p99 = percentile(&self.latencies, 99);
+        measurement.latency = median.zip(p99).map(|(median, p99)| [*median, *p99]);
+
+        self.successes.shared_sort();
+        let Some(&last_success) = self.successes.last() else {
+            if self.has_attempt {
+                measurement.write_gap = Some(self.end);
+                measurement.ends_without_writes = true;
+            }
+            return;
+        };
+
+        let longest_gap = self.successes.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
+        let last_gap = self.end - last_success;
+        let is_open = self.last_trouble_at > Some(last_success) && last_gap > longest_gap;
+        measurement.write_gap = Some(if is_open { last_gap } else { longest_gap });
+        measurement.ends_without_writes = is_open;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn gap(successes: &[Micros], last_trouble_at: Option<Micros>, end: Micros) -> (Option<Micros>, bool) {
+        let writes =
+            Writes { successes: successes.to_vec(), last_trouble_at, has_attempt: true, end, ..Writes::default() };
+        let mut measurement = Measurement::default();
+        writes.add_to(&mut measurement);
+        (measurement.write_gap, measurement.ends_without_writes)
+    }
+
+    #[test]
+    fn the_last_gap_counts_only_with_trouble() {
+        assert_eq!(gap(&[1, 5, 2], Some(3), 9), (Some(3), false));
+        assert_eq!(gap(&[1, 5, 2], None, 9), (Some(3), false));
+        assert_eq!(gap(&[1, 5, 2], Some(6), 9), (Some(4), true));
+        assert_eq!(gap(&[1, 5, 2], Some(6), 7), (Some(3), false));
+        assert_eq!(gap(&[], None, 9), (Some(9), true));
+    }
+}
