@@ -33,6 +33,7 @@
 //! | `run_files` | writes the files of one run: `--out`, `--history`, `--html` and `--perfetto` |
 //! | `difference` | finds and prints the first event in which two runs differ |
 //! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
+//! | `measure`, `comparison` | print the measurements of a search, and run one search for each value of a setting |
 //! | `harm` | continues failing runs until a client sees harm |
 //! | `seeds` | the options and the progress of a search |
 //! | `findings`, `junit` | print the failures and the result of a search |
@@ -52,6 +53,7 @@ mod cache;
 mod cargo;
 mod check;
 mod cluster;
+mod comparison;
 mod completions;
 mod conclusion;
 mod conformance;
@@ -74,6 +76,7 @@ mod lanes;
 mod last_failure;
 mod lesson;
 mod lint;
+mod measure;
 mod merge;
 mod new;
 mod outputs;
@@ -344,7 +347,7 @@ struct RunOptions {
     /// Virtual time in which faults happen and clients send requests: 500ms, 20s, 5m
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Run options")]
     duration: Option<Span>,
-    /// Setting such as election_min=300ms, for each node whose version does not set it; or the value of {NAME} in a cluster file; can be repeated
+    /// Setting such as election_min=300ms, for each node whose version does not set it; the value of {NAME} in a cluster file; or a key such as network.loss=1/100; can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting, help_heading = "Run options")]
     set: Vec<(String, String)>,
     /// Random faults that do not happen, such as replace,rot; the others stay the same, except in bursts

@@ -12,6 +12,7 @@ mod kinds;
 mod lessons;
 mod library;
 mod links;
+mod measure;
 mod odd_calls;
 mod programs;
 mod real_logs;

@@ -6,8 +6,10 @@
 
 use super::account::Questions;
 use super::bug_report::BugReport;
+use super::comparison::ComparisonFlag;
 use super::deferred::DeferredErrors;
 use super::events::Filter;
+use super::measure::Measuring;
 use super::programs::Options;
 use super::run_files::OutputPaths;
 use super::search::{ClusterSearch, Layout, SAVED_RUN};
@@ -77,6 +79,10 @@ pub(super) struct Args {
     #[command(flatten)]
     run_options: RunOptions,
     #[command(flatten)]
+    comparison: ComparisonFlag,
+    #[command(flatten)]
+    measuring: Measuring,
+    #[command(flatten)]
     pub(super) options: Options,
 }
 
@@ -109,6 +115,14 @@ pub(super) fn run(
     let Options { seeds, execution, keep, .. } = &args.options;
     let changes = &args.changes();
 
+    let wants_one_run =
+        args.harm.is_some() || keep.is_some() || args.sharing.share || args.events || args.filter.is_given();
+    if args.comparison.compare.is_some() && wants_one_run {
+        return Err(wrong(
+            "--compare runs several searches, so it takes no flag for one run; use a command that it prints",
+        ));
+    }
+
     let recipe = args.recipe()?;
     if !recipe.scenario.has_programs() {
         let problem = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
@@ -139,6 +153,8 @@ pub(super) fn run(
         paths: &args.paths,
         keep_folder: keep.as_deref(),
         sharing: &args.sharing,
+        measuring: &args.measuring,
+        comparison: args.comparison.compare.as_ref(),
     };
     search.run(Ok(recipe), environment, out, err)
 }

@@ -73,6 +73,8 @@ pub(super) struct SearchPrinter<'a> {
     pub(super) shows_run: bool,
     /// Whether that run is complete, so that the search only collects its outcome.
     pub(super) has_outcome: bool,
+    /// Whether the command prints a table of measurements.
+    pub(super) has_table: bool,
     pub(super) environment: &'a Environment,
 }
 
@@ -100,6 +102,7 @@ impl<'a> SearchPrinter<'a> {
             is_quiet: false,
             shows_run: false,
             has_outcome: false,
+            has_table: about.compared.is_some(),
             environment,
         }
     }
@@ -123,7 +126,9 @@ impl<'a> SearchPrinter<'a> {
 
     /// Prints the title of a search. A single run has its own.
     pub(super) fn print_title(&self, earlier_results: &Before, out: &mut dyn Write) -> io::Result<()> {
-        if self.reports.is_brief() && !self.shows_run && !self.has_failed_build() {
+        // The values of a comparison share one title.
+        let has_own_title = !self.shows_run && self.about.compared.is_none();
+        if self.reports.is_brief() && has_own_title && !self.has_failed_build() {
             brief::print_title(&self.describe_search(), self.environment, out)?;
             write!(out, "{}", self.warnings)?;
         } else if self.is_verbose_hunt() {

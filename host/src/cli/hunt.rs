@@ -5,7 +5,9 @@
 
 use super::account::Questions;
 use super::bug_report::BugReport;
+use super::comparison::ComparisonFlag;
 use super::deferred::DeferredErrors;
+use super::measure::Measuring;
 use super::run_files::OutputPaths;
 use super::search::{ClusterSearch, Layout, SAVED_RUN};
 use super::seeds::Execution;
@@ -33,6 +35,8 @@ Examples:
       stop at the first failure, and save it as a page
   raftbox hunt chaos --guest my-node.wasm --twice
       check whether your node is deterministic
+  raftbox hunt chaos --compare nodes=3,5,7 --plot outages.svg
+      measure how long clusters of three sizes are down
   raftbox hunt cluster.toml --seeds 0..200
       run your own servers
   raftbox hunt cluster.toml --pack servers.pack
@@ -53,6 +57,8 @@ pub(super) struct Args {
     seeds: Range<u64>,
     #[command(flatten)]
     run_options: RunOptions,
+    #[command(flatten)]
+    comparison: ComparisonFlag,
 
     /// Shrink one run for each kind of failure, and print the results
     #[arg(long, help_heading = "Output")]
@@ -63,6 +69,8 @@ pub(super) struct Args {
     bug_report: BugReport,
     #[command(flatten)]
     questions: Questions,
+    #[command(flatten)]
+    measuring: Measuring,
     /// Print only the failures and the result
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
@@ -97,6 +105,8 @@ pub(super) fn hunt(
         paths: &args.paths,
         keep_folder: None,
         sharing: &Sharing::default(),
+        measuring: &args.measuring,
+        comparison: args.comparison.compare.as_ref(),
     };
     search.run(recipe, environment, out, err)
 }

@@ -5,8 +5,9 @@
 
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
+use super::measure::Measuring;
 use super::seeds::ReportOptions;
-use super::{EXIT_CODES, Environment, Error, conclusion, files, output_if};
+use super::{EXIT_CODES, Environment, Error, comparison, conclusion, files, output_if};
 use crate::Summary;
 use clap::ValueHint;
 use raftbox_event::names;
@@ -37,6 +38,8 @@ pub(super) struct Args {
     quiet: bool,
     #[command(flatten)]
     reports: ReportOptions,
+    #[command(flatten)]
+    measuring: Measuring,
 }
 
 /// Prints each failing seed.
@@ -61,6 +64,7 @@ pub(super) fn run(
 ) -> Result<u8, Error> {
     let reports = &args.reports;
     reports.check_junit()?;
+    args.measuring.check()?;
 
     let mut ledgers = Vec::new();
     for file in &args.ledgers {
@@ -71,10 +75,14 @@ pub(super) fn run(
     let mut summaries = Vec::new();
     for search in merge::read(&ledgers)? {
         let about = &search.about;
-        let printer = &SearchPrinter { is_quiet: args.quiet, ..SearchPrinter::new(about, reports, environment) };
+        let printer = &SearchPrinter {
+            is_quiet: args.quiet,
+            has_table: args.measuring.is_wanted() || about.compared.is_some(),
+            ..SearchPrinter::new(about, reports, environment)
+        };
         printer.print_title(&Before::default(), out)?;
         let summary = search.summarize(&mut FailurePrinter { printer, out });
-        printer.print_summary(&summary, out)?;
+        comparison::print_result(printer, &summary, out)?;
 
         if summary.stopped == Some(Stop::Incomplete) {
             let shards = names(search.flags_of_unfinished_shards());
@@ -91,7 +99,14 @@ pub(super) fn run(
     let tool_name = &summaries[0].about.tool;
     let exit_code = conclusion::exit_code(&summaries);
     conclusion::print_test_totals(&summaries, &mut output_if(reports.is_text(), out))?;
-    files::all_written([reports.write_junit(tool_name, &summaries), out.finish()])?;
+
+    let is_comparison = summaries.iter().any(|summary| summary.about.compared.is_some());
+    let measured = if args.measuring.is_wanted() || is_comparison {
+        args.measuring.report(&summaries, reports.is_text(), environment, out)
+    } else {
+        Ok(())
+    };
+    files::all_written([measured, reports.write_junit(tool_name, &summaries), out.finish()])?;
     Ok(exit_code)
 }
 

@@ -14,10 +14,12 @@
 
 use super::account::{Explainer, Questions, SeedAccount};
 use super::bug_report::BugReport;
+use super::comparison::Comparison;
 use super::conclusion;
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
 use super::last_failure::LastFailure;
+use super::measure::Measuring;
 use super::paint::{FAINT, format_thousands};
 use super::run::{PrintedRun, link_of_programs, run_and_print_seed};
 use super::run_files::{OutputFiles, OutputPaths};
@@ -76,6 +78,8 @@ pub(super) struct ClusterSearch<'a> {
     /// The folder for the files that the first failing seed wrote.
     pub(super) keep_folder: Option<&'a Path>,
     pub(super) sharing: &'a Sharing,
+    pub(super) measuring: &'a Measuring,
+    pub(super) comparison: Option<&'a Comparison>,
 }
 
 /// A search whose seeds have run.
@@ -108,6 +112,10 @@ impl ClusterSearch<'_> {
             harm::check(file)?;
         }
         self.bug_report.check()?;
+        self.measuring.check()?;
+        if let Some(comparison) = self.comparison {
+            return comparison.run(&ClusterSearch { execution, ..self }, environment, out, err);
+        }
         let output_files = OutputFiles::prepare(self.paths, environment)?;
         if matches!(&self.layout, Layout::Cluster(output) if output.lists_events()) && !self.has_single_seed() {
             return Err(wrong("--events needs a single seed, for example --seeds 17"));
@@ -118,13 +126,24 @@ impl ClusterSearch<'_> {
             self.report_failed_build(execution, messages, out)?;
         }
         let built = build_result?;
-        built.check_settings(self.seed_range(&built).start)?;
+        self.check_cluster(&built)?;
 
         if let Some(file) = &execution.pack {
             return write_pack(file, &built, &mut output_if(self.is_text(), out));
         }
         let explainer = &mut Explainer { nodes: &built.nodes, threads: execution.threads(), environment, err };
         ClusterSearch { execution, ..self }.search(&built, &output_files, explainer, out)
+    }
+
+    /// Checks whether a built cluster can do what the flags ask for.
+    pub(super) fn check_cluster(&self, built: &Built) -> Result<(), Error> {
+        if built.scenario.faults.walk && (self.measuring.is_wanted() || self.comparison.is_some()) {
+            return Err(wrong(format!(
+                "{} is a walk, which sets the clocks as it likes, so raftbox cannot measure it; try `chaos`",
+                self.name
+            )));
+        }
+        built.check_settings(self.seed_range(built).start)
     }
 
     /// Records a failed build in the JSON, the ledger and the JUnit report, so that none shows an earlier pass.
@@ -154,9 +173,10 @@ impl ClusterSearch<'_> {
         let seeds = self.seed_range(built);
         let mut searchable = built.searchable(self.tool());
 
-        // A printed run passes its outcome on to the search. Only `--twice` and `--ledger` run the seed again.
+        // A printed run passes its outcome on to the search. Only `--twice`, `--ledger` and `--measure` run the seed again.
         let printed_run = self.print_single_seed(built, explainer, out)?;
-        let has_outcome = printed_run.is_some() && !execution.twice && execution.ledger.is_none();
+        let has_outcome =
+            printed_run.is_some() && !execution.twice && execution.ledger.is_none() && !self.measuring.is_wanted();
         if has_outcome {
             searchable.reuse_outcome(printed_run.as_ref().map(|run| run.outcome.clone()));
         }
@@ -169,6 +189,7 @@ impl ClusterSearch<'_> {
             is_quiet: self.is_quiet && self.tool() == Tool::Hunt,
             shows_run: printed_run.is_some(),
             has_outcome,
+            has_table: self.measuring.is_wanted(),
             ..SearchPrinter::new(about, &execution.reports, explainer.environment)
         };
         let (mut summary, search_result) = execution.search(searchable, seeds, printer, out, explainer.err)?;
@@ -213,7 +234,7 @@ impl ClusterSearch<'_> {
         run_and_print_seed(built, seed, output, self.is_quiet, self.questions, explainer, out).map(Some)
     }
 
-    fn tool(&self) -> Tool {
+    pub(super) fn tool(&self) -> Tool {
         match self.layout {
             Layout::Hunt => Tool::Hunt,
             Layout::Cluster(_) => Tool::Cluster,
@@ -232,7 +253,7 @@ impl ClusterSearch<'_> {
         self.seeds.as_ref().is_none_or(|seeds| seeds.end - seeds.start == 1)
     }
 
-    fn seed_range(&self, built: &Built) -> Range<u64> {
+    pub(super) fn seed_range(&self, built: &Built) -> Range<u64> {
         self.seeds.clone().unwrap_or(built.default_seed()..built.default_seed().saturating_add(1))
     }
 }
@@ -299,6 +320,10 @@ impl FinishedSearch<'_> {
         deferred_results.push(self.keep_written_files(out));
         deferred_results.push(self.print_link(out));
 
+        if request.measuring.is_wanted() {
+            let summaries = std::slice::from_ref(summary);
+            deferred_results.push(request.measuring.report(summaries, is_text, printer.environment, out));
+        }
         self.conclude(walk, out)?;
         project::warn_of_untested_guest(built.nodes.guests(), explainer.err)?;
         Ok(())

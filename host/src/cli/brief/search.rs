@@ -6,6 +6,7 @@ use super::{FAILURE_LINES, add_acceptance, add_limits, walk};
 use crate::Summary;
 use crate::cli::account::{Explainer, Questions, SeedAccount, cases_of_search};
 use crate::cli::findings::{SearchPrinter, hint_if_no_notes, is_relevant_gap};
+use crate::cli::measure::describe_outages;
 use crate::cli::paint::{DOUBT, FAINT, GOOD, format_thousands};
 use crate::cli::shrink::{FailingWalk, ShrunkRun};
 use crate::cli::{Error, interrupts};
@@ -137,11 +138,14 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
     let mut screen = Screen::new(printer.environment.width);
 
     if summary.failures.is_empty() {
-        if let Some(evidence) = evidence(&scope) {
+        if let Some(evidence) = evidence(&scope).filter(|_| summary.about.compared.is_none()) {
             screen.add(screen.marked('·', FAINT, &evidence));
         }
         if let Some(coverage) = summary.tally.coverage.summary() {
             screen.add_optional(screen.marked('·', FAINT, &coverage.to_string()), Detail::Statistics);
+        }
+        if let Some(outages) = describe_outages(summary).filter(|_| !printer.has_table) {
+            screen.add_optional(screen.marked('·', FAINT, &outages), Detail::Statistics);
         }
     } else {
         screen.add("\n".into());
@@ -161,7 +165,12 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
 
     screen.add(printer.verdict_line(summary, remark) + "\n");
     let seeds = &summary.about.seeds;
-    if summary.is_well() && printer.subject.is_some() && summary.stopped.is_none() && summary.seeds > 1 {
+    if summary.is_well()
+        && printer.subject.is_some()
+        && !printer.has_table
+        && summary.stopped.is_none()
+        && summary.seeds > 1
+    {
         let more = format!("--seeds {}..{}", seeds.end, seeds.end.saturating_add(summary.seeds.saturating_mul(9)));
         screen.add_optional(
             format!("{FAINT}next        {FAINT:#}the same with {more}, for rarer bugs\n"),

@@ -1,0 +1,227 @@
+//! Prints and saves the measurements of searches: `--measure`, `--data` and `--plot`.
+//!
+//! A *series* has the measurements of one search. A single one gets a row for each quantity. Several get a row each, with
+//! the details of one quantity, and then the medians of the others.
+
+use super::paint::{BOLD, DOUBT, FAINT, format_thousands, print_marked};
+use super::{Environment, Error, files, wrong};
+use crate::Summary;
+use clap::ValueHint;
+use raftbox_event::printable;
+use raftbox_tools::measure::plot::{self, Layout};
+use raftbox_tools::measure::{Distribution, Quantity, Series, export};
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+/// The cell of a quantity that no run has.
+const MISSING: &str = "-";
+
+/// The flags that ask for measurements.
+#[derive(clap::Args, Clone, Debug)]
+pub(super) struct Measuring {
+    /// Print a table of outages, latencies, elections and messages. The plot and the printed commands are about one quantity: leaderless (the default), write-gap, latency, latency-p99, elections, terms or messages
+    #[arg(long, value_name = "QUANTITY", num_args = 0..=1, require_equals = true, help_heading = "Output")]
+    #[arg(default_missing_value = "leaderless", value_parser = str::parse::<Quantity>)]
+    measure: Option<Quantity>,
+    /// Write the measurements of each seed, as CSV or JSON
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    data: Option<PathBuf>,
+    /// Draw the distribution of the measured quantity
+    #[arg(long, value_name = "SVG", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    plot: Option<PathBuf>,
+}
+
+/// The format of `--data`.
+#[derive(Clone, Copy)]
+enum DataFormat {
+    Csv,
+    Json,
+}
+
+impl DataFormat {
+    fn of(file: &Path) -> Result<Self, Error> {
+        match file.extension().and_then(|extension| extension.to_str()).map(str::to_ascii_lowercase).as_deref() {
+            Some("csv") => Ok(Self::Csv),
+            Some("json") => Ok(Self::Json),
+            _ => Err(wrong(format!("--data {}: expected a name that ends with .csv or .json", file.display()))),
+        }
+    }
+}
+
+impl Measuring {
+    pub(super) fn is_wanted(&self) -> bool {
+        self.measure.is_some() || self.data.is_some() || self.plot.is_some()
+    }
+
+    /// Checks before the first seed whether the files can be written.
+    pub(super) fn check(&self) -> Result<(), Error> {
+        if let Some(file) = &self.data {
+            let mark = match DataFormat::of(file)? {
+                DataFormat::Csv => export::CSV_MARK,
+                DataFormat::Json => export::JSON_MARK,
+            };
+            files::check_new("--data", file, mark, "file of measurements")?;
+        }
+        if let Some(file) = &self.plot {
+            files::check_new("--plot", file, plot::MARK, "plot by raftbox")?;
+        }
+        Ok(())
+    }
+
+    /// Prints the measurements of some searches, as text or as JSON, and writes the files.
+    pub(super) fn report(
+        &self,
+        summaries: &[Summary],
+        is_text: bool,
+        environment: &Environment,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let quantity = self.measure.unwrap_or_default();
+        let all_series = Vec::from_iter(summaries.iter().map(Summary::series));
+
+        if is_text {
+            match &all_series[..] {
+                [series] => print_one(series, out)?,
+                _ => print_comparison(&all_series, quantity, out)?,
+            }
+            for remark in remarks(summaries, &all_series) {
+                print_marked('!', DOUBT, &remark, environment.width, out)?;
+            }
+            print_commands(&all_series, quantity, out)?;
+        } else {
+            write!(out, "{}", export::json(&all_series))?;
+        }
+
+        let mut results = Vec::new();
+        if let Some(file) = &self.data {
+            let text = match DataFormat::of(file)? {
+                DataFormat::Csv => export::csv(&all_series),
+                DataFormat::Json => export::json(&all_series),
+            };
+            results.push(files::write_new("--data", file, text.as_bytes()).map(drop));
+        }
+        if let Some(file) = &self.plot {
+            let svg = plot::draw(&all_series, quantity, Layout::FILE).svg;
+            results.push(files::write_new("--plot", file, svg.as_bytes()).map(drop));
+        }
+        files::all_written(results)
+    }
+}
+
+/// Returns one sentence for a search without `--measure`, if any of its runs has lost its leader.
+pub(super) fn describe_outages(summary: &Summary) -> Option<String> {
+    let distribution = Distribution::new(&summary.series(), Quantity::Leaderless)?;
+    if distribution.points().len() < 2 || distribution.worst().value == 0 {
+        return None;
+    }
+    let [median, _, _, worst] = distribution.format_row();
+    Some(format!("simulated time without a leader: median {median}, worst {worst} (--measure)"))
+}
+
+fn statistics(series: &Series, quantity: Quantity) -> [String; 4] {
+    match Distribution::new(series, quantity) {
+        Some(distribution) => distribution.format_row(),
+        None => [MISSING; 4].map(String::from),
+    }
+}
+
+fn row<T: Into<String>>(label: &str, cells: impl IntoIterator<Item = T>) -> Vec<String> {
+    std::iter::once(printable(label).into_owned()).chain(cells.into_iter().map(Into::into)).collect()
+}
+
+fn print_one(series: &Series, out: &mut dyn Write) -> io::Result<()> {
+    let title = format!("{} runs, in simulated time", format_thousands(series.runs.len() as u64));
+    let mut rows = vec![row(&title, ["median", "mean", "99%", "worst"])];
+    rows.extend(Quantity::ALL.map(|quantity| row(quantity.title(), statistics(series, quantity))));
+    print_table(&rows, out)
+}
+
+fn print_comparison(all_series: &[Series], quantity: Quantity, out: &mut dyn Write) -> io::Result<()> {
+    let mut rows = vec![row(quantity.title(), ["runs", "median", "mean", "99%", "worst"])];
+    for series in all_series {
+        let runs = format_thousands(series.runs.len() as u64);
+        rows.push(row(&series.label, std::iter::once(runs).chain(statistics(series, quantity))));
+    }
+    print_table(&rows, out)?;
+
+    let others = Quantity::ALL.into_iter().filter(|other| *other != quantity && *other != Quantity::LatencyP99);
+    let mut rows = vec![row("medians", others.clone().map(Quantity::name))];
+    for series in all_series {
+        let medians = others.clone().map(|other| {
+            let [median, ..] = statistics(series, other);
+            median
+        });
+        rows.push(row(&series.label, medians));
+    }
+    print_table(&rows, out)?;
+    writeln!(out, "{FAINT}All times are simulated.{FAINT:#}")
+}
+
+/// Prints rows below their heading. The first column is aligned to the left, and the others to the right.
+fn print_table(rows: &[Vec<String>], out: &mut dyn Write) -> io::Result<()> {
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+
+    writeln!(out)?;
+    for (index, row) in rows.iter().enumerate() {
+        let mut line = format!("{:1$}", row[0], width(0));
+        for (column, cell) in row.iter().enumerate().skip(1) {
+            line += &format!("  {cell:>0$}", width(column));
+        }
+        if index == 0 { writeln!(out, "{BOLD}{line}{BOLD:#}")? } else { writeln!(out, "{line}")? }
+    }
+    Ok(())
+}
+
+/// Accounts for each run that is not an ordinary number in the table.
+fn remarks(summaries: &[Summary], all_series: &[Series]) -> Vec<String> {
+    let mut remarks = Vec::new();
+    for (summary, series) in summaries.iter().zip(all_series) {
+        let prefix = if all_series.len() > 1 { format!("{}: ", series.label) } else { String::new() };
+        let runs = series.runs.len() as u64;
+
+        remarks.extend(series.describe_unrecovered().map(|sentence| format!("{prefix}{sentence}")));
+        let seeds = summary.seeds + summary.skipped_seeds();
+        if let unmeasured @ 1.. = seeds.saturating_sub(runs) {
+            remarks.push(format!(
+                "{prefix}{unmeasured} of {seeds} seeds are not measured: they are walks or tests, or an older raftbox wrote their ledger"
+            ));
+        }
+
+        // Such a run has measured something else than the scenario's author meant. The verdict names a step that never works.
+        if let Some((step, (count, _))) = summary.tally.ignored.iter().find(|(_, (count, _))| *count < summary.seeds) {
+            remarks.push(format!("{prefix}step {step} had no effect in {count} of {} runs", summary.seeds));
+        }
+
+        // Several quantities can be missing for one reason.
+        let mut missing: BTreeMap<(&str, u64), Vec<&str>> = BTreeMap::new();
+        for quantity in Quantity::ALL {
+            let present = Distribution::new(series, quantity).map_or(0, |distribution| distribution.points().len());
+            if let count @ 1.. = runs - present as u64 {
+                missing.entry((quantity.why_missing(), count)).or_default().push(quantity.name());
+            }
+        }
+        for ((why, count), names) in missing {
+            remarks.push(format!("{prefix}{count} of {runs} runs lack {}: {why}", names.join(" and ")));
+        }
+    }
+    remarks
+}
+
+/// Prints the commands of the median run and the worst run of each series.
+fn print_commands(all_series: &[Series], quantity: Quantity, out: &mut dyn Write) -> io::Result<()> {
+    let mut lines = String::new();
+    for series in all_series {
+        let Some(distribution) = Distribution::new(series, quantity) else { continue };
+        for (label, point) in [("median", distribution.median()), ("worst", distribution.worst())] {
+            if let Some(command) = series.command_of(point.seed) {
+                lines += &format!("{FAINT}{label:<8}{FAINT:#}{}\n", printable(&command));
+            }
+        }
+    }
+
+    if !lines.is_empty() {
+        write!(out, "\n{BOLD}the runs by their {}{BOLD:#}\n{lines}", quantity.title())?;
+    }
+    writeln!(out)
+}

@@ -1,0 +1,160 @@
+//! A search measures its runs: `--measure`, `--compare`, their files, and `merge`.
+
+use raftbox_test_support::command::{brief_streams, environment};
+use raftbox_test_support::folder::Folder;
+use serde_json::{Value, json};
+
+/// Each message takes 1 ms, and each sync 0.5 ms. So an election takes 3 ms, and a write 4.5 ms.
+/// A timer runs out 1 µs after the step `timeout`.
+const SCRIPTED: &str = r#"
+profile = "scripted"
+nodes = 3
+for = "2s"
+step = [
+  { at = "100ms", do = "timeout", node = "S1" },
+  { at = "200ms", do = "request", client = "C1", ask = "get", key = "x", node = "S1" },
+  { at = "300ms", do = "request", client = "C1", ask = "put", key = "x", value = "1", node = "S1" },
+  { at = "1s", do = "crash", node = "S1" },
+]
+
+[variant.recovers]
+step = [
+  { at = "1500ms", do = "timeout", node = "S2" },
+  { at = "1700ms", do = "request", client = "C1", ask = "put", key = "x", value = "2", node = "S2" },
+]
+"#;
+
+const FAILOVER: &str = "for = '1500ms'\nclients.count = 1\nstep = [{ at = '700ms', do = 'crash', node = 'leader' }]";
+
+fn folder() -> Folder {
+    let folder = Folder::new();
+    folder.write("scripted.toml", SCRIPTED);
+    folder.write("failover.toml", FAILOVER);
+    folder
+}
+
+/// Returns the series that a command has measured.
+fn measured(folder: &Folder, line: &str) -> Value {
+    folder.json(line)["measured"].take()
+}
+
+fn brief(folder: &Folder, line: &str) -> (String, u8) {
+    let words = Vec::from_iter(line.split(' ').map(|word| word.replace('@', &folder.path(""))));
+    let (out, err, code) = brief_streams(&environment(), &Vec::from_iter(words.iter().map(String::as_str)));
+    ((out + &err).replace(&folder.path(""), "@"), code)
+}
+
+#[test]
+fn the_numbers_are_those_that_the_steps_imply() {
+    let series = measured(&folder(), "hunt @scripted.toml --seeds 0 --compare variant=recovers,");
+    let [recovers, stays_down] = [0, 1].map(|index| &series[index]["runs"][0]);
+    for (name, expected) in
+        [("leaderless_us", 503_001), ("write_gap_us", 1_400_000), ("latency_us", 4_500), ("elections", 2), ("terms", 2)]
+    {
+        assert_eq!(recovers[name], expected, "{name}");
+    }
+    assert_eq!(recovers["never_recovered"], false);
+
+    // The repair after `for` brings a leader back, but that is no recovery.
+    assert_eq!((&stays_down["leaderless_us"], &stays_down["never_recovered"]), (&json!(1_000_000), &json!(true)));
+    assert_eq!(series[1]["statistics"]["leaderless_us"]["worst"]["open"], true);
+}
+
+#[test]
+fn a_healthy_cluster_has_no_outage_and_its_messages_grow_with_its_size() {
+    let folder = folder();
+    let series = measured(&folder, "hunt calm --for 1s --seeds 0..4 --compare nodes=3,5");
+    let statistic = |index: usize, name: &str| series[index]["statistics"][name]["worst"]["value"].as_f64().unwrap();
+    for index in [0, 1] {
+        assert_eq!(series[index]["never_recovered"], 0);
+        assert_eq!([statistic(index, "leaderless_us"), statistic(index, "elections")], [0.0, 1.0]);
+    }
+    // Each follower gets the entry, and answers.
+    assert!(statistic(0, "messages") > 4.0 && statistic(1, "messages") > 8.0, "{series}");
+
+    let (said, code) = brief(&folder, "hunt calm --for 1s --seeds 0..2");
+    assert!(code == 0 && !said.contains("without a leader"), "{said}");
+    let (said, _) = brief(&folder, "hunt @scripted.toml:recovers --seeds 0..2");
+    assert!(said.contains("simulated time without a leader: median 503 ms, worst 503 ms"), "{said}");
+}
+
+#[test]
+fn the_printed_commands_repeat_the_median_and_the_worst_run() {
+    let folder = folder();
+    let line = "hunt @failover.toml --seeds 0..5 --compare network.latency=1ms,2ms..9ms";
+    let (said, code) = brief(&folder, line);
+    assert!(code == 0 && said.contains("All times are simulated."), "{said}");
+
+    for kind in ["median", "worst"] {
+        let run = &measured(&folder, line)[1]["statistics"]["leaderless_us"][kind];
+        let command = run["command"].as_str().unwrap();
+        assert!(said.contains(command) && command.ends_with("--set network.latency=2ms..9ms"), "{said}");
+
+        let alone = command.replace("raftbox run", "hunt") + " --measure";
+        assert_eq!(measured(&folder, &alone)[0]["runs"][0]["leaderless_us"], run["value"]);
+    }
+}
+
+#[test]
+fn shards_threads_and_a_ledger_give_the_same_files() {
+    let folder = folder();
+    let hunt = "hunt @failover.toml --seeds 0..4 --compare nodes=5,3";
+    let files = |line: &str| {
+        let (said, code) = folder.command(&format!("{line} --data @a.csv --plot @a.svg"));
+        assert_eq!(code, 0, "{said}");
+        [folder.read("a.csv"), folder.read("a.svg")]
+    };
+    let whole = files(&format!("{hunt} --jobs 1"));
+    assert_eq!(whole[0].lines().count(), 9);
+    assert!(whole[0].lines().nth(1).unwrap().starts_with("\"nodes=5\",0,") && whole[1].contains("nodes=3: 4 runs"));
+
+    for shard in [1, 2] {
+        folder.command(&format!("{hunt} --shard {shard}/2 --ledger @{shard}.jsonl"));
+    }
+    assert_eq!(files("merge @2.jsonl @1.jsonl"), whole);
+    // The ledger has half of the seeds, which do not run again.
+    assert_eq!(files(&format!("{hunt} --ledger @1.jsonl --twice --jobs 2")), whole);
+    assert_eq!(files(&format!("{hunt} --ledger @2.jsonl")), whole);
+}
+
+#[test]
+fn a_missing_number_is_reported() {
+    let folder = folder();
+    folder.server(&[""]);
+    let (said, _) = brief(&folder, "cluster @servers.toml --seeds 0..2 --measure");
+    assert!(said.contains("2 of 2 runs lack leaderless and elections: the nodes report no roles"), "{said}");
+
+    folder.command("hunt @failover.toml --seeds 0..2 --ledger @a.jsonl");
+    folder.write("a.jsonl", folder.read("a.jsonl").replacen("\"measured\"", "\"unknown\"", 1));
+    let (said, _) = brief(&folder, "merge @a.jsonl --measure");
+    assert!(said.contains("1 of 2 seeds are not measured"), "{said}");
+}
+
+#[test]
+fn equal_timeouts_run_with_a_remark() {
+    let (said, code) = brief(&folder(), "hunt @failover.toml --seeds 0..2 --set election_max=150ms --measure");
+    assert!(code <= 1 && said.contains("all election timeouts are 150ms"), "{said}");
+    assert!(said.contains("of 2 runs never recovered"), "{said}");
+}
+
+#[test]
+fn a_wrong_request_is_refused_before_any_seed() {
+    let folder = folder();
+    folder.write("mine.csv", "name,grade\n");
+    for (flags, reason) in [
+        ("calm --compare nodes=3", "2 to 12 values"),
+        ("calm --compare nodes=3,3", "twice"),
+        ("calm --compare nodes=3,x", "whole number"),
+        ("calm --compare nodes=3,5 --nodes 3", "another flag sets nodes"),
+        ("calm --compare election_max=200ms,100ms", "at least election_min"),
+        ("calm --compare network.los=0,1/2", "loss"),
+        ("calm --compare nodes=3,5 --html @a.html", "cannot be used with"),
+        ("calm --measure=speed", "expected one of leaderless"),
+        ("calm --data @a.txt", ".csv or .json"),
+        ("calm --data @mine.csv", "this file exists"),
+        ("deep --measure", "is a walk"),
+    ] {
+        let (said, code) = brief(&folder, &format!("hunt {flags}"));
+        assert!(code == 2 && said.contains(reason) && !said.contains("testing"), "{flags}: {said}");
+    }
+}
