@@ -1,0 +1,170 @@
+//! The experiments of the page: a scenario as text, a few controls that change it, and its measured runs.
+//!
+//! The text is the only state. A control reads its value from the scenario, and writes it to the text. So a user can
+//! save that text at any time, and the command gives the same numbers for it.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `catalog` | the prepared experiments, whose files are in `host/tools/experiments` |
+//! | `control` | the settings that have a control |
+
+mod catalog;
+mod control;
+
+pub use catalog::{Curve, Experiment, catalog};
+pub use control::Control;
+
+use crate::measure::{Measurement, Meter};
+use raftbox_event::Micros;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::judgement::failures;
+use raftbox_scenario::mistake::find;
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::{Mistake, OwnFile, Scenario, WrongKey, parted, strip, text_of};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::scheduler::script::Origin;
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
+use serde::{Deserialize, Serialize};
+use std::rc::Rc;
+use toml::Table;
+
+/// Reads a scenario of guests as the command does, and the seed in it. Only the built-in node has known settings.
+///
+/// # Errors
+/// The first mistake, in the words of the command.
+pub fn read(file: &str, text: &str, has_built_in_node: bool) -> Result<(Scenario, Option<u64>), Mistake> {
+    let mistake = |key: &str, what: String| Mistake::at(file, text, find(text, key), what);
+    let (mut scenario, seed) = Scenario::read_seeded(file, text, None, None)?;
+    if scenario.has_programs() {
+        return Err(mistake("program", format!("a browser cannot run programs; run `raftbox serve {file}`")));
+    }
+    if let Some(module) = scenario.modules().next() {
+        return Err(mistake(
+            "guest",
+            format!("a browser cannot read {module}; run `raftbox run ./{file} --html run.html`"),
+        ));
+    }
+
+    scenario.prefer_written_settings(OwnFile { text, variant: None });
+    if has_built_in_node {
+        scenario.check_node_settings().map_err(|WrongKey { key, what }| mistake(&key, what))?;
+    }
+
+    // An address names a built-in scenario only by its name, and so would lose the changes.
+    let has_built_in_name = text_of(parted(&scenario.name).0).is_some();
+    if has_built_in_name && Scenario::built_in(&scenario.name, None).as_ref() != Ok(&scenario) {
+        scenario.name = format!("my-{}", scenario.name);
+    }
+    Ok((scenario, seed))
+}
+
+/// Writes a scenario as a text to edit. It has no name, description or expectations, which an edit would make untrue.
+///
+/// # Panics
+/// Never: every field has a TOML form.
+#[must_use]
+pub fn write(scenario: &Scenario) -> String {
+    let usual = Scenario::default();
+    let own =
+        Scenario { name: usual.name.clone(), about: String::new(), expect: None, ..scenario.clone().with_units() };
+    let table = |scenario: &Scenario| Table::try_from(scenario).expect("every field has a TOML form");
+    let difference = |base: &Scenario| {
+        let mut keys = table(&own);
+        strip(&mut keys, &table(base));
+        keys.remove("profile");
+        format!("profile = {}\n{keys}", toml::Value::from(base.profile.as_str()))
+    };
+
+    // A file cannot remove a key of its profile. The usual profile has none.
+    if let Ok(profile) = Scenario::read("", "", Some(&own.profile)) {
+        let text = difference(&profile);
+        if Scenario::read("", &text, None).map(Scenario::with_units).as_ref() == Ok(&own) {
+            return text;
+        }
+    }
+    difference(&usual)
+}
+
+/// Says why the page cannot measure a scenario, if it cannot.
+#[must_use]
+pub fn why_unmeasurable(scenario: &Scenario) -> Option<&'static str> {
+    if scenario.faults.walk {
+        Some("This scenario is a walk, which sets the clocks as it likes. So its times mean nothing.")
+    } else if scenario.guests().iter().any(Option::is_some) {
+        Some("The page measures only the built-in node. For other nodes, run `raftbox hunt --measure`.")
+    } else {
+        None
+    }
+}
+
+/// The result of one seed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Run {
+    /// The seed.
+    pub seed: u64,
+    /// Its numbers.
+    pub measurement: Measurement,
+    /// The property of its first failure.
+    pub failure: Option<String>,
+    /// Whether a step of the scenario had no effect.
+    pub has_ignored_step: bool,
+    /// The time at which it first lost its leader.
+    pub leader_lost_at: Option<Micros>,
+}
+
+/// Runs a plan to its end, measures it, and checks every property.
+///
+/// # Errors
+/// If the engine failed.
+pub fn run<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Run, Abort> {
+    let plan = &header.plan;
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
+    let mut meter = Meter::new(&plan.scenario);
+    while simulation.step_with_log(|observed, _| meter.observe(observed))? {}
+
+    let record = simulation.record();
+    let expectations = simulation.judge_expectations().results;
+    let last_event = record.trace.events().saturating_sub(1);
+    let failures = failures(&plan.scenario, Some(&expectations), &record.rulings(), last_event);
+    Ok(Run {
+        seed: plan.seed,
+        failure: failures.into_iter().next().map(|failure| failure.property),
+        has_ignored_step: simulation.misses().iter().any(|miss| miss.origin == Origin::Scenario),
+        leader_lost_at: meter.leader_lost_at(),
+        measurement: meter.finish(&record.checkers).unwrap_or_default(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_scenario::LIBRARY;
+
+    #[test]
+    fn each_built_in_scenario_can_be_written_and_read_again() {
+        for (name, _) in LIBRARY {
+            let original = Scenario::built_in(name, None).unwrap().with_units();
+            let text = write(&original);
+            let (read, _) = read("a", &text, true).unwrap_or_else(|mistake| panic!("{name}: {mistake}"));
+
+            let Scenario { name: new_name, profile, .. } = read.clone();
+            let expected = Scenario { name: new_name, profile, about: String::new(), expect: None, ..original };
+            assert_eq!(read, expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_changed_scenario_loses_its_built_in_name() {
+        let calm = text_of("calm").unwrap();
+        let name = |text: &str| read("a", text, true).unwrap().0.name;
+        assert_eq!([name(calm), name(&format!("nodes = 3\n{calm}"))], ["calm", "my-calm"]);
+    }
+
+    #[test]
+    fn a_setting_of_the_built_in_node_is_refused_with_its_line() {
+        let text = "[node]\nheartbeet = '1s'";
+        assert!(read("a", text, true).unwrap_err().to_string().starts_with("a:2:1: there is no setting"));
+        assert!(read("a", text, false).is_ok());
+    }
+}

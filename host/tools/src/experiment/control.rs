@@ -1,0 +1,231 @@
+//! The settings that have a control in the page. Each has one or two fields, which hold plain numbers in its unit.
+
+use crate::measure::decimal;
+use raftbox_event::units::{Ratio, Span, Spans};
+use raftbox_scenario::{Scenario, Setting};
+use serde::{Deserialize, Serialize};
+use toml::Value;
+
+const MILLISECOND: u64 = 1_000;
+const SECOND: u64 = 1_000_000;
+/// A percentage has at most four decimals, so it is a number of millionths.
+const PERCENT: u64 = 10_000;
+
+/// A control.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "`label` and `hint` describe them")]
+pub enum Control {
+    Servers,
+    Timeout,
+    Heartbeat,
+    Delay,
+    Loss,
+    Disk,
+    Clients,
+    Duration,
+    PreVote,
+    CheckQuorum,
+    StickyLeader,
+}
+
+impl Control {
+    /// All controls, in the order of the form.
+    pub const ALL: [Self; 11] = [
+        Self::Servers,
+        Self::Timeout,
+        Self::Heartbeat,
+        Self::Delay,
+        Self::Loss,
+        Self::Disk,
+        Self::Clients,
+        Self::Duration,
+        Self::PreVote,
+        Self::CheckQuorum,
+        Self::StickyLeader,
+    ];
+
+    /// Returns its label, and its unit. A switch has no unit.
+    #[must_use]
+    pub fn label(self) -> (&'static str, Option<&'static str>) {
+        match self {
+            Self::Servers => ("Servers", Some("")),
+            Self::Timeout => ("Election timeout", Some("ms")),
+            Self::Heartbeat => ("Heartbeat", Some("ms")),
+            Self::Delay => ("Message delay", Some("ms")),
+            Self::Loss => ("Lost messages", Some("%")),
+            Self::Disk => ("Disk write", Some("ms")),
+            Self::Clients => ("Clients", Some("")),
+            Self::Duration => ("Length of a run", Some("s")),
+            Self::PreVote => ("Pre-vote", None),
+            Self::CheckQuorum => ("Check quorum", None),
+            Self::StickyLeader => ("Sticky leader", None),
+        }
+    }
+
+    /// Explains it in one sentence.
+    #[must_use]
+    pub fn hint(self) -> &'static str {
+        match self {
+            Self::Servers => "The number of servers that vote, from 1 to 9.",
+            Self::Timeout => {
+                "A follower waits a random time in this range for its leader, and then starts an election."
+            }
+            Self::Heartbeat => "The leader contacts each follower this often.",
+            Self::Delay => "Each message takes a random time in this range, one way.",
+            Self::Loss => "The network drops this share of all messages.",
+            Self::Disk => "A server needs a random time in this range to save a vote or an entry.",
+            Self::Clients => "Each client sends one request at a time.",
+            Self::Duration => "Clients send requests, and faults happen, for this time.",
+            Self::PreVote => "A server asks whether it could win before it starts an election.",
+            Self::CheckQuorum => "A leader steps down when it no longer hears a majority.",
+            Self::StickyLeader => "A server ignores candidates while it hears from its leader.",
+        }
+    }
+
+    /// Returns the keys of `[node]` that it sets.
+    fn settings(self) -> &'static [&'static str] {
+        match self {
+            Self::Timeout => &["election_min", "election_max"],
+            Self::Heartbeat => &["heartbeat"],
+            Self::PreVote => &["pre_vote"],
+            Self::CheckQuorum => &["check_quorum"],
+            Self::StickyLeader => &["sticky_leader"],
+            _ => &[],
+        }
+    }
+
+    /// Whether each seed of a scenario draws its own value.
+    #[must_use]
+    pub fn is_drawn_in(self, scenario: &Scenario) -> bool {
+        let has_choice = |key: &str| scenario.draw.get(key).is_some_and(|values| !values.is_empty());
+        self.settings().iter().any(|key| has_choice(key) && !scenario.node.contains_key(*key))
+    }
+
+    /// Returns the text of its fields. A switch has `true` or `false`.
+    #[must_use]
+    pub fn read(self, scenario: &Scenario) -> Vec<String> {
+        let millis = |Span(micros)| decimal(micros, MILLISECOND);
+        let range = |Spans { low, high }| vec![millis(low), millis(high)];
+        let timeouts = scenario.timeouts();
+        match self {
+            Self::Servers => vec![scenario.voters.unwrap_or(scenario.nodes).to_string()],
+            Self::Timeout => vec![millis(timeouts.election_min), millis(timeouts.election_max)],
+            Self::Heartbeat => vec![millis(timeouts.heartbeat)],
+            Self::Delay => range(scenario.network.latency),
+            Self::Loss => {
+                let Ratio { times, of } = scenario.network.loss;
+                vec![decimal(u64::from(times) * 100 * PERCENT / u64::from(of), PERCENT)]
+            }
+            Self::Disk => range(scenario.disk.sync),
+            Self::Clients => vec![scenario.clients.count.to_string()],
+            Self::Duration => vec![decimal(scenario.duration.0, SECOND)],
+            Self::PreVote | Self::CheckQuorum | Self::StickyLeader => {
+                // The built-in node has all three on by default.
+                let is_off = scenario.node.get(self.settings()[0]) == Some(&Setting::Switch(false));
+                vec![(!is_off).to_string()]
+            }
+        }
+    }
+
+    /// Returns the keys and values that give its fields this text. `file` is the scenario so far, which may be invalid.
+    ///
+    /// # Errors
+    /// If a field has no number.
+    pub fn write(self, fields: &[String], file: &toml::Table) -> Result<Vec<(String, Value)>, String> {
+        let field = |index: usize| fields.get(index).map_or("", |text| text.trim());
+        let number = |index: usize, unit: u64| {
+            let (label, _) = self.label();
+            let kind = if unit == 1 { "a whole number" } else { "a number" };
+            parse_decimal(field(index), unit)
+                .ok_or_else(|| format!("{label} needs {kind} from 0, not {:?}.", field(index)))
+        };
+        let count = || number(0, 1).map(|count| Value::from(i64::try_from(count).unwrap_or(i64::MAX)));
+        let time = |index: usize, unit: u64| number(index, unit).map(|micros| Value::from(Span(micros).to_string()));
+        let range = || Ok::<_, String>(Value::from(vec![time(0, MILLISECOND)?, time(1, MILLISECOND)?]));
+        let setting = |index: usize| format!("node.{}", self.settings()[index]);
+
+        Ok(match self {
+            Self::Servers => write_servers(count()?, file),
+            Self::Timeout => vec![(setting(0), time(0, MILLISECOND)?), (setting(1), time(1, MILLISECOND)?)],
+            Self::Heartbeat => vec![(setting(0), time(0, MILLISECOND)?)],
+            Self::Delay => vec![("network.latency".into(), range()?)],
+            Self::Loss => {
+                let times = u32::try_from(number(0, PERCENT)?).ok().filter(|times| *times <= 1_000_000);
+                let times = times.ok_or("The network cannot lose more than 100 % of the messages.")?;
+                vec![("network.loss".into(), Ratio { times, of: 1_000_000 }.reduced().to_string().into())]
+            }
+            Self::Disk => vec![("disk.sync".into(), range()?)],
+            Self::Clients => vec![("clients.count".into(), count()?)],
+            Self::Duration => vec![("for".into(), time(0, SECOND)?)],
+            Self::PreVote | Self::CheckQuorum | Self::StickyLeader => vec![(setting(0), (field(0) == "true").into())],
+        })
+    }
+}
+
+/// Sets the number of voters. A scenario with spare nodes keeps them, as far as the voters leave room.
+fn write_servers(count: Value, file: &toml::Table) -> Vec<(String, Value)> {
+    if !file.contains_key("voters") {
+        return vec![("nodes".into(), count)];
+    }
+    let nodes = file.get("nodes").and_then(Value::as_integer).unwrap_or(Scenario::default().nodes.into());
+    let nodes =
+        count.as_integer().map_or(nodes, |voters| voters.clamp(1, raftbox_scenario::NODES_MAX.into()).max(nodes));
+    vec![("nodes".into(), nodes.into()), ("voters".into(), count)]
+}
+
+/// Reads a number such as `1.5` or `1,5`, as a multiple of a unit that is a power of ten.
+fn parse_decimal(text: &str, unit: u64) -> Option<u64> {
+    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    let width = unit.ilog10() as usize;
+    let is_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
+    // `1,000` is a thousand in some countries, and one in others.
+    let is_ambiguous = text.contains(',') && fraction.len() == 3;
+    let is_empty = whole.is_empty() && fraction.is_empty();
+    if is_empty || is_ambiguous || !is_digits(whole) || !is_digits(fraction) || fraction.len() > width {
+        return None;
+    }
+    format!("{whole}{fraction:0<width$}").parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn write(control: Control, fields: &[&str], file: &str) -> Result<String, String> {
+        let fields = Vec::from_iter(fields.iter().map(ToString::to_string));
+        let keys = control.write(&fields, &file.parse().unwrap())?;
+        Ok(keys.iter().map(|(key, value)| format!("{key} = {value}\n")).collect())
+    }
+
+    #[test]
+    fn each_control_reads_what_it_has_written() {
+        for control in Control::ALL {
+            let fields: &[&str] = match control {
+                Control::Servers | Control::Clients => &["7"],
+                Control::Timeout | Control::Delay | Control::Disk => &["12.5", "24"],
+                Control::Heartbeat | Control::Loss | Control::Duration => &["0.25"],
+                Control::PreVote | Control::CheckQuorum | Control::StickyLeader => &["false"],
+            };
+            let scenario = Scenario::read("a", &write(control, fields, "").unwrap(), None).unwrap();
+            assert_eq!(control.read(&scenario), fields, "{control:?}");
+            assert_ne!(control.read(&Scenario::default()), fields, "{control:?}");
+        }
+    }
+
+    #[test]
+    fn spare_servers_stay() {
+        let file = "nodes = 7\nvoters = 5";
+        assert_eq!(write(Control::Servers, &["3"], file).unwrap(), "nodes = 7\nvoters = 3\n");
+        assert_eq!(write(Control::Servers, &["9"], file).unwrap(), "nodes = 9\nvoters = 9\n");
+    }
+
+    #[test]
+    fn a_field_takes_numbers_as_people_type_them() {
+        assert_eq!(write(Control::Heartbeat, &[" 1,5 "], "").unwrap(), "node.heartbeat = \"1500us\"\n");
+        for wrong in ["", ".", "-1", "1,000", "1e3", "5 ms", "0.0001", "99999999999999999999"] {
+            assert!(write(Control::Heartbeat, &[wrong], "").unwrap_err().starts_with("Heartbeat needs"), "{wrong}");
+        }
+        assert!(write(Control::Loss, &["100.5"], "").is_err() && write(Control::Servers, &["2.5"], "").is_err());
+    }
+}
