@@ -1,10 +1,28 @@
-// The exports of `web/worker`. Strings with structured results are JSON; `workshop-types.d.ts` has their types.
+// The exports of `web/worker`. Strings with structured results are JSON; `workshop-types.d.ts` and `settings-types.d.ts` have their types.
 
 export default function init(options: { module_or_path: unknown }): Promise<unknown>;
 export function catalog(): string;
 export function invitations(script: string): string;
 export function apply_invitation(script: string, id: string): string | undefined;
 export function admit(interpreter: Uint8Array): Uint8Array;
+export function plan_as_text(file: Uint8Array): string;
+export function describe_scenario(file: string, text: string, hasBuiltInNode: boolean): string;
+export function change_control(text: string, control: string, fields: string[]): string;
+export function link_of_scenario(text: string, seed: bigint, guest?: string | null): string;
+export function experiments(): string;
+
+export class Setup {
+  constructor(text: string);
+  run(seed: number): string;
+  free(): void;
+}
+
+export class Study {
+  add(curve: number, runs: string): void;
+  remove(curve: number): void;
+  report(curves: string, quantity: string, width: number): string;
+  file(curves: string, quantity: string, extension: string): string;
+}
 
 export class Account {
   constructor(text: string);

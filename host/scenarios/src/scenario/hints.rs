@@ -10,10 +10,6 @@ const OF_SERVERS: [&str; 14] = [
 ];
 
 pub(super) fn describe(misfit: &Misfit) -> String {
-    // The page reads only texts that raftbox wrote.
-    if cfg!(target_family = "wasm") {
-        return format!("{} is not valid", misfit.key());
-    }
     let hint = match (&misfit.kind, misfit.key().as_str()) {
         (Kind::Form(_), "program") => "tables [[program.other]] follow it if some servers run another program",
         (Kind::Form(_), "program.nodes" | "client.nodes") => {

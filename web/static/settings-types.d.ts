@@ -1,0 +1,45 @@
+// The data that the settings and the experiments get from `web/worker`.
+
+import type { handlers } from "./settings-worker.js";
+import type { WorkerClient } from "./worker-client.js";
+
+export type Client = WorkerClient<typeof handlers>;
+
+/** A switch has no unit, and its field is "true" or "false". */
+export type Control = { id: string; label: string; unit: string | null; hint: string; fields: string[]; isDrawn: boolean };
+
+/** A text that cannot be read has only an `error`. */
+export type Description = {
+  error: string | null;
+  controls?: Control[];
+  remarks?: string[];
+  unmeasurable?: string | null;
+  hasFaults?: boolean;
+  seed?: string | null;
+};
+
+/** `guest` is the hash of another node than the built-in one. `actions` counts what the user has done to the run. */
+export type PlanText = { text: string; seed: string; guest: string | null; actions: number };
+
+export type PreparedCurve = { label: string; scenario: string | null; set: Record<string, string[]>; runs: number | null; paper: string | null };
+export type Experiment = {
+  id: string;
+  topic: string;
+  part: string;
+  title: string;
+  setup: string[];
+  answer: string[];
+  quantity: string;
+  scenario: string;
+  curve: PreparedCurve[];
+};
+export type Catalog = { experiments: Experiment[]; scenarios: Record<string, string>; quantities: { name: string; title: string }[] };
+
+export type Run = { seed: number; measurement: unknown; failure: string | null; has_ignored_step: boolean; leader_lost_at: number | null };
+
+/** The index of its curve, its seed, its position in tenths of a pixel, and its value as text. */
+export type Dot = [curve: number, seed: number, x: number, y: number, value: string];
+
+/** `cells` has the median, the mean, the 99th percentile and the worst value. `seeds` has the runs of all but the mean. */
+export type Row = { runs: number; unrecovered: string | null; missing: number; whyMissing: string; cells: string[] | null; seeds: number[] | null };
+export type Report = { svg: string; dots: Dot[]; rows: Row[] };

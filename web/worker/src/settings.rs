@@ -1,0 +1,156 @@
+//! Reads and changes the text of a scenario, for the settings of the sandbox and for the experiments.
+//!
+//! A user's mistake is an ordinary result here, because an exception would end the worker.
+
+use raftbox_event::printable;
+use raftbox_scenario::plan::{Header, Plan, sha256};
+use raftbox_scenario::{Faults, Scenario};
+use raftbox_tools::experiment::{self, Control};
+use raftbox_tools::run_file::RunFile;
+use raftbox_tools::settings;
+use raftbox_tools::share_link::{self, ShareLink};
+use raftbox_web_engine::built_in::{BYTES, built_in};
+use raftbox_web_engine::engine::Browser;
+use serde_json::{Value, json};
+use std::cell::{LazyCell, RefCell};
+use std::rc::Rc;
+use toml_edit::{DocumentMut, Item};
+use wasm_bindgen::JsError;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+/// The name of a text in errors, unless it comes from a file.
+pub(crate) const FILE: &str = "scenario.toml";
+
+thread_local! {
+    static BUILT_IN_HASH: LazyCell<String> = LazyCell::new(|| sha256(BYTES));
+    /// The last engine of the built-in node, and the size of its nodes' memory.
+    static ENGINE: RefCell<Option<(u64, Rc<Browser>)>> = const { RefCell::new(None) };
+}
+
+fn built_in_hash() -> String {
+    BUILT_IN_HASH.with(|hash| (**hash).clone())
+}
+
+/// Returns an engine with the built-in node, and the header of a seed for it.
+pub(crate) fn prepare(scenario: &Scenario, seed: u64) -> Result<(Rc<Browser>, Header), JsError> {
+    let arena = scenario.arena.0;
+    let engine = match ENGINE.take() {
+        Some((size, engine)) if size == arena => engine,
+        _ => Rc::new(Browser::new(vec![built_in(arena)])?),
+    };
+    ENGINE.set(Some((arena, Rc::clone(&engine))));
+
+    let plan = Plan { scenario: scenario.clone(), seed, interventions: Vec::new() };
+    Ok((engine, Header::by(plan, vec![built_in_hash()])))
+}
+
+/// Returns the text, the seed and the guest of a plan file. The guest is `null` for the built-in node.
+///
+/// # Errors
+/// If the file is damaged.
+#[wasm_bindgen]
+pub fn plan_as_text(file: &[u8]) -> Result<String, JsError> {
+    let Header { plan, guests, .. } = RunFile::read(file)?.header();
+    // The scenario itself names a broken node.
+    let is_usual = plan.scenario.guests().first().is_none_or(Option::is_none);
+    let guest = guests.into_iter().next().filter(|guest| is_usual && *guest != built_in_hash());
+
+    let content = json!({
+        "text": experiment::write(&plan.scenario),
+        "seed": plan.seed.to_string(),
+        "guest": guest,
+        "actions": plan.interventions.len(),
+    });
+    Ok(content.to_string())
+}
+
+/// Returns the controls of a scenario and the remarks on it, or else its mistake.
+///
+/// # Errors
+/// If the browser failed.
+#[wasm_bindgen]
+pub fn describe_scenario(file: &str, text: &str, has_built_in_node: bool) -> Result<String, JsError> {
+    let (scenario, seed) = match experiment::read(file, text, has_built_in_node) {
+        Ok(read) => read,
+        Err(mistake) => return Ok(json!({ "error": mistake.to_string() }).to_string()),
+    };
+
+    // Only the node knows which values fit together.
+    let mut error = None;
+    if has_built_in_node && scenario.guests().iter().all(Option::is_none) {
+        let (engine, header) = prepare(&scenario, 0)?;
+        error =
+            settings::refused(engine, &header)?.map(|reason| format!("Every server halts: {}.", printable(&reason)));
+    }
+
+    let describe = |control: Control| {
+        let (label, unit) = control.label();
+        json!({
+            "id": control,
+            "label": label,
+            "unit": unit,
+            "hint": control.hint(),
+            "fields": control.read(&scenario),
+            "isDrawn": control.is_drawn_in(&scenario),
+        })
+    };
+    let description = json!({
+        "error": error,
+        "controls": Value::from_iter(Control::ALL.map(describe)),
+        "remarks": if has_built_in_node { scenario.remarks_on_settings() } else { Vec::new() },
+        "unmeasurable": experiment::why_unmeasurable(&scenario),
+        "hasFaults": !scenario.step.is_empty() || scenario.faults != Faults::default(),
+        "seed": seed.map(|seed| seed.to_string()),
+    });
+    Ok(description.to_string())
+}
+
+/// Returns the text with a changed control, or else the mistake.
+///
+/// # Errors
+/// If there is no such control.
+#[wasm_bindgen]
+#[allow(clippy::needless_pass_by_value, reason = "wasm-bindgen takes no slice of strings")]
+pub fn change_control(text: &str, control: &str, fields: Vec<String>) -> Result<String, JsError> {
+    let result = match changed(text, serde_json::from_value(control.into())?, &fields) {
+        Ok(text) => json!({ "text": text }),
+        Err(error) => json!({ "error": error }),
+    };
+    Ok(result.to_string())
+}
+
+fn changed(text: &str, control: Control, fields: &[String]) -> Result<String, String> {
+    let invalid = || "The scenario has a mistake. Correct its text first.".to_owned();
+    let mut document: DocumentMut = text.parse().map_err(|_| invalid())?;
+
+    for (path, value) in control.write(fields, &text.parse().map_err(|_| invalid())?)? {
+        let (table, key) = match path.split_once('.') {
+            Some((table, key)) => (document.entry(table).or_insert(toml_edit::table()), key),
+            None => (document.as_item_mut(), path.as_str()),
+        };
+        let item = table.as_table_like_mut().ok_or_else(invalid)?.entry(key).or_insert(Item::None);
+
+        // A comment behind the old value stays.
+        let mut new: toml_edit::Value = value.to_string().parse().map_err(|_| invalid())?;
+        if let Some(old) = item.as_value() {
+            *new.decor_mut() = old.decor().clone();
+        }
+        *item = Item::Value(new);
+    }
+
+    // The expectations describe the original scenario. `--set` switches them off too.
+    document.remove("expect");
+    Ok(document.to_string())
+}
+
+/// Returns the link to a seed of a valid scenario. Without the hash of a guest, it runs the built-in node.
+///
+/// # Errors
+/// If the scenario is invalid, or too long for a link.
+#[wasm_bindgen]
+pub fn link_of_scenario(text: &str, seed: u64, guest: Option<String>) -> Result<String, JsError> {
+    let (scenario, _) = experiment::read(FILE, text, guest.is_none())?;
+    let plan = Plan { scenario, seed, interventions: Vec::new() };
+    let link = ShareLink::new(plan.store(), &guest.unwrap_or_else(built_in_hash));
+    Ok(share_link::within_limit(link.encode())?)
+}

@@ -1,0 +1,128 @@
+//! Measures the seeds of an experiment, and draws them. Several workers run seeds, and one collects their results.
+
+use crate::settings::{FILE, prepare};
+use raftbox_scenario::Scenario;
+use raftbox_tools::experiment::{self, Run};
+use raftbox_tools::measure::plot::{self, Layout};
+use raftbox_tools::measure::{Distribution, Measurement, Quantity, Series, export};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use wasm_bindgen::JsError;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+/// Returns the prepared experiments, their scenarios, and the quantities.
+#[wasm_bindgen]
+#[must_use]
+pub fn experiments() -> String {
+    let (experiments, scenarios) = experiment::catalog();
+    let quantities = Quantity::ALL.map(|quantity| json!({ "name": quantity.name(), "title": quantity.title() }));
+    json!({ "experiments": experiments, "scenarios": scenarios, "quantities": quantities }).to_string()
+}
+
+/// A scenario that is ready to run.
+#[wasm_bindgen]
+pub struct Setup(Scenario);
+
+#[wasm_bindgen]
+impl Setup {
+    /// Reads a scenario.
+    ///
+    /// # Errors
+    /// If it is invalid.
+    #[wasm_bindgen(constructor)]
+    pub fn new(text: &str) -> Result<Setup, JsError> {
+        let (scenario, _) = experiment::read(FILE, text, true)?;
+        Ok(Self(scenario))
+    }
+
+    /// Runs a seed, and returns its result.
+    ///
+    /// # Errors
+    /// If the browser failed.
+    pub fn run(&self, seed: u32) -> Result<String, JsError> {
+        let (engine, header) = prepare(&self.0, seed.into())?;
+        Ok(serde_json::to_string(&experiment::run(engine, &header)?)?)
+    }
+}
+
+/// The measurements of all curves, each under a number that the page has chosen.
+#[wasm_bindgen]
+#[derive(Default)]
+pub struct Study(BTreeMap<u32, BTreeMap<u64, Measurement>>);
+
+#[wasm_bindgen]
+impl Study {
+    /// Creates a study without curves.
+    #[wasm_bindgen(constructor)]
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Adds a list of results of [`Setup::run`] to a curve.
+    ///
+    /// # Errors
+    /// If it is no such list.
+    pub fn add(&mut self, curve: u32, runs: &str) -> Result<(), JsError> {
+        let runs: Vec<Run> = serde_json::from_str(runs)?;
+        self.0.entry(curve).or_default().extend(runs.into_iter().map(|run| (run.seed, run.measurement)));
+        Ok(())
+    }
+
+    /// Forgets a curve.
+    pub fn remove(&mut self, curve: u32) {
+        self.0.remove(&curve);
+    }
+
+    /// Returns the plot of some curves, its dots, and a row of the table for each curve.
+    ///
+    /// # Errors
+    /// If `curves` is no list of numbers with labels, or there is no such quantity.
+    pub fn report(&self, curves: &str, quantity: &str, width: u32) -> Result<String, JsError> {
+        let all_series = self.select(curves)?;
+        let quantity = parse_quantity(quantity)?;
+        let plot = plot::draw(&all_series, quantity, Layout { width: width.into(), has_legend: false });
+
+        let dot = |dot: &plot::Dot| {
+            let [x, y] = dot.position;
+            json!([dot.series, dot.point.seed, x, y, dot.point.format(quantity)])
+        };
+        let row = |series: &Series| {
+            let distribution = Distribution::new(series, quantity);
+            json!({
+                "runs": series.runs.len(),
+                "unrecovered": series.describe_unrecovered(),
+                "missing": series.runs.len() - distribution.as_ref().map_or(0, |distribution| distribution.points().len()),
+                "whyMissing": quantity.why_missing(),
+                "cells": distribution.as_ref().map(Distribution::format_row),
+                "seeds": distribution.map(|distribution| [50, 99, 100].map(|percent| distribution.percentile(percent).seed)),
+            })
+        };
+        let dots = Value::from_iter(plot.dots.iter().map(dot));
+        Ok(json!({ "svg": plot.svg, "dots": dots, "rows": Value::from_iter(all_series.iter().map(row)) }).to_string())
+    }
+
+    /// Returns a file that the command would write for these curves: `csv`, `json` or `svg`.
+    ///
+    /// # Errors
+    /// As for `report`.
+    pub fn file(&self, curves: &str, quantity: &str, extension: &str) -> Result<String, JsError> {
+        let all_series = self.select(curves)?;
+        Ok(match extension {
+            "csv" => export::csv(&all_series),
+            "json" => export::json(&all_series),
+            _ => plot::draw(&all_series, parse_quantity(quantity)?, Layout::FILE).svg,
+        })
+    }
+
+    fn select(&self, curves: &str) -> Result<Vec<Series>, JsError> {
+        let curves: Vec<(u32, String)> = serde_json::from_str(curves)?;
+        let series =
+            |(curve, label)| Series { label, runs: self.0.get(&curve).cloned().unwrap_or_default(), command: None };
+        Ok(curves.into_iter().map(series).collect())
+    }
+}
+
+fn parse_quantity(name: &str) -> Result<Quantity, JsError> {
+    name.parse().map_err(|error: String| JsError::new(&error))
+}
