@@ -14,6 +14,13 @@ export function make(tag, properties, ...children) {
   return element;
 }
 
+/** Lets the user save a text as a file. @param {string} name @param {string} text */
+export function download(name, text) {
+  const href = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" }));
+  make("a", { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 10_000);
+}
+
 /** @param {number} micros */
 export const seconds = (micros) => `${(Math.floor(micros / 1000) / 1000).toFixed(3)} s`;
 

@@ -1,6 +1,4 @@
-// Loads the files of the site that the workshop needs, and reads and saves the visitor's script.
-
-import { make } from "./elements.js";
+// Loads the files of the site that the workshop needs, and reads the visitor's script.
 
 /** Returns a file of the site, or nothing if the site lacks it. @param {string} path */
 export async function fetchOptional(path) {
@@ -38,11 +36,4 @@ export async function readScript(file, bytesMax) {
   } catch (cause) {
     throw new Error(`${file.name} is not text in UTF-8. Save it with that encoding.`, { cause });
   }
-}
-
-/** @param {string} text */
-export function saveScript(text) {
-  const href = URL.createObjectURL(new Blob([text], { type: "text/javascript" }));
-  make("a", { href, download: "raft.js" }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 10_000);
 }

@@ -3,10 +3,10 @@
 //
 // The page loads the workers' module too, for stages, links and pictures. It never runs a script with it.
 
-import { button } from "./elements.js";
+import { button, download } from "./elements.js";
 import init, { Link, catalog } from "./worker.js";
 import { Editor } from "./workshop-editor.js";
-import { fetchKeptInterpreter, fetchOptional, fetchRequired, readScript, saveScript } from "./workshop-files.js";
+import { fetchKeptInterpreter, fetchOptional, fetchRequired, readScript } from "./workshop-files.js";
 import { BreakIt, Shared, WriteIt } from "./workshop-modes.js";
 import { byId, connectTabs, notify, reportError, selectTab, withCode } from "./workshop-parts.js";
 import { Runner } from "./workshop-runner.js";
@@ -32,7 +32,7 @@ class Workshop {
 
     byId("run").addEventListener("click", () => this.#run());
     byId("stop").addEventListener("click", () => this.runner.stop());
-    byId("save").addEventListener("click", () => saveScript(this.editor.text));
+    byId("save").addEventListener("click", () => download("raft.js", this.editor.text));
     byId("open").addEventListener("click", () => byId("file").click());
     byId("file").addEventListener("change", () => this.#openFile().catch(reportError));
     byId("reset").addEventListener("click", () => this.#replaceScript(this.mode.original, "The script is back at its start."));

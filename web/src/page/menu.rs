@@ -69,6 +69,9 @@ pub(crate) fn Head(drawer: RwSignal<bool>) -> impl IntoView {
             set_timeout(move || shared.set("Share"), std::time::Duration::from_secs(3));
         });
     };
+    // A saved page lacks the worker that reads scenarios.
+    let has_settings = move || !page.has_programs.get() && browser::holds("settings.js");
+    let open_settings = |_| _ = session::with(|session| browser::settings(&session.plan_file()));
     // Wherever the focus is, and wherever else somebody goes on, the menu closes.
     let escape = window_event_listener(leptos::ev::keydown, move |event| {
         if event.key() == "Escape" && open.get_untracked() {
@@ -86,12 +89,11 @@ pub(crate) fn Head(drawer: RwSignal<bool>) -> impl IntoView {
     });
     view! {
         <header class="bar">
-            <a class="logo" href="index.html"><Logo />" raftbox"</a>
+            <span class="logo"><Logo />" raftbox"</span>
             <span class="run" id="title"><b>{name}</b><span class="wide" title=subtitle>{subtitle}</span></span>
             <span class="right">
                 <Undo />
-                <a class="quiet wide course-link" href="lesson.html">"Lecture"</a>
-                <a class="quiet wide course-link" href="lessons.html">"Lessons"</a>
+                <button type="button" class="quiet" id="settings" hidden=move || !has_settings() on:click=open_settings>"Settings"</button>
                 <button type="button" class="quiet wide" id="theme" aria-label="Light or dark" on:click=|_| browser::theme()>
                     <svg width="18" height="18" viewBox="0 0 18 18" aria-hidden="true"><circle cx="9" cy="9" r="7" fill="none" stroke="currentColor" stroke-width="2" /><path d="M9 2a7 7 0 0 1 0 14Z" fill="currentColor" /></svg>
                 </button>
@@ -317,7 +319,7 @@ fn Keeping() -> impl IntoView {
     view! {
         <h2>"Files"</h2>
         <div class="acts">
-            <label class="act file">"Open run"<input type="file" id="open" accept=".run" on:change=picked /></label>
+            <label class="act file">"Open run or scenario"<input type="file" id="open" accept=".run,.toml" on:change=picked /></label>
             <button type="button" class="act" id="save" on:click=save>"Save run"</button>
             {move || (!page.has_programs.get()).then(|| view! {
                 <label class="act file" title="A WebAssembly module that implements the guest boundary, or a script">"Open guest"<input type="file" id="guest" accept=".wasm,.js" on:change=bring /></label>

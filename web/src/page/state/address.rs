@@ -3,7 +3,7 @@
 //!
 //! A list of `name=value` follows the `#`. The run is named by `scenario` and `seed`, by `run` (a run file beside the page or in the
 //! address), or by `link` (a whole plan). `guest` names a guest beside the page, and `at` the time in seconds. `lesson` shows a task or
-//! a challenge, or leads to a lesson, `embed` shows only the cluster, and `crash` crashes the leader. A link can also follow the `#` without a name.
+//! a challenge, or leads to a lesson, `embed` shows only the cluster, `crash` crashes the leader, and `play` plays a link. A link can also follow the `#` without a name.
 
 use super::session::{self, RunSpec, Session, UserGuest};
 use super::{FIRST, Goal, Page, branches, library};
@@ -14,6 +14,7 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Target};
 use raftbox_tools::run_file::RunFile;
+use std::cell::Cell;
 
 /// What names the run that is shown, and whether it is new.
 type Origin = Option<String>;
@@ -32,6 +33,22 @@ fn time(text: &str) -> Option<Micros> {
     }
     let part: String = part.chars().chain(std::iter::repeat('0')).take(6).collect();
     whole.parse::<Micros>().ok()?.checked_mul(1_000_000)?.checked_add(part.parse().ok()?)
+}
+
+thread_local! {
+    /// A part of the address that means nothing. A new run clears all notices, so this one waits for it.
+    static WRONG_PART: Cell<Option<String>> = const { Cell::new(None) };
+}
+
+/// Whether the sandbox, or a lesson that it forwards to, understands a part of an address.
+fn is_understood(part: &str) -> bool {
+    match part.split_once('=') {
+        Some(("at", value)) => time(value).is_some(),
+        Some((name, _)) => {
+            ["scenario", "seed", "link", "run", "guest", "lesson", "beat", "rule", "word"].contains(&name)
+        }
+        None => matches!(part, "" | "embed" | "crash" | "play"),
+    }
 }
 
 /// Has the address follow what is shown.
@@ -54,6 +71,9 @@ pub(crate) fn follow(page: Page) {
     Effect::new(move |_| {
         if page.run.get() > 0 {
             name(page, named);
+            if let Some(part) = WRONG_PART.take() {
+                page.fail(format!("The sandbox has ignored “{part}” in the address. “Settings” changes the cluster."));
+            }
         }
     });
 }
@@ -159,6 +179,9 @@ fn open_run(page: Page, text: &str) {
     if has("embed") {
         browser::embed();
     }
+    // A link without a name is the whole address, and has no `=`.
+    let has_names = text.contains('=');
+    WRONG_PART.set(text.split('&').find(|part| has_names && !is_understood(part)).map(str::to_owned));
     let at = value("at").and_then(time);
     let name = value("scenario").or(value("lesson")).map(|name| name.replace("%3A", ":"));
     let shown = if value("run").is_none() { name.as_deref() } else { None };
@@ -182,7 +205,7 @@ fn open_run(page: Page, text: &str) {
             Err(problem) => page.fail(problem),
         });
     } else if let Some(link) = value("link") {
-        linked(page, link, at);
+        linked(page, link, at, has("play"));
     } else if let Some(name) = name {
         let seed = value("seed").unwrap_or("1");
         match seed.parse() {
@@ -192,11 +215,11 @@ fn open_run(page: Page, text: &str) {
             _ => page
                 .fail(format!("The address names scenario {name:?} and seed {seed:?}, but needs a name and a number.")),
         }
-    } else if text.is_empty() || has("crash") || has("embed") {
+    } else if text.is_empty() || has_names || has("crash") || has("embed") {
         let crash = has("crash");
         first(page, crash);
     } else {
-        linked(page, text, at);
+        linked(page, text, at, false);
     }
 }
 
@@ -213,8 +236,8 @@ fn first(page: Page, crash: bool) {
     });
 }
 
-/// Opens what a link leads to.
-fn linked(page: Page, text: &str, at: Option<Micros>) {
+/// Opens what a link leads to. The run waits there, unless it `plays`.
+fn linked(page: Page, text: &str, at: Option<Micros>, plays: bool) {
     let is_wanted = page.begin_download();
     browser::linked(text, &session::default_guest_hash(), move |read| match read {
         _ if !is_wanted() => {}
@@ -223,17 +246,23 @@ fn linked(page: Page, text: &str, at: Option<Micros>) {
             // A link without an event shows the start of its run, where the nodes have booted.
             let goal = at.or((link.events == 0).then_some(0)).map_or(Goal::Events(link.events), Goal::At);
             let digest = Some(link.digest).filter(|digest| !digest.is_empty());
+            let arrive = move || {
+                page.link_digest.set(digest);
+                if plays && !page.reduced_motion {
+                    page.playing.set(true);
+                }
+            };
             let Header { plan, guests, .. } = &file.header();
             // A link names the usual guest alone; those that its scenario names come with the page.
             if *guests == [session::default_guest_hash()] && plan.scenario.guests().iter().any(Option::is_some) {
                 let plan = plan.clone();
                 return branches::once_loaded(page, &plan.clone(), move || {
-                    branches::open_run(page, RunSpec::new(plan), goal, move || page.link_digest.set(digest));
+                    branches::open_run(page, RunSpec::new(plan), goal, arrive);
                 });
             }
             let then = move |opened| {
                 if opened {
-                    page.link_digest.set(digest);
+                    arrive();
                 }
             };
             branches::open_recorded(page, file, goal, Box::new(then));

@@ -1,0 +1,110 @@
+// The settings of the sandbox, as a dialog. The sandbox loads this file when they are first used.
+//
+// New settings become a link, which the sandbox opens like any other. So a reload and "Share" keep them.
+
+import { button, make } from "./elements.js";
+import { encodeAddress } from "./experiments-address.js";
+import { SettingsForm, messageOf, startWorker, withChanges } from "./settings-form.js";
+
+/** The experiment that measures the settings of a cluster in which nothing fails. */
+const SITUATION = "leader-crash";
+
+const worker = startWorker();
+const form = new SettingsForm(worker, () => {});
+const note = make("p", { className: "note" });
+/** The seed of the run on the screen. */
+let seed = "1";
+
+const cancel = button("cancel-settings", "Cancel", "quiet", () => dialog.close());
+const measure = button("measure-settings", "Run 1,000 times", "quiet", () => attempt(openExperiment));
+const applyButton = make("button", { id: "apply-settings", className: "quiet main" }, "Apply");
+const heading = make("h2", { id: "settings-title" }, "Settings");
+heading.tabIndex = -1;
+const content = make("form", {}, heading, make("div", {}, form.element, note), make("footer", {}, measure, cancel, applyButton));
+const dialog = make("dialog", { id: "settings-dialog" }, content);
+dialog.setAttribute("aria-labelledby", heading.id);
+
+content.addEventListener("submit", (event) => {
+  event.preventDefault();
+  attempt(apply);
+});
+// The sandbox has a meaning for most keys.
+dialog.addEventListener("keydown", (event) => event.stopPropagation());
+
+const style = make("link", { rel: "stylesheet", href: "settings.css" });
+const isStyled = new Promise((resolve) => {
+  style.onload = resolve;
+  style.onerror = resolve;
+});
+document.head.append(style);
+document.body.append(dialog);
+
+/** @param {() => Promise<unknown>} action */
+async function attempt(action) {
+  try {
+    await action();
+  } catch (error) {
+    form.showError(messageOf(error));
+    await show();
+  }
+}
+
+async function show() {
+  await isStyled;
+  if (!dialog.open) dialog.showModal();
+}
+
+async function apply() {
+  if (!(await form.isValid())) return show();
+  const link = await worker.call("link", { text: form.text, seed: form.description.seed ?? seed, guest: form.guest });
+
+  // A guest that lies beside the page is not part of the link.
+  const guest = location.hash.slice(1).split("&").find((part) => form.guest && part.startsWith("guest="));
+  dialog.close();
+  location.hash = `link=${link}${guest ? `&${guest}` : ""}&play`;
+}
+
+async function openExperiment() {
+  if (!(await form.isValid())) return;
+  if (form.guest) throw new Error("The page measures only the built-in node. For your own, run `raftbox hunt --measure`.");
+
+  // In the sandbox, the user causes the faults. An experiment needs one of its own.
+  let { text } = form;
+  const { hasFaults, controls = [] } = form.description;
+  if (!hasFaults) {
+    const { experiments, scenarios } = await worker.call("catalog", undefined);
+    const situation = scenarios[experiments.find(({ id }) => id === SITUATION)?.scenario ?? ""];
+    const kept = controls.filter(({ id }) => id !== "duration" && id !== "clients");
+    text = await withChanges(worker, situation, kept.map(({ id, fields }) => [id, fields]));
+  }
+
+  const curves = [{ label: hasFaults ? "from the sandbox" : "the leader crashes, with the sandbox’s settings", text }];
+  location.assign(`experiments.html#${await encodeAddress({ experiment: SITUATION, study: { text, curves } })}`);
+}
+
+/** Opens the dialog for the run of a plan file. @param {Uint8Array} planFile */
+export function open(planFile) {
+  return attempt(async () => {
+    note.textContent = "Loading…";
+    form.element.hidden = true;
+    await show();
+
+    const plan = await worker.call("planAsText", planFile).finally(() => (form.element.hidden = false));
+    seed = plan.seed;
+    form.guest = plan.guest;
+    await form.load(plan.text);
+    heading.focus();
+    note.textContent = `“Apply” starts the cluster again${plan.actions ? ", without your actions so far" : ""}.`;
+  });
+}
+
+/** Runs a scenario file with the built-in node. The dialog opens only for a mistake. @param {File} file */
+export function openFile(file) {
+  return attempt(async () => {
+    note.textContent = "";
+    seed = "1";
+    form.guest = null;
+    await form.loadFile(file);
+    await apply();
+  });
+}
