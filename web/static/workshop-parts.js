@@ -1,4 +1,4 @@
-// The small parts that all views of the workshop use: elements, texts with code, tabs, and the notice.
+// The small parts that the workshop and the experiments use: elements, texts with code, tabs, and the notice.
 
 import { make } from "./elements.js";
 import { Stopped } from "./worker-client.js";

@@ -1,0 +1,197 @@
+//! The settings of the sandbox, and the experiments.
+
+use super::eyes::{axe, prefer, resize, with_axe};
+use super::stage::{Page, with_browser, with_page};
+use raftbox_test_support::command::complete_command;
+use serde_json::{Value, json};
+use std::fs;
+use tempfile::TempDir;
+
+const FAILOVER: &str = "# One crash.\nfor = '2s'\nstep = [{ at = '1s', do = 'crash', node = 'leader' }]\n";
+
+fn open(page: &Page<'_>, fragment: &str) {
+    page.visit(&format!("experiments.html#{fragment}"));
+    page.eval("await until('started', () => !$('#page').inert)");
+}
+
+/// Waits until the table has these numbers of runs, and the workers rest.
+fn wait_for_runs(page: &Page<'_>, counts: &[&str]) {
+    let script = "const counts = () => [...document.querySelectorAll('tbody th + td')].map((cell) => cell.textContent);
+        await until('finished', () => $('#results').dataset.state === 'done' && counts().join() === args.join())";
+    page.js(script, &json!(counts));
+}
+
+/// Presses a button that saves a file, and returns its text.
+fn saved(page: &Page<'_>, button: &str) -> String {
+    let script = "let blob;
+        URL.createObjectURL = (made) => ((blob = made), 'blob:none');
+        HTMLAnchorElement.prototype.click = () => {};
+        $(args).click();
+        await until('saved', () => blob);
+        return blob.text()";
+    page.js(script, &json!(button)).as_str().unwrap().to_owned()
+}
+
+/// Runs the command on a scenario, and returns the last object of its JSON.
+fn command_on(scenario: &str, verb: &str, flags: &[&str]) -> Value {
+    let folder = TempDir::new().unwrap();
+    let file = folder.path().join("scenario.toml");
+    fs::write(&file, scenario).unwrap();
+    let (said, _) = complete_command(&[&[verb, file.to_str().unwrap(), "--format=json"], flags].concat());
+    let objects = serde_json::Deserializer::from_str(&said).into_iter::<Value>();
+    objects.map_while(Result::ok).last().unwrap_or_else(|| panic!("{said}"))
+}
+
+fn set_control(page: &Page<'_>, id: &str, value: &str, in_text: &str) {
+    page.set(&format!("#set-{id}"), value, "change");
+    page.js("await until(`wrote ${args}`, () => $('#scenario-text').value.includes(args))", &json!(in_text));
+}
+
+fn assert_accessible(page: &Page<'_>) {
+    for (scheme, width) in [("light", 1440), ("dark", 360)] {
+        prefer(page, "prefers-color-scheme", scheme);
+        resize(page, width);
+        assert_eq!(with_axe(page, &axe(), "return serious()", &Value::Null), json!([]));
+        page.js("await until('fits', () => document.documentElement.scrollWidth === args)", &json!(width));
+    }
+}
+
+#[test]
+fn the_page_has_the_numbers_of_the_command_and_a_dot_opens_its_run() {
+    with_browser(|page| {
+        open(page, "experiment=leader-crash&runs=100");
+        set_control(page, "duration", "2", "for = \"2s\"");
+        page.click("#run-own");
+        wait_for_runs(page, &["100"]);
+        set_control(page, "loss", "2,5", "loss = \"1/40\"");
+        page.click("#run-own");
+        wait_for_runs(page, &["100", "100"]);
+        assert!(page.texts("tbody .name")[1].contains("lost messages 2.5 %"));
+
+        let scenario = saved(page, "#save-scenario");
+        assert!(scenario.starts_with("# The leader crashes once"), "{scenario}");
+        let in_page = serde_json::from_str::<Value>(&saved(page, "#save-json")).unwrap()["measured"][1].take();
+        let in_command = command_on(&scenario, "hunt", &["--seeds=0..100", "--measure"])["measured"][0].take();
+        assert_eq!(in_page["runs"], in_command["runs"]);
+
+        // The last dot of the second curve is its worst run.
+        let locate = "window.open = (address) => (window.opened = address);
+            $('#plot').scrollIntoView();
+            await turn();
+            const line = $('#plot .hue-2 path');
+            const { x, y } = line.getPointAtLength(line.getTotalLength()).matrixTransform(line.getScreenCTM());
+            return [x, y]";
+        let position = page.eval(locate);
+        page.click_at(&position[0], &position[1]);
+        let address = page.eval("await until('opened', () => window.opened); return window.opened");
+        assert_accessible(page);
+
+        // The address of the page gives the same curves.
+        let table = page.texts("tbody");
+        let own_fragment = page.eval("return location.hash.slice(1)");
+        open(page, own_fragment.as_str().unwrap());
+        wait_for_runs(page, &["100", "100"]);
+        assert_eq!(page.texts("tbody"), table);
+
+        let worst_seed = &in_command["statistics"]["leaderless_us"]["worst"]["seed"];
+        page.open(address.as_str().unwrap().split_once('#').unwrap().1);
+        assert_eq!(page.text("#digest"), command_on(&scenario, "run", &[&format!("--seed={worst_seed}")])["digest"]);
+    });
+}
+
+#[test]
+fn a_prepared_experiment_counts_runs_that_never_recover_and_can_be_stopped() {
+    with_browser(|page| {
+        open(page, "experiment=cluster-size&runs=10000");
+        page.click("#run-prepared");
+        page.eval("await until('drew a curve', () => $('tbody .run:enabled'))");
+        assert_eq!(page.count("#answer[open]"), 0);
+        page.click("#stop");
+        page.eval("await until('stopped', () => $('#results').dataset.state === 'done')");
+
+        open(page, "experiment=cluster-size&runs=100");
+        page.click("#run-prepared");
+        wait_for_runs(page, &["100"; 3]);
+        assert_eq!(
+            page.texts("tbody .notes"),
+            ["100 of 100 runs never recovered: at their end there was no leader.", "", ""]
+        );
+        assert_eq!(page.count("#answer[open]"), 1);
+    });
+}
+
+#[test]
+fn a_wrong_part_of_an_address_is_reported() {
+    with_page(|page| {
+        page.open("scenario=calm&nodes=3");
+        page.wait_for("#problem", "ignored “nodes=3”");
+        page.open("scenario=calm&at=soon");
+        page.wait_for("#problem", "ignored “at=soon”");
+        page.open("scenario=calm&seed=2&at=1.5");
+        assert_eq!(page.text("#problem"), "");
+
+        open(page, "experiment=none&speed=3&study=abc");
+        for problem in ["no experiment “none”", "ignored “speed”", "damaged or incomplete"] {
+            page.wait_for("#problem", problem);
+        }
+    });
+}
+
+#[test]
+fn the_settings_of_the_sandbox_start_another_run_and_its_link_keeps_them() {
+    with_page(|page| {
+        page.open("scenario=calm&seed=4");
+        assert_eq!(
+            page.eval(
+                "return performance.getEntriesByType('resource').filter(({ name }) => /settings|worker/.test(name))"
+            ),
+            json!([])
+        );
+        let old_digest = page.text("#digest");
+        page.click("#settings");
+        page.eval("await until('showed the controls', () => $('#set-servers')?.value === '5')");
+
+        page.set("#set-heartbeat", "soon", "change");
+        page.wait_for("#settings-error", "Heartbeat needs a number");
+        set_control(page, "heartbeat", "20", "20ms");
+        set_control(page, "timeout-max", "100", "100ms");
+        page.wait_for("#settings-error", "at least election_min");
+        page.click("#apply-settings");
+        set_control(page, "timeout-max", "150", "election_max = \"150ms\"");
+        page.wait_for("#settings-remarks", "all election timeouts are 150ms");
+        set_control(page, "timeout-max", "200", "200ms");
+        set_control(page, "servers", "3", "nodes = 3");
+        assert_accessible(page);
+
+        let scenario = page.eval("return $('#scenario-text').value");
+        let expected = command_on(scenario.as_str().unwrap(), "run", &["--seed=4"])["digest"].take();
+        assert_ne!(expected, old_digest);
+        page.click("#apply-settings");
+        page.wait_for("#digest", expected.as_str().unwrap());
+
+        let fragment =
+            page.eval("await until('named the run', () => /&at=/.test(location.hash)); return location.hash.slice(1)");
+        page.open(fragment.as_str().unwrap());
+        assert_eq!(page.text("#digest"), expected);
+    });
+}
+
+#[test]
+fn a_scenario_file_runs_however_it_was_saved_or_gets_the_error_of_the_command() {
+    with_page(|page| {
+        let folder = TempDir::new().unwrap();
+        let expected = command_on(FAILOVER, "run", &[])["digest"].take();
+        let windows = format!("\u{feff}{}", FAILOVER.replace('\n', "\r\n"));
+        let utf_16 = Vec::from_iter(windows.encode_utf16().flat_map(u16::to_le_bytes));
+        for bytes in [FAILOVER.as_bytes(), windows.as_bytes(), &utf_16] {
+            page.open("");
+            page.pick(&folder, "#open", "s.toml", bytes);
+            page.wait_for("#digest", expected.as_str().unwrap());
+        }
+
+        page.pick(&folder, "#open", "wrong.toml", b"[network]\nlatancy = '1ms'\n");
+        let file = folder.path().join("wrong.toml");
+        let (said, _) = complete_command(&["run", file.to_str().unwrap()]);
+        page.wait_for("#settings-error", said[said.find("wrong.toml").unwrap()..].lines().next().unwrap());
+    });
+}

@@ -1,0 +1,128 @@
+// The curves of the page, with their plot and their table. It draws them again while their runs arrive.
+
+import { download } from "./elements.js";
+import { CURVES_MAX } from "./experiments-address.js";
+import { Plot } from "./experiments-plot.js";
+import { Curve, Runner } from "./experiments-runner.js";
+import { Table, formatCount } from "./experiments-table.js";
+import { byId } from "./workshop-parts.js";
+
+/** @import { StoredCurve } from "./experiments-address.js" */
+/** @import { Client } from "./settings-types.js" */
+/** @typedef {{ edit(curve: Curve): void, changed(): void, drawn(): void, fail(error: unknown): void }} Listener */
+
+/** The shortest pause between two pictures. */
+const PAUSE_MS = 120;
+/** A run opens this long before it loses its leader, in microseconds. */
+const LEAD_IN = 30_000;
+
+export class Results {
+  /** @type {Curve[]} */
+  curves = [];
+  quantity = "leaderless";
+  #isDrawing = false;
+  #isOutdated = false;
+
+  /** @param {Client} worker the one that keeps the study @param {Listener} listener */
+  constructor(worker, listener) {
+    this.worker = worker;
+    this.listener = listener;
+    this.runner = new Runner(() => this.draw(), listener.fail);
+
+    /** @type {(curve: Curve, seed: number) => void} */
+    const open = (curve, seed) => this.#openRun(curve, seed).catch(listener.fail);
+    /** The curves in the picture, which can be older than the list. @type {Curve[]} */
+    this.drawn = [];
+    this.plot = new Plot(byId("plot"), byId("chosen-run"), (index, seed) => open(this.drawn[index], seed));
+    this.table = new Table(byId("table"), { open, edit: listener.edit, remove: (curve) => this.remove([curve]) });
+
+    let width = 0;
+    new ResizeObserver(([{ contentRect }]) => {
+      if (contentRect.width !== width) this.draw();
+      width = contentRect.width;
+    }).observe(byId("plot"));
+  }
+
+  /** Adds a curve, unless there is one with this scenario. @param {StoredCurve} stored */
+  add(stored) {
+    if (this.curves.some((curve) => curve.stored.text === stored.text)) return;
+    if (this.curves.length >= CURVES_MAX) throw new Error(`A plot has at most ${CURVES_MAX} curves. Remove one first.`);
+
+    let { label } = stored;
+    for (let number = 2; this.curves.some((curve) => curve.stored.label === label); number++) label = `${stored.label} (${number})`;
+    this.curves.push(new Curve({ ...stored, label }));
+    this.listener.changed();
+  }
+
+  /** @param {Curve[]} curves */
+  remove(curves) {
+    this.curves = this.curves.filter((curve) => !curves.includes(curve));
+    for (const curve of curves) {
+      curve.waiting = [];
+      this.worker.call("remove", curve.id).catch(this.listener.fail);
+    }
+    if (!this.curves.length && this.runner.isRunning) this.runner.stop();
+    this.listener.changed();
+    this.draw();
+  }
+
+  /** @param {string} extension */
+  async save(extension) {
+    await this.#sendFreshRuns();
+    download(`measured.${extension}`, await this.worker.call("file", { ...this.#selection(this.curves), extension }));
+  }
+
+  async draw() {
+    this.#isOutdated = true;
+    if (this.#isDrawing) return;
+
+    this.#isDrawing = true;
+    while (this.#isOutdated) {
+      this.#isOutdated = false;
+      const start = performance.now();
+      await this.#drawOnce().catch(this.listener.fail);
+      // Most of the time belongs to the runs.
+      const pause = this.runner.isRunning ? Math.max(PAUSE_MS, 3 * (performance.now() - start)) : 0;
+      await new Promise((resolve) => setTimeout(resolve, pause));
+    }
+    this.#isDrawing = false;
+  }
+
+  async #drawOnce() {
+    const curves = [...this.curves];
+    const { isRunning } = this.runner;
+    await this.#sendFreshRuns();
+    const report = await this.worker.call("report", { ...this.#selection(curves), width: Math.floor(byId("plot").clientWidth) });
+
+    this.drawn = curves;
+    this.plot.show(report.svg, report.dots, curves.map(({ stored }) => stored.label));
+    this.table.show(curves, report.rows);
+
+    const done = report.rows.reduce((sum, { runs }) => sum + runs, 0);
+    const wanted = curves.reduce((sum, curve) => sum + Math.max(curve.wanted, curve.runs.size), 0);
+    byId("results").dataset.state = isRunning ? "running" : curves.length ? "done" : "empty";
+    Object.assign(byId("progress"), { value: done, max: Math.max(wanted, 1) });
+    byId("count").textContent = done < wanted ? `${formatCount(done)} of ${formatCount(wanted)} runs` : `${formatCount(done)} runs`;
+    this.listener.drawn();
+  }
+
+  #sendFreshRuns() {
+    const grown = this.curves.filter(({ fresh }) => fresh.length);
+    return Promise.all(grown.map(({ id, fresh }) => this.worker.call("add", { curve: id, runs: fresh.splice(0) })));
+  }
+
+  /** @param {Curve[]} curves */
+  #selection(curves) {
+    return { curves: curves.map(({ id, stored }) => /** @type {[number, string]} */ ([id, stored.label])), quantity: this.quantity };
+  }
+
+  /** @param {Curve} curve @param {number} seed */
+  async #openRun(curve, seed) {
+    const link = await this.worker.call("link", { text: curve.stored.text, seed: String(seed), guest: null });
+    const start = Math.max((curve.runs.get(seed)?.leader_lost_at ?? 0) - LEAD_IN, 0);
+    const address = `sandbox.html#link=${link}&at=${(start / 1e6).toFixed(6)}&play`;
+
+    // A browser can refuse a new tab that does not follow its click at once.
+    if (!window.open(address, "_blank")) location.assign(address);
+  }
+}
