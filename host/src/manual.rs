@@ -71,6 +71,7 @@ pages! {
     concepts "concepts.md" [
         "glossary"
     ]
+    experiments "experiments.md" []
     failures "failures.md" [
         "a-librarys-bug"
         "draw-it"
@@ -86,6 +87,7 @@ pages! {
         "c-code"
         "accounts"
         "bugs-in-go-tests"
+        "figure-16-of-the-paper"
         "public-bugs"
         "raft-guests"
         "storage-engines"

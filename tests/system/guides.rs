@@ -170,6 +170,11 @@ fn scripts() {
 }
 
 #[test]
+fn experiments() {
+    Session::new().follow_page("experiments.md");
+}
+
+#[test]
 fn workshop() {
     Session { has_zig: true, ..Session::new() }.follow_page("workshop.md");
 }
