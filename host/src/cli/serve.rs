@@ -135,6 +135,7 @@ fn content_type(path: &str) -> &'static str {
         "json" => "application/json",
         "svg" => "image/svg+xml",
         "png" => "image/png",
+        "webp" => "image/webp",
         "wasm" => "application/wasm",
         "txt" | "toml" => "text/plain; charset=utf-8",
         _ => "application/octet-stream",
