@@ -174,14 +174,15 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// A script or a style sheet without the lines that are comments alone, and without indentation outside of templates.
+/// A script or a style sheet without the lines that are comments alone. Outside of templates, indentation and empty lines go too.
 fn without_comments(script: &str) -> String {
     let mut bare = String::new();
     let (mut is_comment, mut is_template) = (false, false);
     for line in script.lines() {
         let text = line.trim();
         is_comment |= text.starts_with("/*");
-        if !is_comment && !text.starts_with("//") {
+        let is_spacing = text.is_empty() && !is_template;
+        if !is_comment && !is_spacing && !text.starts_with("//") {
             bare.extend([if is_template { line } else { line.trim_start() }, "\n"]);
             is_template ^= line.matches('`').count() % 2 == 1;
         }
@@ -200,7 +201,7 @@ mod tests {
                       const b = (/** @type {number} */ c) => `//${c}\n d`;\n";
         assert_eq!(
             without_comments(script),
-            "\nconst a = 1; // one\nconst b = (/** @type {number} */ c) => `//${c}\n d`;\n"
+            "const a = 1; // one\nconst b = (/** @type {number} */ c) => `//${c}\n d`;\n"
         );
     }
 }
