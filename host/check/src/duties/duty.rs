@@ -47,7 +47,8 @@ duties! {
     Lead "lead" "election-timeout" "A candidate with votes from a majority, its own included, becomes the leader",
     StepDown "step-down" "election-timeout"
         "A server becomes a follower when it sees a higher term, or the leader of its own term",
-    EndSplitVotes "end-split-votes" "split-vote" "Each election timeout is random, so that one candidate comes first",
+    EndSplitVotes "end-split-votes" "split-vote"
+        "Election timeouts are random and longer than a round trip, so that one candidate comes first and gets its votes",
 
     // Keeping a leader. `is_about_elections` relies on this being the first row after the elections.
     Heartbeat "heartbeat" "heartbeat"
