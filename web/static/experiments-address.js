@@ -2,8 +2,8 @@
 //
 // A study has the scenarios, but no results: the same seeds give those again. It is JSON, deflated, in Base64 for URLs.
 
-/** @typedef {{ label: string, text: string, runsMax?: number, paper?: string }} StoredCurve */
-/** @typedef {{ text: string, curves: StoredCurve[] }} Study */
+/** @typedef {{ label: string, text: string, isEdited?: boolean, runsMax?: number, paper?: string }} StoredCurve */
+/** @typedef {{ text: string, isEdited?: boolean, curves: StoredCurve[] }} Study */
 /** @typedef {{ experiment?: string, quantity?: string, runs?: string, study?: Study }} Address */
 
 /** The plot has no more styles of lines. */

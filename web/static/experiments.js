@@ -9,16 +9,20 @@ import { localLinkNote } from "./local.js";
 import { SettingsForm, describeControl, messageOf, startWorker, withChanges } from "./settings-form.js";
 import { byId, notify } from "./workshop-parts.js";
 
+/** @import { StoredCurve } from "./experiments-address.js" */
 /** @import { Catalog, Control, Experiment } from "./settings-types.js" */
 
 /** The limits of the quantities that a reader could misread. @type {Record<string, string>} */
 const CAVEATS = {
-  leaderless: "A leader that is cut off counts as a leader until it steps down. The time without a write shows such an outage.",
+  leaderless:
+    "This adds up all outages after the first election. A run that never has a leader counts in full. " +
+    "A leader that is cut off counts as a leader until it steps down; the time without a write shows such an outage.",
   "write-gap": "This includes the pauses of the clients, and the 500 ms that a client waits by default before it tries another server.",
 };
 
 const quantityMenu = /** @type {HTMLSelectElement} */ (byId("quantity"));
 const runsMenu = /** @type {HTMLSelectElement} */ (byId("runs"));
+const nameField = /** @type {HTMLInputElement} */ (byId("curve-name"));
 const worker = startWorker();
 
 /** @param {unknown} error */
@@ -37,9 +41,9 @@ function select(menu, value) {
 }
 
 class Experiments {
-  form = new SettingsForm(worker, () => this.#writeAddress());
+  form = new SettingsForm(worker, () => this.#followForm());
   results = new Results(worker, {
-    edit: (curve) => this.#edit(curve.stored.text),
+    edit: (curve) => this.#edit(curve.stored),
     changed: () => this.#writeAddress(),
     drawn: () => this.#revealAnswer(),
     fail,
@@ -81,13 +85,13 @@ class Experiments {
     if (address.quantity && !select(quantityMenu, address.quantity)) problems.push(`There is no quantity “${address.quantity}”.`);
     if (address.runs && !select(runsMenu, address.runs)) problems.push(`The page offers no “${address.runs}” runs.`);
     if (address.study) {
-      await this.form.load(address.study.text);
+      await this.form.load(address.study.text, address.study.isEdited);
       for (const curve of address.study.curves) {
         const { error, unmeasurable } = await worker.call("describe", { file: curve.label, text: curve.text, guest: null });
         if (error || unmeasurable) problems.push(error ?? unmeasurable ?? "");
         else this.results.add(curve);
       }
-      this.#start();
+      if (this.results.curves.length) this.#start();
     }
 
     this.#isOpening = false;
@@ -141,9 +145,7 @@ class Experiments {
   }
 
   #followMenus() {
-    const times = `${formatCount(Number(runsMenu.value))} times`;
-    byId("run-prepared").textContent = `Run ${times}`;
-    byId("run-own").textContent = this.experiment.curve.length ? `Run these settings ${times}` : `Run ${times}`;
+    for (const id of ["run-prepared", "run-own"]) byId(id).textContent = `Run ${formatCount(Number(runsMenu.value))} times`;
     byId("caveat").textContent = CAVEATS[quantityMenu.value] ?? "";
 
     this.results.quantity = quantityMenu.value;
@@ -155,7 +157,7 @@ class Experiments {
     const { experiment } = this;
     for (const { label, scenario, set, runs, paper } of experiment.curve) {
       const text = await withChanges(worker, this.catalog.scenarios[scenario ?? experiment.scenario], Object.entries(set));
-      this.results.add({ label, text, runsMax: runs ?? undefined, paper: paper ?? undefined });
+      this.results.add({ label, text, isEdited: Boolean(scenario), runsMax: runs ?? undefined, paper: paper ?? undefined });
     }
     this.#startAndShow();
   }
@@ -167,13 +169,20 @@ class Experiments {
 
     const situation = this.form.isEdited ? "your scenario" : this.experiment.curve.length ? "" : this.experiment.part;
     const label = [situation, ...this.#changedControls().map(describeControl)].filter(Boolean).join(", ");
-    this.results.add({ label: label || "unchanged settings", text: this.form.text });
+    const { text, isEdited } = this.form;
+    this.results.add({ label: nameField.value.trim() || label || "unchanged settings", text, isEdited });
+    nameField.value = "";
     this.#startAndShow();
   }
 
-  /** @param {string} text */
-  async #edit(text) {
-    await this.form.load(text);
+  #followForm() {
+    byId("edited").hidden = !this.form.isEdited;
+    this.#writeAddress();
+  }
+
+  /** @param {StoredCurve} curve */
+  async #edit({ text, isEdited }) {
+    await this.form.load(text, isEdited);
     byId("settings").toggleAttribute("open", true);
     byId("settings").scrollIntoView();
   }
@@ -214,7 +223,7 @@ class Experiments {
       experiment: experiment.id,
       ...(quantityMenu.value !== experiment.quantity && { quantity: quantityMenu.value }),
       ...(!runsMenu.selectedOptions[0].defaultSelected && { runs: runsMenu.value }),
-      ...(!isUntouched && { study: { text: form.text, curves } }),
+      ...(!isUntouched && { study: { text: form.text, isEdited: form.isEdited, curves } }),
     });
     if (!this.#isOpening) history.replaceState(null, "", `#${fragment}`);
   }

@@ -54,7 +54,7 @@ export function describeControl({ label, unit, fields }) {
 export class SettingsForm {
   /** The hash of the guest, unless it is the built-in node. @type {string | null} */
   guest = null;
-  /** Whether the user has changed the text itself since it was loaded. */
+  /** Whether the scenario is the user's own, and not a prepared one with changed controls. */
   isEdited = false;
   /** @type {Description} */
   description = { error: null };
@@ -104,16 +104,15 @@ export class SettingsForm {
   }
 
   /** Replaces the scenario. @param {string} text */
-  load(text) {
-    return this.#enqueue(async () => this.#replace(text, FILE));
+  load(text, isEdited = false) {
+    return this.#enqueue(async () => this.#replace(text, FILE, Boolean(isEdited)));
   }
 
   /** It throws if the file cannot be read. @param {File} file */
   async loadFile(file) {
     const text = await readText(file);
     await this.#enqueue(async () => {
-      this.#replace(text, file.name);
-      this.isEdited = true;
+      this.#replace(text, file.name, true);
       this.#details.open = true;
     });
   }
@@ -130,11 +129,11 @@ export class SettingsForm {
     this.#error.textContent = message;
   }
 
-  /** @param {string} text @param {string} file */
-  #replace(text, file) {
+  /** @param {string} text @param {string} file @param {boolean} isEdited */
+  #replace(text, file, isEdited) {
     this.#editor.value = text;
     this.#file = file;
-    this.isEdited = false;
+    this.isEdited = isEdited;
     this.#fieldErrors.clear();
   }
 

@@ -16,7 +16,7 @@ const note = make("p", { className: "note" });
 let seed = "1";
 
 const cancel = button("cancel-settings", "Cancel", "quiet", () => dialog.close());
-const measure = button("measure-settings", "Run 1,000 times", "quiet", () => attempt(openExperiment));
+const measure = button("measure-settings", "Measure…", "quiet", () => attempt(openExperiment));
 const applyButton = make("button", { id: "apply-settings", className: "quiet main" }, "Apply");
 const heading = make("h2", { id: "settings-title" }, "Settings");
 heading.tabIndex = -1;
@@ -78,8 +78,8 @@ async function openExperiment() {
     text = await withChanges(worker, situation, kept.map(({ id, fields }) => [id, fields]));
   }
 
-  const curves = [{ label: hasFaults ? "from the sandbox" : "the leader crashes, with the sandbox’s settings", text }];
-  location.assign(`experiments.html#${await encodeAddress({ experiment: SITUATION, study: { text, curves } })}`);
+  const study = { text, isEdited: hasFaults, curves: [] };
+  location.assign(`experiments.html#${await encodeAddress({ experiment: SITUATION, study })}`);
 }
 
 /** Opens the dialog for the run of a plan file. @param {Uint8Array} planFile */
@@ -94,7 +94,9 @@ export function open(planFile) {
     form.guest = plan.guest;
     await form.load(plan.text);
     heading.focus();
-    note.textContent = `“Apply” starts the cluster again${plan.actions ? ", without your actions so far" : ""}.`;
+    const restart = `“Apply” starts the cluster again${plan.actions ? ", without your actions so far" : ""}.`;
+    const subject = form.description.hasFaults ? "this scenario" : "a crash of the leader with these settings, in short runs with three clients";
+    note.textContent = `${restart} “Measure…” lets you run 1,000 seeds of ${subject}.`;
   });
 }
 

@@ -61,12 +61,14 @@ fn the_page_has_the_numbers_of_the_command_and_a_dot_opens_its_run() {
     with_browser(|page| {
         open(page, "experiment=leader-crash&runs=100");
         set_control(page, "duration", "2", "for = \"2s\"");
+        page.set("#curve-name", "<b>no loss</b>", "input");
         page.click("#run-own");
         wait_for_runs(page, &["100"]);
         set_control(page, "loss", "2,5", "loss = \"1/40\"");
         page.click("#run-own");
         wait_for_runs(page, &["100", "100"]);
-        assert!(page.texts("tbody .name")[1].contains("lost messages 2.5 %"));
+        let names = page.texts("tbody .name");
+        assert!(names[0] == "<b>no loss</b>" && names[1].contains("lost messages 2.5 %"), "{names:?}");
 
         let scenario = saved(page, "#save-scenario");
         assert!(scenario.starts_with("# The leader crashes once"), "{scenario}");
@@ -154,8 +156,8 @@ fn the_settings_of_the_sandbox_start_another_run_and_its_link_keeps_them() {
         page.set("#set-heartbeat", "soon", "change");
         page.wait_for("#settings-error", "Heartbeat needs a number");
         set_control(page, "heartbeat", "20", "20ms");
-        set_control(page, "timeout-max", "100", "100ms");
-        page.wait_for("#settings-error", "at least election_min");
+        page.set("#set-timeout-max", "100", "change");
+        page.wait_for("#settings-error", "at least as large as the first");
         page.click("#apply-settings");
         set_control(page, "timeout-max", "150", "election_max = \"150ms\"");
         page.wait_for("#settings-remarks", "all election timeouts are 150ms");
@@ -173,6 +175,11 @@ fn the_settings_of_the_sandbox_start_another_run_and_its_link_keeps_them() {
             page.eval("await until('named the run', () => /&at=/.test(location.hash)); return location.hash.slice(1)");
         page.open(fragment.as_str().unwrap());
         assert_eq!(page.text("#digest"), expected);
+
+        // Nothing fails in this scenario, so the experiment adds a crash.
+        page.click("#settings");
+        page.eval("await until('showed the controls', () => $('#set-servers')?.value === '3')");
+        page.wait_for("#settings-dialog .note", "crash of the leader");
     });
 }
 

@@ -142,20 +142,26 @@ impl Control {
         };
         let count = || number(0, 1).map(|count| Value::from(i64::try_from(count).unwrap_or(i64::MAX)));
         let time = |index: usize, unit: u64| number(index, unit).map(|micros| Value::from(Span(micros).to_string()));
-        let range = || Ok::<_, String>(Value::from(vec![time(0, MILLISECOND)?, time(1, MILLISECOND)?]));
+        let range = || {
+            if number(0, MILLISECOND)? > number(1, MILLISECOND)? {
+                let (label, _) = self.label();
+                return Err(format!("{label}: the second number must be at least as large as the first."));
+            }
+            Ok([time(0, MILLISECOND)?, time(1, MILLISECOND)?])
+        };
         let setting = |index: usize| format!("node.{}", self.settings()[index]);
 
         Ok(match self {
             Self::Servers => write_servers(count()?, file),
-            Self::Timeout => vec![(setting(0), time(0, MILLISECOND)?), (setting(1), time(1, MILLISECOND)?)],
+            Self::Timeout => [setting(0), setting(1)].into_iter().zip(range()?).collect(),
             Self::Heartbeat => vec![(setting(0), time(0, MILLISECOND)?)],
-            Self::Delay => vec![("network.latency".into(), range()?)],
+            Self::Delay => vec![("network.latency".into(), range()?.to_vec().into())],
             Self::Loss => {
                 let times = u32::try_from(number(0, PERCENT)?).ok().filter(|times| *times <= 1_000_000);
                 let times = times.ok_or("The network cannot lose more than 100 % of the messages.")?;
                 vec![("network.loss".into(), Ratio { times, of: 1_000_000 }.reduced().to_string().into())]
             }
-            Self::Disk => vec![("disk.sync".into(), range()?)],
+            Self::Disk => vec![("disk.sync".into(), range()?.to_vec().into())],
             Self::Clients => vec![("clients.count".into(), count()?)],
             Self::Duration => vec![("for".into(), time(0, SECOND)?)],
             Self::PreVote | Self::CheckQuorum | Self::StickyLeader => vec![(setting(0), (field(0) == "true").into())],
@@ -226,6 +232,7 @@ mod tests {
         for wrong in ["", ".", "-1", "1,000", "1e3", "5 ms", "0.0001", "99999999999999999999"] {
             assert!(write(Control::Heartbeat, &[wrong], "").unwrap_err().starts_with("Heartbeat needs"), "{wrong}");
         }
+        assert!(write(Control::Timeout, &["400", "300"], "").unwrap_err().contains("at least as large"));
         assert!(write(Control::Loss, &["100.5"], "").is_err() && write(Control::Servers, &["2.5"], "").is_err());
     }
 }
