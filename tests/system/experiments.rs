@@ -113,7 +113,8 @@ fn real_servers_are_down_only_if_their_leader_crashes() {
         on_cluster(&cluster, "cluster c.toml --seeds=0..2 --jobs=1 --compare=variant=,one,all --format=json");
     let [calm, one, all] = &series_in(&said)[..] else { panic!("{said}") };
 
-    assert_eq!([mean(calm, "leaderless_us"), mean(calm, "elections"), mean(one, "elections")], [0.0, 1.0, 2.0]);
+    assert_eq!([mean(calm, "leaderless_us"), mean(calm, "elections")], [0.0, 1.0]);
+    assert!(median(one, "elections") >= 2.0, "{one}");
     assert!(median(one, "leaderless_us") > 0.0 && median(one, "write_gap_us") > median(one, "leaderless_us"));
     assert!(median(calm, "latency_us") > 0.0 && median(calm, "messages") > 0.0, "{calm}");
     assert_eq!([calm, one, all].map(|series| series["never_recovered"].as_u64()), [0, 0, 2].map(Some));

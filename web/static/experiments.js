@@ -15,7 +15,7 @@ import { byId, notify } from "./workshop-parts.js";
 /** The limits of the quantities that a reader could misread. @type {Record<string, string>} */
 const CAVEATS = {
   leaderless:
-    "This adds up all outages after the first election. A run that never has a leader counts in full. " +
+    "The time without a leader adds up all outages after the first election. A run that never has a leader counts in full. " +
     "A leader that is cut off counts as a leader until it steps down; the time without a write shows such an outage.",
   "write-gap": "This includes the pauses of the clients, and the 500 ms that a client waits by default before it tries another server.",
 };

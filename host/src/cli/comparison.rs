@@ -59,7 +59,7 @@ struct Candidate {
 
 impl Comparison {
     fn candidate(&self, value: &str, request: &ClusterSearch<'_>) -> Result<Candidate, Error> {
-        let label = format!("{}={value}", self.name);
+        let label = if value.is_empty() { format!("no {}", self.name) } else { format!("{}={value}", self.name) };
         let mut scenario = request.name.to_owned();
         let mut changes = request.changes.clone();
 
