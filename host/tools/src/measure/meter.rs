@@ -1,11 +1,11 @@
 //! Follows the events of one run, and measures it.
 //!
-//! Leaders, terms and commits come from [`Facts`], so "time without a leader" means the same as in a scenario's facts.
+//! Leaders and terms come from [`Facts`], so "time without a leader" means the same as in a scenario's facts.
 //! Every seed of a search has a meter. Most events of guests change none of these facts, and so never reach them.
 
 use super::Measurement;
 use super::writes::Writes;
-use raftbox_abi::note::Body;
+use raftbox_abi::note::{Body, Note};
 use raftbox_check::Checkers;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Input, Micros, NodeId};
 use raftbox_observe::Observed;
@@ -68,12 +68,17 @@ impl Meter {
                     u64::from(matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_))));
                 false
             }
-            Event::Effect(Effect::Note { .. }) => match observed.note.map(|note| &note.body) {
-                Some(Body::Role { .. }) => {
+            Event::Effect(Effect::Note { .. }) => match observed.note {
+                Some(Note { body: Body::Role { .. }, .. }) => {
                     self.has_role_notes = true;
                     true
                 }
-                body => matches!(body, Some(Body::Commit { .. })),
+                // Commits are frequent, and the facts would do much more work for each.
+                Some(Note { group: 0, body: Body::Commit { index } }) => {
+                    self.highest_commit = self.highest_commit.max(*index);
+                    false
+                }
+                _ => false,
             },
             Event::Effect(effect) => matches!(effect, Effect::Halted { .. } | Effect::Trapped { .. }),
             Event::Cause(Cause::Boot { .. }) => {
