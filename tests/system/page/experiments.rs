@@ -52,7 +52,10 @@ fn assert_accessible(page: &Page<'_>) {
         prefer(page, "prefers-color-scheme", scheme);
         resize(page, width);
         assert_eq!(with_axe(page, &axe(), "return serious()", &Value::Null), json!([]));
-        page.js("await until('fits', () => document.documentElement.scrollWidth === args)", &json!(width));
+        page.js(
+            "await until('fits', () => innerWidth === args && document.documentElement.scrollWidth <= args)",
+            &json!(width),
+        );
     }
 }
 
