@@ -306,7 +306,7 @@ fn nothing_is_said_of_a_run_before_it_is_there() {
         page.browser.leave().unwrap();
         drop(page.browser.console());
         // It loads until the page says that it cannot.
-        assert!(told.iter().all(|told| ["raftbox", "raftbox Loading the run…"].contains(&told.as_str())), "{told:?}");
+        assert!(told.iter().all(|told| ["", "Loading the run…"].contains(&told.as_str())), "{told:?}");
         page.open("");
     });
 }
