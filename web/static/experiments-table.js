@@ -22,7 +22,7 @@ function notes(curve, { unrecovered, missing, whyMissing }) {
   const parts = [
     curve.stored.paper && `The paper: ${curve.stored.paper}.`,
     unrecovered && `${unrecovered}.`,
-    missing && `${formatCount(missing)} runs are not in the plot, because ${whyMissing}.`,
+    missing && `The plot lacks ${formatCount(missing)} of the runs, because ${whyMissing}.`,
     failures.length && `${formatCount(failures.length)} fail the check ${[...new Set(failures)].sort().join(" or ")}.`,
     incomplete && `In ${formatCount(incomplete)}, a step of the scenario had no effect.`,
   ];
