@@ -9,7 +9,7 @@ use super::paint::DOUBT;
 use super::search::ClusterSearch;
 use super::{Environment, Error, brief, code, conclusion, files, interrupts, output_if, plan, wrong};
 use crate::Summary;
-use crate::cluster::{Changes, Recipe};
+use crate::cluster::{Built, Recipe};
 use crate::tool::Tool;
 use raftbox_event::printable;
 use raftbox_tools::search::About;
@@ -50,16 +50,12 @@ impl FromStr for Comparison {
     }
 }
 
-/// The cluster with one of the values.
-struct Candidate {
-    label: String,
-    changes: Changes,
-    recipe: Recipe,
-}
-
 impl Comparison {
-    fn candidate(&self, value: &str, request: &ClusterSearch<'_>) -> Result<Candidate, Error> {
-        let label = if value.is_empty() { format!("no {}", self.name) } else { format!("{}={value}", self.name) };
+    fn label(&self, value: &str) -> String {
+        if value.is_empty() { format!("no {}", self.name) } else { format!("{}={value}", self.name) }
+    }
+
+    fn read_recipe(&self, value: &str, request: &ClusterSearch<'_>) -> Result<Recipe, Error> {
         let mut scenario = request.name.to_owned();
         let mut changes = request.changes.clone();
 
@@ -72,15 +68,32 @@ impl Comparison {
             "variant" if value.is_empty() => {}
             "variant" => scenario += &format!(":{value}"),
             "nodes" => {
-                let error = |_| wrong(format!("--compare {label}: expected a whole number"));
+                let error = |_| wrong(format!("--compare {}: expected a whole number", self.label(value)));
                 changes.nodes = Some(value.parse().map_err(error)?);
             }
             _ => changes.set.push((self.name.clone(), value.to_owned())),
         }
 
         let is_file = request.tool() == Tool::Cluster || Recipe::is_file(&scenario);
-        let recipe = Recipe::read(&scenario, is_file, &changes)?;
-        Ok(Candidate { label, changes, recipe })
+        Recipe::read(&scenario, is_file, &changes)
+    }
+
+    /// Builds one cluster for each value. A mistake in the last value must not wait for the searches of the others.
+    fn build_clusters(
+        &self,
+        request: &ClusterSearch<'_>,
+        environment: &Environment,
+        out: &mut dyn Write,
+    ) -> Result<Vec<Built>, Error> {
+        let recipes = self.values.iter().map(|value| self.read_recipe(value, request));
+
+        let mut clusters = Vec::new();
+        for recipe in recipes.collect::<Result<Vec<_>, _>>()? {
+            let built = recipe.build(environment, out)?;
+            request.check_cluster(&built)?;
+            clusters.push(built);
+        }
+        Ok(clusters)
     }
 
     /// Runs one search for each value, and returns the exit code of the worst.
@@ -94,17 +107,8 @@ impl Comparison {
         let execution = request.execution;
         let is_text = execution.reports.is_text();
 
-        // A mistake in the last value must not wait for the searches of the others.
-        let candidates = self.values.iter().map(|value| self.candidate(value, request));
-        let mut clusters = Vec::new();
-        for Candidate { label, changes, recipe } in candidates.collect::<Result<Vec<_>, _>>()? {
-            let built = recipe.build(environment, &mut output_if(is_text, out))?;
-            request.check_cluster(&built)?;
-            let warnings = plan::warnings(&built.scenario, &changes, environment);
-            clusters.push((label, built, warnings));
-        }
-
-        let (_, first_cluster, _) = &clusters[0];
+        let clusters = self.build_clusters(request, environment, &mut output_if(is_text, out))?;
+        let first_cluster = &clusters[0];
         let seeds = request.seed_range(first_cluster);
         if is_text {
             let seeds = brief::search::describe_seeds(&seeds);
@@ -114,10 +118,11 @@ impl Comparison {
 
         let mut summaries = Vec::new();
         let mut deferred_results = Vec::new();
-        for (position, (label, built, warnings)) in (0..).zip(&clusters) {
+        for (position, (value, built)) in (0..).zip(self.values.iter().zip(&clusters)) {
+            let warnings = plan::warnings(&built.scenario, &built.changes, environment);
             write!(output_if(is_text, out), "{warnings}")?;
             let mut searchable = built.searchable(request.tool());
-            searchable.about.compared = Some((position, label.clone()));
+            searchable.about.compared = Some((position, self.label(value)));
 
             let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..searchable.about.clone() };
             let printer = &SearchPrinter::new(about, &execution.reports, environment);

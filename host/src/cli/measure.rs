@@ -92,17 +92,20 @@ impl Measuring {
         } else {
             write!(out, "{}", export::json(&all_series))?;
         }
+        self.write_files(&all_series, quantity)
+    }
 
+    fn write_files(&self, all_series: &[Series], quantity: Quantity) -> Result<(), Error> {
         let mut results = Vec::new();
         if let Some(file) = &self.data {
             let text = match DataFormat::of(file)? {
-                DataFormat::Csv => export::csv(&all_series),
-                DataFormat::Json => export::json(&all_series),
+                DataFormat::Csv => export::csv(all_series),
+                DataFormat::Json => export::json(all_series),
             };
             results.push(files::write_new("--data", file, text.as_bytes()).map(drop));
         }
         if let Some(file) = &self.plot {
-            let svg = plot::draw(&all_series, quantity, Layout::FILE).svg;
+            let svg = plot::draw(all_series, quantity, Layout::FILE).svg;
             results.push(files::write_new("--plot", file, svg.as_bytes()).map(drop));
         }
         files::all_written(results)
