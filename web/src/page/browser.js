@@ -276,7 +276,7 @@ const script = async (name) => import(whole ? await whole.script(name) : new URL
 const studio = () => script("studio.js");
 
 export async function settings(plan) {
-  // What is given lies in the memory of the page's module, and only until this waits.
+  // `plan` points into WebAssembly memory, which can change at the first `await`. So copy it.
   const file = plan.slice();
   (await script("settings.js")).open(file);
 }
