@@ -138,6 +138,19 @@ fn equal_timeouts_run_with_a_remark() {
 }
 
 #[test]
+fn the_account_of_endless_elections_has_no_spare_nodes() {
+    let folder = folder();
+    let scenario = "for = '1s'\nnodes = 4\nvoters = 3\nnetwork.latency = '5ms'\nnode.election_max = '150ms'";
+    folder.write("spare.toml", scenario);
+
+    let (said, code) = brief(&folder, "run @spare.toml");
+    let last_states = said.lines().filter(|line| line.contains(" · S"));
+    let mut nodes = Vec::from_iter(last_states.filter_map(|line| line.split(' ').find(|word| word.starts_with('S'))));
+    nodes.sort_unstable();
+    assert_eq!((code, nodes), (1, vec!["S1", "S2", "S3"]), "{said}");
+}
+
+#[test]
 fn a_wrong_request_is_refused_before_any_seed() {
     let folder = folder();
     folder.write("mine.csv", "name,grade\n");

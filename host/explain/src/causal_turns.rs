@@ -100,7 +100,7 @@ impl CausalTurns {
                 && turns.nodes.get(node).is_some_and(|node| node.state.is_up())
         };
         for &clue in &turns.clues {
-            if !matches!(clue, Clue::Progress(node, _) if is_bystander(node)) {
+            if !matches!(clue, Clue::Progress(node, _) if is_bystander(node) || turns.is_idle_spare(node)) {
                 tracer.trace(clue);
             }
         }

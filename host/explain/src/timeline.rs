@@ -55,9 +55,11 @@ use log_lines::LogLines;
 use members::Members;
 pub use outline::FAULT;
 use programs::Programs;
+use raftbox_event::sorted::Map;
 pub use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Event, Micros, NodeId};
 use raftbox_observe::Observed;
+use raftbox_observe::members::{Members as Configuration, NodeSet};
 use raftbox_observe::nodes::Nodes;
 use raftbox_scenario::Scenario;
 pub use sentence::Entry;
@@ -70,6 +72,8 @@ pub use violations::with_violations;
 pub struct Timeline {
     /// The role and the log of each node, as it has reported them.
     nodes: Nodes,
+    /// The members of the cluster, as each guest has last reported them.
+    known_members: Map<NodeId, NodeSet>,
     elections: Elections,
     faults: Faults,
     disks: Disks,
@@ -93,6 +97,7 @@ impl Timeline {
     pub fn of(scenario: &Scenario) -> Self {
         Self {
             nodes: Nodes::new(scenario.nodes),
+            known_members: Map::default(),
             elections: Elections::default(),
             faults: Faults::new(scenario),
             disks: Disks::new(&scenario.disk),
@@ -132,6 +137,9 @@ impl Timeline {
 
         // The nodes come last, so that all observers see the state before the event.
         self.nodes.observe(observed);
+        if let Some((node, configuration)) = Configuration::noted(observed) {
+            self.known_members.insert(node, configuration.all());
+        }
     }
 
     /// Reports the end of the fault window once, at the first cause from then on that is not the end of a sync.
@@ -208,14 +216,21 @@ impl Timeline {
 
     /// Adds a sentence such as "S1 and S2 have applied all committed entries, up to 42; S3 is down".
     fn add_final_progress(&mut self, commit_index: u64) {
+        // A removed node may not know of its removal, so the node with the latest commit decides.
+        let best_informed = self.nodes.iter().find(|(_, node)| node.commit == commit_index);
+        let members = best_informed.and_then(|(id, _)| self.known_members.get(&id));
+
         let mut caught_up = Vec::new();
         let mut behind = Vec::new();
+        let mut outside = Vec::new();
         let mut down = Vec::new();
         for (id, node) in self.nodes.iter() {
             if !node.state.is_up() {
                 down.push(id);
             } else if node.applied == commit_index {
                 caught_up.push(id);
+            } else if members.is_some_and(|members| !members.has(id)) {
+                outside.push(id);
             } else if !self.programs.is_active {
                 // A program does not report each entry that it applies, so only a guest is known to be behind.
                 behind.push(id);
@@ -228,7 +243,7 @@ impl Timeline {
             let verb = if caught_up.len() == 1 { "has" } else { "have" };
             format!("{} {verb} applied all committed entries, up to {commit_index}", node_range(&caught_up))
         };
-        for (nodes, state) in [(behind, "behind"), (down, "down")] {
+        for (nodes, state) in [(behind, "behind"), (down, "down"), (outside, "not in the cluster")] {
             if !nodes.is_empty() {
                 let verb = if nodes.len() == 1 { "is" } else { "are" };
                 text += &format!("; {} {verb} {state}", node_range(&nodes));

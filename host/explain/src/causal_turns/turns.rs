@@ -9,6 +9,7 @@ use raftbox_check::{Breach, BreachKind, Clue};
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, EventNumber, MessageName, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
+use raftbox_observe::members::Members;
 use raftbox_observe::nodes::{Node, Nodes};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -247,6 +248,13 @@ impl<'a> Turns<'a> {
             .iter()
             .filter(move |action| action.node == node)
             .filter_map(|action| Some((action, action.note()?)))
+    }
+
+    /// Whether a node runs, but no node has ever counted it as a member. If no node notes its members, all are members.
+    pub(super) fn is_idle_spare(&self, node: NodeId) -> bool {
+        let mut configurations = self.actions.iter().filter_map(|action| Members::of(action.note()?)).peekable();
+        let is_up = self.nodes.get(node).is_some_and(|node| node.state.is_up());
+        is_up && configurations.peek().is_some() && configurations.all(|members| !members.all().has(node))
     }
 
     /// Returns the action that has sent the input of a turn.
