@@ -10,7 +10,7 @@ import { button, challenges, copy, element, keep } from "./lessons.js";
 
 /**
  * These are the types of `web/gate/src/challenge.rs`.
- * @typedef {{ judgeChallenge(file: Uint8Array): string }} Gate
+ * @typedef {{ judgeChallenge(task: string, file: Uint8Array): string }} Gate
  * @typedef {{ result: "solved" | "too-many-moves" | "not-solved" | "changed-setup" | "no-result", message: string }} Verdict
  */
 
@@ -103,7 +103,9 @@ export class Game {
       if (this.seen === seen) this.follow();
       if (this.seen !== seen) return;
 
-      const { verdict, clash } = JSON.parse(gate.judgeChallenge(shownRun()));
+      const { name, moves, goal } = this.challenge;
+      const task = { name, moves, scenario: goal.scenario, violates: goal.violates };
+      const { verdict, clash } = JSON.parse(gate.judgeChallenge(JSON.stringify(task), shownRun()));
       this.verdict = verdict;
       this.clash?.view.remove();
       this.clash = undefined;

@@ -5,13 +5,11 @@
 //! | of an exercise | the second item of `exercise` in `lessons/NAME.json` |
 //! | of a lesson's task | the run `lessons/NAME.run` |
 //! | of a challenge | its `hints` in `lessons.json`, since the last hint names the moves |
-//! | the same | its whole file, inside `gate_bg.wasm`, the module that judges attempts |
 //!
 //! The questions inside a lesson keep their answers, because the next beat shows what happens.
 
 use super::outdated_page_error;
 use crate::Error;
-use raftbox_scenario::teaching::challenge::CHALLENGES;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -25,8 +23,6 @@ pub(super) fn remove(files: &mut BTreeMap<String, Vec<u8>>) -> Result<(), Error>
             edit_json(bytes, keep_only_question)?;
         } else if path == "lessons.json" {
             edit_json(bytes, remove_hints)?;
-        } else if path == "gate_bg.wasm" {
-            redact_challenges(bytes)?;
         }
     }
     Ok(())
@@ -45,35 +41,6 @@ fn remove_hints(list: &mut Value) -> Option<()> {
     // The page then offers no button for an answer.
     list["withoutAnswers"] = true.into();
     Some(())
-}
-
-/// Overwrites the files of the challenges in a module. Each keeps its length, so nothing moves in the module's memory.
-fn redact_challenges(module: &mut [u8]) -> Result<(), Error> {
-    for (_, text) in CHALLENGES {
-        let title_line = text.lines().next().unwrap_or_default().as_bytes();
-        let redacted = without_solution(text);
-
-        // The compiler can store a constant more than once.
-        let starts = Vec::from_iter((0..module.len()).filter(|&start| module[start..].starts_with(title_line)));
-        for start in starts {
-            // With another version of the file, its end is unknown, and its answers would stay.
-            if !module[start..].starts_with(text.as_bytes()) {
-                return Err(outdated_page_error());
-            }
-            let copy = &mut module[start..][..text.len()];
-            copy.fill(b' ');
-            copy[..redacted.len()].copy_from_slice(redacted.as_bytes());
-        }
-    }
-    Ok(())
-}
-
-/// Returns the file of a built-in challenge without its hints, and without the steps that reach its goal.
-fn without_solution(challenge: &str) -> String {
-    let mut table: toml::Table = challenge.parse().expect("a built-in challenge is TOML");
-    table["hint"] = toml::Value::Array(Vec::new());
-    table["goal"]["by"] = toml::Value::Array(Vec::new());
-    table.to_string()
 }
 
 /// Changes a JSON file. `edit` returns `None` if a field is missing: the answers could then be elsewhere, so that is an error.

@@ -17,7 +17,7 @@ use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_scenario::{Library, Scenario};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Verdict {
     /// The name of the challenge.
-    pub challenge: &'static str,
+    pub challenge: String,
     /// The result.
     pub result: Outcome,
     /// The number of moves.
@@ -53,10 +53,34 @@ pub struct Verdict {
     pub message: String,
 }
 
+/// The part of a challenge that a verdict needs. It has no hint and no solution.
+///
+/// The page passes it to its module, which must not contain the challenges: a teacher can publish it without the answers.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Task {
+    name: String,
+    scenario: String,
+    /// The property to violate.
+    violates: Option<String>,
+    /// The most moves.
+    moves: usize,
+}
+
+impl Task {
+    /// Returns the built-in challenge that has this name, or whose scenario has it.
+    fn built_in(name: &str) -> Option<Self> {
+        let task = |name: &str| {
+            let challenge = Challenge::built_in(name).ok()?;
+            let scenario = challenge.scenario();
+            Some(Self { name: name.to_owned(), scenario, violates: challenge.goal.violates, moves: challenge.moves })
+        };
+        CHALLENGES.iter().filter_map(|(name, _)| task(name)).find(|task| task.name == name || task.scenario == name)
+    }
+}
+
 /// A plan that belongs to a challenge.
 pub struct Attempt {
-    name: &'static str,
-    challenge: Challenge,
+    task: Task,
     moves: usize,
     /// The keys in which the plan differs from the challenge, such as `node.election_min`.
     changes: Vec<String>,
@@ -66,27 +90,33 @@ impl Attempt {
     /// Returns `None` if the scenario of the plan belongs to no challenge.
     #[must_use]
     pub fn of(plan: &Plan) -> Option<Self> {
-        let mut attempt = Self::without_moves(&plan.scenario.name)?;
-        attempt.moves = plan.interventions.len();
-        attempt.changes = changes_from_built_in(&plan.scenario);
-        if plan.seed != SEED {
-            attempt.changes.insert(0, "seed".into());
+        Self::at(Task::built_in(&plan.scenario.name)?, plan)
+    }
+
+    /// Returns `None` if the plan has another scenario than the task.
+    #[must_use]
+    pub fn at(task: Task, plan: &Plan) -> Option<Self> {
+        if plan.scenario.name != task.scenario {
+            return None;
         }
-        Some(attempt)
+
+        let mut changes = changes_from_built_in(&plan.scenario);
+        if plan.seed != SEED {
+            changes.insert(0, "seed".into());
+        }
+        Some(Self { task, moves: plan.interventions.len(), changes })
     }
 
     /// Returns the start of the challenge that has this name, or whose scenario has it.
     #[must_use]
     pub fn without_moves(name: &str) -> Option<Self> {
-        let mut all = CHALLENGES.iter().filter_map(|(name, _)| Some((*name, Challenge::built_in(name).ok()?)));
-        let (name, challenge) = all.find(|(own, challenge)| *own == name || challenge.scenario() == name)?;
-        Some(Self { name, challenge, moves: 0, changes: Vec::new() })
+        Some(Self { task: Task::built_in(name)?, moves: 0, changes: Vec::new() })
     }
 
     /// The name of its challenge.
     #[must_use]
-    pub fn name(&self) -> &'static str {
-        self.name
+    pub fn name(&self) -> &str {
+        &self.task.name
     }
 
     /// Whether the verdict depends on the run. A changed setup could run for any time, so callers should not start it.
@@ -98,7 +128,7 @@ impl Attempt {
     /// Returns the violation that the challenge asks for, if the rulings of the run have it.
     #[must_use]
     pub fn goal_breach<'a>(&self, rulings: &'a [Ruling]) -> Option<&'a Breach> {
-        let property = self.challenge.goal.violates.as_deref()?;
+        let property = self.task.violates.as_deref()?;
         rulings.iter().filter(|ruling| ruling.property == property).find_map(Ruling::breach)
     }
 
@@ -106,7 +136,7 @@ impl Attempt {
     #[must_use]
     pub fn verdict(&self, rulings: &[Ruling]) -> Verdict {
         let moves = format_moves(self.moves);
-        let allowed = self.challenge.moves;
+        let allowed = self.task.moves;
 
         let (result, message) = if !self.changes.is_empty() {
             let keys = format_changes(&self.changes);
@@ -120,7 +150,7 @@ impl Attempt {
         } else {
             (Outcome::Solved, format!("solved, in {moves}"))
         };
-        Verdict { challenge: self.name, result, moves: self.moves, message }
+        Verdict { challenge: self.task.name.clone(), result, moves: self.moves, message }
     }
 }
 

@@ -181,16 +181,17 @@ fn no_file_of_a_site_without_answers_has_one() {
         };
         write_course(&course);
 
-        // The control: with the answers, the same search finds nine lessons, the list, and the module that judges.
+        // The control: with the answers, the same search finds nine lessons, and the list with the hints.
         publish(&[]);
         let script = "const { lessons, challenges } = await import('./lessons.js');
             const answer = async ({ name }) => (await (await fetch(`lessons/${name}.json`)).json()).exercise[1].say;
             const answers = await Promise.all(lessons.filter((one) => one.exercise).map(answer));
             return [...answers, ...challenges.map(({ hints }) => hints.at(-1))].map((text) => text.slice(0, 60));";
         let mut answers: Vec<String> = serde_json::from_value(at(page, "lessons.html", "#lessons li", script)).unwrap();
+        // The steps that solve a challenge belong in no file, even with the answers.
         answers.push(r#"by = [{ at = "3s", do = "isolate""#.to_owned());
         let solutions = || ["figure-8", "our-week-3"].map(|name| folder.join(format!("lessons/{name}.run")).exists());
-        assert_eq!(files_with(&folder, &answers).len(), 9 + 2);
+        assert_eq!(files_with(&folder, &answers).len(), 9 + 1);
         assert_eq!(solutions(), [true, true]);
 
         // A teacher changes their mind, and publishes into the same folder.
@@ -210,7 +211,7 @@ fn no_file_of_a_site_without_answers_has_one() {
             assert_eq!(offers, "Start again", "{name}");
         }
 
-        // The page still judges the challenge, although its module has lost the solution.
+        // The page still judges the challenge, without its hints.
         page.eval(
             "await over();
             await go(3);

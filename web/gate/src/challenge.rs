@@ -11,13 +11,16 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Returns the `verdict` on a run as JSON. If the run has reached the goal, `clash` has the evidence.
 ///
+/// `task` is the JSON of a [`raftbox_tools::challenge::Task`].
+///
 /// # Errors
-/// If the file is damaged, or its run belongs to no challenge.
+/// If the file is damaged, or its run belongs to another task.
 #[wasm_bindgen(js_name = judgeChallenge)]
-pub fn judge_challenge(file: &[u8]) -> Result<String, JsError> {
+pub fn judge_challenge(task: &str, file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
     let header = file.header();
-    let attempt = Attempt::of(&header.plan).ok_or_else(|| JsError::new("this run belongs to no challenge"))?;
+    let attempt = Attempt::at(serde_json::from_str(task)?, &header.plan);
+    let attempt = attempt.ok_or_else(|| JsError::new("this run does not belong to the challenge"))?;
     let rulings = Record::from_events(&header, file.identity(), file.events(), &mut |_| ()).rulings();
 
     // The clash needs no descriptions of messages.

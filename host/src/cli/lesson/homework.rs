@@ -38,7 +38,7 @@ struct Row {
     /// `solved`, `not-solved`, `too-many-moves`, `changed-setup`, `other-challenge`, `no-challenge`, `no-link` or `damaged`.
     result: RowResult,
     /// The name of its challenge, or `null`.
-    challenge: Option<&'static str>,
+    challenge: Option<String>,
     /// The number of its moves, or `null` if it was not judged.
     moves: Option<usize>,
     /// The result in words.
@@ -181,7 +181,7 @@ impl Checker<'_> {
         let Some(attempt) = attempt else {
             return Ok(row.with_problem(RowResult::NoChallenge, "this link belongs to no challenge"));
         };
-        row.challenge = Some(attempt.name());
+        row.challenge = Some(attempt.name().to_owned());
         if let Some(assigned) = self.assigned.filter(|assigned| *assigned != attempt.name()) {
             return Ok(row.with_problem(RowResult::OtherChallenge, format!("does not count: expected {assigned}")));
         }
@@ -228,7 +228,8 @@ fn print_row(
         _ => ('?', DOUBT),
     };
     let challenge_width = CHALLENGES.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-    let columns = format!("{:label_width$}  {:challenge_width$}  ", row.label(), row.challenge.unwrap_or("-"));
+    let challenge = row.challenge.as_deref().unwrap_or("-");
+    let columns = format!("{:label_width$}  {challenge:challenge_width$}  ", row.label());
 
     let mut message = printable(&row.message).into_owned();
     if let Some(original) = earlier_rows.iter().find(|earlier| row.same_as.as_ref() == Some(&earlier.source)) {
