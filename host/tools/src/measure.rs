@@ -106,8 +106,13 @@ impl Series {
     /// Returns the command that repeats a run.
     #[must_use]
     pub fn command_of(&self, seed: u64) -> Option<String> {
-        self.command.as_ref().map(|[before, after]| format!("{before}{seed}{after}"))
+        self.command.as_ref().map(|command| command_with_seed(command, seed))
     }
+}
+
+/// Puts a seed between the two parts of a command.
+pub(crate) fn command_with_seed([before, after]: &[String; 2], seed: u64) -> String {
+    format!("{before}{seed}{after}")
 }
 
 /// Returns the smallest item that is at least as large as this share of a sorted list. So it is always a real item.

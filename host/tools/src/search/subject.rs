@@ -11,6 +11,7 @@ use crate::compat::ledgers::SearchQuirks;
 use crate::hunt::causes::Tested;
 use crate::hunt::ledger::Before;
 use crate::hunt::{Outcome, judge_twice_until, judge_until};
+use crate::measure::command_with_seed;
 use crate::scope::Scope;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
@@ -171,6 +172,6 @@ impl About {
     /// Returns the command that repeats a run.
     #[must_use]
     pub fn reproduction_command(&self, seed: u64) -> Option<String> {
-        self.command.as_ref().map(|[before, after]| format!("{before}{seed}{after}"))
+        self.command.as_ref().map(|command| command_with_seed(command, seed))
     }
 }
