@@ -125,7 +125,8 @@ impl Comparison {
             searchable.about.compared = Some((position, self.label(value)));
 
             let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..searchable.about.clone() };
-            let printer = &SearchPrinter::new(about, &execution.reports, environment);
+            let printer =
+                &SearchPrinter { has_table: true, ..SearchPrinter::new(about, &execution.reports, environment) };
             let (summary, result) = execution.search(searchable, seeds.clone(), printer, out, err)?;
             print_result(printer, &summary, out)?;
 

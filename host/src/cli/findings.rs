@@ -102,7 +102,7 @@ impl<'a> SearchPrinter<'a> {
             is_quiet: false,
             shows_run: false,
             has_outcome: false,
-            has_table: about.compared.is_some(),
+            has_table: false,
             environment,
         }
     }
