@@ -14,7 +14,7 @@
 use anyhow::{Context as _, Result};
 use std::collections::BTreeMap;
 use wasm_encoder::reencode::{Error, Reencode, utils};
-use wasm_encoder::{CodeSection, CustomSection, FunctionSection, MemArg, Module};
+use wasm_encoder::{CodeSection, FunctionSection, MemArg, Module};
 use wasmparser::{
     CodeSectionReader, CustomSectionReader, FunctionBody, FunctionSectionReader, KnownCustom, Name, Operator, Parser,
     Payload,
@@ -180,14 +180,8 @@ impl Reencode for Ordering {
         Ok(())
     }
 
-    fn parse_custom_section(
-        &mut self,
-        module: &mut Module,
-        section: CustomSectionReader<'_>,
-    ) -> Result<(), Error<Self::Error>> {
-        if section.name() != "name" {
-            module.section(&CustomSection { name: section.name().into(), data: section.data().into() });
-        }
+    /// Only linkers and debuggers read custom sections, such as the names.
+    fn parse_custom_section(&mut self, _: &mut Module, _: CustomSectionReader<'_>) -> Result<(), Error<Self::Error>> {
         Ok(())
     }
 }
@@ -220,7 +214,7 @@ mod tests {
                         elements.extend(functions.into_iter().map(Result::unwrap));
                     }
                 }
-                Payload::CustomSection(section) => assert_ne!(section.name(), "name"),
+                Payload::CustomSection(section) => panic!("the section {} remains", section.name()),
                 _ => {}
             }
         }
