@@ -20,6 +20,9 @@ export const startWorker = () => new WorkerClient(new URL("settings-worker.js", 
 /** @param {unknown} error */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
 
+/** @param {HTMLInputElement} input */
+const fieldOf = (input) => (input.type === "checkbox" ? String(input.checked) : input.value);
+
 /** Reads a file as the command does: as UTF-8, or as the UTF-16 that Windows writes. @param {File} file */
 async function readText(file) {
   if (file.size > FILE_BYTES_MAX) throw new Error(`${file.name} has ${file.size} bytes, and the page reads at most ${FILE_BYTES_MAX}.`);
@@ -38,18 +41,22 @@ async function readText(file) {
  */
 export async function withChanges(worker, text, changes) {
   for (const [control, fields] of changes) {
-    const result = await worker.call("change", { text, control, fields });
+    const result = await worker.call("change", { text, control, fields, guest: null });
     if ("error" in result) throw new Error(result.error);
     text = result.text;
   }
   return text;
 }
 
-/** @param {Control} control */
+/** Returns words such as “pre-vote off”, “1 client” or “heartbeat 50 ms”. @param {Control} control */
 export function describeControl({ label, unit, fields }) {
   if (unit === null) return `${label.toLowerCase()} ${fields[0] === "true" ? "on" : "off"}`;
-  return `${label.toLowerCase()} ${[...new Set(fields)].join("–")} ${unit}`.trim();
+  if (unit === "") return `${fields[0]} ${label.toLowerCase().slice(0, fields[0] === "1" ? -1 : undefined)}`;
+  return `${label.toLowerCase()} ${[...new Set(fields)].join("–")} ${unit}`;
 }
+
+/** Returns the sandbox's address of a run that plays at once, below a note. @param {string} parts @param {string} note */
+export const playingFragment = (parts, note) => `${parts}&play&note=${encodeURIComponent(note)}`;
 
 export class SettingsForm {
   /** The hash of the guest, unless it is the built-in node. @type {string | null} */
@@ -124,6 +131,12 @@ export class SettingsForm {
     return !this.#error.textContent;
   }
 
+  /** Returns the controls whose values differ from earlier ones. @param {Control[]} earlier */
+  changedSince(earlier) {
+    const { controls = [] } = this.description;
+    return controls.filter(({ fields }, index) => fields.join() !== earlier[index]?.fields.join());
+  }
+
   /** @param {string} message */
   showError(message) {
     this.#error.textContent = message;
@@ -181,11 +194,8 @@ export class SettingsForm {
     });
     for (const input of inputs) {
       // The result of an earlier change must not overwrite what the user is typing.
-      input.addEventListener("input", () => (input.dataset.isTyped = "yes"));
-      input.addEventListener("change", () => {
-        delete input.dataset.isTyped;
-        this.#changeControl(id, inputs.map((field) => (field.type === "checkbox" ? String(field.checked) : field.value)));
-      });
+      for (const event of ["input", "change"]) input.addEventListener(event, () => (input.dataset.isTyped = "yes"));
+      input.addEventListener("change", () => this.#changeControl(id, inputs));
     }
 
     const name = make("label", { htmlFor: inputs[0].id }, label);
@@ -195,10 +205,14 @@ export class SettingsForm {
     return inputs;
   }
 
-  /** @param {string} control @param {string[]} fields */
-  #changeControl(control, fields) {
+  /** @param {string} control @param {HTMLInputElement[]} inputs */
+  #changeControl(control, inputs) {
+    const fields = inputs.map(fieldOf);
     this.#enqueue(async () => {
-      const result = await this.worker.call("change", { text: this.text, control, fields });
+      const result = await this.worker.call("change", { text: this.text, control, fields, guest: this.guest });
+      // The user can have typed more while this change was waiting.
+      for (const input of inputs.filter((input, index) => fieldOf(input) === fields[index])) delete input.dataset.isTyped;
+
       if ("error" in result) return this.#fieldErrors.set(control, result.error);
       this.#fieldErrors.delete(control);
       this.#editor.value = result.text;

@@ -21,8 +21,8 @@ export const handlers = {
   /** @param {{ file: string, text: string, guest: string | null }} scenario @returns {Description} */
   describe: ({ file, text, guest }) => JSON.parse(describe_scenario(file, text, !guest)),
 
-  /** @param {{ text: string, control: string, fields: string[] }} change @returns {{ text: string } | { error: string }} */
-  change: ({ text, control, fields }) => JSON.parse(change_control(text, control, fields)),
+  /** @param {{ text: string, control: string, fields: string[], guest: string | null }} change @returns {{ text: string } | { error: string }} */
+  change: ({ text, control, fields, guest }) => JSON.parse(change_control(text, control, fields, !guest)),
 
   /** @param {{ text: string, seed: string, guest: string | null }} run */
   link: ({ text, seed, guest }) => link_of_scenario(text, BigInt(seed), guest),

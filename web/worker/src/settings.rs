@@ -111,12 +111,26 @@ pub fn describe_scenario(file: &str, text: &str, has_built_in_node: bool) -> Res
 /// If there is no such control.
 #[wasm_bindgen]
 #[allow(clippy::needless_pass_by_value, reason = "wasm-bindgen takes no slice of strings")]
-pub fn change_control(text: &str, control: &str, fields: Vec<String>) -> Result<String, JsError> {
-    let result = match changed(text, serde_json::from_value(control.into())?, &fields) {
-        Ok(text) => json!({ "text": text }),
-        Err(error) => json!({ "error": error }),
+pub fn change_control(
+    text: &str,
+    control: &str,
+    fields: Vec<String>,
+    has_built_in_node: bool,
+) -> Result<String, JsError> {
+    let control: Control = serde_json::from_value(control.into())?;
+    let new_text = match changed(text, control, &fields) {
+        Ok(new_text) => new_text,
+        Err(error) => return Ok(json!({ "error": error }).to_string()),
     };
-    Ok(result.to_string())
+
+    // The user may never have seen the text. So a mistake that the control has caused belongs to its field, not to a line.
+    let read = |text: &str| experiment::read(FILE, text, has_built_in_node);
+    if let (Ok(_), Err(mistake)) = (read(text), read(&new_text)) {
+        let (label, _) = control.label();
+        let reason = mistake.what.lines().next().unwrap_or_default();
+        return Ok(json!({ "error": format!("{label} does not fit this scenario: {reason}.") }).to_string());
+    }
+    Ok(json!({ "text": new_text }).to_string())
 }
 
 fn changed(text: &str, control: Control, fields: &[String]) -> Result<String, String> {

@@ -2,7 +2,7 @@
 
 use crate::measure::decimal;
 use raftbox_event::units::{Ratio, Span, Spans};
-use raftbox_scenario::{Scenario, Setting};
+use raftbox_scenario::{CLIENTS_MAX, NODES_MAX, Scenario, Setting};
 use serde::{Deserialize, Serialize};
 use toml::Value;
 
@@ -23,6 +23,7 @@ pub enum Control {
     Loss,
     Disk,
     Clients,
+    ClientTimeout,
     Duration,
     PreVote,
     CheckQuorum,
@@ -31,7 +32,7 @@ pub enum Control {
 
 impl Control {
     /// All controls, in the order of the form.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Servers,
         Self::Timeout,
         Self::Heartbeat,
@@ -39,6 +40,7 @@ impl Control {
         Self::Loss,
         Self::Disk,
         Self::Clients,
+        Self::ClientTimeout,
         Self::Duration,
         Self::PreVote,
         Self::CheckQuorum,
@@ -56,6 +58,7 @@ impl Control {
             Self::Loss => ("Lost messages", Some("%")),
             Self::Disk => ("Disk write", Some("ms")),
             Self::Clients => ("Clients", Some("")),
+            Self::ClientTimeout => ("Client timeout", Some("ms")),
             Self::Duration => ("Length of a run", Some("s")),
             Self::PreVote => ("Pre-vote", None),
             Self::CheckQuorum => ("Check quorum", None),
@@ -76,6 +79,7 @@ impl Control {
             Self::Loss => "The network drops this share of all messages.",
             Self::Disk => "A server needs a random time in this range to save a vote or an entry.",
             Self::Clients => "Each client sends one request at a time.",
+            Self::ClientTimeout => "A client waits this long for an answer, and then tries another server.",
             Self::Duration => "Clients send requests, and faults happen, for this time.",
             Self::PreVote => "A server asks whether it could win before it starts an election.",
             Self::CheckQuorum => "A leader steps down when it no longer hears a majority.",
@@ -119,6 +123,7 @@ impl Control {
             }
             Self::Disk => range(scenario.disk.sync),
             Self::Clients => vec![scenario.clients.count.to_string()],
+            Self::ClientTimeout => vec![millis(scenario.clients.timeout)],
             Self::Duration => vec![decimal(scenario.duration.0, SECOND)],
             Self::PreVote | Self::CheckQuorum | Self::StickyLeader => {
                 // The built-in node has all three on by default.
@@ -131,20 +136,21 @@ impl Control {
     /// Returns the keys and values that give its fields this text. `file` is the scenario so far, which may be invalid.
     ///
     /// # Errors
-    /// If a field has no number.
+    /// If a field has no number, or one outside its range.
     pub fn write(self, fields: &[String], file: &toml::Table) -> Result<Vec<(String, Value)>, String> {
+        let (label, _) = self.label();
         let field = |index: usize| fields.get(index).map_or("", |text| text.trim());
         let number = |index: usize, unit: u64| {
-            let (label, _) = self.label();
-            let kind = if unit == 1 { "a whole number" } else { "a number" };
             parse_decimal(field(index), unit)
-                .ok_or_else(|| format!("{label} needs {kind} from 0, not {:?}.", field(index)))
+                .ok_or_else(|| format!("{label} needs a number from 0, not {:?}.", field(index)))
         };
-        let count = || number(0, 1).map(|count| Value::from(i64::try_from(count).unwrap_or(i64::MAX)));
+        let count = |max: u32| {
+            let count = field(0).parse().ok().filter(|count| (1..=max).contains(count));
+            count.ok_or_else(|| format!("{label} needs a whole number from 1 to {max}, not {:?}.", field(0)))
+        };
         let time = |index: usize, unit: u64| number(index, unit).map(|micros| Value::from(Span(micros).to_string()));
         let range = || {
             if number(0, MILLISECOND)? > number(1, MILLISECOND)? {
-                let (label, _) = self.label();
                 return Err(format!("{label}: the second number must be at least as large as the first."));
             }
             Ok([time(0, MILLISECOND)?, time(1, MILLISECOND)?])
@@ -152,7 +158,7 @@ impl Control {
         let setting = |index: usize| format!("node.{}", self.settings()[index]);
 
         Ok(match self {
-            Self::Servers => write_servers(count()?, file),
+            Self::Servers => write_servers(count(NODES_MAX)?, file),
             Self::Timeout => [setting(0), setting(1)].into_iter().zip(range()?).collect(),
             Self::Heartbeat => vec![(setting(0), time(0, MILLISECOND)?)],
             Self::Delay => vec![("network.latency".into(), range()?.to_vec().into())],
@@ -162,7 +168,8 @@ impl Control {
                 vec![("network.loss".into(), Ratio { times, of: 1_000_000 }.reduced().to_string().into())]
             }
             Self::Disk => vec![("disk.sync".into(), range()?.to_vec().into())],
-            Self::Clients => vec![("clients.count".into(), count()?)],
+            Self::Clients => vec![("clients.count".into(), count(CLIENTS_MAX)?.into())],
+            Self::ClientTimeout => vec![("clients.timeout".into(), time(0, MILLISECOND)?)],
             Self::Duration => vec![("for".into(), time(0, SECOND)?)],
             Self::PreVote | Self::CheckQuorum | Self::StickyLeader => vec![(setting(0), (field(0) == "true").into())],
         })
@@ -170,14 +177,12 @@ impl Control {
 }
 
 /// Sets the number of voters. A scenario with spare nodes keeps them, as far as the voters leave room.
-fn write_servers(count: Value, file: &toml::Table) -> Vec<(String, Value)> {
+fn write_servers(count: u32, file: &toml::Table) -> Vec<(String, Value)> {
     if !file.contains_key("voters") {
-        return vec![("nodes".into(), count)];
+        return vec![("nodes".into(), count.into())];
     }
     let nodes = file.get("nodes").and_then(Value::as_integer).unwrap_or(Scenario::default().nodes.into());
-    let nodes =
-        count.as_integer().map_or(nodes, |voters| voters.clamp(1, raftbox_scenario::NODES_MAX.into()).max(nodes));
-    vec![("nodes".into(), nodes.into()), ("voters".into(), count)]
+    vec![("nodes".into(), nodes.max(count.into()).into()), ("voters".into(), count.into())]
 }
 
 /// Reads a number such as `1.5` or `1,5`, as a multiple of a unit that is a power of ten.
@@ -210,7 +215,7 @@ mod tests {
             let fields: &[&str] = match control {
                 Control::Servers | Control::Clients => &["7"],
                 Control::Timeout | Control::Delay | Control::Disk => &["12.5", "24"],
-                Control::Heartbeat | Control::Loss | Control::Duration => &["0.25"],
+                Control::Heartbeat | Control::Loss | Control::ClientTimeout | Control::Duration => &["0.25"],
                 Control::PreVote | Control::CheckQuorum | Control::StickyLeader => &["false"],
             };
             let scenario = Scenario::read("a", &write(control, fields, "").unwrap(), None).unwrap();
@@ -233,6 +238,10 @@ mod tests {
             assert!(write(Control::Heartbeat, &[wrong], "").unwrap_err().starts_with("Heartbeat needs"), "{wrong}");
         }
         assert!(write(Control::Timeout, &["400", "300"], "").unwrap_err().contains("at least as large"));
-        assert!(write(Control::Loss, &["100.5"], "").is_err() && write(Control::Servers, &["2.5"], "").is_err());
+        assert!(write(Control::Loss, &["100.5"], "").is_err());
+        for wrong in ["0", "2.5", "10"] {
+            let expected = format!("Servers needs a whole number from 1 to 9, not {wrong:?}.");
+            assert_eq!(write(Control::Servers, &[wrong], ""), Err(expected));
+        }
     }
 }
