@@ -77,9 +77,13 @@ fn Sandbox() -> impl IntoView {
     Effect::new(|_| browser::ready());
     // The panels open by themselves only for the user's own code.
     let is_plain = move || page.run.get() > 0 && !page.has_programs.get() && session::user_guest().is_none();
+    let link_note = Memo::new(move |_| page.link_note.get().unwrap_or_default());
     view! {
         <div class="app" class:plain=is_plain class:making=page.is_loading class:recorded=move || !page.can_act.get()>
-            <menu::Head drawer=drawer />
+            <div>
+                <menu::Head drawer=drawer />
+                <p id="link-note" role="status">{link_note}</p>
+            </div>
             <main>
                 <section class="stage" aria-label="The cluster">
                     <h1 class="aloud">"Raft sandbox"</h1>

@@ -1,10 +1,13 @@
-// Creates elements whose content stays text, and formats times for them.
+// Finds elements, creates elements whose content stays text, and formats times for them.
+
+/** @param {string} id */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /**
  * Creates an element. Its children stay text.
  * @template {keyof HTMLElementTagNameMap} Tag
  * @param {Tag} tag
- * @param {Record<string, string | boolean>} properties
+ * @param {Record<string, string | number | boolean>} properties
  * @param {(Node | string)[]} children
  */
 export function make(tag, properties, ...children) {
@@ -12,6 +15,12 @@ export function make(tag, properties, ...children) {
   Object.assign(element, properties);
   element.append(...children);
   return element;
+}
+
+/** Shows a notice below the bar. Without any text, it hides the last one. @param {(Node | string)[]} text */
+export function notify(...text) {
+  byId("notice").hidden = text.length === 0;
+  byId("problem").replaceChildren(...text);
 }
 
 /** Lets the user save a text as a file. @param {string} name @param {string} text */

@@ -19,13 +19,13 @@ export class Plot {
   #picture = make("div", {});
   #ring = make("i", { className: "ring", hidden: true });
 
-  /** @param {HTMLElement} element @param {HTMLElement} caption @param {(curve: number, seed: number) => void} openRun */
+  /** @param {HTMLElement} element @param {HTMLElement} caption @param {(dot: Dot) => void} openRun */
   constructor(element, caption, openRun) {
     this.element = element;
     this.caption = caption;
     element.append(this.#picture, this.#ring);
 
-    const open = () => this.#chosen && openRun(this.#chosen[0], this.#chosen[1]);
+    const open = () => this.#chosen && openRun(this.#chosen);
     element.addEventListener("pointermove", (event) => this.#choose(this.#nearest(event)));
     element.addEventListener("pointerleave", () => this.#choose(undefined));
     element.addEventListener("blur", () => this.#choose(undefined));

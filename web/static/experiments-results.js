@@ -1,11 +1,11 @@
 // The curves of the page, with their plot and their table. It draws them again while their runs arrive.
 
-import { download } from "./elements.js";
+import { byId, download } from "./elements.js";
 import { CURVES_MAX } from "./experiments-address.js";
 import { Plot } from "./experiments-plot.js";
 import { Curve, Runner } from "./experiments-runner.js";
 import { Table, formatCount } from "./experiments-table.js";
-import { byId } from "./workshop-parts.js";
+import { playingFragment } from "./settings-form.js";
 
 /** @import { StoredCurve } from "./experiments-address.js" */
 /** @import { Client } from "./settings-types.js" */
@@ -19,7 +19,7 @@ const LEAD_IN = 30_000;
 export class Results {
   /** @type {Curve[]} */
   curves = [];
-  quantity = "leaderless";
+  quantity = { name: "leaderless", title: "" };
   #isDrawing = false;
   #isOutdated = false;
 
@@ -29,11 +29,11 @@ export class Results {
     this.listener = listener;
     this.runner = new Runner(() => this.draw(), listener.fail);
 
-    /** @type {(curve: Curve, seed: number) => void} */
-    const open = (curve, seed) => this.#openRun(curve, seed).catch(listener.fail);
+    /** @type {(curve: Curve, seed: number, value: string) => void} */
+    const open = (curve, seed, value) => this.#openRun(curve, seed, value).catch(listener.fail);
     /** The curves in the picture, which can be older than the list. @type {Curve[]} */
     this.drawn = [];
-    this.plot = new Plot(byId("plot"), byId("chosen-run"), (index, seed) => open(this.drawn[index], seed));
+    this.plot = new Plot(byId("plot"), byId("chosen-run"), ([index, seed, , , value]) => open(this.drawn[index], seed, value));
     this.table = new Table(byId("table"), { open, edit: listener.edit, remove: (curve) => this.remove([curve]) });
 
     let width = 0;
@@ -113,14 +113,15 @@ export class Results {
 
   /** @param {Curve[]} curves */
   #selection(curves) {
-    return { curves: curves.map(({ id, stored }) => /** @type {[number, string]} */ ([id, stored.label])), quantity: this.quantity };
+    return { curves: curves.map(({ id, stored }) => /** @type {[number, string]} */ ([id, stored.label])), quantity: this.quantity.name };
   }
 
-  /** @param {Curve} curve @param {number} seed */
-  async #openRun(curve, seed) {
+  /** @param {Curve} curve @param {number} seed @param {string} value that of the run, as the plot shows it */
+  async #openRun(curve, seed, value) {
     const link = await this.worker.call("link", { text: curve.stored.text, seed: String(seed), guest: null });
     const start = Math.max((curve.runs.get(seed)?.leader_lost_at ?? 0) - LEAD_IN, 0);
-    const address = `sandbox.html#link=${link}&at=${(start / 1e6).toFixed(6)}&play`;
+    const note = `This is seed ${seed} of “${curve.stored.label}” (${this.quantity.title}: ${value}).`;
+    const address = `sandbox.html#${playingFragment(`link=${link}&at=${(start / 1e6).toFixed(6)}`, note)}`;
 
     // A browser can refuse a new tab that does not follow its click at once.
     if (!window.open(address, "_blank")) location.assign(address);

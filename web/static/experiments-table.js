@@ -6,7 +6,7 @@ import { button, make } from "./elements.js";
 
 /** @import { Curve } from "./experiments-runner.js" */
 /** @import { Row } from "./settings-types.js" */
-/** @typedef {{ open(curve: Curve, seed: number): void, edit(curve: Curve): void, remove(curve: Curve): void }} Actions */
+/** @typedef {{ open(curve: Curve, seed: number, value: string): void, edit(curve: Curve): void, remove(curve: Curve): void }} Actions */
 
 /** The number of colours in `experiments.css`. */
 const HUES = 6;
@@ -44,7 +44,8 @@ class CurveRows {
     const name = Object.assign(button("", label, "name", () => actions.edit(curve)), { title: "Load these settings" });
     const remove = Object.assign(button("", "✕", "remove", () => actions.remove(curve)), { ariaLabel: `Remove ${label}` });
     this.links = [0, 1, 2].map((index) => {
-      return Object.assign(button("", "", "run", () => actions.open(curve, this.#seeds[index])), { title: "Watch this run" });
+      const link = button("", "", "run", () => actions.open(curve, this.#seeds[index], link.textContent ?? ""));
+      return Object.assign(link, { title: "Watch this run" });
     });
 
     const [median, p99, worst] = this.links;

@@ -1,13 +1,12 @@
 // Starts the experiments: shows the question that the address names, and connects its buttons to the results.
 
-import { make } from "./elements.js";
+import { byId, make, notify } from "./elements.js";
 import { decodeAddress, encodeAddress } from "./experiments-address.js";
 import { Results } from "./experiments-results.js";
 import { FIRST_RUNS } from "./experiments-runner.js";
 import { formatCount } from "./experiments-table.js";
 import { localLinkNote } from "./local.js";
 import { SettingsForm, describeControl, messageOf, startWorker, withChanges } from "./settings-form.js";
-import { byId, notify } from "./workshop-parts.js";
 
 /** @import { StoredCurve } from "./experiments-address.js" */
 /** @import { Catalog, Control, Experiment } from "./settings-types.js" */
@@ -17,7 +16,7 @@ const CAVEATS = {
   leaderless:
     "The time without a leader adds up all outages after the first election. A run that never has a leader counts in full. " +
     "A leader that is cut off counts as a leader until it steps down; the time without a write shows such an outage.",
-  "write-gap": "This includes the pauses of the clients, and the 500 ms that a client waits by default before it tries another server.",
+  "write-gap": "This includes the pauses of the clients, and the “Client timeout” that they wait for a server that is down.",
 };
 
 const quantityMenu = /** @type {HTMLSelectElement} */ (byId("quantity"));
@@ -104,7 +103,7 @@ class Experiments {
   async #enter(experiment, mayContinue) {
     // Only the fault changes between the user's own experiments, so those can be compared.
     const continues = mayContinue && !experiment.curve.length && !this.experiment.curve.length;
-    const changes = continues ? this.#changedControls() : [];
+    const changes = continues ? this.form.changedSince(this.#usualControls) : [];
     if (!continues) this.results.remove(this.results.curves);
 
     this.experiment = experiment;
@@ -148,7 +147,7 @@ class Experiments {
     for (const id of ["run-prepared", "run-own"]) byId(id).textContent = `Run ${formatCount(Number(runsMenu.value))} times`;
     byId("caveat").textContent = CAVEATS[quantityMenu.value] ?? "";
 
-    this.results.quantity = quantityMenu.value;
+    this.results.quantity = { name: quantityMenu.value, title: quantityMenu.selectedOptions[0].text };
     this.results.draw();
     this.#writeAddress();
   }
@@ -168,7 +167,7 @@ class Experiments {
     if (unmeasurable) return this.form.showError(unmeasurable);
 
     const situation = this.form.isEdited ? "your scenario" : this.experiment.curve.length ? "" : this.experiment.part;
-    const label = [situation, ...this.#changedControls().map(describeControl)].filter(Boolean).join(", ");
+    const label = [situation, ...this.form.changedSince(this.#usualControls).map(describeControl)].filter(Boolean).join(", ");
     const { text, isEdited } = this.form;
     this.results.add({ label: nameField.value.trim() || label || "unchanged settings", text, isEdited });
     nameField.value = "";
@@ -185,11 +184,6 @@ class Experiments {
     await this.form.load(text, isEdited);
     byId("settings").toggleAttribute("open", true);
     byId("settings").scrollIntoView();
-  }
-
-  #changedControls() {
-    const { controls = [] } = this.form.description;
-    return controls.filter(({ fields }, index) => fields.join() !== this.#usualControls[index]?.fields.join());
   }
 
   #start() {

@@ -4,7 +4,9 @@
 
 import { button, make } from "./elements.js";
 import { encodeAddress } from "./experiments-address.js";
-import { SettingsForm, messageOf, startWorker, withChanges } from "./settings-form.js";
+import { SettingsForm, describeControl, messageOf, playingFragment, startWorker, withChanges } from "./settings-form.js";
+
+/** @import { Control } from "./settings-types.js" */
 
 /** The experiment that measures the settings of a cluster in which nothing fails. */
 const SITUATION = "leader-crash";
@@ -14,6 +16,8 @@ const form = new SettingsForm(worker, () => {});
 const note = make("p", { className: "note" });
 /** The seed of the run on the screen. */
 let seed = "1";
+/** Its controls. A scenario from a file has nothing to compare with. @type {Control[] | undefined} */
+let shownControls;
 
 const cancel = button("cancel-settings", "Cancel", "quiet", () => dialog.close());
 const measure = button("measure-settings", "Measure…", "quiet", () => attempt(openExperiment));
@@ -61,7 +65,15 @@ async function apply() {
   // A guest that lies beside the page is not part of the link.
   const guest = location.hash.slice(1).split("&").find((part) => form.guest && part.startsWith("guest="));
   dialog.close();
-  location.hash = `link=${link}${guest ? `&${guest}` : ""}&play`;
+  location.hash = playingFragment(`link=${link}${guest ? `&${guest}` : ""}`, describeRestart());
+}
+
+/** The dialog closes with “Apply”, so the sandbox repeats the changes and the remarks on them. */
+function describeRestart() {
+  const changes = shownControls ? form.changedSince(shownControls).map(describeControl) : [];
+  const subject = [...(form.isEdited ? ["your scenario"] : []), ...changes].join(", ") || "the same settings";
+  const remarks = (form.description.remarks ?? []).map((remark) => ` Note: ${remark}.`);
+  return `The cluster starts again with ${subject}.${remarks.join("")}`;
 }
 
 async function openExperiment() {
@@ -93,6 +105,7 @@ export function open(planFile) {
     seed = plan.seed;
     form.guest = plan.guest;
     await form.load(plan.text);
+    shownControls = form.description.controls;
     heading.focus();
     const restart = `“Apply” starts the cluster again${plan.actions ? ", without your actions so far" : ""}.`;
     const subject = form.description.hasFaults ? "this scenario" : "a crash of the leader with these settings, in short runs with three clients";
@@ -105,6 +118,7 @@ export function openFile(file) {
   return attempt(async () => {
     note.textContent = "";
     seed = "1";
+    shownControls = undefined;
     form.guest = null;
     await form.loadFile(file);
     await apply();

@@ -99,8 +99,18 @@ fn the_page_has_the_numbers_of_the_command_and_a_dot_opens_its_run() {
         assert_eq!(page.texts("tbody"), table);
 
         let worst_seed = &in_command["statistics"]["leaderless_us"]["worst"]["seed"];
+        prefer(page, "prefers-reduced-motion", "reduce");
+        let worst_value = page.texts("tbody .run").pop().unwrap();
         page.open(address.as_str().unwrap().split_once('#').unwrap().1);
+        let note = format!("seed {worst_seed} of “{}” (time without a leader: {worst_value})", names[1]);
+        page.wait_for("#link-note", &note);
         assert_eq!(page.text("#digest"), command_on(&scenario, "run", &[&format!("--seed={worst_seed}")])["digest"]);
+
+        // The run waits only for a reader who has asked for less motion.
+        assert_eq!(page.count("#play[aria-label=Pause]"), 0);
+        prefer(page, "prefers-reduced-motion", "no-preference");
+        page.visit(address.as_str().unwrap());
+        page.eval("await until('played', () => $('#play[aria-label=Pause]'))");
     });
 }
 
@@ -132,6 +142,8 @@ fn a_wrong_part_of_an_address_is_reported() {
         page.wait_for("#problem", "ignored “nodes=3”");
         page.open("scenario=calm&at=soon");
         page.wait_for("#problem", "ignored “at=soon”");
+        page.open("scenario=calm&note=hello");
+        page.wait_for("#problem", "ignored “note=hello”");
         page.open("scenario=calm&seed=2&at=1.5");
         assert_eq!(page.text("#problem"), "");
 
@@ -165,7 +177,12 @@ fn the_settings_of_the_sandbox_start_another_run_and_its_link_keeps_them() {
         set_control(page, "timeout-max", "150", "election_max = \"150ms\"");
         page.wait_for("#settings-remarks", "all election timeouts are 150ms");
         set_control(page, "timeout-max", "200", "200ms");
+        page.set("#set-servers", "12", "change");
+        page.wait_for("#settings-error", "Servers needs a whole number from 1 to 9");
         set_control(page, "servers", "3", "nodes = 3");
+        page.set("#set-client-timeout", "0", "change");
+        page.wait_for("#settings-error", "Client timeout does not fit this scenario: timeout is 0s");
+        set_control(page, "client-timeout", "250", "timeout = \"250ms\"");
         assert_accessible(page);
 
         let scenario = page.eval("return $('#scenario-text').value");
@@ -173,6 +190,10 @@ fn the_settings_of_the_sandbox_start_another_run_and_its_link_keeps_them() {
         assert_ne!(expected, old_digest);
         page.click("#apply-settings");
         page.wait_for("#digest", expected.as_str().unwrap());
+        page.wait_for(
+            "#link-note",
+            "with 3 servers, election timeout 150–200 ms, heartbeat 20 ms, client timeout 250 ms.",
+        );
 
         let fragment =
             page.eval("await until('named the run', () => /&at=/.test(location.hash)); return location.hash.slice(1)");

@@ -122,7 +122,7 @@ async function through(bytes, stream) {
 
 // The same for a compressed guest; if it is empty, for the one that lies where the page does.
 export async function bringPacked(path, packed, arena, done) {
-  // What is given lies in the memory of the page's module, and only until this waits.
+  // The bytes point into WebAssembly memory, which can change at the first `await`. So copy them.
   const given = packed.slice();
   const judged = async (bytes, problem) => {
     if (!bytes) return done(undefined, problem);
@@ -147,7 +147,7 @@ export function has(hash) {
 
 // Gives `done` the run file of some programs, with its account. If `asks`, the command behind the page first makes the run of a plan.
 export async function programs(file, asks, done) {
-  // What is given lies in the memory of the page's module, and only until this waits.
+  // The bytes point into WebAssembly memory, which can change at the first `await`. So copy them.
   let run = file.slice();
   try {
     if (asks) {
@@ -187,7 +187,7 @@ export async function linked(text, guest, done) {
 
 // Makes the link to a plan, and gives it to `done`, or what went wrong.
 export async function link(file, events, digest, done) {
-  // What is given lies in the memory of the page's module, and only until this waits.
+  // The bytes point into WebAssembly memory, which can change at the first `await`. So copy them.
   const plan = file.slice();
   try {
     done((await more()).share(plan, BigInt(events), digest), "");
@@ -341,6 +341,10 @@ export function over() {
 
 export function fragment() {
   return location.hash.slice(1);
+}
+
+export function decoded(value) {
+  return new URLSearchParams(`v=${value}`).get("v");
 }
 
 export function fragments(changed) {

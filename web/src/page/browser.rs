@@ -44,6 +44,8 @@ extern "C" {
     pub(crate) fn drawing(selector: &str, name: &str);
     /// What stands behind the `#` of the address.
     pub(crate) fn fragment() -> String;
+    /// Returns the text of a value in the address. Unlike `decodeURIComponent`, it accepts a damaged one.
+    pub(crate) fn decoded(value: &str) -> String;
     /// Whether the page has a file. A page that is one document has only what its run needs.
     pub(crate) fn holds(path: &str) -> bool;
     /// Whether the gate has admitted a guest of that hash.

@@ -163,6 +163,8 @@ pub(crate) struct Page {
     pub(crate) problem: RwSignal<Option<String>>,
     /// The latest status message.
     pub(crate) notice: RwSignal<Option<String>>,
+    /// The note that came with the link of this run, such as its place in an experiment.
+    pub(crate) link_note: RwSignal<Option<String>>,
     /// The sentence below the cluster.
     pub(crate) caption: Memo<Option<ScriptLine>>,
     /// The first digits of the run's digest, according to the link that opened it.
@@ -249,6 +251,7 @@ impl Page {
             branch_revision: RwSignal::new(0),
             problem: RwSignal::new(None),
             notice: RwSignal::new(None),
+            link_note: RwSignal::new(None),
             caption,
             link_digest: RwSignal::new(None),
             recorded: RwSignal::new(None),

@@ -3,7 +3,8 @@
 //!
 //! A list of `name=value` follows the `#`. The run is named by `scenario` and `seed`, by `run` (a run file beside the page or in the
 //! address), or by `link` (a whole plan). `guest` names a guest beside the page, and `at` the time in seconds. `lesson` shows a task or
-//! a challenge, or leads to a lesson, `embed` shows only the cluster, `crash` crashes the leader, and `play` plays a link. A link can also follow the `#` without a name.
+//! a challenge, or leads to a lesson, `embed` shows only the cluster, `crash` crashes the leader, `play` plays a link, and `note` shows a text above it.
+//! A link can also follow the `#` without a name.
 
 use super::session::{self, RunSpec, Session, UserGuest};
 use super::{FIRST, Goal, Page, branches, library};
@@ -41,9 +42,10 @@ thread_local! {
 }
 
 /// Whether the sandbox, or a lesson that it forwards to, understands a part of an address.
-fn is_understood(part: &str) -> bool {
+fn is_understood(part: &str, has_link: bool) -> bool {
     match part.split_once('=') {
         Some(("at", value)) => time(value).is_some(),
+        Some(("note", _)) => has_link,
         Some((name, _)) => {
             ["scenario", "seed", "link", "run", "guest", "lesson", "beat", "rule", "word"].contains(&name)
         }
@@ -181,7 +183,8 @@ fn open_run(page: Page, text: &str) {
     }
     // A link without a name is the whole address, and has no `=`.
     let has_names = text.contains('=');
-    WRONG_PART.set(text.split('&').find(|part| has_names && !is_understood(part)).map(str::to_owned));
+    let has_link = value("link").is_some();
+    WRONG_PART.set(text.split('&').find(|part| has_names && !is_understood(part, has_link)).map(str::to_owned));
     let at = value("at").and_then(time);
     let name = value("scenario").or(value("lesson")).map(|name| name.replace("%3A", ":"));
     let shown = if value("run").is_none() { name.as_deref() } else { None };
@@ -205,7 +208,7 @@ fn open_run(page: Page, text: &str) {
             Err(problem) => page.fail(problem),
         });
     } else if let Some(link) = value("link") {
-        linked(page, link, at, has("play"));
+        linked(page, link, at, has("play"), value("note").map(browser::decoded));
     } else if let Some(name) = name {
         let seed = value("seed").unwrap_or("1");
         match seed.parse() {
@@ -219,7 +222,7 @@ fn open_run(page: Page, text: &str) {
         let crash = has("crash");
         first(page, crash);
     } else {
-        linked(page, text, at, false);
+        linked(page, text, at, false, None);
     }
 }
 
@@ -237,7 +240,7 @@ fn first(page: Page, crash: bool) {
 }
 
 /// Opens what a link leads to. The run waits there, unless it `plays`.
-fn linked(page: Page, text: &str, at: Option<Micros>, plays: bool) {
+fn linked(page: Page, text: &str, at: Option<Micros>, plays: bool, note: Option<String>) {
     let is_wanted = page.begin_download();
     browser::linked(text, &session::default_guest_hash(), move |read| match read {
         _ if !is_wanted() => {}
@@ -248,6 +251,7 @@ fn linked(page: Page, text: &str, at: Option<Micros>, plays: bool) {
             let digest = Some(link.digest).filter(|digest| !digest.is_empty());
             let arrive = move || {
                 page.link_digest.set(digest);
+                page.link_note.set(note);
                 if plays && !page.reduced_motion {
                     page.playing.set(true);
                 }

@@ -140,6 +140,7 @@ impl Page {
         self.problem.set(None);
         self.notice.set(None);
         self.link_digest.set(None);
+        self.link_note.set(None);
         self.recorded.set(None);
         self.menu.set(None);
         self.partition_preview.set(Vec::new());
