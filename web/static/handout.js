@@ -3,9 +3,10 @@
 // The slides have a figure for each beat. The handout keeps each sentence, as a numbered step, and only two figures of a lesson. If
 // the lesson switches a rule, its two runs stand side by side from their first difference on.
 
+import { make } from "./elements.js";
 import { FigureView } from "./figure.js";
 import { fetchBeats, sentence, withWord } from "./lesson-words.js";
-import { element, lessons } from "./lessons.js";
+import { lessons } from "./lessons.js";
 
 /** @import { Beat, Beats, Lesson } from "./lessons.js" */
 
@@ -23,10 +24,10 @@ const drawings = [];
  */
 function steps(beats, start, end) {
   const items = beats.slice(start, end).map((beat) => {
-    const tag = beat.tag ? [element("b", {}, `${beat.tag}: `)] : [];
-    return element("li", {}, ...tag, ...sentence(beat, beats));
+    const tag = beat.tag ? [make("b", {}, `${beat.tag}: `)] : [];
+    return make("li", {}, ...tag, ...sentence(beat, beats));
   });
-  return element("ol", { start: start + 1 }, ...items);
+  return make("ol", { start: start + 1 }, ...items);
 }
 
 /**
@@ -39,7 +40,7 @@ function figureAt(beats, index, remark = "") {
   const view = new FigureView();
   const figure = /** @type {Required<Beat>} */ (beats[index]).figure;
   drawings.push(() => view.show(figure, [figure], LEAST));
-  return element("figure", {}, element("figcaption", {}, `At step ${index + 1}${remark}`), view.svg);
+  return make("figure", {}, make("figcaption", {}, `At step ${index + 1}${remark}`), view.svg);
 }
 
 /**
@@ -60,8 +61,8 @@ function fullestBeat(beats) {
  */
 function singleRun(beats) {
   return [
-    element("div", { className: "steps" }, steps(beats, 0, beats.length)),
-    element("div", { className: "pair" }, figureAt(beats, fullestBeat(beats)), figureAt(beats, beats.length - 1)),
+    make("div", { className: "steps" }, steps(beats, 0, beats.length)),
+    make("div", { className: "pair" }, figureAt(beats, fullestBeat(beats)), figureAt(beats, beats.length - 1)),
   ];
 }
 
@@ -72,19 +73,19 @@ function singleRun(beats) {
  */
 function comparedRuns({ sides, fork }, rule) {
   const sharedCount = fork ?? 0;
-  const runs = element("div", { className: "pair" });
-  const figures = element("div", { className: "pair" });
+  const runs = make("div", { className: "pair" });
+  const figures = make("div", { className: "pair" });
   for (const [side, beats] of sides.entries()) {
     const state = side === 0 ? "off" : "on";
-    const heading = element("h3", {}, element("b", { className: state }, `Rule ${state}. `), rule[state]);
-    const run = element("div", {}, heading, steps(beats, sharedCount, beats.length));
+    const heading = make("h3", {}, make("b", { className: state }, `Rule ${state}. `), rule[state]);
+    const run = make("div", {}, heading, steps(beats, sharedCount, beats.length));
     runs.append(run);
     figures.append(figureAt(beats, beats.length - 1, `, rule ${state}`));
 
     // The longer run gets the wider column, so that each lesson fits one page.
     runs.style.setProperty(`--width-${state}`, `${run.textContent.length}fr`);
   }
-  return [element("div", { className: "steps" }, steps(sides[0], 0, sharedCount)), runs, figures];
+  return [make("div", { className: "steps" }, steps(sides[0], 0, sharedCount)), runs, figures];
 }
 
 /**
@@ -95,10 +96,10 @@ function diagrams(beats) {
   // The beat after a question has its answer, and shows the same diagram.
   const statements = beats.filter((beat) => !beat.options?.length);
   const items = statements.map((beat) => {
-    const diagram = element("div", { className: "diagram" }, beat.diagram ?? "");
-    return element("div", {}, element("p", {}, beat.say), diagram);
+    const diagram = make("div", { className: "diagram" }, beat.diagram ?? "");
+    return make("div", {}, make("p", {}, beat.say), diagram);
   });
-  return [element("div", { className: "diagrams" }, ...items)];
+  return [make("div", { className: "diagrams" }, ...items)];
 }
 
 /** @param {Lesson} lesson @param {Beats} beats */
@@ -112,9 +113,9 @@ async function section(lesson) {
   const beats = withWord(await fetchBeats(lesson), lesson, "");
   const ruleNumber = lessons.filter((one) => one.lecture && one.rule).indexOf(lesson) + 1;
   const title = ruleNumber ? `Rule ${ruleNumber}: ${lesson.title}` : lesson.title;
-  const heading = element("h2", {}, title, " ", element("small", {}, lesson.read.join(" · ")));
-  const conclusion = lesson.learnt ? [element("p", { className: "learnt" }, element("b", {}, "Remember: "), lesson.learnt)] : [];
-  return element("section", { id: lesson.name }, heading, element("p", { className: "why" }, lesson.why), ...body(lesson, beats), ...conclusion);
+  const heading = make("h2", {}, title, " ", make("small", {}, lesson.read.join(" · ")));
+  const conclusion = lesson.learnt ? [make("p", { className: "learnt" }, make("b", {}, "Remember: "), lesson.learnt)] : [];
+  return make("section", { id: lesson.name }, heading, make("p", { className: "why" }, lesson.why), ...body(lesson, beats), ...conclusion);
 }
 
 const status = /** @type {HTMLElement} */ (document.getElementById("status"));

@@ -1,8 +1,8 @@
 // The ways into the workshop. Each mode has its own script, a stage that judges it, and a guide above the editor.
 
-import { button, make } from "./elements.js";
+import { button, byId, make } from "./elements.js";
 import { apply_invitation, invitations } from "./worker.js";
-import { byId, paragraphs, redraw, withCode } from "./workshop-parts.js";
+import { paragraphs, redraw, withCode } from "./workshop-parts.js";
 import { ownWork, tabWork } from "./workshop-store.js";
 
 /** @import { Editor } from "./workshop-editor.js" */

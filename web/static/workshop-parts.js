@@ -1,10 +1,7 @@
-// The small parts that the workshop and the experiments use: elements, texts with code, tabs, and the notice.
+// The small parts that the workshop's views share: texts with code, errors and tabs.
 
-import { make } from "./elements.js";
+import { byId, make, notify } from "./elements.js";
 import { Stopped } from "./worker-client.js";
-
-/** @param {string} id */
-export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /** Returns the parts of a text that has its code between backticks. @param {string} text */
 export const withCode = (text) => text.split(/`([^\x60]+)`/).map((part, index) => (index % 2 ? make("code", {}, part) : part));
@@ -17,12 +14,6 @@ export function redraw(element, ...children) {
   const focused = element.contains(document.activeElement) ? document.activeElement : null;
   element.replaceChildren(...children);
   if (focused) (document.getElementById(focused.id) ?? element).focus({ preventScroll: true });
-}
-
-/** Shows a notice below the bar. Without any text, it hides the last one. @param {(Node | string)[]} text */
-export function notify(...text) {
-  byId("notice").hidden = text.length === 0;
-  byId("problem").replaceChildren(...text);
 }
 
 /** Shows an error as a notice, unless it only says that the work was stopped. @param {unknown} error */

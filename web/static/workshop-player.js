@@ -2,9 +2,9 @@
 //
 // At most one request for a frame and one for the servers are under way. So a slow script builds up no queue.
 
-import { seconds } from "./elements.js";
+import { byId, seconds } from "./elements.js";
 import { Pace } from "./picture.js";
-import { byId, reportError } from "./workshop-parts.js";
+import { reportError } from "./workshop-parts.js";
 import { ServerPanels } from "./workshop-servers.js";
 import { Views } from "./workshop-views.js";
 

@@ -1,7 +1,7 @@
 // The result below the editor, with the progress of a search, and the marks of a failure in the code.
 
-import { button, make } from "./elements.js";
-import { byId, redraw, withCode } from "./workshop-parts.js";
+import { button, byId, make } from "./elements.js";
+import { redraw, withCode } from "./workshop-parts.js";
 
 /** @import { Editor } from "./workshop-editor.js" */
 /** @import { Finding } from "./workshop-types.js" */

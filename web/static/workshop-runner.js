@@ -2,9 +2,9 @@
 //
 // There is one job at a time. The next job and "Stop" reject the call that it waits for, and so end it.
 
-import { button, make } from "./elements.js";
+import { button, byId, make, notify } from "./elements.js";
 import { Stopped, WorkerClient } from "./worker-client.js";
-import { byId, notify, paragraphs, reportError, selectTab } from "./workshop-parts.js";
+import { paragraphs, reportError, selectTab } from "./workshop-parts.js";
 import { Player } from "./workshop-player.js";
 import { Result } from "./workshop-result.js";
 

@@ -1,7 +1,7 @@
 // Shows each server's variables and the output of its `console.log`. All of it comes from the script, and stays text.
 
-import { button, make, seconds } from "./elements.js";
-import { byId, paragraphs, redraw } from "./workshop-parts.js";
+import { button, byId, make, seconds } from "./elements.js";
+import { paragraphs, redraw } from "./workshop-parts.js";
 
 /** @import { Server } from "./workshop-types.js" */
 

@@ -1,8 +1,9 @@
 // The dialog with a link to the script, and to the moment of its run that is on the screen.
 
+import { byId } from "./elements.js";
 import { localLinkNote } from "./local.js";
 import { Link } from "./worker.js";
-import { byId, reportError } from "./workshop-parts.js";
+import { reportError } from "./workshop-parts.js";
 
 /** @import { Runner } from "./workshop-runner.js" */
 

@@ -1,6 +1,6 @@
 // Keeps the visitor's work in the browser. Each item has its own key, so that two tabs overwrite only what they change.
 
-import { notify } from "./workshop-parts.js";
+import { notify } from "./elements.js";
 
 const PREFIX = "raftbox workshop ";
 

@@ -1,13 +1,13 @@
 // Draws one moment of a run with the views of the sandbox: the ring, the rows of the logs, and the picture of a failure.
 
-import { make } from "./elements.js";
+import { byId, make } from "./elements.js";
 import { FigureView } from "./figure.js";
 import { fit } from "./figure-failure-picture.js";
 import { EMPTY } from "./picture.js";
 import { showRows } from "./rows.js";
 import { Stage } from "./stage.js";
 import { Account } from "./worker.js";
-import { byId, selectTab } from "./workshop-parts.js";
+import { selectTab } from "./workshop-parts.js";
 
 /** @import { Beat, Frame, Run } from "./workshop-types.js" */
 

@@ -3,12 +3,12 @@
 //
 // The page loads the workers' module too, for stages, links and pictures. It never runs a script with it.
 
-import { button, download } from "./elements.js";
+import { button, byId, download, notify } from "./elements.js";
 import init, { Link, catalog } from "./worker.js";
 import { Editor } from "./workshop-editor.js";
 import { fetchKeptInterpreter, fetchOptional, fetchRequired, readScript } from "./workshop-files.js";
 import { BreakIt, Shared, WriteIt } from "./workshop-modes.js";
-import { byId, connectTabs, notify, reportError, selectTab, withCode } from "./workshop-parts.js";
+import { connectTabs, reportError, selectTab, withCode } from "./workshop-parts.js";
 import { Runner } from "./workshop-runner.js";
 import { connectSharing } from "./workshop-share.js";
 import { ownWork, tabWork } from "./workshop-store.js";
