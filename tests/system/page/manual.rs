@@ -10,6 +10,20 @@ use std::fs;
 const SECTIONS: [&str; 7] =
     ["What is Raft?", "Lessons", "Sandbox", "Experiments", "Workshop", "Test your Raft", "Manual"];
 
+/// The address of each kind of page, an element that it has once it is drawn, and its section.
+const PAGES: [(&str, &str, &str); 10] = [
+    ("index.html", "#welcome button", "What is Raft?"),
+    ("lessons.html", "#lessons li", "Lessons"),
+    ("lesson.html#lesson=figure-8&beat=3", ".figure text", "Lessons"),
+    ("exercises.html", ".figure text", "Lessons"),
+    ("handout.html", ".figure text", "Lessons"),
+    ("sandbox.html", "#share", "Sandbox"),
+    ("experiments.html", "body", "Experiments"),
+    ("workshop.html", "#bench", "Workshop"),
+    ("test-your-raft.html", "h1", "Test your Raft"),
+    ("manual/reports/findings.html", "h1", "Manual"),
+];
+
 /// Follows all links from the pages in `args`. Returns the pages that it has read, and each link or picture that leads nowhere.
 const CRAWL: &str = "
     const pages = new Map();
@@ -54,19 +68,30 @@ fn each_page_has_the_same_header_with_its_own_section_marked() {
             const isVisible = (link) => document.elementFromPoint(link.getBoundingClientRect().x + 20, 20) === link;
             const current = links.filter((link) => link.ariaCurrent);
             return [links.filter(isVisible), current].map((some) => some.map((link) => link.textContent));";
-        for (address, drawn, section) in [
-            ("index.html", "#welcome button", "What is Raft?"),
-            ("lessons.html", "#lessons li", "Lessons"),
-            ("lesson.html#lesson=figure-8&beat=3", ".figure text", "Lessons"),
-            ("exercises.html", ".figure text", "Lessons"),
-            ("handout.html", ".figure text", "Lessons"),
-            ("sandbox.html", "#share", "Sandbox"),
-            ("experiments.html", "body", "Experiments"),
-            ("workshop.html", "#bench", "Workshop"),
-            ("test-your-raft.html", "h1", "Test your Raft"),
-            ("manual/reports/findings.html", "h1", "Manual"),
-        ] {
+        for (address, drawn, section) in PAGES {
             assert_eq!(at(page, address, drawn, script), json!([SECTIONS, [section]]), "{address}");
+        }
+    });
+}
+
+#[test]
+fn nothing_covers_the_header_at_any_width() {
+    with_browser(|page| {
+        let script = "
+            await until('resized', () => innerWidth === args);
+            const isCovered = (control) => {
+                const { left, right } = control.getBoundingClientRect();
+                return [left + 2, right - 2].some((x) => !control.contains(document.elementFromPoint(x, 20)));
+            };
+            const shown = [...document.querySelectorAll('.site :is(a, button)')].filter((control) => control.checkVisibility());
+            return { hasLinks: shown.length > 1, covered: shown.filter(isCovered).map((control) => control.textContent) };";
+        for (address, drawn, _) in PAGES {
+            at(page, address, drawn, "");
+            for width in [360, 600, 768, 900, 1000, 1024] {
+                set_size(page, width, 780);
+                let expected = json!({ "hasLinks": true, "covered": [] });
+                assert_eq!(page.js(script, &json!(width)), expected, "{address} at {width} px");
+            }
         }
     });
 }
