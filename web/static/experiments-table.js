@@ -5,7 +5,7 @@
 import { button, make } from "./elements.js";
 
 /** @import { Curve } from "./experiments-runner.js" */
-/** @import { Row } from "./settings-types.js" */
+/** @import { Example, Row } from "./settings-types.js" */
 /** @typedef {{ open(curve: Curve, seed: number, value: string): void, edit(curve: Curve): void, remove(curve: Curve): void }} Actions */
 
 /** The number of colours in `experiments.css`. */
@@ -30,8 +30,8 @@ function notes(curve, { unrecovered, missing, whyMissing }) {
 }
 
 class CurveRows {
-  /** @type {number[]} */
-  #seeds = [];
+  /** @type {Example[]} */
+  #examples = [];
   #swatch = make("i", {});
   #runs = make("td", {});
   #mean = make("span", {});
@@ -44,8 +44,7 @@ class CurveRows {
     const name = Object.assign(button("", label, "name", () => actions.edit(curve)), { title: "Load these settings" });
     const remove = Object.assign(button("", "✕", "remove", () => actions.remove(curve)), { ariaLabel: `Remove ${label}` });
     this.links = [0, 1, 2].map((index) => {
-      const link = button("", "", "run", () => actions.open(curve, this.#seeds[index], link.textContent ?? ""));
-      return Object.assign(link, { title: "Watch this run" });
+      return Object.assign(button("", "", "run", () => actions.open(curve, ...this.#examples[index])), { title: "Watch this run" });
     });
 
     const [median, p99, worst] = this.links;
@@ -57,11 +56,11 @@ class CurveRows {
   /** @param {Row} row @param {number} index the place of the curve in the plot */
   update(row, index) {
     const [median, mean, p99, worst] = row.cells ?? ["–", "–", "–", "–"];
-    this.#seeds = row.seeds ?? [];
+    this.#examples = row.examples ?? [];
     this.#swatch.className = `hue-${(index % HUES) + 1}${index < HUES ? "" : " dashed"}`;
     this.#runs.textContent = formatCount(row.runs);
     this.#mean.textContent = mean;
-    [median, p99, worst].forEach((text, column) => Object.assign(this.links[column], { textContent: text, disabled: !row.seeds }));
+    [median, p99, worst].forEach((text, column) => Object.assign(this.links[column], { textContent: text, disabled: !row.examples }));
     this.#notes.textContent = notes(this.curve, row);
   }
 }

@@ -40,6 +40,7 @@ export type Run = { seed: number; measurement: unknown; failure: string | null; 
 /** The index of its curve, its seed, its position in tenths of a pixel, and its value as text. */
 export type Dot = [curve: number, seed: number, x: number, y: number, value: string];
 
-/** `cells` has the median, the mean, the 99th percentile and the worst value. `seeds` has the runs of all but the mean. */
-export type Row = { runs: number; unrecovered: string | null; missing: number; whyMissing: string; cells: string[] | null; seeds: number[] | null };
+/** `cells` has the median, the mean, the 99th percentile and the worst value. `examples` has the runs of all but the mean. */
+export type Row = { runs: number; unrecovered: string | null; missing: number; whyMissing: string; cells: string[] | null; examples: Example[] | null };
+export type Example = [seed: number, value: string];
 export type Report = { svg: string; dots: Dot[]; rows: Row[] };

@@ -89,13 +89,17 @@ impl Study {
         };
         let row = |series: &Series| {
             let distribution = Distribution::new(series, quantity);
+            let examples = distribution.as_ref().map(|distribution| {
+                let runs = [50, 99, 100].map(|percent| distribution.percentile(percent));
+                runs.map(|run| (run.seed, run.format(quantity)))
+            });
             json!({
                 "runs": series.runs.len(),
                 "unrecovered": series.describe_unrecovered(),
                 "missing": series.runs.len() - distribution.as_ref().map_or(0, |distribution| distribution.points().len()),
                 "whyMissing": quantity.why_missing(),
                 "cells": distribution.as_ref().map(Distribution::format_row),
-                "seeds": distribution.map(|distribution| [50, 99, 100].map(|percent| distribution.percentile(percent).seed)),
+                "examples": examples,
             })
         };
         let dots = Value::from_iter(plot.dots.iter().map(dot));

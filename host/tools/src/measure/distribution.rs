@@ -71,6 +71,14 @@ impl Distribution {
         self.percentile(100)
     }
 
+    /// Returns a run as a statistic of all runs, such as their median.
+    ///
+    /// A better run with an open value could still overtake it. The statistic is then only a lower limit, and so open too.
+    pub(super) fn statistic_at(&self, run: Point) -> Point {
+        let is_open = self.points.iter().take_while(|point| **point <= run).any(|point| point.is_open);
+        Point { is_open, ..run }
+    }
+
     /// Returns the mean value.
     #[must_use]
     pub fn mean(&self) -> u64 {
@@ -81,8 +89,9 @@ impl Distribution {
     /// Formats the median, the mean, the 99th percentile and the worst value.
     #[must_use]
     pub fn format_row(&self) -> [String; 4] {
-        let mean = Point { value: self.mean(), is_open: self.points.iter().any(|point| point.is_open), seed: 0 };
-        [self.median(), mean, self.percentile(99), self.worst()].map(|point| point.format(self.quantity))
+        let [median, p99, worst] = [50, 99, 100].map(|percent| self.statistic_at(self.percentile(percent)));
+        let mean = Point { value: self.mean(), ..worst };
+        [median, mean, p99, worst].map(|point| point.format(self.quantity))
     }
 }
 
@@ -91,13 +100,22 @@ mod tests {
     use super::*;
     use crate::measure::Measurement;
 
+    fn run(millis: u64, ends_without_leader: bool) -> Measurement {
+        Measurement { leaderless: Some(millis * 1_000), ends_without_leader, ..Measurement::default() }
+    }
+
+    #[test]
+    fn an_open_run_below_the_median_makes_that_a_lower_limit() {
+        let runs = [run(100, true), run(200, false), run(600, false)];
+        let series = Series { runs: (0..).zip(runs).collect(), ..Series::default() };
+
+        let distribution = Distribution::new(&series, Quantity::Leaderless).unwrap();
+        assert_eq!(distribution.format_row(), ["> 200 ms", "> 300 ms", "> 600 ms", "> 600 ms"]);
+        assert_eq!(distribution.median().format(Quantity::Leaderless), "200 ms");
+    }
+
     #[test]
     fn a_run_that_never_recovers_counts_and_is_marked() {
-        let run = |millis: u64, ends_without_leader| Measurement {
-            leaderless: Some(millis * 1_000),
-            ends_without_leader,
-            ..Measurement::default()
-        };
         let runs = [run(300, false), run(900, true), run(100, false), Measurement::default(), run(200, false)];
         let series = Series { runs: (10..).zip(runs).collect(), ..Series::default() };
 

@@ -53,7 +53,10 @@ fn json_of_series(series: &Series) -> Value {
 }
 
 fn json_of_distribution(distribution: &Distribution, quantity: Quantity, series: &Series) -> Value {
-    let run = |Point { value, is_open, seed }| json!({ "value": number(quantity, value), "open": is_open, "seed": seed, "command": series.command_of(seed) });
+    let run = |run: Point| {
+        let Point { value, is_open, seed } = distribution.statistic_at(run);
+        json!({ "value": number(quantity, value), "open": is_open, "seed": seed, "command": series.command_of(seed) })
+    };
     json!({
         "runs": distribution.points().len(),
         "mean": number(quantity, distribution.mean()),
