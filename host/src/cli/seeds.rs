@@ -14,7 +14,7 @@ use crate::environment::ENDS_SEEDS;
 use crate::progress::LineSchedule;
 use crate::{Search, Summary, pack};
 use clap::ValueHint;
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{HumanDuration, ProgressBar, ProgressState, ProgressStyle};
 use raftbox_event::units::Span;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::cores;
@@ -224,6 +224,23 @@ fn parse_shard(text: &str) -> Result<(u64, u64), String> {
 /// The first line comes after 30 s, and the pauses grow to 300 s. Some CI systems end a job after ten silent minutes.
 const PROGRESS_LINES: LineSchedule = LineSchedule::in_seconds(30, 300);
 
+fn seed_bar(seed_count: u64) -> ProgressBar {
+    let write_time_left = |state: &ProgressState, line: &mut dyn std::fmt::Write| {
+        let _ = line.write_str(&format_time_left(state.pos(), state.eta()));
+    };
+    let style = ProgressStyle::with_template("{bar:20} {pos} of {len} seeds, {msg}{time_left}")
+        .expect("the template is valid")
+        .with_key("time_left", write_time_left);
+
+    // The first frame appears before `show_progress` has set a status.
+    ProgressBar::new(seed_count).with_message("0 failed").with_style(style)
+}
+
+/// The end of the bar's line. An estimate needs at least one finished seed.
+fn format_time_left(finished_seeds: u64, estimate: Duration) -> String {
+    if finished_seeds == 0 { String::new() } else { format!(", {:#} left", HumanDuration(estimate)) }
+}
+
 /// Follows a search while it runs.
 ///
 /// It ignores failed writes: `DeferredErrors` stores the first one, and reports it at the end.
@@ -246,8 +263,7 @@ impl Observer for Progress<'_, '_> {
 
         drop(self.printer.print_title(earlier_results, self.out));
         if self.printer.environment.progress {
-            let style = ProgressStyle::with_template("{bar:20} {pos} of {len} seeds, {msg}, {eta} left");
-            self.bar = ProgressBar::new(seed_count).with_style(style.expect("the template is valid"));
+            self.bar = seed_bar(seed_count);
         }
     }
 
@@ -320,6 +336,12 @@ mod tests {
     fn shards_are_read() {
         assert_eq!(parse_shard("2/4"), Ok((2, 4)));
         assert!(["0/4", "5/4", "2", "/"].into_iter().all(|text| parse_shard(text).is_err()));
+    }
+
+    #[test]
+    fn the_bar_estimates_no_time_before_the_first_seed_ends() {
+        assert_eq!(format_time_left(0, Duration::ZERO), "");
+        assert_eq!(format_time_left(1, Duration::from_secs(12)), ", 12s left");
     }
 
     #[test]
