@@ -125,6 +125,19 @@ fn links_lead_to_their_runs() {
 }
 
 #[test]
+fn links_of_scripts_lead_to_their_runs() {
+    for release in &KEPT[6..] {
+        let all = links(release, "script-links.txt");
+        assert!(!all.is_empty(), "{}", release.version);
+        for (digest, link) in all {
+            let (out, err, code) = raftbox(&["run", "--quiet", "--link", &link]);
+            assert!(out.contains(&format!("digest      {digest}")), "{link}: {out}{err}");
+            assert!(code == 0 && out.contains("✓ this is the run that the link was made of"), "{link}: {out}");
+        }
+    }
+}
+
+#[test]
 fn built_in_scenarios_of_0_1_1_run_as_they_did() {
     built_in_scenarios_run_as_they_did(&KEPT[1]);
 }
@@ -147,6 +160,11 @@ fn built_in_scenarios_of_0_1_4_run_as_they_did() {
 #[test]
 fn built_in_scenarios_of_0_1_5_run_as_they_did() {
     built_in_scenarios_run_as_they_did(&KEPT[5]);
+}
+
+#[test]
+fn built_in_scenarios_of_0_1_6_run_as_they_did() {
+    built_in_scenarios_run_as_they_did(&KEPT[6]);
 }
 
 fn built_in_scenarios_run_as_they_did(release: &Release) {
@@ -208,7 +226,7 @@ fn the_current_node_runs_an_old_plan_and_is_compared() {
 #[test]
 fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
     let ledgers: [_; KEPT.len()] =
-        [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
+        [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
     for (release, (seeds, broke)) in KEPT.iter().zip(ledgers) {
         let text = fs::read_to_string(release.file("hunt.ledger")).unwrap();
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
