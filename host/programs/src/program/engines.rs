@@ -4,11 +4,12 @@
 //! a pool, which resets their memory in place. If the pool is full, or the host has no room for one, an instance gets new memory. A run is the
 //! same either way.
 
+use super::fuel;
 use crate::process::fibers::memory;
 use crate::split;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
-use wasmtime::{Config, Enabled, Engine, OperatorCost, PoolingAllocationConfig, Strategy};
+use wasmtime::{Config, Enabled, Engine, PoolingAllocationConfig, Strategy};
 
 /// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one too.
 /// Go's limit is below this one, so that deep recursion ends at the same call on every machine. Memory is used only for the
@@ -74,13 +75,9 @@ impl Kind {
         if self.form == Form::Threads {
             memory::share(&mut config);
         }
-        if self.form != Form::Plain {
-            // Loop pauses depend on fuel, and only Cranelift charges for the bytes of a copy. Make those free, so both compilers agree.
-            let mut cost = OperatorCost::new();
-            cost.variable.memory_copy_per_byte = 0;
-            cost.variable.memory_fill_per_byte = 0;
-            config.operator_cost(if self.form == Form::SplitGo { split::fuel_costs(cost) } else { cost });
-        }
+
+        let costs = fuel::costs(self.form != Form::Plain);
+        config.operator_cost(if self.form == Form::SplitGo { split::fuel_costs(costs) } else { costs });
         config
     }
 
