@@ -16,10 +16,12 @@
 //! | file | contents |
 //! |---|---|
 //! | `tables` | finds the function, the line and the frame size of a pc |
+//! | `wait_fields` | finds the fields of a goroutine that move between versions of Go |
 //! | `names` | shortens names and paths, and hides the frames that do not help |
 
 mod names;
 mod tables;
+mod wait_fields;
 
 pub(crate) use names::is_standard;
 pub(super) use tables::Tables;
@@ -27,13 +29,14 @@ pub(super) use tables::Tables;
 use super::{SourceFrame, shorten_stack};
 use raftbox_observe::source::Waiter;
 use tables::{Func, Memory, WORD_BYTES};
+use wait_fields::WaitFields;
 
 /// The most frames that are read, and the most calls that are inlined in one of them.
 const DEPTH_MAX: usize = 200;
 /// The functions with which a stack ends.
 const OUTERMOST_FUNCTIONS: [&str; 4] = ["runtime.goexit", "runtime.mstart", "runtime.mcall", "runtime.morestack"];
 
-/// The offsets of fields in `runtime.g`, the state of a goroutine, in Go 1.25 to 1.27.
+/// The offsets of fields in `runtime.g`, the state of a goroutine, that are the same in Go 1.25 to 1.28.
 mod g {
     /// Its thread, a `runtime.m`.
     pub(super) const M: u64 = 48;
@@ -42,9 +45,6 @@ mod g {
     pub(super) const SCHED_PC: u64 = 64;
     /// Its own address.
     pub(super) const SCHED_G: u64 = 72;
-    pub(super) const GOID: u64 = 152;
-    /// The word with `trackingSeq`, which counts how often it has stopped running.
-    pub(super) const TRACKING_SEQ: u64 = 184;
 }
 
 /// Returns the callers of a function that has just begun, so that `stack_pointer` points to its return address.
@@ -86,18 +86,19 @@ fn stopped_in<'a>(tables: &Tables, memory: Memory<'a>, goroutine: u64) -> Option
 
 /// Returns the goroutines that wait. A goroutine has its own address in `sched.g`, so a scan finds them all.
 pub(super) fn parked_goroutines(tables: &Tables, bytes: &[u8]) -> Vec<Waiter> {
+    let Some(fields) = WaitFields::find(Memory(bytes)) else { return Vec::new() };
     let (words, _) = bytes.as_chunks();
     let mut waiters = Vec::new();
     for (index, word) in (0..).zip(words) {
         let candidate = u64::from_le_bytes(*word);
         if candidate.wrapping_add(g::SCHED_G) == index * WORD_BYTES {
-            waiters.extend(describe_if_parked(tables, Memory(bytes), candidate));
+            waiters.extend(describe_if_parked(tables, Memory(bytes), candidate, fields));
         }
     }
     waiters
 }
 
-fn describe_if_parked(tables: &Tables, memory: Memory<'_>, goroutine: u64) -> Option<Waiter> {
+fn describe_if_parked(tables: &Tables, memory: Memory<'_>, goroutine: u64, fields: WaitFields) -> Option<Waiter> {
     if stopped_in(tables, memory, goroutine)? != "runtime.gopark" {
         return None;
     }
@@ -108,8 +109,8 @@ fn describe_if_parked(tables: &Tables, memory: Memory<'_>, goroutine: u64) -> Op
     let stack = walk_stack(tables, memory, Cursor { pc, pc_address });
 
     // These two numbers identify the wait: they stay the same until the goroutine runs again.
-    let id = memory.read_u64(goroutine + g::GOID)?;
-    let switch_count = memory.read_u64(goroutine + g::TRACKING_SEQ)?;
+    let id = memory.read_u64(goroutine + fields.goid)?;
+    let switch_count = memory.read_u64(goroutine + fields.tracking_seq_word)?;
     Some(Waiter {
         wait: [id, switch_count],
         call: stack.library_call.map(|name| name[names::last_name_start(name)..].into()),

@@ -37,7 +37,7 @@ pub(super) fn calls(module: &[u8], admitted: &[u8], folder: &str) -> Option<BTre
             }
             let Some((origin @ (Origin::Own | Origin::Dependency), file)) = &origins[path] else { return };
             let dependency = file.split('/').next().filter(|_| *origin == Origin::Dependency).map(str::to_owned);
-            let function = if function.starts_with('{') { "a closure" } else { function };
+            let function = if function.starts_with('{') { "a closure" } else { &function };
             let in_dependency = dependency.is_some();
             found.extend((line > 0).then(|| {
                 let frame = Frame { function: function.into(), file: file.clone(), line, in_dependency };

@@ -1,4 +1,4 @@
-//! Reads the symbol tables that Go's runtime has in its memory (`runtime/symtab.go`, Go 1.25 to 1.27).
+//! Reads the symbol tables that Go's runtime has in its memory (`runtime/symtab.go`, Go 1.25 to 1.28).
 //!
 //! They give the function, the source line and the frame size for a *pc*, an address of code. The names here are those
 //! of the runtime. The program owns the memory, so each read is checked, and a bad table gives `None`.
@@ -55,7 +55,7 @@ mod inlined_call {
 pub(super) struct Memory<'a>(pub(super) &'a [u8]);
 
 impl<'a> Memory<'a> {
-    fn bytes_from(self, address: u64) -> Option<&'a [u8]> {
+    pub(super) fn bytes_from(self, address: u64) -> Option<&'a [u8]> {
         self.0.get(usize::try_from(address).ok()?..)
     }
 
