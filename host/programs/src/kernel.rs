@@ -44,7 +44,7 @@ use crate::net::tcp::LOCALHOST;
 use crate::net::{Network, Stack};
 use crate::random::unusual::Unusual;
 use crate::schedule::Schedule;
-use crate::schedule::interrupt::Interrupter;
+use crate::schedule::interrupt::{Interrupter, Sites};
 use crate::settings::Settings;
 use console::Console;
 use family::Family;
@@ -118,12 +118,19 @@ impl Kernel {
         loopback.tcp.freed.unusual = unusual.clone();
         loopback.udp.freed.unusual = unusual.clone();
 
+        let sites = Sites::new(quirks.keys_depend_on_names);
         let facts = if quirks.no_facts || settings.ignores_facts { None } else { Some(RaftFacts::default()) };
         Ok(Self {
             clock: Clock::new(START, Skew::of_date(schedule.date_offset()), seed),
             schedule,
             unusual,
-            interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, Nanos::new(schedule.late), seed),
+            interrupter: Interrupter::new(
+                &settings.interrupt,
+                schedule.interrupt,
+                Nanos::new(schedule.late),
+                seed,
+                sites,
+            ),
             failpoint_cooldowns: BTreeMap::new(),
             files: settings.initial_files(&quirks)?,
             captured_files: settings.keeps_files.map(CapturedFiles::new),

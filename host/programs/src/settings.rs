@@ -3,7 +3,7 @@
 //! A caller begins with [`Settings::new`], and changes the fields that it needs. The kernel builds its first files from
 //! them. Run files store the settings, so each field without `serde(skip)` must keep its name.
 //!
-//! Four fields say which release has built the program or saved the run. `Settings::quirks` turns them into the old
+//! Five fields say which release has built the program or saved the run. `Settings::quirks` turns them into the old
 //! behaviours that such a run needs to repeat.
 
 use crate::clock;
@@ -50,6 +50,9 @@ pub struct Settings {
     /// The same for version 6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_6: bool,
+    /// The same for version 7.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_schedule_7: bool,
 
     /// Whether the *facts* of its Raft nodes, their reports of state, are dropped. Lines with `@raft` then stay output.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -132,6 +135,7 @@ impl Settings {
             version: Version::CURRENT,
             has_schedule_5: true,
             has_schedule_6: true,
+            has_schedule_7: true,
             ignores_facts: false,
             work: DEFAULT_WORK,
             timeout: DEFAULT_TIMEOUT.as_nanos(),
@@ -162,6 +166,7 @@ impl Settings {
             is_0_1_1: self.is_released_0_1_1,
             has_schedule_5: self.has_schedule_5,
             has_schedule_6: self.has_schedule_6,
+            has_schedule_7: self.has_schedule_7,
         })
     }
 

@@ -204,13 +204,14 @@ fn should_interrupt(caller: &mut Caller<'_>, object: u32, site_number: u32) -> b
     let may_be_delayed = process.threads.reach_point();
     let point = Point {
         task: process.threads.running().into(),
-        site: site.key ^ u64::from(is_after),
+        site: site.id ^ u64::from(is_after),
         object: object.into(),
         action: action.as_bytes(),
         others_are_ready: process.threads.has_ready(),
         is_contended: process.threads.is_contended(),
         now: may_be_delayed.then_some(process.kernel.clock.now),
     };
+    process.kernel.interrupter.sites.locate(point.site, site.file as u64);
 
     // A story lists the points for the user. For a point in a library, it shows the user's line that led there.
     let mut location = String::new();

@@ -13,6 +13,7 @@ pub(crate) struct StoredVersions {
     pub(crate) is_0_1_1: bool,
     pub(crate) has_schedule_5: bool,
     pub(crate) has_schedule_6: bool,
+    pub(crate) has_schedule_7: bool,
 }
 
 /// The old behaviours of a machine. All are off for a new program in a new run.
@@ -125,13 +126,15 @@ pub(crate) struct Quirks {
     pub(crate) no_variations: bool,
     /// A run lacks the variations that schedule 6 has added.
     pub(crate) fewer_variations: bool,
+    /// The name of its function decides whether a seed interrupts a call site.
+    pub(crate) keys_depend_on_names: bool,
 }
 
 impl Quirks {
     /// Returns the quirks of a stored program.
     pub(crate) fn new(stored: StoredVersions) -> Self {
         // A file of release 0.1.1 has no version, so it gets the current one. It only has the quirks that name it below.
-        let StoredVersions { version, is_0_1_1, has_schedule_5, has_schedule_6 } = stored;
+        let StoredVersions { version, is_0_1_1, has_schedule_5, has_schedule_6, has_schedule_7 } = stored;
         let before_0_1_3 = version < Version::V0_1_3;
         let before_0_1_4 = version < Version::V0_1_4;
         let before_0_1_5 = version < Version::V0_1_5;
@@ -191,6 +194,7 @@ impl Quirks {
             guesses_waiting_loops: !has_schedule_5,
             no_variations: !has_schedule_5,
             fewer_variations: !has_schedule_6,
+            keys_depend_on_names: !has_schedule_7,
         }
     }
 

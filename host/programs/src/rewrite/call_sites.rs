@@ -21,7 +21,8 @@ const HIDDEN: [&str; 5] = ["alloc", "core", "raftbox_libc", "std", "test"];
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "Fields", into = "Fields")]
 pub(crate) struct Site {
-    pub(crate) key: u64,
+    /// Identifies its place in the source, also in other seeds. Several sites can have the same one.
+    pub(crate) id: u64,
     pub(crate) file: usize,
     pub(crate) line: u32,
     pub(crate) action: usize,
@@ -32,14 +33,14 @@ pub(crate) struct Site {
 type Fields = (u64, usize, u32, usize, bool);
 
 impl From<Fields> for Site {
-    fn from((key, file, line, action, is_own): Fields) -> Self {
-        Self { key, file, line, action, is_own }
+    fn from((id, file, line, action, is_own): Fields) -> Self {
+        Self { id, file, line, action, is_own }
     }
 }
 
 impl From<Site> for Fields {
     fn from(site: Site) -> Self {
-        (site.key, site.file, site.line, site.action, site.is_own)
+        (site.id, site.file, site.line, site.action, site.is_own)
     }
 }
 
@@ -91,11 +92,6 @@ impl CallSites {
 
     pub(crate) fn site(&self, number: u32) -> Option<Site> {
         self.sites.get((number as usize).checked_sub(1)?).copied()
-    }
-
-    /// Returns the actions in the user's own code.
-    pub(crate) fn own_actions(&self) -> impl Iterator<Item = &str> {
-        self.sites.iter().filter(|site| site.is_own).map(|site| self.text(site.action))
     }
 
     pub(crate) fn text(&self, number: usize) -> &str {

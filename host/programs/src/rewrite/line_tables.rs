@@ -1,6 +1,8 @@
 //! The line tables of a Rust module.
 
+use super::origins::bare_name;
 use addr2line::gimli::{Dwarf, EndianSlice, LittleEndian, SectionId};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use wasmparser::{Parser, Payload};
 
@@ -26,14 +28,14 @@ impl<'a> LineTables<'a> {
         Some(Self { lines: dwarf.and_then(addr2line::Context::from_dwarf).ok()?, code })
     }
 
-    /// Passes the file, the line or 0, and the function without its generics, for each function that was inlined at an offset in the
-    /// module, and then for the function around them.
-    pub(crate) fn for_each_frame(&self, offset: usize, mut see: impl FnMut(&str, u32, &'a str)) {
+    /// Passes the file, the line or 0, and the [bare name](bare_name), for each function that was inlined at an offset in
+    /// the module, and then for the function around them.
+    pub(crate) fn for_each_frame(&self, offset: usize, mut see: impl FnMut(&str, u32, Cow<'a, str>)) {
         let mut frames = self.lines.find_frames((offset - self.code) as u64).skip_all_loads().ok();
         while let Some(frame) = frames.as_mut().and_then(|frames| frames.next().ok()?) {
             let Some((path, line)) = frame.location.and_then(|place| Some((place.file?, place.line))) else { continue };
             let name = frame.function.and_then(|name| name.name.to_string().ok()).unwrap_or_default();
-            see(path, line.unwrap_or(0), name.split('<').next().unwrap_or(name));
+            see(path, line.unwrap_or(0), bare_name(name));
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Tells the user's code from libraries by the paths of its files, and gives functions short names.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 /// The libraries for threads and tasks. Each call into one is a single step. A `*` stands for any rest of the name.
@@ -106,7 +107,17 @@ fn without_generics(name: &str) -> String {
         depth = (depth + u32::from(*letter == '<')).saturating_sub(u32::from(*letter == '>'));
         was_outside && depth == 0
     };
-    name.replace("->", "").chars().filter(is_outside).collect()
+    // The older mangling of symbols writes the arrow of a function type as `.>`.
+    name.replace("->", "").replace(".>", "").chars().filter(is_outside).collect()
+}
+
+/// Returns the name of a function in debug information without its path and generics, such as `lock`.
+///
+/// Line tables have a name such as `lock<u8>`, and full debug information has the symbol. Both must give the same run.
+pub(super) fn bare_name(name: &str) -> Cow<'_, str> {
+    let Ok(symbol) = rustc_demangle::try_demangle(name) else { return name.split('<').next().unwrap_or(name).into() };
+    let path = without_generics(&format!("{symbol:#}"));
+    path.rsplit("::").find(|part| !part.is_empty()).unwrap_or_default().to_owned().into()
 }
 
 /// Returns the path of the function with a symbol, without generics, traits and closures.
@@ -155,6 +166,18 @@ mod tests {
             ("libc/malloc.c", Origin::Quiet, "libc/malloc.c"),
         ] {
             assert_eq!(workspace.origin(path), (origin, shown.into()));
+        }
+    }
+
+    #[test]
+    fn a_function_has_one_bare_name_in_each_kind_of_debug_information() {
+        for name in [
+            "lock<u8>",
+            "_ZN3std4sync6poison5mutex14Mutex$LT$T$GT$4lock17h0123456789abcdefE",
+            "_ZN1a36lock$LT$fn$LP$$RP$$u20$.$GT$b..C$GT$17h0123456789abcdefE",
+            "_RINvCs1234_1a4lockhE",
+        ] {
+            assert_eq!(bare_name(name), "lock", "{name}");
         }
     }
 

@@ -20,7 +20,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `late` | interruptions during which time passes |
-//! | `sites` | gives each call site a *key*, which stays the same when an edit moves the code |
+//! | `sites` | gives each call site a *key*, which stays the same when an edit moves or renames the code |
 //! | `story` | the steps around each interruption |
 //! | `table` | a hash table whose order cannot affect a run |
 
@@ -30,6 +30,7 @@ mod story;
 mod table;
 
 pub use raftbox_scenario::schedule::{Choice, PointId, Strategy};
+pub(crate) use sites::Sites;
 pub use story::{Step, StepKind};
 
 use crate::nanos::Nanos;
@@ -37,7 +38,6 @@ use crate::random::{Purpose, RandomStream};
 use late::Late;
 use raftbox_event::covered::Covered;
 use raftbox_scenario::schedule::SITES_EVERY;
-use sites::Sites;
 use std::collections::BTreeSet;
 use story::Story;
 use table::Table;
@@ -183,7 +183,7 @@ pub(crate) struct Interrupter {
 }
 
 impl Interrupter {
-    pub(crate) fn new(plan: &Plan, drawn: Strategy, max_delay: Nanos, seed: u64) -> Self {
+    pub(crate) fn new(plan: &Plan, drawn: Strategy, max_delay: Nanos, seed: u64, sites: Sites) -> Self {
         let (strategy, listed_points) = match &plan.choice {
             None => (drawn, BTreeSet::new()),
             Some(Choice::Drawn(strategy)) => (*strategy, BTreeSet::new()),
@@ -201,7 +201,7 @@ impl Interrupter {
             held_tasks: BTreeSet::new(),
             late: Late::new(max_delay, seed),
             delay: Nanos::ZERO,
-            sites: Sites::default(),
+            sites,
             is_site_ignored: Table::default(),
             pending_site: None,
             visits: Table::default(),
@@ -405,7 +405,8 @@ impl Interrupter {
     /// Whether [`Strategy::Sites`] interrupts a call site with this seed.
     ///
     /// Every 4th seed has this strategy. Four such seeds share one random partition of the sites, and each takes
-    /// another group of it. So the seeds 16 to 31, for example, choose each site exactly once.
+    /// another group of it. So the seeds 16 to 31, for example, choose each key exactly once. A site has
+    /// the same key in all of them if they first reach the sites in the same order.
     fn is_in_chosen_group(&self, site_key: u64) -> bool {
         let run_index = self.seed / SITES_EVERY;
         let partition = run_index / SITE_GROUPS;
@@ -476,7 +477,7 @@ mod tests {
     /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
         let plan = Plan { choice: choice.parse().ok(), lists_points: true, ..Plan::default() };
-        let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), Nanos::ZERO, seed);
+        let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), Nanos::ZERO, seed, Sites::new(false));
         for site in 1..=40 {
             let point = Point {
                 task: 7,

@@ -8,6 +8,7 @@ use super::Done;
 use crate::rewrite::call_sites::{CallSites, Site};
 use crate::rewrite::line_tables::LineTables;
 use crate::rewrite::origins::{self, Origin, Workspace};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use wasm_encoder::reencode::Error;
@@ -42,7 +43,7 @@ struct Frame<'a> {
     file: Rc<str>,
     line: u32,
     /// The name, without its path and generics.
-    function: &'a str,
+    function: Cow<'a, str>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -104,6 +105,8 @@ pub(super) struct Survey<'a> {
     pub(super) globals: u32,
     /// Whether the user's code asks for the count of an `Arc`.
     sees_counts: bool,
+    /// Whether the marked calls have one that asks for that count.
+    has_counting_call: bool,
     types: Vec<FuncType>,
     /// The type of each function.
     kinds: Vec<u32>,
@@ -126,7 +129,7 @@ fn count<T>(items: &[T]) -> u32 {
 impl<'a> Survey<'a> {
     pub(super) fn new(bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, CallSites)> {
         let (survey, places) = Self::default().of(bytes, workspace)?;
-        if places.own_actions().any(|action| COUNTING.iter().any(|name| action.ends_with(name))) {
+        if survey.has_counting_call {
             return Self { sees_counts: true, ..Self::default() }.of(bytes, workspace);
         }
         Ok((survey, places))
@@ -236,7 +239,7 @@ impl<'a> Survey<'a> {
         let (mut places, mut numbers, mut actions) = (CallSites::default(), BTreeMap::new(), BTreeMap::new());
         for uses in std::mem::take(&mut self.uses).chunk_by(|one, other| one.function == other.function) {
             let symbol = |function| self.symbols.get(&function).copied().unwrap_or_default();
-            let (name, mut lines) = (origins::path_of(symbol(uses[0].function)), Vec::new());
+            let name = origins::path_of(symbol(uses[0].function));
             for Use { at, target, frame, inlined, .. } in uses {
                 let is_point = inlined.as_ref().is_none_or(|inlined| inlined.origin != Origin::Quiet)
                     && !matches!(target, Target::Function(callee) if !self.steps.has[*callee as usize]);
@@ -245,21 +248,26 @@ impl<'a> Survey<'a> {
                 }
                 let action = match (inlined, target) {
                     (Some(inner), _) if inner.file.ends_with("atomic.rs") => format!("Atomic::{}", inner.function),
-                    (Some(inner), _) => origins::action(inner.function),
+                    (Some(inner), _) => origins::action(&inner.function),
                     (_, Target::Function(callee)) => {
                         actions.entry(*callee).or_insert_with(|| origins::action(symbol(*callee))).clone()
                     }
                     _ => "a call".into(),
                 };
-                // The key decides whether a seed interrupts here. It uses the line's rank, so an added line does not change it.
-                let order = lines.iter().position(|line| *line == frame.line).unwrap_or(lines.len());
-                lines.extend((is_point && order == lines.len()).then_some(frame.line));
-                let key = xxh3_64_with_seed(format!("{name} {action}").as_bytes(), order as u64) >> 32;
+
+                // A function of the user can have such a name too, and must not change the run.
+                let calls_library = is_point || inlined.is_some();
+                let is_counting = COUNTING.iter().any(|name| action.ends_with(name));
+                self.has_counting_call |= frame.origin == Origin::Own && calls_library && is_counting;
+
+                // All copies of a call have one ID, wherever it is inlined. Its lowest bit is free for a mark.
+                let place = format!("{} {action}", frame.file);
+                let id = xxh3_64_with_seed(place.as_bytes(), frame.line.into()) >> 16 << 1;
                 let (file, action) = (places.intern(&frame.file), places.intern(&action));
-                let site = Site { key, file, line: frame.line, action, is_own: frame.origin == Origin::Own };
+                let site = Site { id, file, line: frame.line, action, is_own: frame.origin == Origin::Own };
                 // Line tables have no name for a closure, and no path for a function.
-                let is_whole = frame.function.starts_with('{') || name.rsplit("::").next() == Some(frame.function);
-                let function = if is_whole { &name } else { frame.function };
+                let is_whole = frame.function.starts_with('{') || name.rsplit("::").next() == Some(&frame.function);
+                let function = if is_whole { &name } else { &*frame.function };
                 let site = *numbers.entry(site).or_insert_with(|| places.add(site, function));
                 self.marks.insert(*at, Mark { site, is_point });
             }
