@@ -62,6 +62,7 @@ mod deferred;
 mod diff;
 mod difference;
 mod dispatch;
+mod edits;
 mod events;
 mod findings;
 mod go;
@@ -269,6 +270,9 @@ enum Command {
     /// Check whether a module can run as a guest
     #[command(after_help = EXIT_CODES)]
     Lint(Lint),
+    /// List the edits of raftbox that miss a Go, a Rust or a library
+    #[command(hide = true)]
+    Edits(edits::Args),
     /// Show or empty the cache of compiled modules
     Cache(cache::Args),
     /// Print the script that completes commands in your shell

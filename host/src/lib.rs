@@ -33,8 +33,8 @@
 //! opt-level = 1
 //! ```
 //!
-//! Cargo runs a test in the folder of its package, so relative paths start there. Go programs need [Go](https://go.dev/dl) 1.25 to
-//! 1.27 on the path. The first build compiles wasmtime, which takes more than ten minutes on two slow cores. The first search
+//! Cargo runs a test in the folder of its package, so relative paths start there. Go programs need [Go](https://go.dev/dl) 1.25 or
+//! newer on the path. The first build compiles wasmtime, which takes more than ten minutes on two slow cores. The first search
 //! compiles each program, which takes from seconds to minutes, and keeps it in the user's cache folder.
 //!
 //! # Below these types

@@ -3,6 +3,7 @@
 //! `cargo test-system` runs them. A test that lacks a tool fails and names it.
 
 mod adapters;
+mod anchors;
 mod answer;
 mod c;
 mod captions;

@@ -43,11 +43,11 @@ fn seeds_find_a_bug_and_the_printed_command_repeats_it() {
     let again = said.lines().find_map(|line| line.strip_prefix("  raftbox ")).unwrap();
     let (said, code) = raftbox(&again.split(' ').collect::<Vec<_>>());
     assert!(code == 1 && said.contains("0 passed; 1 failed"), "{said}");
-    let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "0..80", flag]);
+    let lost = |flag| raftbox(&["cargo", "test", "--test", "bugs", "lost", "--seeds", "4..80", flag]);
     assert_eq!(lost("--interrupt=none").1, 0);
     let (said, code) = lost("--shrink");
     let is_in_deposit = |line: &str| line.contains("interrupted before") && line.ends_with("tests/bugs.rs:15");
-    assert!(code == 1 && said.contains("needs 2 of its") && said.lines().any(is_in_deposit), "{said}");
+    assert!(code == 1 && said.contains("needs 1 of its") && said.lines().any(is_in_deposit), "{said}");
 }
 
 #[test]

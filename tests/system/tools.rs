@@ -101,6 +101,36 @@ pub(crate) fn write_files(folder: &Path, files: &[(&str, &str)]) {
     }
 }
 
+/// Scripts that stand before some programs in `PATH`.
+#[cfg(unix)]
+pub(crate) struct Shims(TempDir);
+
+#[cfg(unix)]
+impl Shims {
+    pub(crate) fn new() -> Self {
+        Self(tempfile::tempdir().unwrap())
+    }
+
+    /// Adds a script that runs a line of the shell, and then the program itself, whose path is in `$real`.
+    pub(crate) fn add(&self, program: &str, line: &str) {
+        let (real, _) = output(Command::new("sh").args(["-c", &format!("command -v {program}")]));
+        let script = format!("#!/bin/sh\nreal='{}'\n{line}\nexec \"$real\" \"$@\"\n", real.trim());
+        write_files(self.0.path(), &[(program, &script)]);
+        assert_eq!(output(Command::new("chmod").arg("+x").arg(self.path_of(program))).1, 0);
+    }
+
+    /// Returns the path of one of them, or of a file beside them.
+    pub(crate) fn path_of(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    /// Returns the value of `PATH` in which they come first.
+    #[allow(clippy::disallowed_methods, reason = "the other programs are those of the user")]
+    pub(crate) fn path_variable(&self) -> String {
+        format!("{}:{}", self.0.path().display(), std::env::var("PATH").unwrap())
+    }
+}
+
 /// Returns the target folder for a build with plain cargo.
 pub(crate) fn plain_target(name: &str) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("plain").join(name)

@@ -5,7 +5,9 @@ use super::last_failure::LastFailure;
 use super::paint::FAINT;
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs, project};
-use super::{cache, cargo, check, cluster, completions, conformance, diff, go, help, hunt, lesson, lint, merge, new};
+use super::{
+    cache, cargo, check, cluster, completions, conformance, diff, edits, go, help, hunt, lesson, lint, merge, new,
+};
 use super::{programs, replay, run, scenarios, serve, show, shrink, site, workshop};
 use clap::error::ErrorKind;
 use raftbox_scenario::GUIDE;
@@ -103,6 +105,7 @@ fn run_command(
         Command::Workshop(args) => workshop::run(&args, environment, out, err),
         Command::Site(args) => site::site(&args, environment, out),
         Command::Serve(args) => serve::serve(&args, environment, out),
+        Command::Edits(args) => edits::run(&args, environment, out),
         Command::Cache(args) => cache::run(&args, environment, out),
         Command::Completions(args) => completions::print(&args, out),
         Command::Scenarios(Scenarios { guide: true, .. }) => {

@@ -56,7 +56,7 @@ pub(super) struct Test {
     packages: Vec<String>,
     #[command(flatten)]
     options: Options,
-    /// Version of the schedule: 5 is that of raftbox 0.1.5, and so on down to 1
+    /// Version of the schedule: 6 is that of raftbox 0.1.6, and so on down to 1
     #[arg(long, value_name = "VERSION", default_value_t = SCHEDULE, help_heading = "Schedule")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=i64::from(SCHEDULE)))]
     schedule: u8,

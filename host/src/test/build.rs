@@ -16,10 +16,11 @@
 use crate::environment::{Environment, variables};
 use crate::{Error, pack};
 use raftbox_programs::Settings;
+use raftbox_toolchain::build_notes::built_with;
 use raftbox_toolchain::census::LeftOut;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled, harness};
-use raftbox_toolchain::rust::{Cargo, Limits, built_with};
+use raftbox_toolchain::rust::{Cargo, Limits};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::scope::{Item, Scope, Topic};
@@ -157,7 +158,7 @@ fn read_wasi_command(file: &Path, root: &Path) -> Result<Binary, Error> {
     Ok(Binary::new(path, Language::Wasi, module, settings))
 }
 
-/// Finds the user's Go. raftbox edits a copy of Go's library, and warns of edits that this version does not allow.
+/// Finds the user's Go, or a tested one in its place, and warns of the edits of its library that do not fit.
 pub(crate) fn find_go(flags: &Flags, environment: &Environment, warnings: &mut dyn Write) -> Result<Toolchain, Error> {
     let cache_folder = environment.builds().join("go");
     let go = Toolchain::find(&cache_folder, flags).map_err(|failure| wrong(failure.0))?;
@@ -253,6 +254,9 @@ pub(crate) fn find_cargo_workspace(
         }
     }
     let workspace = Cargo::find(folder, flags, &environment.builds()).map_err(|failure| wrong(failure.0))?;
+    for warning in workspace.warnings() {
+        writeln!(out, "warning: {warning}")?;
+    }
 
     // Report the parts of the workspace that cannot work in raftbox, before a long build starts.
     let Limits { errors, warnings } = workspace.limits(for_tests).map_err(|failure| wrong(failure.0))?;

@@ -37,6 +37,8 @@ pub struct Quirks {
     pub host_before_schedule_5: bool,
     /// The host runs the program without the stored setting `has_schedule_6`.
     pub host_before_schedule_6: bool,
+    /// The host runs the program without the stored setting `has_schedule_7`.
+    pub host_before_schedule_7: bool,
 }
 
 impl Quirks {
@@ -56,6 +58,7 @@ impl Quirks {
             no_repeated_tests: schedule < 5,
             host_before_schedule_5: schedule < 5,
             host_before_schedule_6: schedule < 6,
+            host_before_schedule_7: schedule < 7,
         }
     }
 
@@ -68,6 +71,7 @@ impl Quirks {
             no_repeated_tests: false,
             host_before_schedule_5: false,
             host_before_schedule_6: false,
+            host_before_schedule_7: false,
             ..Self::for_tests(schedule)
         }
     }

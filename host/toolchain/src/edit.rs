@@ -1,110 +1,105 @@
-//! Applies a file of edits to copies of sources. An edit finds its place by a text, so it survives new versions better than a diff.
-//!
-//! An edit is a line with a verb and a file. Lines with `-` follow for the old text, and lines with `+` for the new one. A text ends
-//! with a line break if its last line is empty. In the new text, `$0` stands for the old one. Comments begin with `#`.
+//! Applies [edits](crate::edit_list) whose targets are files, to copies of those files.
 //!
 //! | line | meaning |
 //! |---|---|
 //! | `replace FILE` | replaces the old text, which must be there |
 //! | `replace-once FILE` | the same, if it is there exactly once |
-//! | `replace-all` | replaces it in all loaded files that have it |
-//! | `append FILE` | appends the new text, or creates the file |
-//! | `VERB FILE ARGUMENT` | the caller's own edit |
-//! | `if FILE TEXT`, `unless FILE TEXT` | after a verb: applies it only if this file has this text, or only if not. A `*` at the end stands for any rest of the name |
+//! | `replace-all` | replaces it in all loaded files. At least one must have it |
+//! | `append FILE` | appends the new text to a file that exists |
+//! | `add FILE [OURS]` | creates a file with the new text, or as a copy of raftbox's file `OURS` |
+//! | `overwrite FILE [OURS]` | the same for a file that exists |
 //!
 //! The wrapper contains this file, so it uses only the standard library.
 
+use crate::edit_list::{Edit, EditList, Editor, Miss};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// One edit.
-#[derive(Debug, Default)]
-pub(crate) struct Edit<'a> {
-    pub(crate) verb: &'a str,
-    pub(crate) file: &'a str,
-    pub(crate) argument: &'a str,
-    /// The lines of the old text.
-    pub(crate) old: Vec<&'a str>,
-    new: Vec<&'a str>,
-    conditions: Vec<Condition<'a>>,
-}
-
-/// A file must have a text, or must lack it.
-#[derive(Debug)]
-struct Condition<'a> {
-    file: &'a str,
-    text: &'a str,
-    is_wanted: bool,
-}
-
-fn parse(text: &str) -> Vec<Edit<'_>> {
-    let mut edits: Vec<Edit<'_>> = Vec::new();
-    for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let mut words = line.splitn(3, ' ');
-        let [verb, file, argument] = [(); 3].map(|()| words.next().unwrap_or_default());
-        match (edits.last_mut(), line.split_at(1)) {
-            (Some(edit), ("-", old)) => edit.old.push(old),
-            (Some(edit), ("+", new)) => edit.new.push(new),
-            (Some(edit), _) if ["if", "unless"].contains(&verb) => {
-                edit.conditions.push(Condition { file, text: argument, is_wanted: verb == "if" });
-            }
-            _ => edits.push(Edit { verb, file, argument, ..Edit::default() }),
-        }
-    }
-    edits
-}
 
 /// The sources in a folder, with changes in memory.
 #[derive(Clone, Debug)]
 pub(crate) struct Sources {
     root: PathBuf,
+    /// Their version, if they are a crate.
+    pub(crate) version: Option<String>,
     /// The changed or loaded files, by their path below the folder.
     pub(crate) texts: BTreeMap<String, String>,
 }
 
-/// Applies an edit with a verb of the caller to the text of its file. Returns `None` if it does not fit.
-pub(crate) type Own<'a> = &'a dyn Fn(&Edit<'_>, &str, &Sources) -> Option<String>;
+/// Returns the text of one of raftbox's own files, by its name.
+pub(crate) type OwnFiles<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 impl Sources {
     pub(crate) fn new(root: &Path) -> Self {
-        Self { root: root.to_owned(), texts: BTreeMap::new() }
+        Self { root: root.to_owned(), version: None, texts: BTreeMap::new() }
     }
 
     pub(crate) fn read(&self, file: &str) -> Option<String> {
         self.texts.get(file).cloned().or_else(|| fs::read_to_string(self.root.join(file)).ok())
     }
 
+    /// Returns the sources after a list of edits, and the edits that miss.
+    pub(crate) fn edited(self, list: EditList<'_>, own_files: OwnFiles<'_>) -> (Self, Vec<Miss>) {
+        let mut editor = FileEditor { sources: self, own_files };
+        let misses = list.apply(&mut editor);
+        (editor.sources, misses)
+    }
+}
+
+#[derive(Clone)]
+struct FileEditor<'a> {
+    sources: Sources,
+    own_files: OwnFiles<'a>,
+}
+
+impl Editor for FileEditor<'_> {
     fn has(&self, file: &str, text: &str) -> bool {
-        let Some(start) = file.strip_suffix('*') else { return self.read(file).is_some_and(|all| all.contains(text)) };
-        let (folder, start) = start.rsplit_once('/').unwrap_or((".", start));
-        let names = fs::read_dir(self.root.join(folder)).into_iter().flatten().flatten();
-        let mut names = names.map(|entry| entry.file_name().to_string_lossy().into_owned());
-        names.any(|name| name.starts_with(start) && self.has(&format!("{folder}/{name}"), text))
+        self.sources.read(file).is_some_and(|source| source.contains(text))
     }
 
-    /// Returns the sources after all edits, or the file of the first one that does not fit.
-    pub(crate) fn edited(mut self, edits: &str, own: Own<'_>) -> Result<Self, String> {
-        for edit in parse(edits) {
-            if edit.conditions.iter().any(|Condition { file, text, is_wanted }| self.has(file, text) != *is_wanted) {
-                continue;
-            }
-            let old = edit.old.join("\n");
-            let new = edit.new.join("\n").replace("$0", &old);
-            if edit.verb == "replace-all" {
-                self.texts.values_mut().for_each(|text| *text = text.replace(&old, &new));
-                continue;
-            }
-            let text = self.read(edit.file).unwrap_or_default();
-            let changed = match edit.verb {
-                "replace" => text.contains(&old).then(|| text.replace(&old, &new)),
-                "replace-once" => (text.matches(&old).count() == 1).then(|| text.replace(&old, &new)),
-                "append" => Some(text + &new),
-                _ => own(&edit, &text, &self),
-            };
-            self.texts.insert(edit.file.to_owned(), changed.ok_or(edit.file)?);
+    fn version(&self) -> Option<&str> {
+        self.sources.version.as_deref()
+    }
+
+    fn apply(&mut self, edit: &Edit<'_>) -> Result<(), String> {
+        if edit.verb == "replace-all" {
+            return self.replace_in_all_files(edit);
         }
-        Ok(self)
+
+        let file = edit.target;
+        let changed = match (edit.verb, self.sources.read(file)) {
+            ("add", None) | ("overwrite", Some(_)) => self.whole_text(edit)?,
+            ("add", Some(_)) => return Err(format!("{file} exists already")),
+            (_, None) => return Err(format!("there is no {file}")),
+            ("append", Some(source)) => source + &edit.new_text(),
+            ("replace" | "replace-once", Some(source)) => {
+                edit.check_matches(source.matches(&edit.old_text()).count(), file)?;
+                source.replace(&edit.old_text(), &edit.new_text())
+            }
+            (verb, Some(_)) => return Err(format!("raftbox has no verb {verb}")),
+        };
+        self.sources.texts.insert(file.to_owned(), changed);
+        Ok(())
+    }
+}
+
+impl FileEditor<'_> {
+    fn replace_in_all_files(&mut self, edit: &Edit<'_>) -> Result<(), String> {
+        let old_text = edit.old_text();
+        let mut file_count = 0;
+        for source in self.sources.texts.values_mut().filter(|source| source.contains(&old_text)) {
+            *source = source.replace(&old_text, &edit.new_text());
+            file_count += 1;
+        }
+        edit.check_matches(file_count, "each file")
+    }
+
+    /// Returns the text of the file that an edit writes.
+    fn whole_text(&self, edit: &Edit<'_>) -> Result<String, String> {
+        match edit.argument {
+            "" => Ok(edit.new_text()),
+            name => (self.own_files)(name).ok_or_else(|| format!("raftbox has no file {name}")),
+        }
     }
 }
 
@@ -139,36 +134,49 @@ pub(crate) fn files_below(folder: &Path) -> Vec<PathBuf> {
 mod tests {
     use super::*;
 
-    /// Edits a folder with the file `a.go`, and returns the changed texts.
-    fn edited(edits: &str) -> Result<String, String> {
+    /// Edits a folder with the file `a.go`. Returns the changed texts, or the reason of the first miss.
+    fn edited(text: &str) -> Result<String, String> {
         let folder = tempfile::tempdir().unwrap();
         write_if_changed(&folder.path().join("a.go"), "a\nb a").unwrap();
-        let own =
-            |edit: &Edit<'_>, text: &str, _: &Sources| (edit.verb == "end").then(|| [text, edit.argument].concat());
-        let sources = Sources::new(folder.path()).edited(edits, &own)?;
+        let own_files = |name: &str| (name == "ours.go").then(|| "ours".to_owned());
+        let (sources, misses) = Sources::new(folder.path()).edited(EditList { name: "x.edits", text }, &own_files);
+
         assert_eq!(fs::read_to_string(folder.path().join("a.go")).unwrap(), "a\nb a");
-        Ok(sources.texts.into_values().collect::<Vec<_>>().join("|"))
-    }
-
-    #[test]
-    fn edits_change_copies() {
-        let edits = "# Why.\nreplace a.go\n-a\n-b\n+$0 c\n\nappend b.go\n+a\n+\nreplace-all\n-a\n+d\nend a.go x y";
-        assert_eq!(edited(edits).unwrap(), "d\nb c dx y|d\n");
-        assert_eq!(edited(&edits.replace('\n', "\r\n")), edited(edits));
-    }
-
-    #[test]
-    fn an_edit_that_does_not_fit_names_its_file() {
-        for edits in ["replace a.go\n-c\n+d", "replace-once a.go\n-a\n+d", "other a.go"] {
-            assert_eq!(edited(edits), Err("a.go".into()), "{edits}");
+        match misses.first() {
+            Some(miss) => Err(miss.reason.clone()),
+            None => Ok(sources.texts.into_values().collect::<Vec<_>>().join("|")),
         }
     }
 
     #[test]
-    fn conditions_choose_edits() {
-        for (condition, holds) in [("a.go b a", true), ("a.go", true), ("a* b", true), ("a.go c", false), ("b*", false)]
-        {
-            let edits = format!("append 1\nif {condition}\n+yes\nappend 2\nunless {condition}\n+no");
+    fn edits_change_copies() {
+        let edits =
+            "replace a.go\n-a\n-b\n+$0 c\nadd b.go\n+a\n+\nreplace-all\n-a\n+d\nappend a.go\n+x\nadd c.go ours.go";
+        assert_eq!(edited(edits).unwrap(), "d\nb c dx|d\n|ours");
+        assert_eq!(edited("overwrite a.go ours.go").unwrap(), "ours");
+    }
+
+    #[test]
+    fn each_verb_can_miss() {
+        for (edits, reason) in [
+            ("replace a.go\n-c\n+d", "a.go lacks `c`"),
+            ("replace b.go\n-c\n+d", "there is no b.go"),
+            ("replace-once a.go\n-a\n+d", "a.go has `a` 2 times"),
+            ("append a.go\n+e\nreplace-all\n-c\n+d", "each file lacks `c`"),
+            ("append b.go\n+d", "there is no b.go"),
+            ("add a.go\n+d", "a.go exists already"),
+            ("overwrite b.go\n+d", "there is no b.go"),
+            ("add b.go theirs.go", "raftbox has no file theirs.go"),
+            ("other a.go", "raftbox has no verb other"),
+        ] {
+            assert_eq!(edited(edits), Err(reason.into()), "{edits}");
+        }
+    }
+
+    #[test]
+    fn conditions_read_files() {
+        for (condition, holds) in [("a.go b a", true), ("a.go", true), ("a.go c", false), ("b.go", false)] {
+            let edits = format!("add 1\nif {condition}\n+yes\nadd 2\nunless {condition}\n+no");
             assert_eq!(edited(&edits).unwrap(), if holds { "yes" } else { "no" }, "{condition}");
         }
     }

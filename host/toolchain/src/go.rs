@@ -13,8 +13,10 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `installation`, `version` | choose the user's Go, or a tested one in its place |
 //! | `overlay` | writes the changed copies |
 //! | `edits` | the list of the changes |
+//! | `library` | applies them to the standard library |
 //! | `points` | the changes by which the host can interrupt goroutines |
 //! | `assertions` | switches on the SDK of Antithesis |
 //! | `failpoints` | turns the comments of gofail into calls |
@@ -31,7 +33,7 @@
 //! | `adapter` | makes a program of the user's adapter |
 //! | `children` | finds the programs that a test starts |
 //! | `course` | puts the watcher into the Raft lab of a course |
-//! | `code`, `signature` | tell code from comments and strings, and find functions |
+//! | `code`, `declarations`, `signature` | tell code from comments and strings, and find declarations and functions |
 //! | [`harness`] | runs each test in an instance of its own |
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
 //! | `command` | runs the command `go` |
@@ -45,11 +47,14 @@ mod children;
 mod code;
 mod command;
 mod course;
+mod declarations;
 mod edits;
 mod failpoints;
 pub mod flags;
 pub mod harness;
+mod installation;
 mod layout;
+mod library;
 mod linux_files;
 mod linux_library;
 mod linux_tests;
@@ -63,33 +68,36 @@ mod points;
 mod program;
 mod signature;
 mod taps;
+mod version;
 
 pub use layout::{Layout, WORK_MAX};
 pub use linux_tests::{Tests, Uncompiled};
+pub(crate) use modules::misses_in_module;
 pub use packages::Package;
 pub use program::{Program, Unbuilt};
 
-use crate::tested;
+use crate::build_notes::BuildNote;
+use crate::edit_list::{EditList, Miss};
 use command::{BuildKind, GoContext, WASI, run_go};
 use flags::Flags;
+use installation::{AdaptedGo, Chooser};
 use raftbox_programs::Failure;
 use raftbox_sim::cache;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
+use version::GoVersion;
 
 /// The newest version of the *schedule*: the rules that turn a seed into the timing and order of goroutines.
 /// [`crate::compat`] describes the earlier versions.
-pub const SCHEDULE: u8 = 6;
+pub const SCHEDULE: u8 = 7;
 
 /// The user's Go, with the overlay that adapts its standard library. Clones share their warnings and inputs.
 #[derive(Clone, Debug)]
 pub struct Toolchain {
-    /// `GOROOT`, or `root_symlink` if there is one.
-    root: PathBuf,
-    /// A symlink to `GOROOT`, if this Go lies in the module cache. `create_root_symlink` explains why.
-    root_symlink: Option<PathBuf>,
+    /// The Go that builds, with the changed copies of its standard library.
+    go: AdaptedGo,
     /// The folders of the workspace's modules, and its `go.work`. It is empty without a workspace.
     workspace: Vec<PathBuf>,
     /// The value of `GOPATH` for sources without a module.
@@ -100,12 +108,8 @@ pub struct Toolchain {
     go_work: Option<PathBuf>,
     /// The folder in which Go keeps downloaded modules.
     module_cache: PathBuf,
-    /// The JSON file that lists the changed copies of the standard library for the compiler.
-    overlay: PathBuf,
     /// The folder to which Go writes the built tests and programs.
     output_folder: PathBuf,
-    /// The consequence of each change that does not fit this Go, such as "tests cannot start programs".
-    pub missing: Vec<&'static str>,
     /// Each warning so far, and whether `take_warnings` has returned it.
     warnings: Arc<Mutex<BTreeMap<String, bool>>>,
     /// The file that `go env -w` writes.
@@ -122,7 +126,7 @@ impl Toolchain {
     /// Finds the user's Go, and writes the overlay to `folder`, which is the folder `go` in raftbox's cache.
     ///
     /// # Errors
-    /// If there is no Go, or the folder cannot be written.
+    /// If there is no Go that fits, or the folder cannot be written.
     pub fn find(folder: &Path, flags: &Flags) -> Result<Self, Failure> {
         let folder = &std::path::absolute(folder).map_err(|error| Failure(format!("{}: {error}", folder.display())))?;
         let cache_lock = folder.parent().and_then(cache::hold);
@@ -141,41 +145,26 @@ impl Toolchain {
             None => Vec::new(),
         };
 
-        // The overlay must name the library's files by the path under which Go will see them.
-        let is_in_module_cache = !env.module_cache.is_empty() && env.root.starts_with(&env.module_cache);
-        let root_symlink = if is_in_module_cache { Some(create_root_symlink(&env.root, folder)?) } else { None };
-        let root = root_symlink.clone().unwrap_or(env.root);
-        let overlay = overlay::write(&root, folder, flags)?;
-        if let Some(overlay_folder) = overlay.file.parent() {
+        let go = Chooser { env: &env, flags, cache_folder: folder, gopath: gopath.as_deref() }.choose()?;
+        if let Some(overlay_folder) = go.overlay.file.parent() {
             cache::mark_used(overlay_folder);
         }
 
-        let toolchain = Self {
-            root,
-            root_symlink,
+        let warnings = go.notes.iter().map(|note| (note.warning.clone(), false)).collect();
+        Ok(Self {
+            go,
             workspace,
             gopath,
             go_mod: env.go_mod.into(),
             go_work: env.go_work,
             module_cache: env.module_cache.into(),
-            overlay: overlay.file,
             output_folder: folder.join("tests"),
-            missing: overlay.missing,
-            warnings: Arc::default(),
+            warnings: Arc::new(Mutex::new(warnings)),
             settings_file: env.settings_file,
             default_flags: env.default_flags,
             inputs: Arc::default(),
             _cache_lock: Arc::new(cache_lock),
-        };
-
-        // An unfamiliar version of Go is no error, but the user must learn what may not work.
-        for consequence in &toolchain.missing {
-            toolchain.warn(format!("with this version of Go {consequence}"));
-        }
-        if let Some(warning) = untested_version_warning(&env.version) {
-            toolchain.warn(warning);
-        }
-        Ok(toolchain)
+        })
     }
 
     /// Builds the tests of a package, and returns the WebAssembly module.
@@ -201,7 +190,7 @@ impl Toolchain {
             path: package.path.clone(),
             folder: package.folder.clone(),
             module: package.module.clone(),
-            root: self.root.clone(),
+            root: self.root().to_owned(),
             workspace: self.workspace.clone(),
         }
     }
@@ -221,8 +210,21 @@ impl Toolchain {
     }
 
     /// Whether edits of the standard library that the build has asked for fit this Go.
-    fn has_edits(&self, edits: edits::LibraryEdits) -> bool {
-        !self.missing.contains(&edits.if_missing)
+    fn has_edits(&self, list: EditList<'_>) -> bool {
+        self.go.overlay.lost.iter().all(|lost| lost.file != list.name)
+    }
+
+    /// Returns `GOROOT`, or the symlink through which Go sees it.
+    fn root(&self) -> &Path {
+        &self.go.installation.root
+    }
+
+    /// Warns of the notes of a finished build, and stores them in its module.
+    fn add_notes(&self, module: &mut Vec<u8>, notes: &[BuildNote]) {
+        for note in notes {
+            self.warn(note.warning.clone());
+            note.store_in(module);
+        }
     }
 
     /// Records a warning for `take_warnings`.
@@ -232,11 +234,7 @@ impl Toolchain {
 
     /// Returns the context in which `run_go` starts this Go.
     fn context<'a>(&'a self, flags: &'a Flags) -> GoContext<'a> {
-        GoContext {
-            folder: flags.folder.as_deref(),
-            root: self.root_symlink.as_deref(),
-            gopath: self.gopath.as_deref(),
-        }
+        self.go.installation.context(flags, self.gopath.as_deref())
     }
 }
 
@@ -246,15 +244,20 @@ struct GoEnv {
     go_work: Option<PathBuf>,
     module_cache: String,
     go_mod: String,
-    version: String,
+    version: GoVersion,
     settings_file: PathBuf,
     default_flags: String,
+    /// The value of `GOTOOLCHAIN`.
+    toolchain_setting: String,
+    /// The values of `GOEXPERIMENT` and `GOWASM`, which select files of the standard library.
+    experiments: String,
 }
 
 impl GoEnv {
     fn query(context: GoContext<'_>) -> Result<Self, Failure> {
-        let args = ["env", "GOROOT", "GOWORK", "GOMODCACHE", "GOMOD", "GOVERSION", "GOENV", "GOFLAGS"];
-        let output = run_go(&args.map(str::to_owned), context, WASI)?;
+        let args = "env GOROOT GOWORK GOMODCACHE GOMOD GOVERSION GOENV GOFLAGS GOTOOLCHAIN GOEXPERIMENT GOWASM";
+        let args: Vec<String> = args.split(' ').map(str::to_owned).collect();
+        let output = run_go(&args, context, WASI)?;
 
         // Go prints one line for each variable, in the order of the arguments.
         let mut lines = output.lines();
@@ -267,9 +270,11 @@ impl GoEnv {
             },
             module_cache: next_value().into(),
             go_mod: next_value().into(),
-            version: next_value().into(),
+            version: GoVersion::parse(next_value()),
             settings_file: next_value().into(),
             default_flags: next_value().into(),
+            toolchain_setting: next_value().into(),
+            experiments: [next_value(), next_value()].join(" "),
         })
     }
 
@@ -277,6 +282,14 @@ impl GoEnv {
     fn has_module(&self) -> bool {
         !matches!(self.go_mod.as_str(), "/dev/null" | "NUL") || self.go_work.is_some()
     }
+}
+
+/// Returns the name of the user's Go, and each edit of its standard library that misses.
+pub(crate) fn misses_in_library(cache_folder: &Path) -> Result<(String, Vec<Miss>), Failure> {
+    let env = GoEnv::query(GoContext::default())?;
+    let chooser = Chooser { env: &env, flags: &Flags::default(), cache_folder, gopath: None };
+    let own = chooser.installation(&env.root, env.version.clone())?;
+    Ok((own.version.to_string(), chooser.edit(&own)?.misses))
 }
 
 /// Returns the flags in `GOFLAGS` that are for the test, or that raftbox refuses. Go itself applies those for the build.
@@ -293,54 +306,4 @@ fn list_workspace(go_work: &Path, context: GoContext<'_>) -> Vec<PathBuf> {
     let args = ["list", "-m", "-f", "{{.Dir}}"].map(str::to_owned);
     let folders = run_go(&args, context, WASI).unwrap_or_default();
     folders.lines().map(PathBuf::from).chain([go_work.to_owned()]).collect()
-}
-
-/// Creates a symlink in `folder` to the Go in `root`, and returns its path.
-///
-/// Go downloads other versions of itself into the module cache. It refuses an overlay for files in that cache, but
-/// accepts one through a symlink.
-fn create_root_symlink(root: &Path, folder: &Path) -> Result<PathBuf, Failure> {
-    #[cfg(unix)]
-    use std::os::unix::fs::symlink;
-    #[cfg(not(unix))]
-    use std::os::windows::fs::symlink_dir as symlink;
-
-    let root_hash = xxhash_rust::xxh3::xxh3_64(root.to_string_lossy().as_bytes());
-    let link = folder.join(format!("go-{root_hash:016x}"));
-    if link.exists() {
-        return Ok(link);
-    }
-
-    match std::fs::create_dir_all(folder).and_then(|()| symlink(root, &link)) {
-        Ok(()) => Ok(link),
-        // Another process has made it meanwhile.
-        Err(_) if link.exists() => Ok(link),
-        Err(error) => Err(Failure(format!("{}: cannot make this link: {error}", link.display()))),
-    }
-}
-
-/// Returns a warning if raftbox's changes of the library were not tested with this Go.
-///
-/// `go_version` is like `go1.26.8`, `go1.28rc1` or `go1.28-devel_…`. Only the minor version counts.
-fn untested_version_warning(go_version: &str) -> Option<String> {
-    let version = match go_version.split_once("go1.") {
-        Some((_, rest)) => {
-            let minor: String = rest.chars().take_while(char::is_ascii_digit).collect();
-            format!("1.{minor}")
-        }
-        None => go_version.to_owned(),
-    };
-    let warning = tested::warning(&version, edits::TESTED_GO_VERSIONS)?;
-    Some(format!("Go {version} {warning}"))
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn only_an_untested_go_gets_a_warning() {
-        let warning = |name| super::untested_version_warning(name).unwrap_or_default();
-        assert_eq!(["go1.25rc1", "go1.26.8 X:nodwarf5", "go1.27.99"].map(warning), [""; 3]);
-        assert!(warning("go1.24.3").starts_with("Go 1.24 is older than 1.25"));
-        assert!(warning("devel go1.99-0123abc").starts_with("Go 1.99 is newer than"));
-    }
 }

@@ -1,9 +1,10 @@
 //! The crates that the wrapper changes, empties or compiles with other features. The wrapper contains this file.
 
-use crate::edit::{Edit, Sources, files_below, write_if_changed};
+use crate::edit::{OwnFiles, Sources, files_below, write_if_changed};
+use crate::edit_list::{EditList, Miss, lost_features};
 use crate::wrapper::{backdate, without_flag};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The crates of rustls. Without a C compiler they are compiled as empty ones, and reqwest without TLS.
 pub(crate) const RUSTLS: [&str; 8] = [
@@ -40,13 +41,13 @@ const PATCHES: [Patch; 18] = [
     Patch { package: "actix-server", versions: ["2.5.0", "2.10.0"], edits: "actix-server.edits" },
     Patch { package: "num_cpus", versions: ["1.0.0", "1.17.0"], edits: "num-cpus.edits" },
     Patch { package: "parking_lot", versions: ["0.11.0", "0.13.0"], edits: "parking-lot.edits" },
-    Patch { package: "parking_lot_core", versions: ["0.8.0", "0.10.0"], edits: "parking-core.edits" },
-    Patch { package: "mio", versions: ["1.2.0", "1.2.6"], edits: "mio.edits" },
+    Patch { package: "parking_lot_core", versions: ["0.8.1", "0.10.0"], edits: "parking-core.edits" },
+    Patch { package: "mio", versions: ["1.2.1", "1.2.6"], edits: "mio.edits" },
     Patch { package: "tokio", versions: ["1.51.0", "1.55.1"], edits: "tokio.edits" },
-    Patch { package: "hyper-util", versions: ["0.1.0", "0.1.23"], edits: "no-browser.edits" },
-    Patch { package: "reqwest", versions: ["0.12.0", "0.13.6"], edits: "no-browser.edits" },
+    Patch { package: "hyper-util", versions: ["0.1.0", "0.1.23"], edits: "hyper-util.edits" },
+    Patch { package: "reqwest", versions: ["0.12.0", "0.13.6"], edits: "reqwest.edits" },
     Patch { package: "tonic", versions: ["0.1.0", "0.14.11"], edits: "tonic.edits" },
-    Patch { package: "antithesis_sdk", versions: ["0.2.0", "0.4.0"], edits: "antithesis.edits" },
+    Patch { package: "antithesis_sdk", versions: ["0.2.5", "0.4.0"], edits: "antithesis.edits" },
     Patch { package: "wait-timeout", versions: ["0.2.0", "0.2.1"], edits: "wait-timeout.edits" },
     Patch { package: "rusty-fork", versions: ["0.3.0", "0.3.1"], edits: "rusty-fork.edits" },
     Patch { package: "fs4", versions: ["0.6.6", "1.1.1"], edits: "fs4.edits" },
@@ -80,12 +81,25 @@ pub(crate) const TAPS: [Tap; 2] = [
 ];
 /// The words of the warning about a tap that does not fit.
 pub(crate) const UNTAPPED: &str = "is built without its tap, so the rules of Raft are off";
+/// The name of that tap among the features that a build lacks.
+pub(crate) const TAP_FEATURE: &str = "its tap";
+
+/// Returns the file in the build folder that lists the features which a package lacks, one on each line.
+pub(crate) fn lost_features_file(build_folder: &Path, package: &str, version: &str) -> PathBuf {
+    build_folder.join(format!("{package}-{version}.lost"))
+}
 
 impl Patch {
     /// Returns the patch of a package. The two names of jemalloc's crate have the same sources.
     pub(crate) fn of(package: &str) -> Option<&'static Self> {
         let package = if package == "jemallocator" { "tikv-jemallocator" } else { package };
         PATCHES.iter().find(|patch| patch.package == package)
+    }
+
+    /// Whether a version has the same first two numbers as the newest tested one.
+    pub(crate) fn has_minor_version_of(&self, version: &str) -> bool {
+        let [_, newest] = self.versions;
+        version.split('.').take(2).eq(newest.split('.').take(2))
     }
 
     /// Lets rustc compile a changed copy of a package. Its main file is at `root` in the arguments. Returns whether it does.
@@ -108,23 +122,41 @@ impl Patch {
         Ok(true)
     }
 
-    /// Writes a changed copy of a package. The edits are in `folder`. Their own verb, `add FILE OURS`, creates a file from one of ours.
+    /// Writes a changed copy of a package, and lists the features that it lacks. The edits are in `folder`.
     fn copy(&self, folder: &Path, from: &Path, to: &Path, version: &str) -> Result<(), String> {
-        let read = |file: &Path| fs::read_to_string(file).ok().map(|text| text.replace("\r\n", "\n"));
-        let mut sources = Sources::new(from);
-        for file in files_below(from) {
-            let name = file.strip_prefix(from).unwrap_or(&file).to_string_lossy().replace('\\', "/");
-            sources.texts.extend(read(&file).map(|text| (name, text)));
-        }
-        let edits = read(&folder.join(self.edits)).ok_or("the cache lacks a file; run `raftbox cache --clear`")?;
-        let add = |edit: &Edit<'_>, _: &str, _: &Sources| read(&folder.join(edit.argument));
-        let (package, known) = (self.package, self.versions[1]);
-        let sources = sources.edited(&edits, &add).map_err(|file| {
+        let own_files = |name: &str| read_with_plain_line_ends(&folder.join(name));
+        let (sources, misses) =
+            self.edit(from, version, &own_files).ok_or("the cache lacks a file; run `raftbox cache --clear`")?;
+
+        let package = self.package;
+        let [_, known] = self.versions;
+        let features = lost_features(&misses).map_err(|miss| {
             let remedy = format!("Version {known} works: cargo update {package} --precise {known}");
-            format!("raftbox cannot adapt {package} {version}: its {file} has changed. {remedy}")
+            format!("raftbox cannot adapt {package} {version}: {miss}. {remedy}")
         })?;
+        write_if_changed(&lost_features_file(folder, package, version), &features.join("\n"))?;
         sources.texts.iter().try_for_each(|(name, text)| write_if_changed(&to.join(name), text))
     }
+
+    /// Returns all files of a package after the edits, and the edits that miss. `None` if `own_files` lacks the edits.
+    pub(crate) fn edit(
+        &self,
+        package_folder: &Path,
+        version: &str,
+        own_files: OwnFiles<'_>,
+    ) -> Option<(Sources, Vec<Miss>)> {
+        let mut sources = Sources::new(package_folder);
+        sources.version = Some(version.to_owned());
+        for file in files_below(package_folder) {
+            let name = file.strip_prefix(package_folder).unwrap_or(&file).to_string_lossy().replace('\\', "/");
+            sources.texts.extend(read_with_plain_line_ends(&file).map(|text| (name, text)));
+        }
+        Some(sources.edited(EditList { name: self.edits, text: &own_files(self.edits)? }, own_files))
+    }
+}
+
+fn read_with_plain_line_ends(file: &Path) -> Option<String> {
+    fs::read_to_string(file).ok().map(|text| text.replace("\r\n", "\n"))
 }
 
 /// Whether the library of a package is compiled as an empty one.
@@ -168,6 +200,9 @@ mod tests {
         patch.copy(folder, &from, &to, "1.1.0").unwrap();
         assert_eq!([&from, &to].map(|one| fs::read_to_string(one.join("lib.rs")).unwrap()), ["a\r\nb", "c"]);
         let error = patch.copy(folder, &to, &from, "1.3.0").unwrap_err();
-        assert!(error.contains("x 1.3.0: its lib.rs") && error.ends_with("cargo update x --precise 1.2.0"), "{error}");
+        assert!(
+            error.contains("x 1.3.0: lib.rs lacks `a`") && error.ends_with("cargo update x --precise 1.2.0"),
+            "{error}"
+        );
     }
 }

@@ -10,13 +10,14 @@
 //!
 //! A caller, such as `raftbox cargo test`, takes these steps:
 //!
-//! 1. [`Cargo::find`] checks the user's Rust, and compiles the wrapper.
+//! 1. [`Cargo::find`] chooses the Rust, and compiles the wrapper.
 //! 2. [`Cargo::limits`] reports dependencies and code that cannot work, before the slow build.
 //! 3. [`Cargo::build`] runs cargo. Then [`raftbox_programs::lower`] rewrites each program for raftbox's scheduler.
 //! 4. [`Cargo::settings`] gives the files and environment with which a program runs.
 //!
 //! | file | contents |
 //! |---|---|
+//! | `installation` | chooses the user's Rust, or a tested one in its place |
 //! | `limits` | finds what cannot work, before the build |
 //! | `symptoms` | recognises a limit in a failed test or build |
 //! | `sources`, `tokens` | find the tests that a program lacks |
@@ -34,6 +35,7 @@ mod artifacts;
 mod build_folder;
 mod command;
 pub mod harness;
+mod installation;
 mod limits;
 mod native;
 mod sources;
@@ -46,23 +48,21 @@ mod zig;
 pub use adapter::Adapter;
 pub use artifacts::Artifact;
 pub use limits::Limits;
-pub use native::built_with;
 
+use crate::build_notes::BuildNote;
+use crate::edit_list::Miss;
+use crate::patches::{Patch, TAPS};
 use crate::wrapper::{self, TARGET};
 use crate::{c, edit, surroundings};
-use build_folder::LIBC_TARGET;
 use command::{run, select_flags};
+use installation::Rust;
 use raftbox_programs::{Failure, Settings};
 use raftbox_sim::cache;
 use serde_json::Value;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use sysroot::Rust;
 use zig::Zig;
-
-/// The minor version of the oldest Rust that is known to do all input and output through the C library.
-const OLDEST_MINOR_VERSION: u32 = 95;
 
 /// The flags of a build that `cargo tree` needs to resolve the same dependencies. `=` marks a flag with a value.
 const TREE_FLAGS: [&str; 14] = [
@@ -88,6 +88,8 @@ const METADATA_FLAGS: [&str; 5] = ["--manifest-path=", "--locked", "--offline", 
 #[derive(Debug)]
 pub struct Cargo {
     rust: Rust,
+    /// The ways in which builds with this Rust differ from the usual ones.
+    notes: Vec<BuildNote>,
     /// The compiler for the C code of crates, if the user has it.
     zig: Option<Zig>,
     /// The user's flags for `cargo build` or `cargo test`.
@@ -105,17 +107,22 @@ impl Cargo {
     /// # Errors
     /// If there is no package, or no Rust that fits.
     pub fn find(folder: &Path, flags: Vec<String>, cache: &Path) -> Result<Self, Failure> {
-        let workspace = locate_workspace(folder, &flags)?;
-        let rust = find_rust(folder)?;
-        install_missing_parts(&rust)?;
+        let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
+        let cache_lock = cache::hold(&cache);
+        let (rust, notes) = installation::choose(folder, &cache)?;
+        let workspace = locate_workspace(&rust, &flags)?;
         let zig = Zig::find().map_err(Failure)?;
 
-        let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
         let build_folder = cache.join(build_folder::name(&workspace, &rust, zig.as_ref()));
-        let cargo = Self { rust, zig, flags, workspace, build_folder, _cache_lock: cache::hold(&cache) };
+        let cargo = Self { rust, notes, zig, flags, workspace, build_folder, _cache_lock: cache_lock };
         cargo.prepare_wrapper()?;
         cache::mark_used(&cargo.build_folder);
         Ok(cargo)
+    }
+
+    /// Returns the warnings about the Rust that it builds with.
+    pub fn warnings(&self) -> impl Iterator<Item = &str> {
+        self.notes.iter().map(|note| note.warning.as_str())
     }
 
     /// Finds the parts of the packages, or of their tests, that cannot work on the simulated machine.
@@ -229,8 +236,8 @@ impl Cargo {
 
     /// Returns a command of cargo that works for the simulated machine, through the wrapper.
     fn command(&self, subcommand: &str) -> Command {
-        let mut cargo = Command::new("cargo");
-        cargo.current_dir(&self.rust.folder).args([subcommand, "--target", TARGET]);
+        let mut cargo = self.rust.command("cargo");
+        cargo.args([subcommand, "--target", TARGET]);
         cargo.env("RUSTC_WRAPPER", self.wrapper_path()).env(wrapper::BUILD_FOLDER_VARIABLE, &self.build_folder);
 
         // The wrapper compiles a library differently for tests. Cargo does not know that, so they must share no output.
@@ -257,8 +264,8 @@ impl Cargo {
 
     /// Returns cargo's description of all packages, for all systems.
     fn metadata(&self) -> Option<Value> {
-        let mut cargo = Command::new("cargo");
-        cargo.current_dir(&self.rust.folder).args(["metadata", "--format-version=1"]);
+        let mut cargo = self.rust.command("cargo");
+        cargo.args(["metadata", "--format-version=1"]);
         let output = run(cargo.args(select_flags(&self.flags, &METADATA_FLAGS))).ok()?;
         serde_json::from_str(&output).ok()
     }
@@ -277,39 +284,35 @@ impl Cargo {
     }
 }
 
-/// Returns the root folder of the workspace that cargo uses in `folder`.
-fn locate_workspace(folder: &Path, flags: &[String]) -> Result<PathBuf, Failure> {
-    let mut cargo = Command::new("cargo");
-    cargo.current_dir(folder).args(["locate-project", "--workspace", "--message-format=plain"]);
+/// Returns the root folder of the workspace that cargo uses in the folder of a Rust.
+fn locate_workspace(rust: &Rust, flags: &[String]) -> Result<PathBuf, Failure> {
+    let mut cargo = rust.command("cargo");
+    cargo.args(["locate-project", "--workspace", "--message-format=plain"]);
     let manifest = run(cargo.args(select_flags(flags, &["--manifest-path="])))?;
-    Ok(Path::new(manifest.trim()).parent().unwrap_or(folder).to_owned())
+    Ok(Path::new(manifest.trim()).parent().unwrap_or(&rust.folder).to_owned())
 }
 
-/// Returns the Rust that is active in `folder`, unless it is too old. With rustup, each folder can have its own.
-fn find_rust(folder: &Path) -> Result<Rust, Failure> {
-    let version = run(Command::new("rustc").current_dir(folder).args(["--version", "--verbose"]))?;
-    let sysroot = run(Command::new("rustc").current_dir(folder).arg("--print=sysroot"))?;
-    let rust = Rust { folder: folder.into(), rustlib: Path::new(sysroot.trim()).join("lib/rustlib"), version };
-
-    let minor = rust.version.split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok());
-    if minor.is_some_and(|minor| minor < OLDEST_MINOR_VERSION) {
-        return Err(rust.unsupported("it is too old"));
-    }
-    Ok(rust)
+/// Returns the name of the user's Rust, and each edit of its standard library that misses.
+pub(crate) fn misses_in_library() -> Result<(String, Vec<Miss>), Failure> {
+    let rust = Rust::inspect(Path::new("."), None)?;
+    rust.install_sources().map_err(|reason| Failure(format!("{rust}: {reason}")))?;
+    let (_, misses) = rust.edit_library();
+    Ok((rust.to_string(), misses))
 }
 
-/// Has rustup add the target with the C library, and the sources from which raftbox builds the standard library.
-fn install_missing_parts(rust: &Rust) -> Result<(), Failure> {
-    // rustup fails if two processes add a part at the same time. Some systems cannot lock a folder, and go on without.
-    let _lock = File::open(&rust.rustlib).inspect(|folder| drop(folder.lock()));
+/// Returns the name and the version of the crate in a folder, and each edit of its patch or its tap that misses.
+///
+/// Returns `None` if the folder has no crate that raftbox edits.
+pub(crate) fn misses_in_crate(folder: &Path) -> Option<(String, Vec<Miss>)> {
+    let manifest: toml::Table = fs::read_to_string(folder.join("Cargo.toml")).ok()?.parse().ok()?;
+    let package = manifest.get("package")?;
+    let name = package.get("name")?.as_str()?;
+    let version = package.get("version")?.as_str()?;
 
-    for (kind, name, path) in [("target", LIBC_TARGET, LIBC_TARGET), ("component", "rust-src", "src/rust/library")] {
-        if !rust.rustlib.join(path).exists() {
-            run(Command::new("rustup").current_dir(&rust.folder).args([kind, "add", name]))
-                .map_err(|error| Failure(format!("Rust lacks the {kind} {name}, and rustup cannot add it: {error}")))?;
-        }
-    }
-    Ok(())
+    let mut tap_patches = TAPS.iter().map(|tap| &tap.patch);
+    let patch = Patch::of(name).or_else(|| tap_patches.find(|patch| patch.package == name))?;
+    let (_, misses) = patch.edit(folder, version, &build_folder::wrapper_file)?;
+    Some((format!("{name} {version}"), misses))
 }
 
 fn write_if_changed(file: &Path, text: &str) -> Result<(), Failure> {

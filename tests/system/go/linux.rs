@@ -40,7 +40,7 @@ impl Both {
         let cache = cache().unwrap();
         let flags = Flags { folder: Some(source), packages: vec![".".into()], ..Flags::default() };
         let go = Toolchain::find(&cache.join("go"), &flags).unwrap();
-        assert_eq!(go.missing, [""; 0]);
+        assert_eq!(go.take_warnings(), [""; 0]);
         let package = go.packages(&flags).unwrap().remove(0);
         let module = go.build_program(&package, &flags).unwrap();
         let settings = go.layout(&package).settings(&module, &flags, &[]);

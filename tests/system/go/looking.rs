@@ -97,7 +97,7 @@ fn tests_overlap_and_share_a_process_as_in_go_test() {
         ("-run=TestPair --seeds=0..3", 1, "two at once (with the other tests in one process)"),
         ("-run=TestPair --seeds=0..3 -parallel=1", 0, "ok "),
         ("-run=OnlyOnce -count=3", 1, "last run (when the tests run twice in one process)"),
-        ("-run=OnlyOnce -count=3", 1, "--seeds 0 --schedule 6 -count=2"),
+        ("-run=OnlyOnce -count=3", 1, "--seeds 0 --schedule 7 -count=2"),
         ("-run=OnlyOnce --seeds=0..3", 0, "ok "),
         ("-run=OnlyOnce -count=2 --seeds=1", 0, "twice only in seed 0"),
         ("-run=TestTwin -count=2", 0, "2 seeds"),

@@ -90,7 +90,7 @@ fn a_fork_that_the_tap_does_not_fit_is_built_without_it() {
     let places = String::from_iter(edits.lines().filter_map(|line| Some(format!("//{}\n", line.strip_prefix('-')?))));
     let original = "github.com/lni/dragonboat/v4";
     for (module, text, why) in [
-        (original, "", "logentry.go has changed"),
+        (original, "", "logentry.go lacks"),
         (original, &*places, "undefined"),
         ("example.org/renamed", &*places, "undefined"),
     ] {

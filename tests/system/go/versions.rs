@@ -1,4 +1,4 @@
-//! Go tests run with the oldest and the newest version of Go that the manual names. Go downloads both toolchains.
+//! Go tests run with the oldest and the newest versions of Go that the manual names. Go downloads these toolchains.
 
 use crate::tools::{needs_go, output, raftbox};
 use raftbox_test_support::in_checkout;
@@ -32,4 +32,9 @@ fn the_oldest_go_finds_a_bug() {
 #[test]
 fn the_newest_go_finds_a_bug() {
     finds_a_bug_with("1.27.5");
+}
+
+#[test]
+fn the_release_candidate_finds_a_bug() {
+    finds_a_bug_with("1.28rc1");
 }

@@ -87,6 +87,7 @@ impl Toolchain {
                     self.warn_of_unused_tap_setting(package, &packages, flags);
                     self.warn_of_fallbacks(&fallbacks);
                     self.embed_child_programs(&mut wasm, children, package, flags, &overlay.file);
+                    self.add_notes(&mut wasm, &[&self.go.notes[..], &overlay.notes].concat());
                     return Ok(wasm);
                 }
                 Err(Failure(errors)) => errors,
@@ -95,8 +96,11 @@ impl Toolchain {
             // Suspect a tap first. It is blamed only if the build succeeds without taps.
             if let Some(path) = overlay.tapped_packages.iter().find(|path| has_error_in(&errors, path)) {
                 let untapped_flags = Flags { tap: Some(false), ..user_flags.clone() };
-                let wasm = self.compile(kind, package, &untapped_flags, root_changes)?;
-                self.warn(taps::untapped_warning(packages[path.as_str()].package, first_error(&errors)));
+                let mut wasm = self.compile(kind, package, &untapped_flags, root_changes)?;
+                self.add_notes(
+                    &mut wasm,
+                    &[taps::untapped_note(packages[path.as_str()].package, first_error(&errors))],
+                );
                 return Ok(wasm);
             }
 

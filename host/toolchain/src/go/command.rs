@@ -1,7 +1,7 @@
 //! Runs the command `go` for a platform, and captures its output. Each call of Go in this crate goes through here.
 
 use raftbox_programs::Failure;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 /// The values of `GOOS` and `GOARCH`.
@@ -51,6 +51,17 @@ pub(super) fn run_go(args: &[String], context: GoContext<'_>, platform: Platform
     let output = format!("{}\n{}", stdout.trim(), String::from_utf8_lossy(&stderr).trim());
     let errors: Vec<&str> = output.lines().filter(|line| line.split('\t').next() != Some("FAIL")).collect();
     Err(Failure(errors.join("\n").trim().into()))
+}
+
+/// Returns the `GOROOT` of another version of Go, such as `1.27.5`, if the command `go` has it or can download it.
+pub(super) fn fetch_toolchain(version: &str, may_download: bool) -> Option<PathBuf> {
+    let mut command = go_command(GoContext::default(), NATIVE);
+    command.args(["env", "GOROOT"]).env("GOTOOLCHAIN", format!("go{version}")).env_remove("GOROOT");
+    if !may_download {
+        command.env("GOPROXY", "off");
+    }
+    let output = command.output().ok().filter(|output| output.status.success())?;
+    Some(String::from_utf8(output.stdout).ok()?.trim().into())
 }
 
 fn go_command(context: GoContext<'_>, platform: Platform) -> Command {

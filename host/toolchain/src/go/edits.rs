@@ -1,31 +1,11 @@
-//! Lists raftbox's changes to Go's standard library and to some modules, and applies them in memory.
+//! Lists raftbox's changes to Go's standard library and to some modules.
 //!
 //! The changes make a program for WASI behave as on Linux, and let the simulator schedule its goroutines. They are
-//! `.edits` files in this crate's folder `go`. An *edit* is a verb, a file, and lines of old (`-`) or new (`+`) text.
-//! It *fits* if the user's version of the file has the text that it looks for. An `.edits` file applies whole or not
-//! at all. The callers, `overlay`, `modules` and `taps`, choose the edits and show the results to the compiler.
-//!
-//! [`crate::edit`] implements the general verbs, such as `replace`. [`points`] has those that insert calls at which
-//! the simulator can interrupt a goroutine. This file adds four:
-//!
-//! | verb | meaning |
-//! |---|---|
-//! | `add FILE NAME` | creates `FILE` from the entry `NAME` of [`ADDED_FILES`] |
-//! | `rename FILE` | puts `wasi` before the name of each declaration in the `-` lines |
-//! | `copy FILE OTHER` | creates `FILE` from a file that Go has for Linux, without its build constraint |
-//! | `empty FILE` | leaves only the `package` clause |
-//!
-//! `rename` and `add` together wrap a function of Go:
-//!
-//! ```text
-//! rename src/a/file.go           Go's `func Open(` becomes `func wasiOpen(`. Its callers still call `Open`.
-//! -func Open
-//! add src/a/raftbox.go os.go     This file can define a new `Open`, which can call `wasiOpen`.
-//! ```
+//! [`.edits` files](crate::edit_list) in this crate's folder `go`. [`super::library`] has the verbs for the standard
+//! library, and [`crate::edit`] those for modules.
 
-use super::{code, linux_files, points};
-use crate::compat::v0_1_3;
-use crate::edit::{Edit, Sources};
+use crate::compat::{Quirks, v0_1_3};
+use crate::edit_list::EditList;
 use crate::tested::Versions;
 
 /// Embeds the text of a file in this crate's folder `go`.
@@ -35,64 +15,55 @@ macro_rules! embed {
     };
 }
 
-/// The oldest and the newest Go that the edits of the standard library were tested with.
-pub(super) const TESTED_GO_VERSIONS: Versions = ["1.25", "1.27"];
-
-/// An `.edits` file for the standard library. If it does not fit the user's Go, the build goes on without it.
-#[derive(Clone, Copy)]
-pub(super) struct LibraryEdits {
-    pub(super) edits: &'static str,
-    /// The consequence of a build without these edits. It completes the warning "with this version of Go …".
-    pub(super) if_missing: &'static str,
+/// Embeds an `.edits` file of that folder.
+macro_rules! edit_list {
+    ($name:literal) => {
+        $crate::edit_list::EditList { name: $name, text: include_str!(concat!("../../go/", $name)) }
+    };
 }
+pub(super) use edit_list;
 
-/// The edits that every build gets, in the order in which they apply.
-pub(super) const BASE_EDITS: [LibraryEdits; 7] = [
-    LibraryEdits { edits: embed!("scheduler.edits"), if_missing: "the order of goroutines cannot be changed" },
-    LibraryEdits { edits: embed!("netpoll.edits"), if_missing: "a busy goroutine can starve the network" },
-    SYSTEM,
-    LibraryEdits { edits: embed!("children.edits"), if_missing: "tests cannot start programs" },
-    LibraryEdits { edits: embed!("root.edits"), if_missing: "os.Root does not know the rights of files" },
-    LibraryEdits { edits: embed!("stack.edits"), if_missing: "deep recursion can crash a program" },
-    LibraryEdits { edits: embed!("name.edits"), if_missing: "runtime.GOOS is wasip1" },
-];
+/// The edits on which the use of packages' source files for Linux depends.
+pub(super) const SYSTEM: EditList<'_> = edit_list!("system.edits");
+/// The edits that failpoints need.
+pub(super) const STEADY: EditList<'_> = edit_list!("steady.edits");
+/// The edits that the hooks in the Raft lab of a course need.
+pub(super) const WATCH: EditList<'_> = edit_list!("watch.edits");
 
-/// The one of [`BASE_EDITS`] on which the use of packages' source files for Linux depends.
-pub(super) const SYSTEM: LibraryEdits = LibraryEdits {
-    edits: embed!("system.edits"),
-    if_missing: "programs see WASI instead of Linux, and get no files for Linux",
-};
+/// The minor version of the first Go with the files that `copies.edits` needs.
+const FIRST_WITH_COPIES: u32 = 26;
 
-// `overlay` selects among the following edits. A build that reproduces the runs of an earlier release lacks some.
-pub(super) const OS: LibraryEdits = LibraryEdits {
-    edits: embed!("library.edits"),
-    if_missing: "the packages os and os/exec differ from those of Linux",
-};
-pub(super) const COPIES: LibraryEdits =
-    LibraryEdits { edits: embed!("copies.edits"), if_missing: "io.Copy does not use sendfile and splice" };
-pub(super) const NETWORK: LibraryEdits = LibraryEdits {
-    edits: embed!("network.edits"),
-    if_missing: "TCP differs from that of Linux, and programs cannot connect in a cluster",
-};
-pub(super) const ZONES: LibraryEdits =
-    LibraryEdits { edits: embed!("zones.edits"), if_missing: "the variable TZ has no effect" };
-pub(super) const POINTS: LibraryEdits =
-    LibraryEdits { edits: embed!("points.edits"), if_missing: "goroutines cannot be interrupted" };
-pub(super) const STEADY: LibraryEdits =
-    LibraryEdits { edits: embed!("steady.edits"), if_missing: "printing can change a run" };
-pub(super) const LOOPS: LibraryEdits =
-    LibraryEdits { edits: embed!("loops.edits"), if_missing: "a loop that never waits makes a run slow" };
-pub(super) const SLICE: LibraryEdits =
-    LibraryEdits { edits: embed!("slice.edits"), if_missing: "locks and atomic values take more simulated time" };
-pub(super) const FILES: LibraryEdits =
-    LibraryEdits { edits: embed!("files.edits"), if_missing: "goroutines cannot race on files" };
-pub(super) const YIELD: LibraryEdits =
-    LibraryEdits { edits: embed!("yield.edits"), if_missing: "spin locks make a run slow" };
-pub(super) const WATCH: LibraryEdits =
-    LibraryEdits { edits: embed!("watch.edits"), if_missing: "the Raft of a course is not watched" };
-pub(super) const GOB: LibraryEdits = LibraryEdits { edits: embed!("gob.edits"), if_missing: "encoding/gob is slower" };
-pub(super) const SEED: LibraryEdits =
-    LibraryEdits { edits: embed!("seed.edits"), if_missing: "there is no runtime.ResetDsimSeed" };
+/// Returns the edits of the standard library, in the order in which they apply.
+///
+/// A build that reproduces the runs of an earlier release lacks some. `minor_version` is that of Go.
+pub(super) fn for_library(quirks: Quirks, minor_version: u32, user_replaces_runtime: bool) -> Vec<EditList<'static>> {
+    let has_current_library = !quirks.library_of_0_1_3;
+    let all = [
+        (edit_list!("scheduler.edits"), true),
+        (edit_list!("netpoll.edits"), true),
+        (SYSTEM, true),
+        (edit_list!("children.edits"), true),
+        (edit_list!("root.edits"), true),
+        (edit_list!("stack.edits"), true),
+        (edit_list!("name.edits"), true),
+        (edit_list!("network.edits"), has_current_library),
+        (v0_1_3::NETWORK_EDITS, quirks.library_of_0_1_3),
+        (edit_list!("zones.edits"), has_current_library),
+        (edit_list!("points.edits"), !quirks.no_interruptions),
+        (STEADY, !quirks.unsteady_runtime),
+        (WATCH, !quirks.unsteady_runtime),
+        (edit_list!("loops.edits"), !quirks.no_loop_pauses),
+        (edit_list!("slice.edits"), !quirks.slow_locks),
+        (edit_list!("gob.edits"), !quirks.slow_gob),
+        (edit_list!("library.edits"), has_current_library),
+        (edit_list!("copies.edits"), has_current_library && minor_version >= FIRST_WITH_COPIES),
+        (edit_list!("files.edits"), !quirks.no_file_races),
+        (edit_list!("yield.edits"), !quirks.slow_spin_locks),
+        (edit_list!("seed.edits"), !user_replaces_runtime),
+        (edit_list!("syscall.edits"), true),
+    ];
+    all.into_iter().filter(|(_, is_wanted)| *is_wanted).map(|(list, _)| list).collect()
+}
 
 /// The edits of a third-party module whose files for Linux do not work as they are.
 pub(super) struct Patch {
@@ -100,7 +71,7 @@ pub(super) struct Patch {
     pub(super) module: &'static str,
     /// The oldest and the newest version that the edits were tested with.
     pub(super) versions: Versions,
-    pub(super) edits: &'static str,
+    pub(super) edits: EditList<'static>,
 }
 
 /// The modules that raftbox edits. The script `.ci/newest` reads this list as text, to try their newest versions.
@@ -108,12 +79,12 @@ pub(super) const MODULES: [Patch; 2] = [
     Patch {
         module: "github.com/antithesishq/antithesis-sdk-go",
         versions: ["v0.4.3", "v0.9.0"],
-        edits: embed!("modules/antithesis.edits"),
+        edits: edit_list!("modules/antithesis.edits"),
     },
     Patch {
         module: "golang.org/x/sys",
         versions: ["v0.0.0-20210603081109-ebe580a85c40", "v0.51.0"],
-        edits: embed!("modules/sys.edits"),
+        edits: edit_list!("modules/sys.edits"),
     },
 ];
 
@@ -165,69 +136,8 @@ const ADDED_FILES: [(&str, &str); 34] = [
     ("watch.go", embed!("watch.go")),
 ];
 
-/// Applies an `.edits` file to a copy of the sources. Returns `None` if any of its edits does not fit.
-pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
-    try_apply(sources.clone(), edits).ok()
-}
-
-/// Applies an `.edits` file. The error is the name of the source file of the first edit that does not fit.
-pub(super) fn try_apply(sources: Sources, edits: &str) -> Result<Sources, String> {
-    sources.edited(edits, &apply_go_verb)
-}
-
-/// Applies an edit whose verb is not a general one to the `text` of its file. Returns the new text, if the edit fits.
-fn apply_go_verb(edit: &Edit<'_>, text: &str, sources: &Sources) -> Option<String> {
-    match edit.verb {
-        "add" => {
-            let mut files = ADDED_FILES.iter().chain(&v0_1_3::ADDED_FILES);
-            let (_, added_text) = files.find(|(name, _)| *name == edit.argument)?;
-            Some((*added_text).to_owned())
-        }
-        "rename" => {
-            let mut text = text.to_owned();
-            for declaration in &edit.old {
-                text = rename_declaration(&text, declaration)?;
-            }
-            Some(text)
-        }
-        "copy" => {
-            let linux_text = sources.read(edit.argument)?;
-            Some(linux_files::for_all_systems(&linux_text))
-        }
-        "empty" => {
-            // Comments and strings are masked, because they can contain the word `package` too.
-            let masked_text = code::masked(text);
-            let (_, package_name) = code::package(&masked_text)?;
-            Some(format!("package {package_name}\n"))
-        }
-        _ => points::add(edit, text),
-    }
-}
-
-/// Puts `wasi` before the name in a declaration such as `func Open`, `func (e Errno) Is` or `var list`.
-/// Returns `None` unless the source has exactly one such declaration.
-fn rename_declaration(source: &str, declaration: &str) -> Option<String> {
-    let (before_name, name) = declaration.rsplit_once(' ')?;
-
-    // The line break selects top-level declarations. The character after the name tells `Open` from `Openat`.
-    let after_name = if before_name == "var" { " " } else { "(" };
-    let old_text = format!("\n{declaration}{after_name}");
-    if source.matches(&old_text).count() != 1 {
-        return None;
-    }
-    Some(source.replace(&old_text, &format!("\n{before_name} wasi{name}{after_name}")))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_declaration_is_renamed_if_there_is_exactly_one() {
-        let source = "package a\n\nfunc (e Errno) Is(x int) {\n}\n\nfunc Open() {\n\tIs(1)\n}\n\nvar list = 1\n";
-        let is = rename_declaration(source, "func (e Errno) Is").unwrap();
-        assert!(is.contains("\nfunc (e Errno) wasiIs(x int) {") && is.contains("\tIs(1)\n"));
-        assert!(rename_declaration(source, "var list").unwrap().ends_with("\nvar wasilist = 1\n"));
-        assert_eq!(rename_declaration(source, "func Close"), None);
-    }
+/// Returns the text of one of raftbox's Go files.
+pub(super) fn own_file(name: &str) -> Option<String> {
+    let (_, text) = ADDED_FILES.iter().chain(&v0_1_3::ADDED_FILES).find(|(own_name, _)| *own_name == name)?;
+    Some((*text).to_owned())
 }

@@ -42,6 +42,7 @@ impl Layout {
             work: WORK_MAX,
             has_schedule_5: !quirks.host_before_schedule_5,
             has_schedule_6: !quirks.host_before_schedule_6,
+            has_schedule_7: !quirks.host_before_schedule_7,
             mounts: self.mounts(),
             ..Settings::new(format!("{name}.test"))
         };

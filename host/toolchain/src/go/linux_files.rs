@@ -51,6 +51,11 @@ pub(super) fn for_all_systems(text: &str) -> String {
     head(text).split_inclusive('\n').map(line).collect::<String>() + &text[head(text).len()..]
 }
 
+/// Returns a name under which Go compiles a file for WASI too. Go skips one such as `a_linux.go`.
+pub(super) fn name_for_all_systems(file: &str) -> String {
+    if ["linux", "arm64"].contains(&last_word(file)) { file.replacen('.', "_.", 1) } else { file.to_owned() }
+}
+
 /// The packages of a build, by their import paths.
 pub(super) type BuildPackages<'a> = BTreeMap<&'a str, ChosenPackage<'a>>;
 
@@ -110,9 +115,10 @@ impl ChosenPackage<'_> {
         {
             let text = changes.get(file).cloned().unwrap_or_else(|| self.package.read(file));
             let text = text.trim_start_matches('\u{feff}');
-            if ["linux", "arm64"].contains(&last_word(file)) {
+            let new_name = name_for_all_systems(file);
+            if new_name != *file {
                 let text = format!("//line {}:1\n{}", named.join(file).display(), for_all_systems(text));
-                changes.insert(file.replacen('.', "_.", 1), text);
+                changes.insert(new_name, text);
             } else if !tags(text).is_empty() {
                 changes.insert(file.clone(), for_all_systems(text));
             }

@@ -29,7 +29,9 @@ use super::linux_files::{BuildPackages, ChosenPackage};
 use super::listing::{ListedPackage, Module};
 use super::overlay::{self, MovedFile};
 use super::{Package, Toolchain, adapter, assertions, course, failpoints, taps};
-use crate::edit::Sources;
+use crate::build_notes::BuildNote;
+use crate::edit::{Sources, files_below};
+use crate::edit_list::Miss;
 use crate::tested;
 use raftbox_programs::Failure;
 use raftbox_sim::cache;
@@ -50,6 +52,8 @@ pub(super) struct BuildOverlay {
     pub(super) tapped_packages: Vec<String>,
     /// Whether the sources are the Raft lab of a course, and got the hooks.
     pub(super) is_course_lab: bool,
+    /// The patches and taps that do not fit, or that are not tested with these versions.
+    pub(super) notes: Vec<BuildNote>,
 }
 
 impl Toolchain {
@@ -80,6 +84,7 @@ impl Toolchain {
             replace_flags: Vec::new(),
             linux_packages: BTreeSet::new(),
             tapped_packages: Vec::new(),
+            notes: Vec::new(),
         };
         let mut packages_by_module: BTreeMap<&Module, Vec<&ChosenPackage<'_>>> = BTreeMap::new();
         for chosen in packages.values() {
@@ -88,8 +93,9 @@ impl Toolchain {
         for (module, module_packages) in packages_by_module {
             builder.add_module(module, &module_packages)?;
         }
-        let OverlayBuilder { mut new_texts, virtual_files, replace_flags, linux_packages, tapped_packages, .. } =
-            builder;
+        let OverlayBuilder {
+            mut new_texts, virtual_files, replace_flags, linux_packages, tapped_packages, notes, ..
+        } = builder;
 
         // The remaining changes depend on the whole build, and go into the user's own module.
         let course_files =
@@ -110,11 +116,11 @@ impl Toolchain {
         }
 
         let file = if new_texts.is_empty() {
-            self.overlay.clone()
+            self.go.overlay.file.clone()
         } else {
-            overlay::extend(&self.overlay, &virtual_files, &new_texts)?
+            overlay::extend(&self.go.overlay.file, &virtual_files, &new_texts)?
         };
-        Ok(BuildOverlay { file, linux_packages, tapped_packages, is_course_lab })
+        Ok(BuildOverlay { file, linux_packages, tapped_packages, is_course_lab, notes })
     }
 
     /// Returns the path of the user's `go.work`, or else `go.mod`, and its text with the `replace` directives.
@@ -161,6 +167,7 @@ struct OverlayBuilder<'a> {
     replace_flags: Vec<String>,
     linux_packages: BTreeSet<String>,
     tapped_packages: Vec<String>,
+    notes: Vec<BuildNote>,
 }
 
 impl OverlayBuilder<'_> {
@@ -169,9 +176,9 @@ impl OverlayBuilder<'_> {
         let location = self.choose_location(module, packages);
 
         // Patches and taps name their files from the folder of the module, so they apply to it as a whole.
-        let (mut edited_sources, warning) = apply_patch(module);
-        if let Some(warning) = warning {
-            self.toolchain.warn(warning);
+        let (mut edited_sources, note) = apply_patch(module);
+        if let Some(note) = note {
+            self.add_note(note);
         }
         if self.flags.has_taps() {
             for chosen in packages {
@@ -228,13 +235,12 @@ impl OverlayBuilder<'_> {
     fn add_tap(&mut self, chosen: &ChosenPackage<'_>, sources: &mut Sources) {
         let package = chosen.package;
         let Some(tap) = taps::find(package) else { return };
-        match tap.apply(chosen, sources) {
-            Ok(tapped_sources) => *sources = tapped_sources,
-            Err(file) => {
-                self.toolchain.warn(taps::untapped_warning(package, &format!("its {file} has changed")));
-                return;
-            }
+        let (tapped_sources, misses) = tap.apply(package, sources);
+        if let Some(miss) = misses.first() {
+            self.add_note(taps::untapped_note(package, &miss.reason));
+            return;
         }
+        *sources = tapped_sources;
         self.tapped_packages.push(package.path.clone());
 
         // A fork has its own version numbers, which cannot be compared with the tested ones.
@@ -244,8 +250,14 @@ impl OverlayBuilder<'_> {
             && !version.is_empty()
             && let Some(warning) = tested::warning(&version, tap.versions)
         {
-            self.toolchain.warn(format!("{} {version} {warning}", package.path));
+            self.add_note(BuildNote::untested_library(&format!("{} {version}", package.path), &warning));
         }
+    }
+
+    /// Keeps a note for the module. Its warning comes at once, because it can explain a build that fails.
+    fn add_note(&mut self, note: BuildNote) {
+        self.toolchain.warn(note.warning.clone());
+        self.notes.push(note);
     }
 
     /// Returns all changes of one package. `edited_sources` has the patched and tapped files of its module.
@@ -332,24 +344,48 @@ fn copy_if_missing(MovedFile { from, to }: &MovedFile) -> std::io::Result<()> {
     fs::rename(&temporary, to)
 }
 
-/// Returns the sources of a module, with its patch if it has one that fits. Also returns a warning if the patch does
-/// not fit, or was not tested with this version.
-fn apply_patch(module: &Module) -> (Sources, Option<String>) {
+/// Returns the sources of a module, with its patch if it has one that fits. Also returns a note if the patch does not
+/// fit, or was not tested with this version.
+fn apply_patch(module: &Module) -> (Sources, Option<BuildNote>) {
     let path = &module.path;
     let original = Sources::new(&module.folder);
     let Some(patch) = MODULES.iter().find(|patch| patch.module == path) else { return (original, None) };
 
     let version = effective_version(module);
-    let [_, newest] = patch.versions;
-    let patched = edits::apply(&original, patch.edits);
-    let problem = if patched.is_none() {
-        Some(format!("has changed, so raftbox cannot adapt it. Version {newest} works: go get {path}@{newest}"))
-    } else if version.is_empty() {
-        None
-    } else {
-        tested::warning(&version, patch.versions)
-    };
-    (patched.unwrap_or(original), problem.map(|problem| format!("{path} {version} {problem}")))
+    let name = format!("{path} {version}");
+    let (patched, misses) = original.clone().edited(patch.edits, &edits::own_file);
+    if let Some(miss) = misses.first() {
+        let [_, newest] = patch.versions;
+        let warning = format!("raftbox cannot adapt {name}: {miss}. Version {newest} works: go get {path}@{newest}");
+        return (original, Some(BuildNote { warning, ..BuildNote::lost_feature(&name, "raftbox's patch") }));
+    }
+
+    let warning = if version.is_empty() { None } else { tested::warning(&version, patch.versions) };
+    (patched, warning.map(|warning| BuildNote::untested_library(&name, &warning)))
+}
+
+/// Returns the path of the module in a folder, and each edit of its patch or its tap that misses.
+///
+/// Returns `None` if the folder has no module that raftbox edits.
+pub(crate) fn misses_in_module(folder: &Path) -> Option<(String, Vec<Miss>)> {
+    let go_mod = fs::read_to_string(folder.join("go.mod")).ok()?;
+    let path = go_mod.lines().find_map(|line| line.strip_prefix("module "))?.trim().trim_matches('"');
+    let module = Module { path: path.into(), folder: folder.into(), ..Module::default() };
+    let name = format!("{path} {}", effective_version(&module)).trim_end().to_owned();
+    let sources = Sources::new(folder);
+    if let Some(patch) = MODULES.iter().find(|patch| patch.module == path) {
+        return Some((name, sources.edited(patch.edits, &edits::own_file).1));
+    }
+
+    let tap = taps::TAPS.iter().find(|tap| Path::new(tap.package).starts_with(path))?;
+    let package_folder = folder.join(Path::new(tap.package).strip_prefix(path).ok()?);
+    let mut package = ListedPackage { folder: package_folder, module, ..ListedPackage::default() };
+    for file in files_below(&package.folder) {
+        if file.parent() == Some(&package.folder) && file.extension().is_some_and(|extension| extension == "go") {
+            package.files.insert(file.file_name()?.to_string_lossy().into_owned());
+        }
+    }
+    Some((name, tap.apply(&package, &sources).1))
 }
 
 /// Returns the version of a module, which is empty for the user's own.
@@ -407,10 +443,14 @@ mod tests {
 
     #[test]
     fn a_module_has_the_version_of_its_folder_and_warns_of_an_untested_one() {
+        let sources = tempfile::tempdir().unwrap();
         let warning = |path: &str, version: &str, folder: &str| {
-            let module =
-                Module { path: path.into(), version: version.into(), folder: folder.into(), ..Module::default() };
-            apply_patch(&module).1.unwrap_or_default()
+            let folder = sources.path().join(folder);
+            for name in ["unix/syscall_unix_gc.go", "unix/syscall_linux_gc.go"] {
+                crate::edit::write_if_changed(&folder.join(name), "package unix").unwrap();
+            }
+            let module = Module { path: path.into(), version: version.into(), folder, ..Module::default() };
+            apply_patch(&module).1.map(|note| note.warning).unwrap_or_default()
         };
         let sys = "golang.org/x/sys";
         assert!(warning(sys, "v0.999.0", "vendor/sys").starts_with("golang.org/x/sys v0.999.0 is newer than v0."));

@@ -1,25 +1,40 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
-use super::edits::{
-    self, BASE_EDITS, COPIES, FILES, GOB, LOOPS, LibraryEdits, NETWORK, OS, POINTS, SEED, SLICE, STEADY, SYSTEM, WATCH,
-    YIELD, ZONES,
-};
+use super::command::GoContext;
+use super::edits;
 use super::flags::Flags;
-use super::linux_library;
-use crate::compat::{Quirks, v0_1_3};
-use crate::edit::{self, Sources};
+use super::library::Library;
+use super::version::GoVersion;
+use crate::edit;
+use crate::edit_list::{EditList, Miss};
 use raftbox_programs::Failure;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The overlay for a Go.
-#[derive(Clone, Debug)]
-pub(super) struct Overlay {
-    /// The file that lists the changed copies.
-    pub(super) file: PathBuf,
-    /// The changes that do not fit this version of Go.
-    pub(super) missing: Vec<&'static str>,
+/// Go's standard library after raftbox's edits.
+pub(super) struct EditedLibrary {
+    root: PathBuf,
+    library: Library,
+    /// The packages that the edits name.
+    pub(super) packages: BTreeSet<&'static str>,
+    /// The files that the user's own overlay replaces.
+    user_files: Map<String, Value>,
+    pub(super) misses: Vec<Miss>,
+    /// The `.edits` files that are left out.
+    pub(super) lost: Vec<LostEdits>,
+    /// Whether edits are left out because they would change one of `user_files`.
+    pub(super) yields_to_user: bool,
+}
+
+/// An `.edits` file that a build lacks.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct LostEdits {
+    pub(super) file: String,
+    /// The thing that it would give to programs.
+    pub(super) purpose: String,
 }
 
 /// An unchanged file that Go sees under another path.
@@ -28,58 +43,70 @@ pub(super) struct MovedFile {
     pub(super) to: PathBuf,
 }
 
-/// Returns the edits for the Go in `root`, in the order in which they apply.
-fn select_edits(root: &Path, quirks: Quirks, user_replaces_runtime: bool) -> Vec<LibraryEdits> {
-    let has_current_library = !quirks.library_of_0_1_3;
-    let optional = [
-        (NETWORK, has_current_library),
-        (LibraryEdits { edits: v0_1_3::NETWORK_EDITS, ..NETWORK }, quirks.library_of_0_1_3),
-        (ZONES, has_current_library),
-        (POINTS, !quirks.no_interruptions),
-        (STEADY, !quirks.unsteady_runtime),
-        (WATCH, !quirks.unsteady_runtime),
-        (LOOPS, !quirks.no_loop_pauses),
-        (SLICE, !quirks.slow_locks),
-        (GOB, !quirks.slow_gob),
-        (OS, has_current_library),
-        // Earlier versions of Go lack the files that these edits change.
-        (COPIES, has_current_library && root.join("src/internal/syscall/unix/kernel_version_ge.go").exists()),
-        (FILES, !quirks.no_file_races),
-        (YIELD, !quirks.slow_spin_locks),
-        (SEED, !user_replaces_runtime),
-    ];
-    let wanted = optional.into_iter().filter(|(_, is_wanted)| *is_wanted).map(|(edits, _)| edits);
-    BASE_EDITS.into_iter().chain(wanted).collect()
-}
+impl EditedLibrary {
+    /// Edits the library of the Go in `root`. An overlay of the user has priority over the edits.
+    pub(super) fn new(
+        root: &Path,
+        version: &GoVersion,
+        flags: &Flags,
+        context: GoContext<'_>,
+    ) -> Result<Self, Failure> {
+        let user_files = match &flags.overlay {
+            Some(file) => replaced(file)?,
+            None => Map::new(),
+        };
+        let user_replaces_runtime = user_files.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
+        let lists = edits::for_library(flags.quirks(), version.minor(), user_replaces_runtime);
 
-/// Writes the changed copies for the Go in `root` to `folder`. An overlay of the user has priority.
-pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay, Failure> {
-    let mut replace = match &flags.overlay {
-        Some(file) => replaced(file)?,
-        None => Map::new(),
-    };
-    let name = |file: &str| root.join(file).to_string_lossy().into_owned();
-    let has_own_runtime = replace.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
-    let (mut sources, mut missing) = (Sources::new(root), Vec::new());
-    for LibraryEdits { edits, if_missing } in select_edits(root, flags.quirks(), has_own_runtime) {
-        let is_free = |changed: &Sources| changed.texts.keys().all(|file| !replace.contains_key(&name(file)));
-        match edits::apply(&sources, edits).filter(is_free) {
-            Some(changed) => sources = changed,
-            None => missing.push(if_missing),
+        let groups = lists.iter().flat_map(|list| list.groups());
+        let packages = groups.flat_map(|group| group.edits).map(|edit| edit.target).collect();
+        let library = Library::read(root, &packages, &flags.build_flags_without_vet(), context)?;
+
+        let root = root.to_owned();
+        let mut edited =
+            Self { root, library, packages, user_files, misses: Vec::new(), lost: Vec::new(), yields_to_user: false };
+        for list in lists {
+            edited.apply(list);
         }
+        Ok(edited)
     }
-    if !missing.contains(&SYSTEM.if_missing) {
-        let lacks = || Failure("this version of Go has other files in its package syscall; Go 1.26 works".into());
-        sources = linux_library::merge(&sources).ok_or_else(lacks)?;
+
+    fn apply(&mut self, list: EditList<'_>) {
+        let mut changed = self.library.clone();
+        let misses = list.apply(&mut changed);
+        let changes_user_file = changed.changes.keys().any(|file| self.user_files.contains_key(&self.path_of(file)));
+        self.yields_to_user |= changes_user_file;
+
+        let is_lost = changes_user_file || !misses.is_empty();
+        if is_lost {
+            let purposes = list.groups().into_iter().map(|group| group.purpose.to_owned());
+            self.lost.extend(purposes.map(|purpose| LostEdits { file: list.name.into(), purpose }));
+        }
+
+        // Beside the user's own library, a build goes on even without essential edits. So those must be undone too.
+        if !(is_lost && self.yields_to_user) {
+            self.library = changed;
+        }
+        self.misses.extend(misses);
     }
-    // The name depends on the contents, so two versions of Go, or of raftbox, never share a file.
-    let all: String = sources.texts.values().map(String::as_str).collect();
-    let folder = folder.join(format!("overlay-{:016x}", xxhash_rust::xxh3::xxh3_64(all.as_bytes())));
-    for (number, (file, text)) in sources.texts.iter().enumerate() {
-        let copy = keep(&folder, &format!("{number}.go"), text)?;
-        replace.insert(name(file), copy.to_string_lossy().into());
+
+    fn path_of(&self, file: &str) -> String {
+        self.root.join("src").join(file).to_string_lossy().into_owned()
     }
-    Ok(Overlay { file: list(&folder, &replace)?, missing })
+
+    /// Writes the changed copies below `folder`, and returns the file that lists them.
+    pub(super) fn write(&self, folder: &Path) -> Result<PathBuf, Failure> {
+        // The name depends on the contents, so two versions of Go, or of raftbox, never share a file.
+        let all: String = self.library.changes.values().map(String::as_str).collect();
+        let folder = folder.join(format!("overlay-{:016x}", xxhash_rust::xxh3::xxh3_64(all.as_bytes())));
+
+        let mut replace = self.user_files.clone();
+        for (number, (file, text)) in self.library.changes.iter().enumerate() {
+            let copy = keep(&folder, &format!("{number}.go"), text)?;
+            replace.insert(self.path_of(file), copy.to_string_lossy().into());
+        }
+        list(&folder, &replace)
+    }
 }
 
 /// Writes a file, and returns its path.

@@ -1,23 +1,47 @@
 //! Adds the points at which the host can [interrupt](raftbox_programs::interrupt) a goroutine to Go's standard library.
 //!
-//! A point is a statement at the start of a function. It stays on the line of the function, so stack traces keep their numbers.
+//! A point is a statement at the start of a function. It stays on the line of the function, so stack traces keep their
+//! numbers. This file has the verbs for points, which [`Library`] passes on:
+//!
+//! | line | makes points of |
+//! |---|---|
+//! | `points PACKAGE OBJECT` | each function in the `-` lines, whose action follows its name |
+//! | `file-points os` | each function or method in the `-` lines. All files count as one object |
+//! | `method-points PACKAGE [TYPE [ALIAS]]` | the exported methods of a type, or of all exported types |
+//! | `atomic-points sync/atomic` | the exported functions, which are assembler |
 
-use crate::edit::Edit;
+use super::library::Library;
+use crate::edit_list::Edit;
 use raftbox_programs::interrupt::FILE_CALL;
 
 /// The methods that change nothing, and read nothing that changes.
 const CONSTANT: [&str; 4] = ["RWMutex.RLocker", "Context.Value", "Context.String", "Context.Done"];
-/// The functions for channels, with their action.
-const CHANNELS: [(&str, &str); 6] = [
-    ("chansend1", "send"),
-    ("selectnbsend", "send if ready"),
-    ("chanrecv1", "receive"),
-    ("chanrecv2", "receive"),
-    ("selectnbrecv", "receive if ready"),
-    ("closechan", "close"),
-];
 /// The starts of the names of the functions in `sync/atomic`.
 const ATOMIC: [&str; 7] = ["Add", "And", "CompareAndSwap", "Load", "Or", "Store", "Swap"];
+/// The imports that a file with points needs.
+const IMPORTS: [&str; 2] = ["raftboxUnsafe \"unsafe\"", "raftboxSys \"internal/runtime/sys\""];
+
+/// Applies an edit that adds points.
+pub(super) fn apply(library: &mut Library, edit: &Edit<'_>) -> Result<(), String> {
+    let package = edit.target;
+    match edit.verb {
+        "points" => edit.old_lines.iter().try_for_each(|line| {
+            let (function, action) = line.split_once(' ').unwrap_or((line, line));
+            begin_function(library, package, function, &|_| point(action, edit.argument))
+        }),
+        "file-points" => edit
+            .old_lines
+            .iter()
+            .try_for_each(|name| begin_function(library, package, name, &|head| file_point(name, head))),
+        "method-points" => {
+            let (only_type, alias) = edit.argument.split_once(' ').unwrap_or((edit.argument, ""));
+            let prefix = if package == "sync/atomic" { "atomic." } else { "" };
+            change_functions(library, package, &|head| method_with_point(head, prefix, only_type, alias))
+        }
+        "atomic-points" => add_atomic_points(library, package),
+        verb => Err(format!("raftbox has no verb {verb}")),
+    }
+}
 
 /// Returns the statement of a point.
 fn point(action: &str, object: &str) -> String {
@@ -25,105 +49,153 @@ fn point(action: &str, object: &str) -> String {
     format!(" if raftboxSys.RaftboxPoint != nil {{ raftboxSys.RaftboxPoint({arguments}) }};")
 }
 
-/// Changes the lines that begin a function, and imports what points need. Returns `None` if no line changes.
-fn change_functions(source: &str, change: impl Fn(&str) -> Option<String>) -> Option<String> {
-    let (mut text, mut is_changed) = (String::new(), false);
-    for line in source.lines() {
-        let changed = line.strip_prefix("func ").and_then(&change);
-        is_changed |= changed.is_some();
-        text += &changed.map_or_else(|| line.to_owned(), |rest| format!("func {rest}"));
-        if line.starts_with("package ") {
-            text += "; import raftboxSys \"internal/runtime/sys\"; import raftboxUnsafe \"unsafe\"";
+/// Returns the point of a function of `os`. `head` is its first line, up to the brace.
+fn file_point(name: &str, head: &str) -> String {
+    let function = name.rsplit('.').next().unwrap_or(name);
+    let point = point(&format!("{FILE_CALL}{function}"), "&Stdin");
+    match head.strip_prefix("func (").and_then(|rest| rest.split_once(" *File) ")) {
+        // Standard output and standard error get no point, because printing must not change a run.
+        Some((file, _)) => format!(" if {file} != Stdout && {file} != Stderr {{{point} }};"),
+        None => point,
+    }
+}
+
+/// Puts a statement at the start of a function. `statement` gets the head of that function.
+fn begin_function(
+    library: &mut Library,
+    package: &str,
+    name: &str,
+    statement: &dyn Fn(&str) -> String,
+) -> Result<(), String> {
+    let found = library.find(package, name)?;
+    let code = &library.text(&found.file)[found.keyword_offset..found.range.end];
+    let (head, _) = code.split_once(" {").ok_or_else(|| format!("{package}.{name} has no body"))?;
+
+    let body_offset = found.keyword_offset + head.len() + " {".len();
+    library.splice(&found.file, body_offset..body_offset, &statement(head));
+    IMPORTS.iter().try_for_each(|import| library.import(&found.file, import))
+}
+
+/// Changes the lines that begin a function, in all files of a package. At least one line must change.
+fn change_functions(
+    library: &mut Library,
+    package: &str,
+    change: &dyn Fn(&str) -> Option<String>,
+) -> Result<(), String> {
+    let mut result = Err(format!("{package} has no such functions"));
+    for file in library.files(package, ".go") {
+        let mut text = String::new();
+        for line in library.text(&file).split_inclusive('\n') {
+            match line.strip_prefix("func ").and_then(|head| change(head.trim_end())) {
+                Some(changed) => text.extend(["func ", &changed, "\n"]),
+                None => text.push_str(line),
+            }
         }
-        text.push('\n');
+
+        if text != library.text(&file) {
+            library.write(package, &file, text);
+            IMPORTS.iter().try_for_each(|import| library.import(&file, import))?;
+            result = Ok(());
+        }
     }
-    is_changed.then_some(text)
+    result
 }
 
-/// Puts a point at the start of a function.
-fn with_point(head: &str, action: &str, object: &str) -> Option<String> {
+fn is_exported(name: &str) -> bool {
+    name.starts_with(char::is_uppercase)
+}
+
+/// Returns the first line of a method with a point, if the method gets one. `head` is that line after `func`.
+///
+/// An `alias` is the name under which users know a hidden type, such as `Context` for `cancelCtx`.
+fn method_with_point(head: &str, prefix: &str, only_type: &str, alias: &str) -> Option<String> {
+    let (receiver, rest) = head.strip_prefix('(')?.split_once(" *")?;
+    let (owner, method) = rest.split_once('(')?.0.split_once(") ")?;
+    let owner = owner.split('[').next()?;
+    if !only_type.is_empty() && owner != only_type {
+        return None;
+    }
+
+    let shown_owner = if alias.is_empty() { owner } else { alias };
+    let action = format!("{prefix}{shown_owner}.{method}");
+    let is_public = is_exported(shown_owner) && (is_exported(method) || method == "cancel");
+    if !is_public || CONSTANT.contains(&action.as_str()) {
+        return None;
+    }
+
     let (signature, body) = head.split_once(" {")?;
-    Some(format!("{signature} {{{}{body}", point(action, object)))
+    Some(format!("{signature} {{{}{body}", point(&action, receiver)))
 }
 
-/// Makes points of the exported methods in a file.
-fn methods(source: &str, hidden_type: &str) -> Option<String> {
-    let is_exported = |name: &str| name.starts_with(char::is_uppercase);
-    let package = if source.contains("\npackage atomic\n") { "atomic." } else { "" };
-    change_functions(source, |head| {
-        let (receiver, rest) = head.strip_prefix('(')?.split_once(" *")?;
-        let (kind, name) = rest.split_once('(')?.0.split_once(") ")?;
-        let kind = if kind == hidden_type { "Context" } else { kind.trim_end_matches("[T]") };
-        let action = format!("{package}{kind}.{name}");
-        let is_point =
-            is_exported(kind) && (is_exported(name) || name == "cancel") && !CONSTANT.contains(&action.as_str());
-        with_point(head, &action, receiver).filter(|_| is_point)
-    })
-}
-
-/// Makes points of the functions and methods of `os` with some names. All files count as one object.
-fn file_calls(source: &str, names: &str) -> Option<String> {
-    change_functions(source, |head| {
-        let (receiver, rest) = head.strip_prefix('(').and_then(|rest| rest.split_once(") ")).unwrap_or(("", head));
-        let name = names.split(' ').find(|name| rest.split('(').next() == Some(name))?;
-        let (signature, body) = head.split_once(" {")?;
-        let point = point(&format!("{FILE_CALL}{name}"), "&Stdin");
-        Some(match receiver.strip_suffix(" *File") {
-            // Standard output and standard error get no point, because printing must not change a run.
-            Some(file) => format!("{signature} {{ if {file} != Stdout && {file} != Stderr {{{point} }};{body}"),
-            None => format!("{signature} {{{point}{body}"),
-        })
-    })
-}
-
-/// Gives each function the prefix `raw`, and adds one with a point under its name.
-fn atomic_functions(source: &str) -> Option<String> {
-    change_functions(source, |head| {
-        let (name, rest) = head.split_once('(')?;
-        let (parameters, result) = rest.split_once(')')?;
-        let arguments: Vec<&str> = parameters.split(", ").filter_map(|one| one.split(' ').next()).collect();
-        let (point, call) = (point(&format!("atomic.{name}"), "addr"), if result.is_empty() { "" } else { "return " });
-        Some(format!("raw{head}; func {head} {{{point} {call}raw{name}({}) }}", arguments.join(", ")))
-    })
-}
-
-/// Lets the methods of atomic types call the functions without a point.
-fn raw_calls(source: &str) -> String {
-    let names = ATOMIC.iter().flat_map(|verb| ["Int", "Uint", "Pointer"].map(|kind| format!("{verb}{kind}")));
-    let calls = names
-        .flat_map(|name| [' ', '\t', '(', '!'].map(|before| [format!("{before}{name}"), format!("{before}raw{name}")]));
-    calls.fold(source.to_owned(), |text, [old, new]| text.replace(&old, &new))
-}
-
-/// Applies an edit that adds points. Returns `None` if it finds no place for one.
-pub(super) fn add(edit: &Edit<'_>, source: &str) -> Option<String> {
-    let channel = |head: &str| {
-        let (_, action) = CHANNELS.iter().find(|(name, _)| head.split('(').next() == Some(name))?;
-        with_point(head, action, "c")
-    };
-    let select = |head: &str| with_point(head, "select", "nil").filter(|_| head.starts_with("selectgo("));
-    match edit.verb {
-        "channel-points" => change_functions(source, channel),
-        "select-point" => change_functions(source, select),
-        "atomic-points" => atomic_functions(source),
-        "raw-calls" => Some(raw_calls(source)),
-        "method-points" => methods(source, edit.argument),
-        "file-points" => file_calls(source, edit.argument),
-        _ => None,
+/// Gives each function in assembler the prefix `raw`, and adds one with a point under its name.
+fn add_atomic_points(library: &mut Library, package: &str) -> Result<(), String> {
+    let mut assembler_files = library.files(package, ".s");
+    assembler_files.retain(|file| library.text(file).contains("TEXT ·"));
+    if assembler_files.is_empty() {
+        return Err(format!("{package} has no assembler"));
     }
+    for file in assembler_files {
+        library.write(package, &file, library.text(&file).replace("TEXT ·", "TEXT ·raw"));
+    }
+
+    // The methods of atomic types have points of their own, so they call the functions without one.
+    for file in library.files(package, ".go") {
+        if library.text(&file).contains("\nfunc (") {
+            library.write(package, &file, with_raw_calls(library.text(&file)));
+        }
+    }
+    change_functions(library, package, &atomic_function_with_point)
+}
+
+fn atomic_function_with_point(head: &str) -> Option<String> {
+    let (name, rest) = head.split_once('(')?;
+    let (parameters, result) = rest.split_once(')')?;
+    if !is_exported(name) || result.contains('{') {
+        return None;
+    }
+
+    let arguments: Vec<&str> = parameters.split(", ").filter_map(|parameter| parameter.split(' ').next()).collect();
+    let point = point(&format!("atomic.{name}"), "addr");
+    let keyword = if result.is_empty() { "" } else { "return " };
+    Some(format!("raw{head}; func {head} {{{point} {keyword}raw{name}({}) }}", arguments.join(", ")))
+}
+
+fn with_raw_calls(source: &str) -> String {
+    let mut text = source.to_owned();
+    for verb in ATOMIC {
+        for kind in ["Int", "Uint", "Pointer"] {
+            for before in [' ', '\t', '(', '!'] {
+                text = text.replace(&format!("{before}{verb}{kind}"), &format!("{before}raw{verb}{kind}"));
+            }
+        }
+    }
+    text
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::go::library::tests::{edited, library};
+
+    const OTHERS: &str = "func (m *Mutex) slow() {\n}\nfunc (*noCopy) Lock() {}\nfunc (r *rlocker) Lock() {}\n";
 
     #[test]
     fn only_exported_methods_of_exported_types_are_points_and_no_line_moves() {
-        let others =
-            "package sync\nfunc (m *Mutex) slow() {\n}\nfunc (*noCopy) Lock() {}\nfunc (r *rlocker) Lock() {}\n";
-        assert_eq!(methods(others, ""), None);
-        let changed = methods(&format!("{others}func (x *Pointer[T]) Load() *T {{ return x.v }}\n"), "").unwrap();
+        let text = format!("{OTHERS}func (x *Pointer[T]) Load() *T {{ return x.v }}\n");
+        let changed = edited(library("sync", &[("a.go", &text)]), "method-points sync").unwrap();
         assert!(changed.ends_with(&format!("*T {{{} return x.v }}\n", point("Pointer.Load", "x"))), "{changed}");
         assert_eq!((changed.lines().count(), changed.matches("!= nil").count()), (6, 1));
+    }
+
+    #[test]
+    fn each_function_of_an_edit_must_be_there() {
+        for (edits, reason) in [
+            ("method-points sync", "sync has no such functions"),
+            ("points sync m\n-Mutex.slow wait\n-closechan close", "sync does not declare closechan"),
+            ("file-points sync\n-Mutex.slow\n-File.Read", "sync does not declare File.Read"),
+            ("atomic-points sync", "sync has no assembler"),
+        ] {
+            assert_eq!(edited(library("sync", &[("a.go", OTHERS)]), edits), Err(reason.into()));
+        }
     }
 }

@@ -60,9 +60,20 @@ impl Inputs {
             .filter_map(|file| Stamp::of(&file).map(|stamp| (file, stamp)))
             .collect()
     }
+
+    /// Returns a number that changes with each of the files.
+    pub(super) fn hash(&self) -> u64 {
+        hash_stamps(&self.stamps())
+    }
+
+    /// Returns that number, unless a file may have changed during the step whose result `memo` is to keep.
+    pub(super) fn hash_if_settled(&self, memo: &Memo) -> Option<u64> {
+        let stamps = self.stamps();
+        stamps.values().all(|stamp| memo.has_seen(stamp)).then(|| hash_stamps(&stamps))
+    }
 }
 
-fn hash(stamps: &BTreeMap<PathBuf, Stamp>) -> u64 {
+fn hash_stamps(stamps: &BTreeMap<PathBuf, Stamp>) -> u64 {
     xxhash_rust::xxh3::xxh3_64(format!("{stamps:?}").as_bytes())
 }
 
@@ -89,7 +100,9 @@ impl Toolchain {
         let current = super::paths::working_folder(flags)?;
         let modules = current.ancestors().chain(self.workspace.iter().map(PathBuf::as_path));
         inputs.files.extend(modules.flat_map(|folder| OF_MODULES.map(|name| folder.join(name))));
-        inputs.files.extend(self.go_work.iter().cloned().chain([self.root.join("go.env"), self.settings_file.clone()]));
+        inputs
+            .files
+            .extend(self.go_work.iter().cloned().chain([self.root().join("go.env"), self.settings_file.clone()]));
         let mut words = flags.build.iter().chain([&self.default_flags]);
         let has_vcs =
             flags.build.iter().rfind(|flag| flag.starts_with("-buildvcs")).is_none_or(|flag| flag != "-buildvcs=false");
@@ -106,17 +119,16 @@ impl Program {
     pub fn build(cache: &Path, flags: &Flags, variables: &[(String, String)]) -> Result<Self, Unbuilt> {
         let memo = key(flags, variables).and_then(|key| Memo::new(cache, &key));
         if let Some(((program, inputs, known), module)) = memo.as_ref().and_then(Memo::read::<(Self, Inputs, u64)>)
-            && hash(&inputs.stamps()) == known
+            && inputs.hash() == known
         {
             return Ok(Self { module, ..program });
         }
         let go = Toolchain::find(&cache.join("go"), flags).map_err(Unbuilt::NoGo)?;
         let program = Self::compile(&go, flags).map_err(|failure| Unbuilt::Errors(failure, go.take_warnings()))?;
         if let Some((memo, inputs)) = memo.zip(go.inputs(flags))
-            && let stamps = inputs.stamps()
-            && stamps.values().all(|stamp| memo.has_seen(stamp))
+            && let Some(hash) = inputs.hash_if_settled(&memo)
         {
-            memo.write(&(&program, inputs, hash(&stamps)), &program.module);
+            memo.write(&(&program, inputs, hash), &program.module);
         }
         Ok(program)
     }
@@ -145,9 +157,9 @@ mod tests {
         let inputs =
             Inputs { packages: [folder.path().into()].into(), files: [path("go.work")].into(), is_open: false };
         let changes = |change: &dyn Fn() -> std::io::Result<()>| {
-            let before = hash(&inputs.stamps());
+            let before = inputs.hash();
             change().unwrap();
-            hash(&inputs.stamps()) != before
+            inputs.hash() != before
         };
         assert!(changes(&|| fs::write(path("a.go"), "a")) && changes(&|| fs::write(path("a.go"), "ab")));
         assert!(

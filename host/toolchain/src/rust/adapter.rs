@@ -125,8 +125,8 @@ impl Cargo {
 
     /// Returns a call of rustc with the flags that cargo and the wrapper would give a program of this build.
     fn rustc_for_program(&self, messages: &[Value]) -> Command {
-        let mut rustc = Command::new("rustc");
-        rustc.current_dir(&self.rust.folder).env("RUSTC_BOOTSTRAP", "1");
+        let mut rustc = self.rust.command("rustc");
+        rustc.env("RUSTC_BOOTSTRAP", "1");
         // The linker of C code is configured by these variables.
         rustc.envs(self.command("build").get_envs().filter_map(|(name, value)| Some((name, value?))));
 

@@ -6,14 +6,15 @@
 use super::command::{run, select_flags};
 use super::variables::{self, Variables};
 use super::{Cargo, native, sources};
+use crate::build_notes::BuildNote;
 use crate::census::{LeftOut, Reason};
+use crate::patches::{TAP_FEATURE, lost_features_file};
 use crate::wrapper::{PRINT_VARIABLES_FLAG, TARGET};
 use raftbox_programs::{Failure, Workspace};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// The flags that select targets of a package. `=` marks a flag with a value.
 const TARGET_FLAGS: [&str; 10] = [
@@ -52,6 +53,7 @@ impl Cargo {
         let packages = messages.iter().filter_map(local_package_name).collect();
         let workspace = Workspace { folder: self.workspace.to_string_lossy().into(), packages };
         let native_choices = native::choices(messages, self.zig.as_ref());
+        let notes = [&self.notes[..], &self.lost_features_of_crates(messages)].concat();
         let host_cfg = if for_tests { Some(self.query_host_cfg()?) } else { None };
 
         let targets = self.select_targets(messages, for_tests);
@@ -72,6 +74,7 @@ impl Cargo {
             let mut module = Vec::new();
             if file.ends_with(".wasm") {
                 module = native::finish(read_lowered(Path::new(file), &workspace)?, name, &native_choices);
+                notes.iter().for_each(|note| note.store_in(&mut module));
                 if for_tests && !variables_by_file.contains_key(file) {
                     return Err(Failure(format!("cargo does not start {file} with raftbox's runner")));
                 }
@@ -88,6 +91,28 @@ impl Cargo {
         }
         artifacts.sort_by(|left, right| left.source.cmp(&right.source));
         Ok(artifacts)
+    }
+
+    /// Returns a note for each feature that the wrapper has left out of a crate in the messages, and warns of it.
+    fn lost_features_of_crates(&self, messages: &[Value]) -> Vec<BuildNote> {
+        // The order of cargo's messages varies from build to build, and the module must not.
+        let ids = messages.iter().filter_map(|message| message["package_id"].as_str());
+        let packages: BTreeSet<(&str, &str)> = ids.filter_map(native::package).collect();
+
+        let mut notes = Vec::new();
+        for (name, version) in packages {
+            let features =
+                fs::read_to_string(lost_features_file(&self.build_folder, name, version)).unwrap_or_default();
+            for feature in features.lines() {
+                let note = BuildNote::lost_feature(&format!("{name} {version}"), feature);
+                // The wrapper has warned of a tap already, and has named the versions that it fits.
+                if feature != TAP_FEATURE {
+                    eprintln!("warning: {}", note.warning);
+                }
+                notes.push(note);
+            }
+        }
+        notes
     }
 
     /// Returns the messages about the targets that become artifacts.
@@ -133,7 +158,7 @@ impl Cargo {
 
     /// Returns the `cfg` values of the user's machine, one on each line.
     fn query_host_cfg(&self) -> Result<String, Failure> {
-        run(Command::new("rustc").current_dir(&self.rust.folder).arg("--print=cfg"))
+        run(self.rust.command("rustc").arg("--print=cfg"))
     }
 
     /// Returns the variables that cargo gives each test program, by its path.

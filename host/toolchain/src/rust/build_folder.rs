@@ -5,7 +5,8 @@
 //! arguments, which the wrapper passes to rustc. That file also marks the step as done.
 
 use super::command::run;
-use super::sysroot::{self, Rust};
+use super::installation::Rust;
+use super::sysroot;
 use super::zig::{self, Zig};
 use super::{Cargo, lock_folder, write_if_changed};
 use crate::c;
@@ -15,7 +16,6 @@ use raftbox_programs::Failure;
 use std::env::consts::EXE_EXTENSION;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// The target whose C library programs use.
 pub(super) const LIBC_TARGET: &str = "wasm32-wasip1-threads";
@@ -36,14 +36,15 @@ const LIBC_SOURCES: [(&str, &str); 11] = [
 ];
 
 /// The name and text of each source of the wrapper, and of each file that it reads.
-const WRAPPER_SOURCES: [(&str, &str); 32] = [
+const WRAPPER_SOURCES: [(&str, &str); 34] = [
     (
         "main.rs",
-        "mod c;\nmod edit;\nmod overlay;\nmod patches;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
+        "mod c;\nmod edit;\nmod edit_list;\nmod overlay;\nmod patches;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
     ),
     ("c.rs", include_str!("../c.rs")),
     ("patches.rs", include_str!("../patches.rs")),
     ("edit.rs", include_str!("../edit.rs")),
+    ("edit_list.rs", include_str!("../edit_list.rs")),
     ("wrapper.rs", include_str!("../wrapper.rs")),
     ("overlay.rs", include_str!("../overlay.rs")),
     ("systems.rs", include_str!("../systems.rs")),
@@ -55,7 +56,8 @@ const WRAPPER_SOURCES: [(&str, &str); 32] = [
     ("roots.edits", include_str!("../../rust/roots.edits")),
     ("roots.rs", include_str!("../../rust/roots.rs")),
     ("socket2.edits", include_str!("../../rust/socket2.edits")),
-    ("no-browser.edits", include_str!("../../rust/no-browser.edits")),
+    ("hyper-util.edits", include_str!("../../rust/hyper-util.edits")),
+    ("reqwest.edits", include_str!("../../rust/reqwest.edits")),
     ("antithesis.edits", include_str!("../../rust/antithesis.edits")),
     ("antithesis/catalog.rs", include_str!("../../rust/antithesis/catalog.rs")),
     ("antithesis/handler.rs", include_str!("../../rust/antithesis/handler.rs")),
@@ -76,6 +78,11 @@ const WRAPPER_SOURCES: [(&str, &str); 32] = [
 
 /// The functions in `threads.rs` that the simulator calls, or the code that [`raftbox_programs::lower`] inserts.
 const EXPORTED_FUNCTIONS: [&str; 6] = ["leave", "notify", "overflow", "point", "slice", "wait"];
+
+/// Returns the text of a file that the wrapper reads.
+pub(super) fn wrapper_file(name: &str) -> Option<String> {
+    WRAPPER_SOURCES.iter().find(|(own_name, _)| *own_name == name).map(|(_, text)| (*text).to_owned())
+}
 
 /// Returns the name of the build folder. Each wrapper and workspace gets its own: cargo does not rebuild for a new
 /// wrapper, and confuses packages of one name.
@@ -102,8 +109,8 @@ impl Cargo {
         for (name, text) in LIBC_SOURCES.iter().chain(&WRAPPER_SOURCES) {
             write_if_changed(&self.build_folder.join(name), text)?;
         }
-        let mut rustc = Command::new("rustc");
-        rustc.current_dir(&self.rust.folder).args(["--edition=2024", "--cap-lints=allow"]);
+        let mut rustc = self.rust.command("rustc");
+        rustc.args(["--edition=2024", "--cap-lints=allow"]);
         run(rustc.arg("-o").arg(self.wrapper_path()).arg(self.build_folder.join("main.rs")))?;
 
         // Under these names, the same program acts as the tools for C.
@@ -139,8 +146,8 @@ impl Cargo {
 
     /// Compiles one of raftbox's sources for the simulated machine.
     fn compile_library(&self, source: &str, flags: [&str; 2], output: &Path) -> Result<(), Failure> {
-        let mut rustc = Command::new("rustc");
-        rustc.current_dir(&self.rust.folder).env("RUSTC_BOOTSTRAP", "1").arg(self.build_folder.join(source));
+        let mut rustc = self.rust.command("rustc");
+        rustc.env("RUSTC_BOOTSTRAP", "1").arg(self.build_folder.join(source));
         rustc.args(["--edition=2024", "--crate-type=lib", "--target", TARGET]).args(flags).arg("-o").arg(output);
         rustc.args(["-Copt-level=2", "-Ccodegen-units=1", "-Cpanic=unwind", "-Awarnings"]);
         rustc.arg(format!("@{}", self.build_folder.join(FLAGS_FILE).display()));

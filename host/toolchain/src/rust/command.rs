@@ -12,12 +12,6 @@ static PRINTED_WARNINGS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Runs a command, and returns its standard output. Its error messages become the failure.
 pub(super) fn run(command: &mut Command) -> Result<String, Failure> {
-    run_and_explain(command, &|failure| failure)
-}
-
-/// Like [`run`], but `explain` can reword the failure if the command exits with an error.
-/// It is not called if the command cannot start, or if a signal ends it.
-pub(super) fn run_and_explain(command: &mut Command, explain: &dyn Fn(Failure) -> Failure) -> Result<String, Failure> {
     let name = command.get_program().to_string_lossy().into_owned();
     let output = command
         .output()
@@ -43,7 +37,7 @@ pub(super) fn run_and_explain(command: &mut Command, explain: &dyn Fn(Failure) -
         "" => format!("`{name}` failed; its errors are above"),
         errors => errors.into(),
     };
-    Err(explain(Failure(message)))
+    Err(Failure(message))
 }
 
 /// Returns the flags with these names, and their values. A name that ends with `=` has a value.

@@ -19,7 +19,7 @@
 use super::zig::INSTALL_ADVICE;
 use crate::c::{AVOID_ADVICE, NO_CXX};
 use crate::edit::files_below;
-use crate::patches::{OPENSSL, Patch, ZSTD, is_emptied};
+use crate::patches::{OPENSSL, Patch, TAPS, Tap, ZSTD, is_emptied};
 use crate::tested::{self, parse_release};
 use semver::VersionReq;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -95,6 +95,13 @@ impl Limits {
                 let problem = format!("is too old; raftbox needs {oldest} or later: {advice}");
                 self.errors.push(edge.describe(&problem, lock_file));
             } else if let Some(untested) = tested::warning(version, patch.versions) {
+                self.warnings.push(edge.describe(&untested, lock_file));
+            }
+        } else if let Some(Tap { patch, .. }) = TAPS.iter().find(|tap| tap.patch.package == name) {
+            // The wrapper leaves other minor versions without a tap, and says so.
+            if patch.has_minor_version_of(version)
+                && let Some(untested) = tested::warning(version, patch.versions)
+            {
                 self.warnings.push(edge.describe(&untested, lock_file));
             }
         } else if SYSTEM_INFO_CRATES.contains(&name) {

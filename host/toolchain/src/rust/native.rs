@@ -1,16 +1,14 @@
 //! Reports what has become of the native code of a program: its compiler, a replaced allocator, and missing functions.
 //!
-//! Such *choices* are stored as custom sections of the module. So they are part of its hash in a ledger, and stay with it in a pack.
+//! Such *choices* are stored in the module, as [notes of its build](crate::build_notes).
 
 use super::zig::{TESTED, Zig};
+use crate::build_notes;
 use crate::patches::ALLOCATORS;
 use crate::wrapper::TARGET;
 use serde_json::Value;
 use std::collections::BTreeSet;
-use wasm_encoder::{CustomSection, Section as _};
 use wasmparser::{Parser, Payload};
-
-const SECTION: &str = "raftbox-build";
 
 /// Returns the name and the version in cargo's identifier of a package.
 pub(super) fn package(id: &str) -> Option<(&str, &str)> {
@@ -54,13 +52,7 @@ pub(super) fn finish(mut module: Vec<u8>, target: &str, choices: &[String]) -> V
         );
     }
     for choice in choices {
-        CustomSection { name: SECTION.into(), data: choice.as_bytes().into() }.append_to(&mut module);
+        build_notes::store(choice, &mut module);
     }
     module
-}
-
-/// Returns the choices in the build of a module. Each follows the words "built with".
-pub fn built_with(module: &[u8]) -> impl Iterator<Item = &str> {
-    let sections = raftbox_programs::custom_sections(module).into_iter();
-    sections.filter(|(_, name, _)| *name == SECTION).flat_map(|(.., choice)| str::from_utf8(choice))
 }

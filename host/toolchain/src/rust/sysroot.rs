@@ -1,18 +1,18 @@
 //! Builds the standard library with threads and unwinding, once for each Rust. All workspaces share it.
 
-use super::command::{run, run_and_explain};
+use super::command::run;
+use super::installation::Rust;
 use super::write_if_changed;
-use crate::edit::{self, Edit, Sources, files_below};
+use crate::edit::{self, Sources, files_below};
+use crate::edit_list::{EditList, Miss};
 use crate::wrapper::TARGET;
 use raftbox_programs::Failure;
 use raftbox_sim::cache;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
-/// The version of Rust that the edits were written for.
-pub(super) const KNOWN: &str = "1.95.0";
-const EDITS: &str = include_str!("../../rust/std.edits");
+const EDITS: EditList<'_> = EditList { name: "std.edits", text: include_str!("../../rust/std.edits") };
 const ADDED: [(&str, &str); 2] = [
     ("std/hooks.rs", include_str!("../../rust/std/hooks.rs")),
     ("std/unix.rs", include_str!("../../rust/std/unix.rs")),
@@ -25,41 +25,29 @@ pub(super) const FLAGS: [&str; 4] = [
     "-Crelocation-model=static",
 ];
 
-/// The Rust of a workspace.
-#[derive(Debug)]
-pub(super) struct Rust {
-    /// The folder in which rustup chooses it.
-    pub(super) folder: PathBuf,
-    /// Its folder `lib/rustlib`.
-    pub(super) rustlib: PathBuf,
-    /// The answer to `rustc --version --verbose`.
-    pub(super) version: String,
-}
-
 impl Rust {
-    /// Says that this Rust does not work, and which one does.
-    pub(super) fn unsupported(&self, why: &str) -> Failure {
-        let name = self.version.lines().next().unwrap_or_default();
-        let remedy =
-            format!("Rust {KNOWN} works: run `rustup toolchain install {KNOWN}`, and set RUSTUP_TOOLCHAIN={KNOWN}");
-        Failure(format!("raftbox cannot use {name}: {why}\n{remedy}"))
-    }
-
     /// Returns the flag that gives the files of a standard library their usual paths.
     fn hiding(&self, sources: &Path) -> String {
         let commit = self.version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or("unknown");
         format!("--remap-path-prefix={}=/rustc/{commit}", sources.display())
     }
 
+    fn library_folder(&self) -> PathBuf {
+        self.rustlib.join("src/rust/library")
+    }
+
+    /// Returns the edited sources of the standard library, and the edits that miss.
+    pub(super) fn edit_library(&self) -> (Sources, Vec<Miss>) {
+        let own_file =
+            |name: &str| ADDED.iter().find(|(own_name, _)| *own_name == name).map(|(_, text)| (*text).to_owned());
+        Sources::new(&self.library_folder()).edited(EDITS, &own_file)
+    }
+
     /// Writes a changed copy of the sources of the standard library.
     fn copy_library(&self, to: &Path) -> Result<(), Failure> {
-        let from = self.rustlib.join("src/rust/library");
-        let add = |edit: &Edit<'_>, _: &str, _: &Sources| {
-            ADDED.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned())
-        };
-        let changed = Sources::new(&from).edited(EDITS, &add);
-        let changed =
-            changed.map_err(|file| self.unsupported(&format!("{file} of its standard library has changed")))?;
+        // The choice of this Rust has dealt with the misses.
+        let (changed, _) = self.edit_library();
+        let from = self.library_folder();
         for file in files_below(&from) {
             let copy = to.join(file.strip_prefix(&from).unwrap_or(&file));
             edit::copy(&file, &copy).map_err(Failure)?;
@@ -75,35 +63,30 @@ impl Rust {
             ["-Cpanic=unwind", "-Zforce-unstable-if-unmarked", "--cap-lints=warn", "-Awarnings"].map(Into::into),
         );
         // Dependencies are below the home of cargo, which differs between machines.
-        let mut metadata = Command::new("cargo");
-        metadata.current_dir(&self.folder).env("RUSTC_BOOTSTRAP", "1").args(["metadata", "--format-version=1"]);
+        let mut metadata = self.command("cargo");
+        metadata.env("RUSTC_BOOTSTRAP", "1").args(["metadata", "--format-version=1"]);
         let manifest = format!("--manifest-path={}", work.join("library/sysroot/Cargo.toml").display());
         let metadata = run(metadata.args(["--filter-platform", TARGET, &manifest]))?;
         let metadata: serde_json::Value = serde_json::from_str(&metadata).unwrap_or_default();
         let manifests = metadata["packages"].as_array().into_iter().flatten().filter(|one| !one["source"].is_null());
         let homes = manifests.filter_map(|one| Path::new(one["manifest_path"].as_str()?).ancestors().nth(2));
         flags.extend(homes.take(1).map(|home| self.hiding(home)).chain([self.hiding(work)]));
-        let mut cargo = Command::new("cargo");
-        cargo.current_dir(&self.folder).args(["build", "--release", "--target", TARGET, &manifest]);
+        let mut cargo = self.command("cargo");
+        cargo.args(["build", "--release", "--target", TARGET, &manifest]);
         cargo
             .args(["--package=std", "--package=test", "--package=sysroot"])
             .arg("--target-dir")
             .arg(work.join("target"));
         cargo.envs([("RUSTC_BOOTSTRAP", "1"), ("CARGO_INCREMENTAL", "0"), ("RUSTC_WRAPPER", "")]);
         cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")).env("__CARGO_DEFAULT_LIB_METADATA", "raftbox");
-        let unsupported =
-            |failure| self.unsupported(&format!("its standard library does not build with threads: {failure}"));
-        run_and_explain(
-            if shows_progress { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") },
-            &unsupported,
-        )?;
+        run(if shows_progress { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") })?;
         let files = files_below(&work.join("target").join(TARGET).join("release/deps"));
         Ok(files.into_iter().filter(|file| file.extension().is_some_and(|end| end == "rlib")).collect())
     }
 
     /// Returns all that its changed standard library depends on.
     pub(super) fn key(&self) -> String {
-        format!("{} {EDITS} {ADDED:?} {FLAGS:?}", self.version)
+        format!("{} {} {ADDED:?} {FLAGS:?} {:?}", self.version, EDITS.text, self.lost_features)
     }
 
     /// Returns the root of the changed standard library in the cache.
@@ -126,20 +109,5 @@ impl Rust {
         }
         cache::mark_used(&root);
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_rust_that_the_edits_do_not_fit_names_one_that_works() {
-        let folder = tempfile::tempdir().unwrap();
-        let rust =
-            Rust { folder: folder.path().into(), rustlib: folder.path().into(), version: "rustc 1.99.0\nx".into() };
-        let Failure(text) = rust.prepare_std(folder.path(), false).unwrap_err();
-        assert!(text.starts_with("raftbox cannot use rustc 1.99.0: core/src/sync/atomic.rs of"), "{text}");
-        assert!(text.ends_with("RUSTUP_TOOLCHAIN=1.95.0"), "{text}");
     }
 }

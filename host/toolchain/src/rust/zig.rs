@@ -3,6 +3,7 @@
 use super::write_if_changed;
 use crate::c;
 use crate::edit::Sources;
+use crate::edit_list::EditList;
 use crate::tested::Versions;
 pub(super) use raftbox_guest_build::zig::Zig;
 use raftbox_programs::Failure;
@@ -23,7 +24,8 @@ fn cache_folder(zig: &Zig, cache: &Path) -> PathBuf {
 pub(super) fn prepare_headers(zig: &Zig, cache: &Path) -> Result<(), Failure> {
     let folder = cache_folder(zig, cache);
     let _lock = super::lock_folder(&folder);
-    let headers = Sources::new(&folder).edited(HEADERS, &|_, _, _| None).map_err(Failure)?;
+    let (headers, misses) = Sources::new(&folder).edited(EditList { name: "headers.edits", text: HEADERS }, &|_| None);
+    assert!(misses.is_empty(), "the edits only add files, and those are written to another folder");
     for (name, text) in &headers.texts {
         write_if_changed(&folder.join("include").join(name), &format!("#pragma clang system_header\n{text}\n"))?;
     }
