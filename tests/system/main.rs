@@ -25,6 +25,7 @@ mod schedulers;
 mod scripts;
 mod servers;
 mod situations;
+mod steady;
 mod tokio;
 mod tools;
 mod workshop;

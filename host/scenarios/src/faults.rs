@@ -24,6 +24,7 @@
 //!
 //! If Raft need not survive a kind, [`raftbox_check::assumptions`] names it too.
 
+use super::Pace;
 use super::fact::Fact;
 use super::mistake::{Checked, describe_unknown, wrong_key};
 use super::moves::{MOVES, Move};
@@ -87,6 +88,10 @@ macro_rules! faults {
             /// it is never true.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub once: Option<Fact>,
+            /// The time of an election of servers, such as `"400ms"`, which scales all times of the profile `chaos`.
+            /// `"400ms from 2s"` also has the time of the first leader. Default: measured.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub pace: Option<Pace>,
             /// Whether each seed has its own mix, because some bugs never show if every fault happens all the time. A
             /// seed leaves out some kinds, and varies the rates of the others and of `[network]`. Half of the seeds set
             /// `disk.survive` to 0 or 1.

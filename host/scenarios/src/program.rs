@@ -36,7 +36,6 @@ mod judging;
 mod machines;
 mod operator;
 mod orders;
-#[cfg(not(target_family = "wasm"))]
 mod pace;
 #[cfg(not(target_family = "wasm"))]
 pub mod placeholder;
@@ -45,7 +44,6 @@ mod start;
 pub use client::{Admin, Protocol, Workload};
 pub use operator::{DEFAULT_REPLY_TIMEOUT, Operator, Replacement};
 pub use orders::DEFAULT_KEYS;
-#[cfg(not(target_family = "wasm"))]
 pub use pace::Pace;
 pub use start::Restart;
 

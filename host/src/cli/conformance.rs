@@ -121,7 +121,7 @@ impl Args {
     /// Returns the command that runs a case again.
     fn repeat_command(&self, case: &Case) -> String {
         let options = RunOptions { guest: self.guest().cloned(), arena: self.arena, ..RunOptions::default() };
-        run_command(&case.name, case.seed, &options)
+        run_command(&case.name, case.seed, &options.changes())
     }
 }
 

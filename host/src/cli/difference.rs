@@ -106,9 +106,19 @@ impl FirstDifference {
         second_run: impl Iterator<Item = (Micros, Event<'a>)>,
         engine: &Engine,
     ) -> Result<Self, Error> {
-        let (context, first_line) = context_and_line(first_run, event, engine)?;
-        let (_, second_line) = context_and_line(second_run, event, engine)?;
-        Ok(Self { event, candidate_count: 1, context, line_in_each_run: Some([first_line, second_line]) })
+        Self::describe_each([event, event], first_run, second_run, engine)
+    }
+
+    /// Describes a difference whose event has another number in each run. The text has that of the second run.
+    pub(super) fn describe_each<'a>(
+        [first_event, second_event]: [EventNumber; 2],
+        first_run: impl Iterator<Item = (Micros, Event<'a>)>,
+        second_run: impl Iterator<Item = (Micros, Event<'a>)>,
+        engine: &Engine,
+    ) -> Result<Self, Error> {
+        let (_, first_line) = context_and_line(first_run, first_event, engine)?;
+        let (context, second_line) = context_and_line(second_run, second_event, engine)?;
+        Ok(Self { event: second_event, candidate_count: 1, context, line_in_each_run: Some([first_line, second_line]) })
     }
 
     pub(super) fn json(&self) -> Value {

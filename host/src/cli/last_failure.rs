@@ -1,13 +1,14 @@
 //! Remembers the last failure in each folder, for a bare `show`, `shrink` and `replay`.
 //!
-//! The record is the command that repeats the failure, as raftbox has printed it. So it costs a search nothing, and it runs today's
-//! code. It lies in the cache, because programs see their own folder: a file there could change their runs.
+//! The record is the command that repeats the failure, as raftbox has printed it. So it runs today's code, and the
+//! record cannot change what a seed means. It lies in the cache, because programs see their own folder: a file there
+//! could change their runs. For a cluster, [`last_events`] also keeps the events of the failure.
 
 use super::brief::print_next;
 use super::deferred::DeferredErrors;
 use super::plan::{PreparedRun, RunSource};
 use super::words::Words;
-use super::{Cli, Command, Environment, Error, code, execute_in_place, help, wrong};
+use super::{Cli, Command, Environment, Error, code, execute_in_place, help, interrupts, last_events, wrong};
 use crate::Summary;
 use crate::cluster::Built;
 use clap::Parser as _;
@@ -56,6 +57,35 @@ fn file(environment: &Environment) -> Option<PathBuf> {
     Some(environment.cache.as_ref()?.join(format!("failure-{}.memo", folder_hash())))
 }
 
+/// Returns the failure of a chosen seed. Without one, returns the example of the commonest cause, which the output has first.
+pub(super) fn example(summary: &Summary, chosen: Option<u64>) -> Option<(u64, &Failure)> {
+    if let Some(seed) = chosen {
+        return Some((seed, summary.failures.get(&seed)?.first()?));
+    }
+    let cause = *summary.causes_by_frequency().first()?;
+    Some((cause.seed, &cause.first))
+}
+
+/// Builds the cluster of a command that runs one seed, and returns it with its plan. Returns `None` for other commands.
+fn build_cluster(
+    words: &Words,
+    environment: &Environment,
+    err: &mut dyn Write,
+) -> Result<Option<(Built, Header)>, Error> {
+    match Cli::try_parse_from(words.arguments()).ok().and_then(|cli| cli.command) {
+        Some(Command::Run(args)) => {
+            let PreparedRun { built, header, .. } = RunSource::of(&args)?.build(&args, environment, err)?;
+            Ok(Some((built, header)))
+        }
+        Some(Command::Cluster(args)) => {
+            let built = args.recipe()?.build(environment, err)?;
+            let header = built.header(args.options.single_seed().unwrap_or(built.default_seed()));
+            Ok(Some((built, header)))
+        }
+        _ => Ok(None),
+    }
+}
+
 impl LastFailure {
     /// Returns the record of a cluster's failure. An undecided property is none.
     pub(super) fn of_cluster(failure: &Failure, command: String) -> Option<Self> {
@@ -64,17 +94,15 @@ impl LastFailure {
         Some(Self { kind, command, property: failure.property.clone() })
     }
 
-    /// Returns the failure of a chosen seed. Without one, returns the example of the commonest cause, which the output has first.
+    /// Returns the record of the [`example`] of a search.
     pub(super) fn of_search(summary: &Summary, chosen: Option<u64>) -> Option<Self> {
-        if let Some(seed) = chosen {
-            return Self::of_cluster(summary.failures.get(&seed)?.first()?, summary.about.reproduction_command(seed)?);
-        }
-        let cause = *summary.causes_by_frequency().first()?;
-        Self::of_cluster(&cause.first, summary.about.reproduction_command(cause.seed)?)
+        let (seed, failure) = example(summary, chosen)?;
+        Self::of_cluster(failure, summary.about.reproduction_command(seed)?)
     }
 
     /// Stores it, and prints the commands that take it.
     pub(super) fn remember(&self, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+        last_events::forget(environment);
         if let Some(file) = file(environment) {
             cache::keep(&file, &serde_json::to_vec(self)?);
         }
@@ -111,25 +139,18 @@ impl LastFailure {
 
     /// Builds the cluster of a violation, and returns it with the plan that has failed.
     pub(super) fn build(&self, environment: &Environment, err: &mut dyn Write) -> Result<(Built, Header), Error> {
-        let command = Cli::try_parse_from(self.words().arguments()).ok().and_then(|cli| cli.command);
-        match (self.kind, command) {
-            (FailureKind::Violation, Some(Command::Run(args))) => {
-                let PreparedRun { built, header, .. } = RunSource::of(&args)?.build(&args, environment, err)?;
-                Ok((built, header))
-            }
-            (FailureKind::Violation, Some(Command::Cluster(args))) => {
-                let built = args.recipe()?.build(environment, err)?;
-                let header = built.header(args.options.single_seed().unwrap_or(built.default_seed()));
-                Ok((built, header))
-            }
-            _ => Err(wrong(format!(
-                "the last failure ({}) violates no property, so it has no account; this repeats it:\n  {}",
-                self.property, self.command
-            ))),
+        if self.kind == FailureKind::Violation
+            && let Some(cluster) = build_cluster(&self.words(), environment, err)?
+        {
+            return Ok(cluster);
         }
+        Err(wrong(format!(
+            "the last failure ({}) violates no property, so it has no account; this repeats it:\n  {}",
+            self.property, self.command
+        )))
     }
 
-    /// Runs its command with more flags.
+    /// Runs its command with more flags. After an edit of a cluster, it also says where the events first differ.
     pub(super) fn repeat(
         &self,
         flags: &Words,
@@ -137,9 +158,22 @@ impl LastFailure {
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<u8, Error> {
-        let exit_code = execute_in_place(&self.words().with(flags), environment, out, err)?;
+        // If the seed fails again, its events replace these.
+        let earlier_events = last_events::recall(environment);
+        let words = self.words().with(flags);
+        let exit_code = execute_in_place(&words, environment, out, err)?;
+        out.flush()?;
+
+        // The command has printed the warnings of this build already.
+        let has_result = exit_code != code::INVALID_INPUT && interrupts::received().is_none();
+        if let Some(earlier_events) = earlier_events.filter(|_| has_result)
+            && let Some((built, header)) = build_cluster(&words, environment, &mut io::sink())?
+            && (exit_code != code::FAILURE || header.bytes() != earlier_events.identity())
+        {
+            last_events::compare(&earlier_events, &built.nodes, &header, environment, err)?;
+        }
+
         if exit_code == code::SUCCESS {
-            out.flush()?;
             writeln!(err, "note: {PASSES_NOW}")?;
         }
         Ok(exit_code)

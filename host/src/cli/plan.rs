@@ -6,7 +6,7 @@
 
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD, format_thousands};
 use super::script_link::{self, ScriptLink};
-use super::{Environment, Error, Run, RunOptions, Seeds, wrong};
+use super::{Environment, Error, Run, Seeds, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Changes, Nodes, Recipe, scripts};
 use crate::compat;
@@ -118,7 +118,15 @@ fn prepare_link(
 
     let header = nodes.header(written.link.plan.load());
     let changes = args.run_options.changes();
-    let built = Built { name: String::new(), changes, scenario, seed: Some(seed), nodes, scope: Default::default() };
+    let built = Built {
+        name: String::new(),
+        changes,
+        scenario,
+        seed: Some(seed),
+        nodes,
+        scope: Default::default(),
+        chosen_pace: None,
+    };
     Ok(PreparedRun { built, header, link: Some(written), script })
 }
 
@@ -230,18 +238,18 @@ pub(super) fn warnings(scenario: &Scenario, changes: &Changes, environment: &Env
 }
 
 /// Returns the command that reproduces a run with this seed.
-pub(super) fn reproduce_command(args: &Run, seed: u64) -> String {
+pub(super) fn reproduce_command(args: &Run, built: &Built, seed: u64) -> String {
     match &args.link {
         // `--guest` is the only flag of `RunOptions` that can accompany `--link`.
         Some(link) => {
             let current = if args.current { " --current" } else { "" };
             format!("raftbox run --link {}{current}{}", quoted(link), args.run_options.changes().flags())
         }
-        None => run_command(&args.scenario, seed, &args.run_options),
+        None => run_command(&args.scenario, seed, &built.changes_to_repeat()),
     }
 }
 
 /// Returns the command that runs a seed of a scenario.
-pub(super) fn run_command(scenario: &str, seed: u64, run_options: &RunOptions) -> String {
-    format!("raftbox run {} --seed {seed}{}", quoted(scenario), run_options.changes().flags())
+pub(super) fn run_command(scenario: &str, seed: u64, changes: &Changes) -> String {
+    format!("raftbox run {} --seed {seed}{}", quoted(scenario), changes.flags())
 }

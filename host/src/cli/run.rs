@@ -17,7 +17,10 @@ use super::report::Report;
 use super::run_files::OutputFiles;
 use super::script_link::ScriptLink;
 use super::watch::Watch;
-use super::{Environment, Error, OutputOptions, Run, brief, files, interrupts, json, output_if, project, scope, wrong};
+use super::{
+    Environment, Error, OutputOptions, Run, brief, files, interrupts, json, last_events, output_if, project, scope,
+    wrong,
+};
 use crate::cluster::{Built, Nodes};
 use crate::site::address::SiteAddress;
 use crate::tool::Tool;
@@ -83,7 +86,7 @@ pub(super) fn run(
     let is_for_file = args.bug_report.report.is_some() || args.paths.html.is_some();
     let accounts = &explain(&report, &built, &args.output, is_for_file, &args.questions, explainer, out)?;
     let full_accounts =
-        &args.bug_report.with_commands_and_code(accounts, &built, &|seed| Some(reproduce_command(args, seed)));
+        &args.bug_report.with_commands_and_code(accounts, &built, &|seed| Some(reproduce_command(args, &built, seed)));
 
     let privacy_note = output_files.privacy_note(nodes, &disk);
     let files_result = output_files.write(&header, full_accounts, &report.record, nodes, &disk);
@@ -100,7 +103,7 @@ pub(super) fn run(
 
     let failure_accounts = full_accounts.iter().map(|seed_account| &seed_account.account);
     let bug_report_result = args.bug_report.write(failure_accounts, &mut output_if(is_text, out));
-    conclude(args, &report, conclusion, environment, out)?;
+    conclude(args, &built, &report, conclusion, environment, out)?;
     if link.is_none() {
         project::warn_of_untested_guest(nodes.guests(), err)?;
     }
@@ -169,7 +172,7 @@ impl Footer<'_> {
         }
 
         if !args.output.is_brief() {
-            writeln!(out, "{FAINT}reproduce   {FAINT:#}{}", reproduce_command(args, report.header.plan.seed))?;
+            writeln!(out, "{FAINT}reproduce   {FAINT:#}{}", reproduce_command(args, built, report.header.plan.seed))?;
         }
         if let Some(link) = self.new_link {
             writeln!(out, "{FAINT}link        {FAINT:#}{link}")?;
@@ -187,7 +190,7 @@ impl Footer<'_> {
             run.first_difference = Some(self.difference.as_ref().map(FirstDifference::json));
         }
         run.started = Some(json::Started {
-            reproduce: reproduce_command(args, seed),
+            reproduce: reproduce_command(args, built, seed),
             challenge: self.challenge_verdict(),
             saved_contains: self.privacy_note,
             link: self.new_link,
@@ -214,6 +217,7 @@ impl Footer<'_> {
 /// In any format, it remembers a failure for a bare `show`, `shrink` or `replay`.
 fn conclude(
     args: &Run,
+    built: &Built,
     report: &Report<'_>,
     conclusion: Conclusion,
     environment: &Environment,
@@ -228,11 +232,17 @@ fn conclude(
     let failures = report.failures();
     let violations = failures.iter().filter(|failure| failure.breach.is_some());
     let first_violation = violations.min_by_key(|failure| failure.library_bug.is_some());
-    let command = reproduce_command(args, report.header.plan.seed);
+    let command = reproduce_command(args, built, report.header.plan.seed);
     if let Some(failure) = first_violation.or(failures.first())
         && let Some(last_failure) = LastFailure::of_cluster(failure, command)
     {
         last_failure.remember(environment, &mut output_if(is_brief, out))?;
+
+        // A link brings its own code, so no edit changes its run.
+        if args.link.is_none() {
+            out.flush()?;
+            last_events::keep(&built.nodes, report.header, failure, environment);
+        }
     }
     out.flush()
 }

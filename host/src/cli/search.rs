@@ -18,7 +18,8 @@ use super::comparison::Comparison;
 use super::conclusion;
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
-use super::last_failure::LastFailure;
+use super::last_events;
+use super::last_failure::{self, LastFailure};
 use super::measure::Measuring;
 use super::paint::{FAINT, format_thousands};
 use super::run::{PrintedRun, link_of_programs, run_and_print_seed};
@@ -481,8 +482,14 @@ impl FinishedSearch<'_> {
             }
         }
 
-        if let Some(failure) = LastFailure::of_search(self.summary, walk.map(|walk| walk.seed)) {
-            failure.remember(self.printer.environment, &mut output_if(is_brief, out))?;
+        let environment = self.printer.environment;
+        let chosen_seed = walk.map(|walk| walk.seed);
+        if let Some((seed, failure)) = last_failure::example(self.summary, chosen_seed)
+            && let Some(last_failure) = LastFailure::of_search(self.summary, chosen_seed)
+        {
+            last_failure.remember(environment, &mut output_if(is_brief, out))?;
+            out.flush()?;
+            last_events::keep(&self.built.nodes, &self.built.header(seed), failure, environment);
         }
         out.flush()
     }

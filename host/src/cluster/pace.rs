@@ -10,8 +10,11 @@
 //!  0        1.2 s       1.7 s      2.6 s         1.2 s    0.9 s
 //!  1        1.5 s       2.0 s      3.4 s         1.5 s    1.4 s
 //!  2        1.1 s       1.6 s      2.7 s         1.1 s    1.1 s
-//!                             pace (medians):    1.2 s    1.1 s
+//!                                    medians:    1.2 s    1.1 s
+//!                             pace (rounded):    1.6 s    0.8 s
 //! ```
+//!
+//! If the user fixes the pace with its key, one probe still runs. It shows which faults the servers can have.
 
 use super::built::Nodes;
 use super::{Built, Engine};
@@ -43,8 +46,6 @@ const REIGN: Micros = 500_000;
 const LONG_REIGN: Micros = 15_000_000;
 /// The pace of servers whose elections raftbox cannot measure.
 const ASSUMED_PACE: Pace = Pace { start: 1_000_000, election: 600_000 };
-/// The lower limit of the measured election time. With less, faults would come faster than TCP and restarts can recover.
-const ELECTION_TIME_MIN: Micros = 100_000;
 
 /// The smallest Raft group that still has a majority after one crash.
 const FAULT_TOLERANT_MEMBERS: usize = 3;
@@ -101,7 +102,13 @@ impl Abilities {
 /// The result of a crash of the first leader.
 #[derive(Serialize, Deserialize)]
 enum Succession {
-    Measured(Pace, Abilities),
+    Measured {
+        /// The time of the first leader.
+        start: Micros,
+        /// The time from its crash to its successor.
+        election: Micros,
+        abilities: Abilities,
+    },
     /// The logs show no leader, or the run ends too early.
     Unseen,
     /// No other server led within [`PATIENCE`].
@@ -150,7 +157,7 @@ fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
     }
 
     Ok(match (first_elected_at, crashed_at, election_time) {
-        (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }, abilities),
+        (Some(start), _, Some(election)) => Succession::Measured { start, election, abilities },
         // Without clients, a run can end early because no event is left. Then no leader would have appeared later either.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
             Succession::Missing { by_facts }
@@ -162,6 +169,7 @@ fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
 /// Runs the probes, up to the first one that measures no pace.
 fn measure_successions(
     built: &Built,
+    probe_count: u64,
     needs_successor: bool,
     environment: &Environment,
 ) -> Result<Vec<Succession>, Error> {
@@ -170,7 +178,8 @@ fn measure_successions(
     // Cached results hold for the same programs and scenario, if the files that the probes read are unchanged.
     // `Questions` lists those accesses to the host's files.
     let cache_folder = environment.builds();
-    let cache_key = format!("{} {:?} {needs_successor}", servers.key(), probe_scenario(&built.scenario, 0)?);
+    let cache_key =
+        format!("{} {:?} {probe_count} {needs_successor}", servers.key(), probe_scenario(&built.scenario, 0)?);
     let memo = Memo::new(&cache_folder, &cache_key);
     if let Some(((successions, questions, answers_hash), _)) = memo.as_ref().and_then(Memo::read::<(_, Questions, u64)>)
         && servers.disk.answers_to(&questions).hash() == answers_hash
@@ -181,12 +190,12 @@ fn measure_successions(
     let _progress = environment.show_progress("measuring the elections of the servers");
     let disk = servers.disk.recorder();
     let mut successions = Vec::new();
-    for seed in 0..PROBES {
+    for seed in 0..probe_count {
         let mut succession = run_probe(built, &disk, REIGN, seed)?;
         if needs_successor && matches!(succession, Succession::Missing { .. }) {
             succession = run_probe(built, &disk, LONG_REIGN, seed)?;
         }
-        let is_measured = matches!(succession, Succession::Measured(..));
+        let is_measured = matches!(succession, Succession::Measured { .. });
         successions.push(succession);
         if !is_measured {
             break;
@@ -219,17 +228,23 @@ pub(super) fn fit(
     let members = assumed_scenario.groups().iter().filter(|group| group.is_empty()).count();
     let needs_successor = members >= FAULT_TOLERANT_MEMBERS && !assumed_scenario.faults.is_off(FaultKind::Leader);
 
+    let fixed_pace = built.scenario.faults.pace.take();
+    let probe_count = if fixed_pace.is_some() { 1 } else { PROBES };
+
     let mut paces = Vec::new();
     let mut abilities = Abilities::default();
-    for succession in measure_successions(built, needs_successor, environment)? {
+    for succession in measure_successions(built, probe_count, needs_successor, environment)? {
         match succession {
-            Succession::Measured(pace, found) => {
-                paces.push(pace);
-                abilities = found;
+            Succession::Measured { start, election, abilities: found } => {
+                // Only the first probe counts, so that a run with the key gets the same faults.
+                if paces.is_empty() {
+                    abilities = found;
+                }
+                paces.push(Pace { start, election });
             }
             Succession::Missing { by_facts } if needs_successor => {
                 record_missing_successor(built);
-                if by_facts {
+                if by_facts && fixed_pace.is_none() {
                     // As a scenario of its own, this crash violates `liveness`, and gets an account and a command.
                     let duration = Span(2 * PATIENCE + built.scenario.settle.0);
                     built.scenario = Scenario { duration, ..probe_scenario(&built.scenario, LONG_REIGN)? };
@@ -243,16 +258,40 @@ pub(super) fn fit(
             Succession::Missing { .. } | Succession::Unseen => {}
         }
     }
-    if paces.is_empty() {
-        fit_unmeasured(built, assumed_scenario, notes)?;
-        return abilities.fit(&mut built.scenario, file);
+
+    if fixed_pace.is_none() {
+        built.chosen_pace = choose_pace(&paces, &built.scenario, notes)?;
+    }
+    if let Some(pace) = fixed_pace.or(built.chosen_pace) {
+        built.scenario = scenario_for(pace)?;
+    }
+    abilities.fit(&mut built.scenario, file)
+}
+
+/// Returns the pace for the measured ones, and says which it is. Returns `None` if the faults keep their usual times.
+fn choose_pace(measured: &[Pace], scenario: &Scenario, notes: &mut dyn Write) -> Result<Option<Pace>, Error> {
+    if !measured.is_empty() {
+        let start = median(measured.iter().map(|pace| pace.start).collect());
+        let election = median(measured.iter().map(|pace| pace.election).collect());
+        let pace = Pace { start, election }.rounded();
+        writeln!(
+            notes,
+            "chaos: the servers replace a leader in {}, so {} is \"{pace}\"",
+            seconds(election),
+            Pace::KEY
+        )?;
+        return Ok(Some(pace));
     }
 
-    let start = median(paces.iter().map(|pace| pace.start).collect());
-    let election = median(paces.iter().map(|pace| pace.election).collect());
-    writeln!(notes, "chaos: the servers replace a leader in {}, and the faults follow that pace", seconds(election))?;
-    built.scenario = scenario_for(Pace { start, election: election.max(ELECTION_TIME_MIN) })?;
-    abilities.fit(&mut built.scenario, file)
+    // A run that is too short for the usual times would have no faults.
+    let Scenario { faults: Faults { from, until, .. }, duration, .. } = scenario;
+    let (pace, consequence) = if duration >= until && duration > from {
+        (None, format!("keep their usual times, from {from} on"))
+    } else {
+        (Some(ASSUMED_PACE), format!("assume elections of {}", seconds(ASSUMED_PACE.election)))
+    };
+    writeln!(notes, "warning: no log shows a new leader after a crash, so the faults of chaos {consequence}")?;
+    Ok(pace)
 }
 
 /// Adds a gap to the scope, the list of what the search has tested. This gap prevents a pass.
@@ -264,19 +303,6 @@ fn record_missing_successor(built: &mut Built) {
     );
     let item = Item::counted(0).if_absent(Absence::Certain, why);
     built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
-}
-
-/// Warns that the pace is unknown. The faults keep their usual times, unless the run is too short for those.
-fn fit_unmeasured(built: &mut Built, assumed_scenario: Scenario, notes: &mut dyn Write) -> Result<(), Error> {
-    let Scenario { faults: Faults { from, until, .. }, duration, .. } = &built.scenario;
-    let consequence = if duration >= until && duration > from {
-        format!("keep their usual times, from {from} on")
-    } else {
-        built.scenario = assumed_scenario;
-        format!("assume elections of {}", seconds(ASSUMED_PACE.election))
-    };
-    writeln!(notes, "warning: no log shows a new leader after a crash, so the faults of chaos {consequence}")?;
-    Ok(())
 }
 
 /// Returns the upper median of at least one time.

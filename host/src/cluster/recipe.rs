@@ -223,6 +223,7 @@ impl Recipe {
         let old_flag = changes.old.as_ref().and(Some("--old"));
         let arena_flag = changes.arena.and(Some("--arena"));
         let profile_flag = changes.profile.as_ref().and(Some("--profile"));
+        let pace_flag = changes.set.iter().find(|(key, _)| key == Pace::KEY).and(Some("--set faults.pace"));
 
         if self.scenario.has_programs()
             && let Some(flag) = guest_flag.or(old_flag).or(arena_flag)
@@ -233,7 +234,7 @@ impl Recipe {
             )));
         }
         if matches!(self.origin, Origin::Pack(_))
-            && let Some(flag) = guest_flag.or(old_flag).or(profile_flag)
+            && let Some(flag) = guest_flag.or(old_flag).or(profile_flag).or(pace_flag)
         {
             return Err(wrong(format!(
                 "{flag}: {name} is a pack, so it has its nodes and its profile; pack it again with this flag"
@@ -341,8 +342,12 @@ impl Recipe {
         scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
 
         // `[expect]` describes the original scenario. The scope reports that it goes unchecked.
-        let is_changed =
-            !flags.is_empty() || !changes.set.is_empty() || !changes.without.is_empty() || changes.profile.is_some();
+        // raftbox adds the pace to the command that repeats a failure, so that key must keep the expectations.
+        let is_changed = changes.nodes.is_some()
+            || changes.duration.is_some()
+            || changes.set.iter().any(|(key, _)| key != Pace::KEY)
+            || !changes.without.is_empty()
+            || changes.profile.is_some();
         if is_changed && let Some(expect) = scenario.expect.take() {
             let count = expect.facts.len() + expect.violates.len();
             if count > 0 {
@@ -389,7 +394,7 @@ impl Recipe {
                 Nodes::compile_guests(guests, &scenario, environment)?
             }
         };
-        let mut built = Built { name, changes, scenario, seed, nodes, scope };
+        let mut built = Built { name, changes, scenario, seed, nodes, scope, chosen_pace: None };
         built.leave_out_refused_switches()?;
 
         let Some(file) = file else { return Ok(built) };
@@ -425,6 +430,9 @@ fn fit_to_pace(
             scope: Scope::default(),
         };
         recipe.apply_changes()?;
+
+        // The times have the pace now. Without its key, a measured pace and a fixed one give the same digest.
+        recipe.scenario.faults.pace = None;
         Ok(recipe.scenario)
     };
     pace::fit(built, file.explicit_keys(), &scenario_for, environment, warnings)

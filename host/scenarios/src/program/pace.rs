@@ -1,10 +1,16 @@
 //! Fits the profile `chaos` to the elections of real servers.
+//!
+//! Each time of that profile follows the [`Pace`], so another pace moves all faults of all seeds. A measured pace is
+//! therefore [rounded](Pace::rounded) coarsely, and the key `faults.pace` fixes it.
 
 use crate::library::PROFILES;
 use crate::mistake::Mistake;
-use crate::{Scenario, merge_tables};
+use crate::{OwnFile, Scenario, merge_tables, spelled};
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::fmt;
+use std::str::FromStr;
 use toml::{Table, Value};
 
 const CHAOS: &str = "chaos";
@@ -16,13 +22,79 @@ const ELECTION: Micros = 300_000;
 /// The share of packets that are lost. It is not scaled: TCP waits 200 ms for each, however quick the servers are.
 const LOSS: &str = "1/200";
 
-/// How quickly servers elect a leader.
-#[derive(Clone, Copy, Debug, serde::Serialize, serde::Deserialize)]
+/// The shortest pace. With less, faults would come faster than TCP and restarts can recover.
+const SHORTEST_ELECTION: Micros = 100_000;
+/// The limit of both times of a pace: one hour.
+const TIME_MAX: Micros = 3_600_000_000;
+const EXPECTED: &str =
+    "the time of an election such as \"400ms\", or with the time of the first leader: \"400ms from 2s\"";
+
+/// How quickly servers elect a leader. Its text is `400ms from 2s`, or `400ms` if both times are equal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pace {
     /// The time from the start to the first leader.
     pub start: Micros,
     /// The time from the crash of a leader to the next one.
     pub election: Micros,
+}
+
+impl Pace {
+    /// The key that fixes the pace.
+    pub const KEY: &str = "faults.pace";
+
+    /// Returns the nearest pace whose election is 100 ms, 200 ms, 400 ms and so on, and whose start is a multiple of that.
+    #[must_use]
+    pub fn rounded(self) -> Self {
+        // The border between two steps is their geometric mean, so each step has the same share above and below it.
+        let mut election = SHORTEST_ELECTION;
+        while u128::from(self.election).pow(2) > 2 * u128::from(election).pow(2) {
+            election *= 2;
+        }
+
+        let elections_until_start = (self.start + election / 2) / election;
+        Self { start: elections_until_start.max(1) * election, election }
+    }
+}
+
+impl fmt::Display for Pace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", Span(self.election))?;
+        if self.start != self.election {
+            write!(f, " from {}", Span(self.start))?;
+        }
+        Ok(())
+    }
+}
+
+impl FromStr for Pace {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (election, start) = text.split_once(" from ").unwrap_or((text, text));
+        let (Ok(Span(election)), Ok(Span(start))) = (election.trim().parse(), start.trim().parse()) else {
+            return Err(format!("`pace` needs {EXPECTED}"));
+        };
+        if !(SHORTEST_ELECTION..=TIME_MAX).contains(&election) || start > TIME_MAX {
+            return Err(format!(
+                "`pace` needs an election of at least {}, and times of at most {}",
+                Span(SHORTEST_ELECTION),
+                Span(TIME_MAX)
+            ));
+        }
+        Ok(Self { start, election })
+    }
+}
+
+impl Serialize for Pace {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Pace {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        spelled::from_text(from, EXPECTED)
+    }
 }
 
 fn rounded(time: Micros) -> String {
@@ -44,6 +116,12 @@ impl Scenario {
     #[must_use]
     pub fn wants_pace(&self) -> bool {
         self.has_programs() && self.profile == CHAOS
+    }
+
+    /// Whether the key `faults.pace` can have an effect. A file with `chaos` may have it while a flag selects another profile.
+    pub(crate) fn accepts_pace(&self, file: OwnFile<'_>) -> bool {
+        let own_profile = file.text.parse::<Table>().ok().and_then(|mut table| table.remove("profile"));
+        self.wants_pace() || self.has_programs() && own_profile == Some(CHAOS.into())
     }
 
     /// Reads a cluster with the profile `chaos`, whose times follow the pace of its servers.
@@ -77,6 +155,48 @@ impl Scenario {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn pace(text: &str) -> Pace {
+        text.parse().unwrap()
+    }
+
+    #[test]
+    fn nearby_measurements_have_one_pace() {
+        for (measured, expected) in [
+            ("226ms from 180ms", "200ms"),
+            ("266ms from 290ms", "200ms"),
+            ("283ms from 290ms", "400ms"),
+            ("1902ms from 0s", "1600ms"),
+            ("1918ms from 2500ms", "1600ms from 3200ms"),
+            ("100ms from 9030ms", "100ms from 9s"),
+        ] {
+            assert_eq!(pace(measured).rounded(), pace(expected), "{measured}");
+            assert_eq!(pace(expected).to_string(), expected);
+        }
+        assert_eq!(Pace { start: 0, election: 0 }.rounded(), pace("100ms"));
+    }
+
+    #[test]
+    fn the_key_needs_two_times_and_the_profile_chaos_of_programs() {
+        let read =
+            |head: &str, value: &str, profile| Scenario::read("a", &format!("{head}\nfaults.pace = {value}"), profile);
+        let chaos = "program.go = '.'\nprofile = 'chaos'";
+        assert_eq!(read(chaos, "'1s from 3s'", None).unwrap().faults.pace, Some(pace("1s from 3s")));
+        assert!(read(chaos, "'1s'", Some("calm")).is_ok());
+
+        for (head, value, reason) in [
+            (chaos, "'fast'", "such as \"400ms\""),
+            (chaos, "400", "such as \"400ms\""),
+            (chaos, "'1s from'", "such as \"400ms\""),
+            (chaos, "'10ms'", "at least 100ms"),
+            (chaos, "'1s from 4000s'", "at most 3600s"),
+            ("program.go = '.'", "'1s'", "no effect"),
+            ("profile = 'chaos'", "'1s'", "no effect"),
+        ] {
+            let mistake = read(head, value, None).unwrap_err().to_string();
+            assert!(mistake.contains(reason), "{value}: {mistake}");
+        }
+    }
 
     #[test]
     fn the_times_of_the_profile_follow_the_elections_and_those_of_the_file_stay() {

@@ -13,7 +13,7 @@
 use crate::fact::{Fact, OfNode, Quantity};
 use crate::mistake::WrongKey;
 use crate::step::{Act, Damage, Task};
-use crate::{FaultKind, FaultTrait, Network, OwnFile, PROFILES, Scenario, Setting, Version};
+use crate::{FaultKind, FaultTrait, Network, OwnFile, PROFILES, Pace, Scenario, Setting, Version};
 use raftbox_observe::logs::progress::STANDINGS;
 
 /// The start of a file that `shrink` wrote. Such a file can keep a key whose fault was not needed.
@@ -44,6 +44,9 @@ impl Scenario {
         self.find_unused_unsafe_replace(&mut unused);
         if self.faults.comebacks && !self.faults.walk {
             unused.add("faults.comebacks", "`comebacks` needs `walk = true`");
+        }
+        if self.faults.pace.is_some() && !self.accepts_pace(file) {
+            unused.add(Pace::KEY, "`pace` needs a cluster of programs with `profile = \"chaos\"`");
         }
         if self.has_programs() {
             self.find_unused_disk_keys(&mut unused);

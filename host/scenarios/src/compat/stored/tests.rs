@@ -70,11 +70,15 @@ fn keys<T: serde::de::DeserializeOwned>() -> BTreeSet<String> {
 
 #[test]
 fn the_cluster_has_each_newer_key() {
+    // `pace` only scales other keys, and a run file has those.
+    let mut faults = keys::<crate::Faults>();
+    faults.remove("pace");
+
     let newer = [
         (&[""][..], &keys::<Scenario>() - &keys::<stored::Scenario>()),
         (&["disk."], &keys::<crate::Disk>() - &keys::<stored::Disk>()),
         (&["clock."], &keys::<crate::Clocks>() - &keys::<stored::Clocks>()),
-        (&["faults."], &keys::<crate::Faults>() - &keys::<stored::Faults>()),
+        (&["faults."], &faults - &keys::<stored::Faults>()),
         (
             &["program.", "program.other.0.", "program.other.1.", "client.", "setup."],
             &keys::<crate::Program>() - &keys::<stored::Program>(),
