@@ -69,6 +69,8 @@ costly=(
   # Slurm, real servers, and further versions of Go and of libraries.
   schedulers:: servers::the_example go::versions:: go::assertions::versions_of go::assertions::the_sdk_for_rust guests::the_raft_of_tikv
   go::modules::modules_in_the_cache go::gob::it_passes portable::a_rust_program
+  # Changed copies of Go and Rust, and builds with full debug information.
+  anchors:: steady::names_and_debug
   # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.
   guides::adapters
   # Many cases of a feature of which .ci/run has at least one.
