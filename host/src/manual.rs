@@ -86,6 +86,7 @@ pages! {
     figures "reports/figures.md" [
         "c-code"
         "accounts"
+        "edits-that-keep-a-run"
         "bugs-in-go-tests"
         "figure-16-of-the-paper"
         "public-bugs"
@@ -119,6 +120,7 @@ pages! {
     install "install.md" [
         "prebuilt-binary"
         "use-raftbox-as-a-library"
+        "versions-of-go-and-rust"
     ]
     lab "lab.md" []
     machine "machine.md" [
