@@ -187,7 +187,7 @@ impl<'a> Group<'a> {
             Some(edit) if line.starts_with('-') => edit.old_lines.push(&line[1..]),
             Some(edit) if line.starts_with('+') => edit.new_lines.push(&line[1..]),
             Some(edit) if keyword == "optional" => {
-                edit.need = rest.strip_prefix("before ").map_or(Need::None, Need::Since)
+                edit.need = rest.strip_prefix("before ").map_or(Need::None, Need::Since);
             }
             Some(edit) if keyword == "if" || keyword == "unless" => {
                 let (target, text) = split_word(rest);
