@@ -189,7 +189,7 @@ mod tests {
             (chaos, "400", "such as \"400ms\""),
             (chaos, "'1s from'", "such as \"400ms\""),
             (chaos, "'10ms'", "at least 100ms"),
-            (chaos, "'1s from 4000s'", "at most 3600s"),
+            (chaos, "'1s from 4000s'", "at most 1h"),
             ("program.go = '.'", "'1s'", "no effect"),
             ("profile = 'chaos'", "'1s'", "no effect"),
         ] {
