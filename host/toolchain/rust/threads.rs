@@ -30,8 +30,8 @@ unsafe extern "C" {
     safe fn pthread_self() -> usize;
 }
 
-// The tag of panics. A toolchain for C++ would bring it.
-std::arch::global_asm!(".globl __cpp_exception", ".tagtype __cpp_exception i32", "__cpp_exception:");
+// The tag of panics. It is weak, because the unwinder of Rust 1.97 and later has it too.
+std::arch::global_asm!(".weak __cpp_exception", ".tagtype __cpp_exception i32", "__cpp_exception:");
 
 /// The locks of a thread. The host reads them to find deadlocks.
 #[repr(C)]

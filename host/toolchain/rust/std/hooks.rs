@@ -53,11 +53,7 @@ pub fn creates(mode: u32) {
 }
 
 /// Reads from an offset until a buffer is full.
-pub fn fill(
-    mut buffer: io::BorrowedCursor<'_>,
-    offset: u64,
-    read: impl Fn(io::BorrowedCursor<'_>, u64) -> io::Result<()>,
-) -> io::Result<()> {
+pub fn fill(mut buffer: Cursor<'_>, offset: u64, read: impl Fn(Cursor<'_>, u64) -> io::Result<()>) -> io::Result<()> {
     let end = offset + buffer.capacity() as u64;
     while let missing @ 1.. = buffer.capacity() {
         read(buffer.reborrow(), end - missing as u64)?;
