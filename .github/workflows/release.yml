@@ -37,12 +37,14 @@ jobs:
           version=$(cargo pkgid -p raftbox | sed 's/.*[#@]//')
           test "$GITHUB_REF_NAME" = "v$version"
           test -d "host/scenarios/releases/$version"
-      - if: matrix.container != ''
-        run: apt-get update -q && apt-get install -y -q python3-venv
+      # Debian 11 has no package index any more, so uv takes the place of its pip.
+      - uses: astral-sh/setup-uv@v7
+        with:
+          enable-cache: false
       - name: Install zig, which compiles the interpreter of scripts
         run: |
-          python3 -m venv target/tools/zig
-          target/tools/zig/bin/pip install ziglang==0.17.1
+          uv venv target/tools/zig
+          uv pip install --python target/tools/zig ziglang==0.17.1
           echo "RAFTBOX_ZIG=$PWD/target/tools/zig/bin/python-zig" >> "$GITHUB_ENV"
       - run: cargo dist
       - run: bash .ci/install target/dist/*.tar.gz
