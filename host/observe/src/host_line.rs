@@ -7,6 +7,7 @@ pub const PREFIX: &str = "raftbox: ";
 const UNSUPPORTED: &str = "raftbox: the program calls ";
 const CALL_FAILS: &str = ", which raftbox does not support; the call fails";
 const IN_TEST: &str = " in ";
+const LIMIT: &str = "raftbox: the program needs ";
 const LOOP: &str = "raftbox pauses a loop that never waits: ";
 
 /// A line of the host.
@@ -16,6 +17,8 @@ pub enum HostLine<'a> {
     Loop(&'a str),
     /// A call fails, and the program goes on.
     Unsupported(UnsupportedCall<'a>),
+    /// A request fails because the machine is too small, and the program goes on.
+    Limit(MachineLimit),
     /// Any other message, such as the reason why the host ends the program.
     Other(&'a str),
 }
@@ -29,6 +32,7 @@ impl<'a> HostLine<'a> {
             _ if let Some(call) = line.strip_prefix(UNSUPPORTED) => {
                 Some(Self::Unsupported(UnsupportedCall::parse(call)))
             }
+            _ if let Some(limit) = line.strip_prefix(LIMIT).and_then(MachineLimit::parse) => Some(Self::Limit(limit)),
             _ => line.strip_prefix(PREFIX).map(Self::Other),
         }
     }
@@ -39,6 +43,7 @@ impl fmt::Display for HostLine<'_> {
         match self {
             Self::Loop(place) => write!(f, "{LOOP}{place}"),
             Self::Unsupported(call) => write!(f, "{UNSUPPORTED}{call}{CALL_FAILS}"),
+            Self::Limit(limit) => write!(f, "{LIMIT}{limit}"),
             Self::Other(message) => write!(f, "{PREFIX}{message}"),
         }
     }
@@ -67,5 +72,34 @@ impl fmt::Display for UnsupportedCall<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)?;
         self.test.map_or(Ok(()), |test| write!(f, "{IN_TEST}{test}"))
+    }
+}
+
+/// A limit that the simulated machine has, and Linux has not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MachineLimit {
+    /// The 4 GiB of addresses, which the heap and all mappings share.
+    Memory,
+    /// The size of a file.
+    FileSize,
+    /// The number of child processes.
+    Children,
+}
+
+impl MachineLimit {
+    fn parse(text: &str) -> Option<Self> {
+        [Self::Memory, Self::FileSize, Self::Children].into_iter().find(|limit| limit.to_string() == text)
+    }
+}
+
+/// The text follows the word "needs".
+impl fmt::Display for MachineLimit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let need = match self {
+            Self::Memory => "more than 4 GiB of addresses for its memory and its mappings",
+            Self::FileSize => "a file of more than 2 GiB",
+            Self::Children => "more than 64 child processes at once",
+        };
+        write!(f, "{need}, which is a limit of raftbox")
     }
 }

@@ -20,12 +20,14 @@
 //! |---|---|
 //! | `simulated` | the machine below the kernel, which holds the turn |
 //! | `storage`, `sync_errors`, `damage` | its disk |
+//! | `audit` | checks at each boot that the disk has lost nothing that it had to keep |
 //! | `addresses` | the IP addresses and names of the machines |
 //! | `arguments` | the placeholders in a program's arguments |
 //! | `lines` | cuts the output into lines |
 
 mod addresses;
 mod arguments;
+mod audit;
 mod damage;
 mod lines;
 mod simulated;
@@ -34,6 +36,7 @@ mod sync_errors;
 
 use crate::clock::Clock;
 use crate::ending::Ending;
+use crate::errno::SyscallResult;
 use crate::native::NativeBoot;
 use crate::process::{self, Execution, Process, run_turn};
 use crate::program::Program;
@@ -183,7 +186,7 @@ impl ProgramNode {
             // A companion is not under test. A delay would also part a reply from the turn that shows its server.
             schedule = schedule.undisturbed();
         }
-        let mut process = Process::new(&settings, seed, schedule)
+        let mut process = create_process(&settings, seed, schedule)
             .map_err(|error| Abort(format!("cannot provide the files: {error:?}")))?;
 
         // Nothing can fail from here on, so the machine gets the turn.
@@ -259,6 +262,16 @@ impl ProgramNode {
             None => Ok(()),
         }
     }
+}
+
+/// Creates the first process of a boot. It has all files that the machine provides, because the changes on the disk
+/// build on them.
+fn create_process(settings: &Settings, seed: u64, schedule: Schedule) -> SyscallResult<Process> {
+    let mut process = Process::new(settings, seed, schedule)?;
+    if !process.kernel.quirks.boot_can_lose_files {
+        process.provide_system_files()?;
+    }
+    Ok(process)
 }
 
 /// Puts the turn of a machine without a running program back into the exchange. Returns how that turn has ended.

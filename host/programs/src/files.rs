@@ -166,6 +166,10 @@ pub(crate) struct Files {
     disk: Disk,
     /// Whether inodes keep their `unsynced` changes, for a saved run of release 0.1.1.
     pub(crate) can_crash: bool,
+    /// Whether each access is allowed. That is so while a boot repeats the changes of earlier ones.
+    ignores_rights: bool,
+    /// The paths and the sources of the mounts.
+    pub(crate) mounts: Vec<(String, PathBuf)>,
     /// The freed files whose space the simulated disk has not reclaimed yet.
     freed: Vec<FreedFile>,
     /// The [id](OpenFile::open_id) of the last call of `open`.
@@ -183,6 +187,8 @@ impl Files {
             inodes: Vec::new(),
             disk,
             can_crash: false,
+            ignores_rights: false,
+            mounts: Vec::new(),
             freed: Vec::new(),
             last_open_id: 0,
             locks: locks::Locks::default(),
@@ -239,7 +245,7 @@ impl Files {
     /// Fails with `EACCES` unless the owner of an inode has a permission, such as [`R_OK`]. A program owns all files.
     pub(crate) fn check_access(&self, inode: InodeId, permission: u16) -> SyscallResult {
         let owner_bits = self.inodes[inode].mode >> 6;
-        if owner_bits & permission == permission { Ok(()) } else { Err(Errno::Access.into()) }
+        if owner_bits & permission == permission || self.ignores_rights { Ok(()) } else { Err(Errno::Access.into()) }
     }
 
     /// Sets the `mtime`, which then counts as the `ctime` too.

@@ -51,7 +51,7 @@ use family::Family;
 use machine::{HostsChange, Machine};
 use raftbox_check::facts::RaftFacts;
 use raftbox_event::Micros;
-use raftbox_observe::host_line::HostLine;
+use raftbox_observe::host_line::{HostLine, MachineLimit};
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -203,6 +203,13 @@ impl Kernel {
         }
         self.paused_loops.insert(location);
         Ok(())
+    }
+
+    /// Reports that a request of the program fails only because this machine is smaller than a real one.
+    pub(crate) fn note_limit(&mut self, limit: MachineLimit) {
+        if !self.quirks.limits_are_silent {
+            self.console.note_limit(limit);
+        }
     }
 
     /// Lets the time of a `sched_yield` pass.

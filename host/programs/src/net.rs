@@ -112,6 +112,7 @@ fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
         7 => SocketOption::ReadBuffer(size()),
         8 => SocketOption::WriteBuffer(size()),
         9 => SocketOption::UserTimeout(Nanos::new(value)),
+        10 => SocketOption::RefusesConnections(value != 0),
         _ => return None,
     })
 }

@@ -198,6 +198,9 @@ impl Settings {
         // There is no DNS server, so a name that `/etc/hosts` lacks is unknown at once.
         files.provide("/etc/nsswitch.conf", b"hosts: files\n", created_at)?;
         files.provide("/etc/passwd", USERS.as_bytes(), created_at)?;
+        if !quirks.fewer_system_folders {
+            files.provide("/etc/resolv.conf", b"nameserver 127.0.0.1\n", created_at)?;
+        }
 
         for (name, device) in DEVICES {
             files.provide_device(name, device, created_at)?;

@@ -29,6 +29,7 @@
 //! | `program` | serves users' programs during their turns |
 //! | `inbox` | the levers and orders that wait for such a program |
 //! | `metadata` | the times, holes and damage of those programs' files |
+//! | `promises` | the names and the data that their disks must keep |
 
 pub mod disk;
 pub mod in_flight;
@@ -39,6 +40,9 @@ pub mod metadata;
 #[cfg(feature = "wasmtime")]
 #[doc(hidden)]
 pub mod program;
+#[cfg(any(test, feature = "wasmtime"))]
+#[doc(hidden)]
+pub mod promises;
 pub mod turn;
 
 use crate::engine::{Abort, Call, Ended, Engine, Node as _};

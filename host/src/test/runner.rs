@@ -299,9 +299,7 @@ impl Runner {
 
         self.add_violations(&mut run, &mut failed);
 
-        // A test has no events, so the number of its clock reads stands in for the event of a failure.
-        let failures =
-            failed.into_iter().map(|(test, reason)| Failure::new(&test, Some(run.clock_reads), reason)).collect();
+        let failures = failed.into_iter().map(|(test, reason)| failure_of_test(&run, &test, reason)).collect();
         Ok(JudgedRun { run, census, fails_only_together, failures, lab_report: LabReport::default() })
     }
 
@@ -491,5 +489,14 @@ impl Runner {
             scheduling,
             command: self.command.clone(),
         }
+    }
+}
+
+/// Returns the failure of a test. If a limit of the machine can have caused it, the test has no result.
+fn failure_of_test(run: &Run, test: &str, reason: String) -> Failure {
+    match run.limit_of(test) {
+        Some(limit) => Failure::new(test, None, format!("it needs {limit}")),
+        // A test has no events, so the number of its clock reads stands in for the event of a failure.
+        None => Failure::new(test, Some(run.clock_reads), reason),
     }
 }

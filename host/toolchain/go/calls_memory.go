@@ -37,6 +37,11 @@ func raftboxDrop(address, length uint32) Errno
 //go:wasmimport raftbox sync_mapped
 func raftboxSyncMapped(address, length uint32) int32
 
+// raftboxLacksAddresses reports a mapping that fails only because addresses have 32 bits.
+//
+//go:wasmimport raftbox lacks_addresses
+func raftboxLacksAddresses()
+
 //go:linkname raftboxReserve runtime.raftboxReserve
 func raftboxReserve(n uintptr) unsafe.Pointer
 
@@ -63,6 +68,7 @@ func raftboxTake(length uintptr) uintptr {
 	const unit = 64 << 10
 	size := (length + unit - 1) &^ (unit - 1)
 	if size >= raftboxMemory {
+		raftboxLacksAddresses()
 		return 0
 	}
 	start := uintptr(raftboxReserve(size))
@@ -179,6 +185,7 @@ func raftboxMmap(a *raftboxArgs, size uintptr) (int, error) {
 		return 0, EINVAL
 	}
 	if size < length && (writes || flags&MAP_ANON != 0) {
+		raftboxLacksAddresses()
 		return 0, ENOMEM
 	}
 	if flags&MAP_FIXED != 0 {

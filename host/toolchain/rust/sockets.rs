@@ -145,6 +145,9 @@ fn placeholder() -> Answer {
     std::fs::File::open("/dev/null").map(IntoRawFd::into_raw_fd).map_err(|error| error.raw_os_error().unwrap_or(EINVAL))
 }
 
+/// The number of an option that only the host has.
+const REFUSES_CONNECTIONS: u32 = 10;
+
 /// Passes an option to the host, if the host has it.
 fn apply(fd: i32, name: Name, value: [u32; 4]) {
     let [first, second, ..] = value.map(u64::from);
@@ -249,14 +252,26 @@ unsafe extern "C" fn __wrap_bind(fd: i32, at: *const Address, len: usize) -> i32
             return local::to(Call::Bind, &[fd as usize], at.cast(), len);
         }
         let (ip, port) = names::read(at).ok_or(EADDRNOTAVAIL)?;
-        if with(fd, |socket| socket.is_open)? { Err(EINVAL) } else { bind(fd, Some(ip), port) }
+        if with(fd, |socket| socket.is_open)? {
+            return Err(EINVAL);
+        }
+
+        // The host has only listeners to hold a port. This one refuses connections until `listen`.
+        bind(fd, Some(ip), port)?;
+        option(fd, REFUSES_CONNECTIONS, 1);
+        Ok(0)
     })
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __wrap_listen(fd: i32, backlog: i32) -> i32 {
     returned(|| {
-        if is_local(fd) { local::call(Call::Listen, &[fd as usize, backlog as usize]) } else { bind_if_needed(fd) }
+        if is_local(fd) {
+            return local::call(Call::Listen, &[fd as usize, backlog as usize]);
+        }
+        bind_if_needed(fd)?;
+        option(fd, REFUSES_CONNECTIONS, 0);
+        Ok(0)
     })
 }
 

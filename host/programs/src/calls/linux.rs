@@ -16,6 +16,7 @@ use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, InodeId, R_OK, S_IFSOCK, event};
 use crate::memory::{Buffer, GuestPtr};
 use crate::process::{Disposition, MapOptions, Process};
+use raftbox_observe::host_line::MachineLimit;
 use std::sync::Arc;
 use wasmtime::Linker;
 
@@ -29,6 +30,9 @@ const TEST_DISK_BYTES: u64 = 64 << 30;
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory| to_errno as_linux() => act_as_linux(process););
     linker.func_wrap(RAFTBOX, "unknown_call", report_unknown_call)?;
+    linker.func_wrap(RAFTBOX, "lacks_addresses", |mut caller: Caller<'_>| {
+        caller.data_mut().kernel.note_limit(MachineLimit::Memory);
+    })?;
     define_file_calls(linker)?;
     define_mapping_calls(linker)?;
     define_inotify_calls(linker)?;
@@ -38,9 +42,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
 /// Gives a process the error numbers and the system files of Linux.
 fn act_as_linux(process: &mut Process) -> SyscallResult {
     process.runtime.has_linux_errors = true;
-    let now = process.kernel.date();
-    let has_all_files = !process.kernel.quirks.fewer_system_files;
-    process.kernel.files.provide_system(process.pid, &process.arguments.args, has_all_files, now)
+    process.provide_system_files()
 }
 
 /// Prints a warning about a system call that the program's library cannot emulate.

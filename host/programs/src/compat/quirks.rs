@@ -17,7 +17,7 @@ pub(crate) struct StoredVersions {
 }
 
 /// The old behaviours of a machine. All are off for a new program in a new run.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Quirks {
     // Only release 0.1.1.
     /// An exit code keeps all its bits, not only the last 8.
@@ -119,6 +119,16 @@ pub(crate) struct Quirks {
     /// A fact cannot have colours, stand in JSON or logfmt, or lack its newline at an exit.
     pub(crate) only_plain_facts: bool,
 
+    // Until release 0.1.6.
+    /// A boot drops each file whose folder it cannot find or search, such as all files below `/var`. No audit notices that.
+    pub(crate) boot_can_lose_files: bool,
+    /// `/var/lib`, `/run`, other usual folders and `/etc/resolv.conf` are missing.
+    pub(crate) fewer_system_folders: bool,
+    /// A removed folder that is still open accepts new names.
+    pub(crate) removed_folders_accept_names: bool,
+    /// No line says that a program has reached a limit of the machine.
+    pub(crate) limits_are_silent: bool,
+
     // Programs that were built for an earlier schedule.
     /// Loops are paused by the rules in `v0_1_4`, and frequent reads of the clock get no shorter steps.
     pub(crate) guesses_waiting_loops: bool,
@@ -139,6 +149,7 @@ impl Quirks {
         let before_0_1_4 = version < Version::V0_1_4;
         let before_0_1_5 = version < Version::V0_1_5;
         let before_0_1_6 = version < Version::V0_1_6;
+        let before_0_1_7 = version < Version::V0_1_7;
 
         Self {
             unmasked_exit_codes: is_0_1_1,
@@ -190,6 +201,11 @@ impl Quirks {
 
             repaired_bytes_stay_damaged: before_0_1_6,
             only_plain_facts: before_0_1_6,
+
+            boot_can_lose_files: before_0_1_7 || is_0_1_1,
+            fewer_system_folders: before_0_1_7 || is_0_1_1,
+            removed_folders_accept_names: before_0_1_7 || is_0_1_1,
+            limits_are_silent: before_0_1_7 || is_0_1_1,
 
             guesses_waiting_loops: !has_schedule_5,
             no_variations: !has_schedule_5,

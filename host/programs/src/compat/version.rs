@@ -17,8 +17,10 @@ impl Version {
     pub const V0_1_5: Self = Self(3);
     /// The machine of release 0.1.6.
     pub const V0_1_6: Self = Self(4);
+    /// The machine of release 0.1.7.
+    pub const V0_1_7: Self = Self(5);
     /// The machine of new runs.
-    pub const CURRENT: Self = Self::V0_1_6;
+    pub const CURRENT: Self = Self::V0_1_7;
 }
 
 impl Default for Version {

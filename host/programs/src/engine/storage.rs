@@ -28,19 +28,20 @@
 //! A disk is full if its files have reached its size, or if a fault has filled it. The holes of a sparse file take no
 //! space. A *quirk* is a behaviour of an earlier release that its saved runs need. All quirks are off in a new run.
 
+use super::audit;
 use super::damage::Damage;
 use super::sync_errors::SyncErrors;
-use crate::clock::START;
 use crate::compat::Quirks;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::{Mapping, saturating_usize};
 use crate::files::{DirectoryChange, Files, FreedFile, InodeId, Journal, ROOT, SyncRequest};
 use crate::kernel::machine::DiskSpace;
 use crate::nanos::Nanos;
-use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope};
+use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope, SyncedBytes};
 use raftbox_scenario::{DiskRules, NameRule};
 use raftbox_sim::world::metadata::ByteRanges;
 use raftbox_sim::world::program::Written;
+use raftbox_sim::world::promises::Promises;
 use raftbox_sim::world::turn::Turn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -60,6 +61,8 @@ pub(crate) struct Storage {
     rules: DiskRules,
     quirks: Quirks,
     journal: Journal,
+    /// Whether the disk keeps a record of its promises, for the audit of the next boot.
+    is_audited: bool,
 
     last_change: ChangeNumber,
     /// All changes up to this one are durable.
@@ -101,9 +104,14 @@ impl Storage {
 
         // Restore the names. New lines will reuse the numbers of lost ones, so drop the modes that are stored for
         // those.
-        let journal =
-            Journal::read(turn.boot_number(), &turn.read_file(NAMES_FILE), &turn.metadata().permissions, files, START);
+        let lines = turn.read_file(NAMES_FILE);
+        let journal = Journal::read(turn.boot_number(), &lines, &turn.metadata().permissions, files, &quirks);
         turn.metadata().permissions.split_off(&journal.next_line());
+
+        // The halves of two torn lines could join to a line that nobody has written.
+        if turn.metadata().promises.has_crashed && !quirks.boot_can_lose_files {
+            turn.cut_names(journal.end());
+        }
 
         // An earlier program on this machine can have left changes that are not durable. They count as change 1.
         let has_unsynced = turn.has_unsynced();
@@ -118,6 +126,11 @@ impl Storage {
         turn.free_files(&|file| file > last_named_file || (!has_unsynced && removed_files.contains_key(&file)));
 
         let used_bytes = load_files(turn, files, damage.as_mut());
+        let is_audited = !quirks.boot_can_lose_files && turn.metadata().promises.apply_to(&files.mounts);
+        if is_audited {
+            audit::check_boot(&mut turn.metadata().promises, files, journal.next_line());
+        }
+        turn.metadata().promises.has_crashed = false;
         restore_folder_times(turn, files);
         if !quirks.no_path_notes {
             note_found_paths(turn, files);
@@ -131,6 +144,7 @@ impl Storage {
             rules,
             quirks,
             journal,
+            is_audited,
             last_change,
             durable_change: 0,
             must_cover: BTreeMap::new(),
@@ -153,6 +167,13 @@ impl Storage {
             damage.read(turn, file, bytes);
         } else if files.is_folder(inode) {
             damage.list_folder(turn);
+        }
+    }
+
+    /// Updates the record for the audit, if the disk has one.
+    fn promise(&self, turn: &mut Turn, update: impl FnOnce(&mut Promises)) {
+        if self.is_audited {
+            update(&mut turn.metadata().promises);
         }
     }
 
@@ -203,7 +224,9 @@ impl Storage {
             return Err(Errno::NoSpace.into());
         }
 
+        self.promise(turn, |promises| promises.before_change(file, &(offset..offset + fitting_len as u64)));
         let count = self.write_with_faults(turn, file, offset, &bytes[..fitting_len])?;
+        self.promise(turn, |promises| promises.after_write(file, offset, &bytes[..count]));
 
         let written = offset..offset + count as u64;
         self.clear_damage(file, &written);
@@ -251,7 +274,11 @@ impl Storage {
         let written = offset..offset + bytes.len() as u64;
         self.clear_damage(file, &written);
         self.allocate(holes_mut(turn, file), files.size(inode), &written);
-        Ok(turn.write_part(file, offset, bytes)?)
+
+        self.promise(turn, |promises| promises.before_change(file, &written));
+        turn.write_part(file, offset, bytes)?;
+        self.promise(turn, |promises| promises.after_write(file, offset, bytes));
+        Ok(())
     }
 
     /// Lets the next sync retry the failed writes in a part of a mapping.
@@ -276,6 +303,7 @@ impl Storage {
 
         let file = self.prepare_change(turn, files, inode, len)?;
         let needs_space = false;
+        self.promise(turn, |promises| promises.before_change(file, &(len..u64::MAX)));
         check_written(turn.truncate_file(file, len, needs_space)?)?;
         self.clear_damage(file, &(len..u64::MAX));
 
@@ -396,6 +424,7 @@ impl Storage {
             if !self.quirks.removed_files_keep_unsynced_data {
                 turn.drop_unsynced(file);
             }
+            self.promise(turn, |promises| promises.free(file));
             self.removed_files.insert(file, self.last_change);
 
             let allocated = size - holes_mut(turn, file).overlap_len(&(0..size));
@@ -495,7 +524,10 @@ impl Storage {
 
     fn append_to_journal(&mut self, turn: &mut Turn, change: &DirectoryChange) -> SyscallResult {
         let (offset, line) = self.journal.line(change);
-        Ok(turn.write_names(offset, &line)?)
+        self.promise(turn, |promises| promises.before_line(audit::name_change(change)));
+        turn.write_names(offset, &line)?;
+        self.promise(turn, Promises::after_line);
+        Ok(())
     }
 
     /// Starts to make a file or a folder durable. Returns the id that [`Self::finish_sync`] gets in a later turn.
@@ -510,7 +542,8 @@ impl Storage {
         // The journal stands in for an inode without a disk file, such as a folder.
         let disk_file = files.disk_file(request.inode);
         let file = disk_file.unwrap_or(NAMES_FILE);
-        let sync_id = if self.sync_covers_journal(files, request.inode) {
+        let covers_journal = self.sync_covers_journal(files, request.inode);
+        let sync_id = if covers_journal {
             let sync_id = turn.sync_file(SyncScope::with_names(file), request.bytes)?;
             let earlier = self.covering_syncs.insert(sync_id, self.last_change);
             assert_eq!(earlier, None, "each sync has its own number");
@@ -518,6 +551,9 @@ impl Storage {
         } else {
             turn.sync_file(SyncScope::alone(file, self.rules.names == NameRule::Posix), request.bytes)?
         };
+
+        let whole_file = disk_file.filter(|_| request.bytes == SyncedBytes::ALL);
+        self.promise(turn, |promises| promises.start_sync(sync_id, whole_file, covers_journal));
 
         // As on Linux, each descriptor that is open now will learn of a failure.
         if disk_file.is_some() && !self.quirks.sync_errors_reach_only_caller {
@@ -538,6 +574,7 @@ impl Storage {
 
     /// Takes the answer of the disk to a sync. Returns whether the call of the program succeeds.
     pub(crate) fn finish_sync(&mut self, turn: &mut Turn, sync_id: u64, disk_succeeded: bool) -> bool {
+        self.promise(turn, |promises| promises.finish_sync(sync_id));
         let covered_change = self.covering_syncs.remove(&sync_id);
         if disk_succeeded && let Some(change) = covered_change {
             assert!(change >= self.durable_change, "a disk answers its syncs in order");

@@ -24,6 +24,7 @@ impl Files {
     /// Shows a folder or a file of the machine at a path.
     pub(crate) fn mount(&mut self, path: &str, source: &Path, now: Nanos) -> SyscallResult {
         let entry = self.disk.entry(source).ok_or(Errno::NoEntry)?;
+        self.mounts.push((path.to_owned(), source.to_owned()));
         if entry.is_folder {
             self.mount_folder(path, source, now)
         } else {

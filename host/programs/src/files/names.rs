@@ -4,6 +4,8 @@
 //! lines behind a lost one, which a later boot has not replaced yet, do not count.
 
 use super::{Content, Files, FreedFile, InodeId, ROOT, ResolvedPath};
+use crate::clock::START;
+use crate::compat::Quirks;
 use crate::errno::{Errno, SyscallResult};
 use crate::nanos::Nanos;
 use serde::{Deserialize, Serialize};
@@ -63,7 +65,16 @@ pub(crate) struct Journal {
 
 impl Journal {
     /// Reads the journal after a boot, and applies it to the program's files. `rights` overrides the mode that a line sets, by line number.
-    pub(crate) fn read(boot: u32, bytes: &[u8], rights: &BTreeMap<u64, u16>, files: &mut Files, now: Nanos) -> Self {
+    ///
+    /// The folders of a line existed when it was written, so they exist again, also if this boot lacks a mount that had them.
+    pub(crate) fn read(
+        boot: u32,
+        bytes: &[u8],
+        rights: &BTreeMap<u64, u16>,
+        files: &mut Files,
+        quirks: &Quirks,
+    ) -> Self {
+        files.ignores_rights = !quirks.boot_can_lose_files;
         let (mut journal, mut replaced) = (Self { boot, ..Self::default() }, BTreeMap::new());
         let (mut last, mut rest) = (0, bytes);
         while let Some(end) = memchr::memchr(b'\n', rest) {
@@ -74,8 +85,11 @@ impl Journal {
             if let DirectoryChange::File(_, file) = &change {
                 journal.last_file = journal.last_file.max(*file);
             }
-            // A change that was possible once is possible again, in the same order.
-            let _ = files.rename_again(&change, now);
+            // A change fails only if its file has come from a mount that this boot lacks. The audit checks the result.
+            if !quirks.boot_can_lose_files {
+                files.create_parents(&change);
+            }
+            let _ = files.rename_again(&change, START);
             if let DirectoryChange::Mode(path, _) | DirectoryChange::File(path, _) | DirectoryChange::Folder(path) =
                 &change
                 && (rights.contains_key(&number) || matches!(change, DirectoryChange::Mode(..)))
@@ -89,12 +103,18 @@ impl Journal {
         }
         // Apply `rights` only now, because replaying later lines may need the earlier rights of a folder.
         replaced.into_iter().for_each(|(inode, mode)| mode.into_iter().for_each(|mode| files.set_mode(inode, *mode)));
+        files.ignores_rights = false;
         journal
     }
 
     /// Returns the number of the next line.
     pub(crate) fn next_line(&self) -> u64 {
         self.lines
+    }
+
+    /// Returns the offset after the last line.
+    pub(crate) fn end(&self) -> u64 {
+        self.end
     }
 
     /// Returns the place and the bytes of the line for a change.
@@ -198,6 +218,27 @@ impl Files {
         }
     }
 
+    /// Returns the inode at an absolute path without links. Unlike a lookup, this needs no rights and loads no mount.
+    pub(crate) fn peek(&self, path: &str) -> Option<InodeId> {
+        let mut inode = ROOT;
+        for name in path.split('/').filter(|name| !name.is_empty()) {
+            let Content::Folder { entries, .. } = &self.inodes[inode].content else { return None };
+            inode = *entries.get(name)?;
+        }
+        Some(inode)
+    }
+
+    /// Creates the missing folders above the paths of a change.
+    fn create_parents(&mut self, change: &DirectoryChange) {
+        for path in change.paths() {
+            let (parent, _name) = path.rsplit_once('/').unwrap_or_default();
+            if self.peek(parent).is_none() {
+                // If a file is in the way, the change itself fails next.
+                drop(self.create_folders(parent, START));
+            }
+        }
+    }
+
     /// Does a recorded change again.
     fn rename_again(&mut self, change: &DirectoryChange, now: Nanos) -> SyscallResult {
         let mut place = |path: &str| self.resolve_absolute(path);
@@ -283,7 +324,7 @@ mod tests {
             // The next line is torn.
             bytes.extend(lines.get(count).map_or(&b""[..], |line| &line[..line.len() / 2]));
             let mut files = Files::new(Disk::default(), Nanos::ZERO);
-            let journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, Nanos::new(5));
+            let journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, &Quirks::default());
             assert_eq!(names(&mut files), expected);
             assert_eq!((journal.lines, journal.end), (count as u64, lines[..count].concat().len() as u64));
             assert_eq!(files.on_disk().len(), usize::from(count > 1));
@@ -299,14 +340,14 @@ mod tests {
         let lost = lines[0].len();
         bytes[lost..lost + lines[1].len()].fill(0);
         let mut files = Files::new(Disk::default(), Nanos::ZERO);
-        let mut journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, Nanos::new(5));
+        let mut journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, &Quirks::default());
         assert_eq!(names(&mut files), ["/data"]);
         // The new line fits exactly into the gap.
         let (at, line) = journal.line(&DirectoryChange::File("/data/old".into(), 1));
         assert_eq!((at, line.len()), (lost as u64, lines[1].len()));
         bytes[lost..lost + line.len()].copy_from_slice(&line);
         let mut files = Files::new(Disk::default(), Nanos::ZERO);
-        Journal::read(3, &bytes, &BTreeMap::new(), &mut files, Nanos::new(5));
+        Journal::read(3, &bytes, &BTreeMap::new(), &mut files, &Quirks::default());
         assert_eq!(names(&mut files), ["/data"]);
         assert!(files.find(ROOT, "/data/old", false).unwrap().inode.is_some());
     }

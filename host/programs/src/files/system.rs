@@ -1,6 +1,7 @@
 //! The files of `/proc` and `/sys` that libraries for metrics read. They describe one idle processor and 4 GiB, and never change.
 
-use super::{Device, Files, ROOT};
+use super::{Device, Files};
+use crate::compat::Quirks;
 use crate::errno::SyscallResult;
 use crate::nanos::Nanos;
 
@@ -48,6 +49,26 @@ const PROCESS: [(&str, &str); 7] = [
     ("statm", "65536 16384 0 0 0 16384 0\n"),
 ];
 
+/// The empty folders that both Debian's and Alpine's images have. Servers create their own folders in them.
+const FOLDERS: [&str; 14] = [
+    "/dev/shm",
+    "/home",
+    "/mnt",
+    "/opt",
+    "/run/lock",
+    "/sbin",
+    "/srv",
+    "/usr/local/bin",
+    "/usr/sbin",
+    "/usr/share",
+    "/var/cache",
+    "/var/lib",
+    "/var/log",
+    "/var/opt",
+];
+/// The symbolic links of those images, each with its target.
+const LINKS: [(&str, &str); 2] = [("/var/lock", "/run/lock"), ("/var/run", "/run")];
+
 impl Files {
     /// Creates the link from a process to the file of its program.
     pub(crate) fn provide_executable(&mut self, pid: u32, path: &str, now: Nanos) -> SyscallResult {
@@ -56,9 +77,9 @@ impl Files {
         self.create_symlink(&link, path, now).map(drop)
     }
 
-    /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine. `has_more` adds
-    /// `/dev/tty`, `/bin` and a few other paths, which runs saved before release 0.1.4 lack.
-    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], has_more: bool, now: Nanos) -> SyscallResult {
+    /// Creates the files for a process with these arguments, unless they exist. `/proc/self` leads to the first process
+    /// of the machine.
+    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], quirks: &Quirks, now: Nanos) -> SyscallResult {
         let program = String::from_utf8_lossy(args.first().map(Vec::as_slice).unwrap_or_default());
         let name = program.trim_end_matches('\0').rsplit('/').next().unwrap_or_default();
         let stat = format!(
@@ -81,12 +102,32 @@ impl Files {
         }
         MACHINE.iter().try_for_each(|(path, text)| self.provide(path, text.as_bytes(), now))?;
         self.create_folders(&format!("/proc/{pid}/fd"), now)?;
-        if has_more {
+        if !quirks.fewer_system_files {
             self.provide_device("tty", Device::Terminal, now)?;
             self.provide("/proc/sys/fs/pipe-max-size", b"1048576\n", now)?;
             ["/bin", "/usr/bin", "/var/tmp"].iter().try_for_each(|path| self.create_folders(path, now).map(drop))?;
         }
-        let link = self.find(ROOT, "/proc/self", false)?;
-        link.inode.map_or_else(|| self.create_symlink(&link, &pid.to_string(), now), Ok).map(drop)
+        if !quirks.fewer_system_folders {
+            self.provide_usual_folders(now);
+        }
+        self.provide_link("/proc/self", &pid.to_string(), now)
+    }
+
+    fn provide_usual_folders(&mut self, now: Nanos) {
+        // A mount of the user or an earlier boot can have put a file in the way. That file stays.
+        for path in FOLDERS {
+            drop(self.create_folders(path, now));
+        }
+        for (path, target) in LINKS {
+            drop(self.provide_link(path, target, now));
+        }
+    }
+
+    fn provide_link(&mut self, path: &str, target: &str, now: Nanos) -> SyscallResult {
+        let link = self.resolve_absolute(path)?;
+        if link.inode.is_none() {
+            self.create_symlink(&link, target, now)?;
+        }
+        Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::ending::Ending;
 use crate::errno::{Errno, SyscallError, SyscallResult};
-use raftbox_observe::host_line::{HostLine, UnsupportedCall};
+use raftbox_observe::host_line::{HostLine, MachineLimit, UnsupportedCall};
 use std::collections::BTreeSet;
 use std::sync::mpsc::Sender;
 
@@ -15,13 +15,15 @@ pub(crate) struct Console {
     listener: Option<Sender<Vec<u8>>>,
     /// The unsupported calls that were reported.
     unsupported: BTreeSet<String>,
+    /// The first limit of the machine that a program has reached.
+    pub(crate) limit: Option<MachineLimit>,
     /// Whether the output already says how the host has ended the program.
     is_explained: bool,
 }
 
 impl Console {
     pub(super) fn new(listener: Option<Sender<Vec<u8>>>) -> Self {
-        Self { output: Vec::new(), listener, unsupported: BTreeSet::new(), is_explained: false }
+        Self { output: Vec::new(), listener, unsupported: BTreeSet::new(), limit: None, is_explained: false }
     }
 
     /// Takes the output so far.
@@ -61,6 +63,14 @@ impl Console {
             self.append(b"\n");
         }
         self.append(format!("{line}\n").as_bytes());
+    }
+
+    /// Reports a limit that a program has reached, if it is the first one.
+    pub(super) fn note_limit(&mut self, limit: MachineLimit) {
+        if self.limit.is_none() {
+            self.limit = Some(limit);
+            self.append_line(HostLine::Limit(limit));
+        }
     }
 
     /// Reports a call that the host does not support. The call fails.

@@ -5,6 +5,7 @@ use super::family::{CHILDREN_MAX, FIRST_PID};
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{InodeId, ROOT, ResolvedPath};
 use crate::settings::Settings;
+use raftbox_observe::host_line::MachineLimit;
 use std::collections::BTreeSet;
 
 /// The start of the file of a program. Its name follows.
@@ -83,7 +84,10 @@ impl Kernel {
             if self.files.is_folder(inode) { Err(Errno::Access.into()) } else { self.files.check_access(inode, 1) }?;
         }
         let why = match program.map(|program| (program, &self.executables.all[program].errors)) {
-            Some((_, None)) if self.family.running() >= CHILDREN_MAX => return Err(Errno::Again.into()),
+            Some((_, None)) if self.family.running() >= CHILDREN_MAX => {
+                self.note_limit(MachineLimit::Children);
+                return Err(Errno::Again.into());
+            }
             Some((program, None)) => {
                 let installed = || format!("{}{}", Settings::PROGRAMS, self.executables.all[program].name);
                 return Ok((program, in_file.and(file).or(self.executables.has_files.then(installed))));

@@ -2,11 +2,15 @@
 
 use super::Kernel;
 use super::machine::DiskSpace;
-use crate::errno::SyscallResult;
+use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, InodeId, ResolvedPath, SyncRequest, event};
 use crate::nanos::Nanos;
+use raftbox_observe::host_line::MachineLimit;
 use std::ops::Range;
+
+/// The largest file of ext4.
+const LINUX_FILE_BYTES_MAX: u64 = 16 << 40;
 
 impl Kernel {
     /// Reports to the machine that the program reads or maps some bytes of a file, or lists a folder.
@@ -16,8 +20,16 @@ impl Kernel {
         }
     }
 
+    /// Reports a file that cannot grow to this size, although it could on Linux.
+    fn note_size_limit(&mut self, inode: InodeId, size: u64) {
+        if self.files.check_size(inode, size).is_err() && size <= LINUX_FILE_BYTES_MAX {
+            self.note_limit(MachineLimit::FileSize);
+        }
+    }
+
     /// Writes to a file, and to the disk of the machine.
     pub(crate) fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult<usize> {
+        self.note_size_limit(inode, offset.saturating_add(bytes.len() as u64));
         let count = match &mut self.machine {
             Some(machine) => machine.write(&mut self.files, inode, offset, bytes, &mut self.clock)?,
             None => bytes.len(),
@@ -54,6 +66,7 @@ impl Kernel {
 
     /// Sets the length of a file, also on the disk of the machine.
     pub(crate) fn resize(&mut self, inode: InodeId, len: u64) -> SyscallResult {
+        self.note_size_limit(inode, len);
         if let Some(machine) = &mut self.machine {
             machine.resize(&mut self.files, inode, len)?;
         }
@@ -62,6 +75,7 @@ impl Kernel {
 
     /// Takes room for some bytes of a file, which grows up to their end.
     pub(crate) fn reserve(&mut self, inode: InodeId, bytes: Range<u64>) -> SyscallResult {
+        self.note_size_limit(inode, bytes.end);
         if let Some(machine) = &mut self.machine {
             machine.reserve(&mut self.files, inode, bytes.clone())?;
         }
@@ -93,8 +107,15 @@ impl Kernel {
         }
     }
 
+    /// Fails with `ENOENT` if the folder of a new name was removed. An open descriptor can still lead there.
+    fn check_folder_exists(&self, new: &ResolvedPath) -> SyscallResult {
+        let is_removed = self.files.inode(new.folder).link_count == 0;
+        if is_removed && !self.quirks.removed_folders_accept_names { Err(Errno::NoEntry.into()) } else { Ok(()) }
+    }
+
     /// Creates an empty file.
     pub(crate) fn create_file(&mut self, resolved: &ResolvedPath) -> SyscallResult<InodeId> {
+        self.check_folder_exists(resolved)?;
         let inode = self.files.create_file(resolved, self.date())?;
         self.record_directory_change(DirectoryChange::File(self.files.path_of(resolved), 0))?;
         Ok(inode)
@@ -102,6 +123,7 @@ impl Kernel {
 
     /// Creates a folder.
     pub(crate) fn create_folder(&mut self, resolved: &ResolvedPath) -> SyscallResult<InodeId> {
+        self.check_folder_exists(resolved)?;
         let inode = self.files.create_folder(resolved, self.date())?;
         self.record_directory_change(DirectoryChange::Folder(self.files.path_of(resolved)))?;
         Ok(inode)
@@ -122,12 +144,14 @@ impl Kernel {
 
     /// Creates a symbolic link.
     pub(crate) fn create_symlink(&mut self, resolved: &ResolvedPath, target: &str) -> SyscallResult {
+        self.check_folder_exists(resolved)?;
         self.files.create_symlink(resolved, target, self.date())?;
         self.record_directory_change(DirectoryChange::Link(self.files.path_of(resolved), target.to_owned()))
     }
 
     /// Creates a pipe with a name.
     pub(crate) fn create_pipe(&mut self, resolved: &ResolvedPath) -> SyscallResult<InodeId> {
+        self.check_folder_exists(resolved)?;
         let inode = self.files.create_pipe(resolved, self.date())?;
         self.record_directory_change(DirectoryChange::Pipe(self.files.path_of(resolved)))?;
         Ok(inode)
@@ -135,6 +159,7 @@ impl Kernel {
 
     /// Gives a file a second name.
     pub(crate) fn create_hard_link(&mut self, old: &ResolvedPath, new: &ResolvedPath) -> SyscallResult {
+        self.check_folder_exists(new)?;
         self.files.create_hard_link(old, new, self.date())?;
         self.record_directory_change(DirectoryChange::Name(self.files.path_of(old), self.files.path_of(new)))
     }
@@ -148,6 +173,7 @@ impl Kernel {
 
     /// Replaces a name.
     pub(crate) fn rename(&mut self, old: &ResolvedPath, new: &ResolvedPath) -> SyscallResult {
+        self.check_folder_exists(new)?;
         let old_path = self.files.path_of(old);
         self.files.rename(old, new, self.date())?;
         self.record_directory_change(DirectoryChange::Move(old_path, self.files.path_of(new)))

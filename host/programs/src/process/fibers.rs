@@ -73,7 +73,7 @@ pub(crate) struct LastCall {
 
 /// Runs a thread to its end. Returns `None` if the process goes on.
 async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, number: u32) -> Result<Option<LastCall>> {
-    let mut store = Store::new(ready.module().engine(), Process::vacant());
+    let mut store = Process::vacant().into_store(ready.module().engine());
     store.set_fuel(u64::MAX)?;
     shared.offer();
     let instance = ready.instantiate_async(&mut store).await?;

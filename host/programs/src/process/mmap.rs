@@ -14,6 +14,7 @@ use crate::files::mappings::{MappedRange, Mapping, saturating_usize};
 use crate::files::{Content, SyncRequest};
 use crate::memory::{Buffer, Memory};
 use raftbox_event::SyncedBytes;
+use raftbox_observe::host_line::MachineLimit;
 use std::ops::Range;
 use touched::{PAGE, pages};
 
@@ -98,8 +99,9 @@ impl Process {
     }
 
     /// Ends the program if a file has outgrown the memory of its mapping.
-    fn check_room(&self, mapping: &Mapping) -> SyscallResult {
+    fn check_room(&mut self, mapping: &Mapping) -> SyscallResult {
         if mapping.is_cut && saturating_usize(self.kernel.files.size(mapping.inode)) > mapping.bytes().end {
+            self.kernel.note_limit(MachineLimit::Memory);
             let room = mapping.addresses.len() >> 20;
             let text = format!("a limit of raftbox: a file with a mapping of 4 GiB or more can have only {room} MiB");
             return Err(SyscallError::Ended(Ending::Trap(text)));

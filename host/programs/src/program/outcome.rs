@@ -5,6 +5,7 @@ use crate::files::WrittenFile;
 use crate::nanos::Nanos;
 use crate::schedule::interrupt;
 use raftbox_event::trace::Digest;
+use raftbox_observe::host_line::MachineLimit;
 
 /// The result of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct Outcome {
     pub loops: std::collections::BTreeSet<String>,
     /// The results for the facts of its Raft nodes, each with the name of its test if that is known.
     pub raft: Vec<(String, raftbox_check::facts::JudgedFacts)>,
+    /// The limits of the machine that it has reached, each with the names of the tests in that instance, if they are known.
+    pub limits: Vec<(String, MachineLimit)>,
     /// The number of earlier runs that failed after such pauses, and that this one replaces.
     pub excused: u64,
     /// The files that it wrote, if the settings ask for them.
@@ -45,12 +48,21 @@ impl Outcome {
     /// Adds the time, the memory, the loops and the Raft nodes of another instance of the same program, which has run a test.
     pub fn add(&mut self, other: &Self, test: &str) {
         self.raft.extend(other.raft.iter().map(|(_, judged)| (test.to_owned(), judged.clone())));
+        self.limits.extend(other.limits.iter().map(|(_, limit)| (test.to_owned(), *limit)));
         self.time += other.time;
         self.clock_reads += other.clock_reads;
         self.memory = self.memory.rotate_left(1) ^ other.memory;
         self.memory_bytes = self.memory_bytes.max(other.memory_bytes);
         self.loops.extend(other.loops.iter().cloned());
         self.excused += other.excused;
+    }
+
+    /// Returns the limit that the instance of a test has reached.
+    #[must_use]
+    pub fn limit_of(&self, test: &str) -> Option<MachineLimit> {
+        let mut limits = self.limits.iter();
+        let reached = limits.find(|(tests, _)| tests.is_empty() || tests.split(", ").any(|name| name == test));
+        reached.map(|(_, limit)| *limit)
     }
 
     /// Returns a hash of the ending, the time and the output.

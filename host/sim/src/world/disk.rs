@@ -212,6 +212,15 @@ impl Disk {
         }
     }
 
+    /// Shortens a file to at most `len` bytes, durably.
+    #[cfg(feature = "wasmtime")]
+    pub(super) fn cut_durable(&mut self, file: u32, len: u64) {
+        assert!(self.operations.is_empty() && self.view.is_none(), "only a disk after a crash is cut");
+        if self.len(file) > len {
+            self.durable.get_mut(file).truncate(len);
+        }
+    }
+
     /// Reads from `offset` on; returns how many bytes there were.
     pub fn read(&mut self, file: u32, offset: u64, into: &mut [u8]) -> u32 {
         self.view().get(file).map_or(0, |file| file.read(offset, into))

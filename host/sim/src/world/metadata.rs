@@ -11,6 +11,7 @@
 //! data, which can excuse the program's failure. A byte is *corrupted* if it is known to be wrong, and *in doubt* if it
 //! may be.
 
+use super::promises::Promises;
 use raftbox_event::NAMES_FILE;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -123,12 +124,16 @@ pub struct Metadata {
     pub permissions: BTreeMap<u64, u16>,
     /// Whether a fault has changed or moved the disk.
     pub had_fault: bool,
+    /// The names and the data that the next boot must find.
+    #[doc(hidden)]
+    pub promises: Promises,
 }
 
 impl Metadata {
     /// Records that a fault has given a byte this wrong value.
     pub(super) fn record_corrupt_byte(&mut self, file: u32, offset: u64, value: u8) {
         self.had_fault = true;
+        self.promises.is_void = true;
         if file == NAMES_FILE {
             // With a damaged journal of names, any path can lead to the wrong file.
             self.suspect_all();
@@ -140,12 +145,14 @@ impl Metadata {
     /// Records that any part of a file can be wrong.
     pub(super) fn suspect_file(&mut self, file: u32) {
         self.had_fault = true;
+        self.promises.is_void = true;
         self.files.entry(file).or_default().suspect_up_to(u64::MAX);
     }
 
     /// Records that any part of any file can be wrong.
     pub(super) fn suspect_all(&mut self) {
         self.had_fault = true;
+        self.promises.is_void = true;
         for file in self.files.values_mut() {
             file.suspect_up_to(u64::MAX);
         }

@@ -180,6 +180,11 @@ impl Turn {
         self.write_and_record(NAMES_FILE, offset, offset, bytes)
     }
 
+    /// Erases the journal of names from `len` on, durably. No write may be unsynced.
+    pub fn cut_names(&mut self, len: u64) {
+        self.context().disk.cut_durable(NAMES_FILE, len);
+    }
+
     /// Sets the length of a file, not yet durably. `grows` says whether the file gets longer.
     pub fn truncate_file(&mut self, file: u32, len: u64, grows: bool) -> Result<Written, Stop> {
         match self.try_disk_operation(None) {

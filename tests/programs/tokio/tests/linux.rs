@@ -67,6 +67,7 @@ async fn a_socket_keeps_its_address_and_its_options() {
     socket.set_nodelay(true).unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let own = socket.local_addr().unwrap();
+    assert_eq!(TcpStream::connect(own).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
     let stream = socket.connect(listener.local_addr().unwrap()).await.unwrap();
     assert_eq!((listener.accept().await.unwrap().1, stream.nodelay().unwrap()), (own, true));
 }

@@ -3,8 +3,11 @@
 use raftbox::event::draw::{Concern, Draw};
 use std::ops::Range;
 
-/// Two files in each of two folders, and these folders.
-pub(super) const PATHS: [&str; 6] = ["tmp/a/0", "tmp/a/1", "tmp/b/0", "tmp/b/1", "tmp/a", "tmp/b"];
+/// Two files in each of two folders, and these folders. They are in the [`Case::home`].
+pub(super) const PATHS: [&str; 6] = ["a/0", "a/1", "b/0", "b/1", "a", "b"];
+/// Each kind of folder that a machine has: from its start, from the libraries of Go and Rust, and behind a link.
+const HOMES: [&str; 12] =
+    [".", "tmp", "etc", "dev", "home", "bin", "usr/bin", "var", "var/tmp", "var/lib", "var/run", "proc/self"];
 pub(super) const FILES: usize = 4;
 pub(super) const DESCRIPTORS: usize = 3;
 pub(super) const MAPPINGS: usize = 2;
@@ -76,6 +79,8 @@ pub(super) enum Boot {
 
 #[derive(Clone, Debug)]
 pub(super) struct Case {
+    /// The folder in which the program works.
+    pub(super) home: &'static str,
     pub(super) boots: Vec<Boot>,
     /// Whether some unsynced writes survive a crash.
     pub(super) has_survivors: bool,
@@ -201,6 +206,8 @@ impl Case {
             let calls = (0..5 + generator.below(30)).flat_map(|_| generator.calls()).take(CALLS_MAX).collect();
             if generator.below(3) > 0 { Boot::Crash(calls) } else { Boot::Kill(calls) }
         };
-        Self { boots: (0..5).map(boot).collect(), has_survivors, has_stale_cache }
+        let boots = (0..5).map(boot).collect();
+        let home = HOMES[usize::try_from(draw.below(HOMES.len() as u64)).unwrap()];
+        Self { home, boots, has_survivors, has_stale_cache }
     }
 }

@@ -27,7 +27,8 @@ fn on_mapping(calls: &[Call]) -> Vec<Call> {
 
 /// Returns the promises that a boot breaks in some seeds, and the losses.
 fn findings(boot: &Boot, has_survivors: bool, version: Version) -> (Vec<(Promise, String)>, Vec<Loss>) {
-    let case = Case { boots: vec![boot.clone(), Crash(vec![OPEN, Sync(0)])], has_survivors, has_stale_cache: true };
+    let boots = vec![boot.clone(), Crash(vec![OPEN, Sync(0)])];
+    let case = Case { home: "tmp", boots, has_survivors, has_stale_cache: true };
     let all = (0..if has_survivors { SEEDS as u64 } else { 2 }).map(|seed| judge(&case, seed, version));
     let (broken, losses): (Vec<_>, Vec<_>) = all.map(|findings| (findings.broken, findings.losses)).unzip();
     (broken.into_iter().flatten().collect(), losses.into_iter().flatten().collect())
@@ -82,4 +83,12 @@ fn a_crash_takes_what_an_earlier_machine_always_keeps() {
         let losses = findings(&boot, true, Version::CURRENT).1;
         assert!(losses.iter().filter(|other| **other == loss).count() < SEEDS - 1, "{loss:?} is certain in {boot:?}");
     }
+}
+
+#[test]
+fn a_restart_keeps_the_files_below_var() {
+    let boots = vec![Kill(vec![OPEN, Sync(0)])];
+    let case = Case { home: "var", boots, has_survivors: false, has_stale_cache: false };
+    assert!(!judge(&case, 0, Version::V0_1_6).broken.is_empty());
+    assert!(judge(&case, 0, Version::CURRENT).broken.is_empty());
 }

@@ -45,10 +45,11 @@ fn scenario(case: &Case, calls: &[Vec<Call>]) -> Scenario {
 }
 
 /// Returns the outcomes of the calls of each boot.
-fn run(scenario: Scenario, calls: &[Vec<Call>], seed: u64, version: Version) -> Vec<Vec<Outcome>> {
+fn run(case: &Case, calls: &[Vec<Call>], seed: u64, version: Version) -> Vec<Vec<Outcome>> {
+    let scenario = scenario(case, calls);
     let kind = |(boot, calls): (usize, &Vec<Call>)| {
         let mut settings = Settings { version, ..Settings::new("program".into()) };
-        settings.args.push(script::of(calls, boot == 0));
+        settings.args.push(script::of(calls, case.home, boot == 0));
         Kind { program: PROGRAM.clone(), settings }
     };
     let mut kinds = Vec::from_iter(calls.iter().enumerate().map(kind));
@@ -81,7 +82,7 @@ fn run(scenario: Scenario, calls: &[Vec<Call>], seed: u64, version: Version) -> 
 pub(super) fn judge(case: &Case, seed: u64, version: Version) -> Findings {
     let calls = calls_of(case);
     let mut model = Model::default();
-    for (boot, outcomes) in run(scenario(case, &calls), &calls, seed, version).iter().enumerate() {
+    for (boot, outcomes) in run(case, &calls, seed, version).iter().enumerate() {
         model.place = format!("seed {seed}, boot {boot}");
         match boot.checked_sub(1).map(|before| &case.boots[before]) {
             None => model.begin(outcomes),

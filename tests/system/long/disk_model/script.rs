@@ -22,9 +22,13 @@ const STATUS: u32 = 240;
 /// The descriptor with which a call opens a path for itself.
 const OWN: usize = 9;
 
+/// The descriptor of the folder in which the program works, and the address of its path.
+const HOME: usize = 8;
+const HOME_PATH: usize = 600;
+
 const WASI: &str = "wasi_snapshot_preview1";
 /// The module, the name, the parameters and the result of each function. `i` has 32 bits, and `I` 64. Those without a module follow below.
-const FUNCTIONS: [(&str, &str, &str, &str); 32] = [
+const FUNCTIONS: [(&str, &str, &str, &str); 33] = [
     (WASI, "clock_time_get", "iIi", "i"),
     (WASI, "fd_allocate", "iII", "i"),
     (WASI, "fd_close", "i", "i"),
@@ -42,6 +46,7 @@ const FUNCTIONS: [(&str, &str, &str, &str); 32] = [
     (WASI, "path_open", "iiiiiIIii", "i"),
     (WASI, "path_rename", "iiiiii", "i"),
     (WASI, "path_unlink_file", "iii", "i"),
+    ("raftbox", "as_linux", "", "i"),
     ("raftbox", "create_mode", "i", ""),
     ("raftbox", "map", "iiiIIii", "i"),
     ("raftbox", "mode", "I", "i"),
@@ -157,13 +162,13 @@ impl Script {
         let rights = if place < FILES { 0x1fff_ffff } else { 2 };
         add!(self, "fd_close {}", 10 + fd);
         add!(self, "put {OUT} 99");
-        add!(self, "path_open 3 1 {} {how} {rights} 0 {flags} {OUT}", path(place));
+        add!(self, "path_open {HOME} 1 {} {how} {rights} 0 {flags} {OUT}", path(place));
         add!(self, "fd_renumber {OUT}@ {}", 10 + fd);
     }
 
     fn status(&mut self, place: usize) {
         add!(self, "put {} 0", STATUS + 8);
-        add!(self, "path_filestat_get 3 1 {} {STATUS}", path(place));
+        add!(self, "path_filestat_get {HOME} 1 {} {STATUS}", path(place));
     }
 
     /// Adds the functions of a call. The last one gives its result.
@@ -214,8 +219,8 @@ impl Script {
                 self.status(place);
                 add!(self, "set_mode {}@ {mode}", STATUS + 8);
             }
-            Call::Rename(from, to) => add!(self, "path_rename 3 {} 3 {}", path(from), path(to)),
-            Call::Remove(place) => add!(self, "path_unlink_file 3 {}", path(place)),
+            Call::Rename(from, to) => add!(self, "path_rename {HOME} {} {HOME} {}", path(from), path(to)),
+            Call::Remove(place) => add!(self, "path_unlink_file {HOME} {}", path(place)),
             Call::SyncFolder(place) => {
                 self.open(OWN, place, 2, 0);
                 self.act(&Call::Sync(OWN));
@@ -251,12 +256,20 @@ impl Script {
 }
 
 /// Returns the script of a boot. Each of its lines has the values of a call, its result and the date. The first boot creates the folders.
-pub(super) fn of(calls: &[Call], is_first: bool) -> String {
+pub(super) fn of(calls: &[Call], home: &str, is_first: bool) -> String {
     let mut script = Script::default();
+
+    // The libraries of Go and Rust begin with this call, which adds the folders of Linux.
+    add!(script, "as_linux");
+    for (address, byte) in (HOME_PATH..).zip(home.bytes()) {
+        add!(script, "put_byte {address} {byte}");
+    }
+    add!(script, "path_open 3 1 {HOME_PATH} {} 2 2 0 0 {OUT}", home.len());
+    add!(script, "fd_renumber {OUT}@ {HOME}");
+
     if is_first {
-        (FILES..PATHS.len()).for_each(|folder| add!(script, "path_create_directory 3 {}", path(folder)));
-        add!(script, "path_open 3 1 100 3 2 2 0 0 {OUT}");
-        add!(script, "fd_sync {OUT}@");
+        (FILES..PATHS.len()).for_each(|folder| add!(script, "path_create_directory {HOME} {}", path(folder)));
+        add!(script, "fd_sync {HOME}");
     }
     for call in calls {
         add!(script, "put {RESULT} 0");

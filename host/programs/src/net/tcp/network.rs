@@ -212,6 +212,7 @@ impl Sockets {
         match [to, 0, wildcard_of(to)]
             .into_iter()
             .find_map(|ip| self.listener_by_address.get(&Address { ip, ..route.local }))
+            .filter(|listener| !self.listeners[listener].options.refuses_connections)
         {
             Some(listener) if is_first => self.answer(*listener, route, segment, now),
             _ if segment.has(RESET) => {}

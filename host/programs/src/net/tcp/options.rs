@@ -25,6 +25,8 @@ pub(crate) enum SocketOption {
     ReadBuffer(usize),
     /// The size of the buffer for bytes that the other end has not confirmed.
     WriteBuffer(usize),
+    /// Whether a listener only holds its port, as a socket does between `bind` and `listen`.
+    RefusesConnections(bool),
 }
 
 /// The settings of a socket. A listener passes them on to its connections.
@@ -40,6 +42,7 @@ pub(super) struct Options {
     pub(super) segment_sizes: SegmentSizes,
     pub(super) read_buffer: Option<usize>,
     pub(super) write_buffer: Option<usize>,
+    pub(super) refuses_connections: bool,
 }
 
 impl Options {
@@ -55,6 +58,7 @@ impl Options {
             SocketOption::UserTimeout(time) => self.user_timeout = time,
             SocketOption::ReadBuffer(bytes) => self.read_buffer = size(bytes),
             SocketOption::WriteBuffer(bytes) => self.write_buffer = size(bytes),
+            SocketOption::RefusesConnections(refuses) => self.refuses_connections = refuses,
         }
     }
 }

@@ -44,7 +44,7 @@ impl Disk {
         self.has_failed_sync = false;
         self.has_misdirected = false;
         #[cfg(any(test, feature = "wasmtime"))]
-        self.find_holes();
+        self.update_metadata();
         self.given_up.clear();
         self.retried.clear();
         self.syncs.clear();
@@ -54,9 +54,10 @@ impl Disk {
         self.assert_invariants();
     }
 
-    /// Updates the recorded holes of sparse files after a crash. A lost truncation brings back both data and holes.
+    /// Notes a crash in the metadata, and updates the holes of sparse files. A lost truncation brings back both data and holes.
     #[cfg(any(test, feature = "wasmtime"))]
-    fn find_holes(&mut self) {
+    fn update_metadata(&mut self) {
+        self.metadata.promises.has_crashed = true;
         for (number, about) in &mut self.metadata.files {
             let Some((file, size)) = self.durable.get(*number).zip(about.size) else { continue };
             about.holes.remove(&(size..u64::MAX));

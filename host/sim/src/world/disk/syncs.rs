@@ -113,6 +113,7 @@ impl Disk {
     #[cfg(any(test, feature = "wasmtime"))]
     fn suspect_written_bytes(&mut self) {
         self.metadata.had_fault = true;
+        self.metadata.promises.has_bad_sync = true;
         for file in Vec::from_iter(self.metadata.files.keys().copied()) {
             let end = self.len(file).max(self.durable.get(file).map_or(0, |durable| durable.len));
             self.metadata.files.entry(file).or_default().suspect_up_to(end);
