@@ -9,6 +9,7 @@ mod edits;
 mod evidence;
 mod failpoints;
 mod gob;
+mod liars;
 mod linux;
 mod looking;
 mod members;

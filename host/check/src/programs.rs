@@ -22,7 +22,7 @@
 //! | `recovery` | a success of the user's own client after the faults |
 //! | `liveness` | joins the evidence of recovery into one ruling |
 //! | `settling` | the time that the servers had to recover |
-//! | `calls` | the system calls that the machine lacks |
+//! | `calls` | the system calls that the machine lacks, and its limits |
 //! | `members` | the voters and learners: the operator's changes complete, and all members know them |
 //! | `replicas` | the applied entries in the logs |
 //! | `own_assertions` | the programs' own assertions |
@@ -128,12 +128,19 @@ pub const MEMBERS_AGREE: &str = "members-agree";
 ///
 /// - Servers need: any log rule
 pub const LOG_RULES: &str = "log-rules";
+/// No program fails after it has reached a limit of the simulated machine, such as its 4 GiB of addresses. Otherwise the run has no
+/// result; this property never fails it.
+///
+/// - Servers need: nothing
+#[doc(hidden)]
+pub const MACHINE_LIMITS: &str = "machine-limits";
 
 /// The properties that only programs have, each with its claim.
 pub(super) const CLAIMS: &[(&str, &str)] = &[
     (PROGRAMS, "Every program ends well"),
     (HISTORY, "The printed history is complete and readable"),
     (facts::NAME, "Each line with @raft is a readable fact"),
+    (MACHINE_LIMITS, "The simulated machine is large enough for the programs"),
     (CHANGE_COMPLETES, "A change of the members completes after the faults"),
     (MEMBERS_AGREE, "Each member knows the confirmed voters and learners"),
 ];
@@ -345,6 +352,10 @@ impl Programs {
                 self.paused_loops.insert(location.to_owned());
                 return;
             }
+            Some(HostLine::Limit(limit)) => {
+                self.unsupported_calls.add_limit(self.last_event.number(), node, limit);
+                return;
+            }
             Some(HostLine::Unsupported(call)) => self.unsupported_calls.add(self.last_event.number(), node, call),
             _ => {}
         }
@@ -401,6 +412,7 @@ impl Programs {
     fn record_client_report(&mut self, report: ClientLine) {
         match report {
             ClientLine::Mistake(reason) => self.history.give_up(&reason),
+            ClientLine::Unsent(unsent) => self.reached.unsent = Some(unsent),
             ClientLine::Request { name, succeeds, .. } if name == DEFAULT_DELETE => {
                 *self.reached.can_delete.get_or_insert(false) |= succeeds;
             }

@@ -192,6 +192,14 @@ pub fn last_line(output: &str) -> Option<String> {
     Some(shorten(strip_stamp(without_date, ':')))
 }
 
+/// Returns a line if it has the error that ends a program, as `main` of Rust and Go's command-line libraries print it.
+#[doc(hidden)]
+#[must_use]
+pub fn returned_error(line: &str) -> Option<String> {
+    const START: &str = "Error: ";
+    if line.contains(START) { last_line(line).filter(|line| line.starts_with(START)) } else { None }
+}
+
 /// Removes the first word if it is a date or a time with this separator, such as `2000/01/01` or `00:00:00.5`.
 fn strip_stamp(line: &str, separator: char) -> &str {
     let Some((word, rest)) = line.split_once(' ') else { return line };

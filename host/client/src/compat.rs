@@ -47,6 +47,14 @@ pub struct Quirks {
     pub(crate) gone_is_rejection: bool,
     /// The client sends no compare-and-sets whose repetition shows.
     pub(crate) no_traps: bool,
+
+    // Until release 0.1.6.
+    /// The history does not say that a compare-and-set has found another value.
+    pub(crate) mismatch_is_plain_failure: bool,
+    /// The client does not name the operations for which it has no request.
+    pub(crate) hides_unsent_operations: bool,
+    /// The advice for an unreadable value names the key `answer`, although an adapter cannot have it.
+    pub(crate) advises_answer_to_adapters: bool,
 }
 
 impl Quirks {
@@ -56,6 +64,7 @@ impl Quirks {
         let before_0_1_4 = version < Version::V0_1_4;
         let before_0_1_5 = version < Version::V0_1_5;
         let before_0_1_6 = version < Version::V0_1_6;
+        let before_0_1_7 = version < Version::V0_1_7;
 
         Self {
             plain_workload: before_0_1_3,
@@ -76,6 +85,10 @@ impl Quirks {
 
             gone_is_rejection: before_0_1_6,
             no_traps: before_0_1_6,
+
+            mismatch_is_plain_failure: before_0_1_7,
+            hides_unsent_operations: before_0_1_7,
+            advises_answer_to_adapters: before_0_1_7,
         }
     }
 }

@@ -6,6 +6,7 @@
 use crate::dialect::Dialect;
 use crate::protocol::Protocol;
 use crate::{REPLY_BYTES_MAX, adapter};
+use raftbox_observe::client_line::UnsentOperations;
 use raftbox_programs::native::Nanos;
 use raftbox_scenario::Workload;
 use serde::{Deserialize, Serialize};
@@ -95,6 +96,22 @@ impl Config {
         };
         let Dialect { delete, quirks, .. } = &self.dialect;
         has_default && delete.is_none() && self.kind == Workload::Register && !quirks.no_default_deletes
+    }
+
+    /// Returns the operations on registers that the client cannot send, if there are any.
+    pub(crate) fn unsent_operations(&self) -> Option<UnsentOperations> {
+        if self.kind != Workload::Register || self.workers == 0 || self.dialect.quirks.hides_unsent_operations {
+            return None;
+        }
+
+        // A default request that the servers refuse has a line of its own.
+        let has_delete = self.dialect.delete.as_ref().is_some_and(|request| !request.is_empty());
+        let unsent = UnsentOperations {
+            cas: !self.protocol.has_cas(),
+            delete: !has_delete && !self.tries_default_delete(),
+            has_adapter: self.protocol.is_adapter(),
+        };
+        (unsent.cas || unsent.delete).then_some(unsent)
     }
 
     /// Whether each server gets a *reader*: an extra worker that only reads there, to catch stale reads.

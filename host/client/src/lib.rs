@@ -384,6 +384,10 @@ impl<'a> Client<'a> {
             self.process.print(format!("{summary}\n").as_bytes())?;
         }
 
+        if let Some(unsent) = self.config.unsent_operations() {
+            report(self.process, &ClientLine::Unsent(unsent))?;
+        }
+
         // With a wrong cluster file, the replies prove nothing about the servers.
         if let Some(error) = self.config_error() {
             return report(self.process, &ClientLine::Mistake(error));

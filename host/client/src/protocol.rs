@@ -183,6 +183,18 @@ impl Protocol {
         Some((reply == Reply::Done, text))
     }
 
+    /// Whether a complete reply counts as a mismatch only by the convention for its status. Many servers answer 409 for
+    /// other conflicts too.
+    pub(crate) fn only_assumes_mismatch(&self, action: Action, bytes: &[u8], dialect: &Dialect) -> bool {
+        let is_closed = true;
+        match (self, http::response(bytes, is_closed)) {
+            (Self::Http(..), Ok(Some((status @ (409 | 412), body)))) => {
+                dialect.configured_meaning(action, Some(status), &body).is_none()
+            }
+            _ => false,
+        }
+    }
+
     /// Returns the meaning of the reply to an operation and an excerpt of it, or `None` if it is incomplete.
     pub(crate) fn parse_reply(
         &self,

@@ -127,6 +127,8 @@ pub(crate) struct Registers {
     /// Whether it chooses only reads.
     is_held: bool,
     traps: Option<Traps>,
+    /// Whether the user's adapter finds the values in the replies.
+    has_adapter: bool,
     /// False only in saved runs of old releases, which check less.
     is_strict: bool,
     /// The most bytes that follow the number in a value.
@@ -176,6 +178,7 @@ impl Registers {
             has_rushes: false,
             is_held: false,
             traps: if has_traps { Traps::draw(seed, config.keys) } else { None },
+            has_adapter: config.protocol.is_adapter() && !config.dialect.quirks.advises_answer_to_adapters,
             is_strict: config.dialect.is_strict(),
             padding_max: config.padding,
 
@@ -600,7 +603,12 @@ impl Generator for Registers {
         if reads.ok == 0
             && let Some(value) = &self.unreadable_value
         {
-            return Some(format!("cannot read the value in the reply {value}; `answer` says where it is in JSON"));
+            let remedy = if self.has_adapter {
+                "the adapter must return the value as it was written"
+            } else {
+                "`answer` says where it is in JSON"
+            };
+            return Some(format!("cannot read the value in the reply {value}; {remedy}"));
         }
 
         // Writes come before reads, because no read can find a value without them.

@@ -22,6 +22,10 @@ fn protocol_for(config: &Config, task: Task) -> Cow<'_, Protocol> {
     }
 }
 
+fn error_field(text: &str) -> String {
+    format!(r#", "error": {}"#, json!(text))
+}
+
 /// A request that waits for its reply.
 struct Request {
     operation: Operation,
@@ -168,7 +172,7 @@ impl Client<'_> {
             Task::Reader(_) | Task::Order(_)
                 if operation.action == Action::Read && !matches!(reply, Reply::Value(_)) =>
             {
-                return self.print(worker, "fail", operation, &Value::Null, Some(text));
+                return self.print(worker, "fail", operation, &Value::Null, &error_field(text));
             }
             _ => {}
         }
@@ -183,10 +187,30 @@ impl Client<'_> {
             self.readers.written = Some((operation.key, self.process.now()));
         }
         let outcome = self.workload.complete(operation, final_step, reply, text);
-        self.print(worker, outcome.kind.as_str(), operation, &outcome.value, outcome.has_error.then_some(text))?;
+        let mut fields = String::new();
+        if *reply == Reply::Mismatch {
+            fields += self.mismatch_field(operation, received);
+        }
+        if outcome.has_error {
+            fields += &error_field(text);
+        }
+        self.print(worker, outcome.kind.as_str(), operation, &outcome.value, &fields)?;
+
         // The write can still happen, so the worker continues as another process.
         worker.process += if outcome.kind == Completion::Info { self.worker_count } else { 0 };
         Ok(())
+    }
+
+    /// Returns the field by which the history says that an operation has found another value.
+    fn mismatch_field(&self, operation: Operation, received: &[u8]) -> &'static str {
+        let Config { protocol, dialect, .. } = &self.config;
+        if dialect.quirks.mismatch_is_plain_failure {
+            ""
+        } else if protocol.only_assumes_mismatch(operation.action, received, dialect) {
+            r#", "mismatch": "assumed""#
+        } else {
+            r#", "mismatch": true"#
+        }
     }
 
     /// Chooses the server, the task and the time of a worker's next operation. Returns whether a burst begins.
@@ -272,7 +296,7 @@ impl Client<'_> {
                             (self.readers.next(last), None)
                         }
                     };
-                    self.print(worker, "invoke", operation, &self.workload.name_and_argument(operation).1, None)?;
+                    self.print(worker, "invoke", operation, &self.workload.name_and_argument(operation).1, "")?;
                     let Config { port, dialect, .. } = &self.config;
                     let protocol = protocol_for(&self.config, worker.task);
                     let text = &|value| self.workload.value_text(value);
@@ -312,21 +336,21 @@ impl Client<'_> {
         }
     }
 
+    /// Prints an entry of the history. Each of its `more_fields` begins with a comma.
     fn print(
         &mut self,
         worker: &Worker,
         kind: &str,
         operation: Operation,
         value: &Value,
-        error: Option<&str>,
+        more_fields: &str,
     ) -> SyscallResult {
         if worker.task == Task::TryDelete {
             return Ok(());
         }
         let (process, name, key) = (worker.process, self.workload.name_and_argument(operation).0, operation.key());
-        let error = error.map_or_else(String::new, |error| format!(r#", "error": {}"#, json!(error)));
         let line = format!(
-            r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{error}}}"#
+            r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{more_fields}}}"#
         );
         self.process.print((line + "\n").as_bytes())
     }

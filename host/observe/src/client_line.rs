@@ -19,6 +19,7 @@ pub const CHECKS: &[(&str, &str)] =
 pub const DEFAULT_DELETE: &str = "default delete";
 
 const MISTAKE: &str = "mistake in [client]: ";
+const UNSENT: &str = "the client never sends: ";
 const SENDS: &str = "admin sends to ";
 const REQUEST: &str = "request ";
 const ANSWER: &str = "answer to order ";
@@ -35,6 +36,8 @@ const IS_UNDECIDED: &str = " is undecided: ";
 pub enum ClientLine {
     /// The client cannot use the servers as the cluster file describes, for this reason.
     Mistake(String),
+    /// The client has no request for these operations.
+    Unsent(UnsentOperations),
     /// An administrative request goes to a server, with its placeholders filled. Only a cluster with an operator has this line.
     Sends { server: NodeId, request: String },
     /// A server has replied to an administrative request.
@@ -49,6 +52,32 @@ pub enum ClientLine {
     Undecided { property: &'static str, why: String },
 }
 
+/// The optional operations on registers that a client lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct UnsentOperations {
+    /// Whether it cannot compare-and-set.
+    pub cas: bool,
+    /// Whether it cannot delete.
+    pub delete: bool,
+    /// Whether they would be functions of an adapter, and not requests in the cluster file.
+    pub has_adapter: bool,
+}
+
+const BY_ADAPTER: &str = " (by its adapter)";
+
+impl UnsentOperations {
+    /// Returns their names, as in a history and in a cluster file.
+    pub fn names(self) -> impl Iterator<Item = &'static str> {
+        let cas = self.cas.then_some("cas");
+        let delete = self.delete.then_some("delete");
+        cas.into_iter().chain(delete)
+    }
+
+    fn parse(text: &str) -> Self {
+        Self { cas: text.contains("cas"), delete: text.contains("delete"), has_adapter: text.ends_with(BY_ADAPTER) }
+    }
+}
+
 /// The error for a line that is no [`ClientLine`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OtherLine;
@@ -57,6 +86,10 @@ impl fmt::Display for ClientLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Mistake(why) => write!(f, "{MISTAKE}{why}"),
+            Self::Unsent(unsent) => {
+                let names = Vec::from_iter(unsent.names()).join(", ");
+                write!(f, "{UNSENT}{names}{}", if unsent.has_adapter { BY_ADAPTER } else { "" })
+            }
             Self::Sends { server, request } => write!(f, "{SENDS}S{server}: {request}"),
             Self::Request { name, succeeds, server, reply } => {
                 write!(f, "{REQUEST}{name}{}S{server}: {reply}", if *succeeds { SUCCEEDS } else { FAILS })
@@ -79,6 +112,7 @@ impl FromStr for ClientLine {
         let sends =
             || server_and_reply(line.strip_prefix(SENDS)?).map(|(server, request)| Self::Sends { server, request });
         mistake
+            .or_else(|| line.strip_prefix(UNSENT).map(UnsentOperations::parse).map(Self::Unsent))
             .or_else(sends)
             .or_else(|| request(line))
             .or_else(|| answer(line).map(|(id, text)| Self::Answer { id, text: text.into() }))
@@ -154,6 +188,10 @@ mod tests {
         let check = |holds| ClientLine::Check { property: etcd::WATCH, holds, text: "a: b".into() };
         for (line, text) in [
             (ClientLine::Mistake("no port".into()), "mistake in [client]: no port"),
+            (
+                ClientLine::Unsent(UnsentOperations { cas: true, delete: true, has_adapter: true }),
+                "the client never sends: cas, delete (by its adapter)",
+            ),
             (ClientLine::Sends { server: 1, request: "PUT /a: b".into() }, "admin sends to S1: PUT /a: b"),
             (request(true, ""), "request POST /a succeeds at S2: "),
             (request(false, "it succeeds at S1: go"), "request POST /a fails at S2: it succeeds at S1: go"),

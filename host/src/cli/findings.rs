@@ -287,7 +287,10 @@ impl<'a> SearchPrinter<'a> {
             0 if self.text_style() == TextStyle::Hunt => format!("{seeds}, no violations"),
             0 => seeds,
             undecided if has_no_result => format!("no result in {undecided} of {seeds}"),
-            failed => format!("{failed} of {seeds} failed"),
+            unsuccessful => match summary.undecided_seeds() {
+                0 => format!("{unsuccessful} of {seeds} failed"),
+                undecided => format!("{} of {seeds} failed, and no result in {undecided}", unsuccessful - undecided),
+            },
         }
     }
 

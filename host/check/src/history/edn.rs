@@ -16,6 +16,7 @@ use super::{Answer, Call, History, Operation, collections, entry, form, log_line
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use super::entry::Mismatch;
 pub use super::form::Mistake;
 pub use super::times::Order;
 
@@ -136,7 +137,7 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
 /// # Errors
 /// The first mistake.
 pub fn parse(text: &str) -> Result<Recorded, Mistake> {
-    read(entries(text)?, is_written_by_raftbox(text), Order::AsWritten)
+    read(entries(text)?, is_written_by_raftbox(text), Order::AsWritten, Mismatch::Certain)
 }
 
 /// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
@@ -150,13 +151,18 @@ pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
         return Err(Mistake { line: *line, what: format!("the time seems to go back to {time}; {what}") });
     }
     let order = times::order(&mut found.entries);
-    read(found, is_written_by_raftbox(text), order)
+    read(found, is_written_by_raftbox(text), order, Mismatch::Certain)
 }
 
 /// Reads the lines of JSON that programs have printed. The page calls only this reader, and so does not load the others.
 #[doc(hidden)]
 pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
-    read(maps::values(text, form::Syntax::Json)?, false, Order::AsWritten)
+    parse_printed_trusting(text, Mismatch::Certain)
+}
+
+/// Does the same, and judges the failures whose mismatch is at least as sure as `trusted`. Others say nothing.
+pub(crate) fn parse_printed_trusting(text: &str, trusted: Mismatch) -> Result<Recorded, Mistake> {
+    read(maps::values(text, form::Syntax::Json)?, false, Order::AsWritten, trusted)
 }
 
 /// Returns the process and the type of each entry in such a line. An unreadable line has none.
@@ -175,7 +181,7 @@ fn entries(text: &str) -> Result<entry::Entries<'_>, Mistake> {
     Ok(found)
 }
 
-fn read(found: entry::Entries<'_>, is_ours: bool, order: Order) -> Result<Recorded, Mistake> {
+fn read(found: entry::Entries<'_>, is_ours: bool, order: Order, trusted: Mismatch) -> Result<Recorded, Mistake> {
     let entry::Entries { mut entries, ignored, are_pairs, has_versions, mut left_out, .. } = found;
     if entries.is_empty() {
         let nothing = Mistake { line: 1, what: "found no operation of any process".into() };
@@ -202,6 +208,9 @@ fn read(found: entry::Entries<'_>, is_ours: bool, order: Order) -> Result<Record
         left_out.quoted_numbers = entry::count_quoted_numbers(&entries);
     }
     let collections = collections::rewrite(&mut entries, &pairs, has_lists)?;
+    for entry in &mut entries {
+        entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trusted);
+    }
     let (mut history, failed) = pairing::history(&entries, &pairs)?;
     if !is_ours {
         pairing::drop_echoes(&mut history.operations, &mut left_out);

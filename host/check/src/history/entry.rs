@@ -33,9 +33,31 @@ pub(super) struct Entry<'a> {
     pub(super) value: Form<'a>,
     /// Whether a `:fail` means that a compare-and-set found another value, and not only that it had no effect.
     pub(super) fail_means_mismatch: bool,
+    /// The optional field `mismatch`, by which a single `:fail` says that it found another value.
+    pub(super) mismatch: Option<Mismatch>,
     /// The optional fields `time` and `index`, by which entries can be ordered.
     pub(super) time: Option<Time>,
     pub(super) index: Option<Time>,
+}
+
+/// The ground on which a client says that an operation has found another value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Mismatch {
+    /// The server has said so: `"mismatch": true`.
+    Certain,
+    /// Its reply usually means that: `"mismatch": "assumed"`.
+    Assumed,
+}
+
+impl Mismatch {
+    /// Reads the field `mismatch`.
+    pub(super) fn parse(form: &Form<'_>) -> Option<Self> {
+        match form {
+            Form::Word("true") => Some(Self::Certain),
+            _ if form.name() == Some("assumed") => Some(Self::Assumed),
+            _ => None,
+        }
+    }
 }
 
 impl Entry<'_> {

@@ -36,6 +36,7 @@ pub(super) fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
                     key: None,
                     value,
                     fail_means_mismatch,
+                    mismatch: None,
                     time: None,
                     index: None,
                 });

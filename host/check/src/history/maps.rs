@@ -5,7 +5,7 @@
 //! {"process": 0, "type": "invoke", "f": "write", "value": 1}
 //! ```
 
-use super::entry::{Entries, Entry, EntryType, Process, Time, is_nemesis, parse_keyword, parse_process};
+use super::entry::{Entries, Entry, EntryType, Mismatch, Process, Time, is_nemesis, parse_keyword, parse_process};
 use super::form::{Form, Mistake, Reader, Syntax};
 
 /// The syntax of a text that holds values; `None` if it is made of lines.
@@ -23,7 +23,8 @@ pub(super) fn syntax(text: &str) -> Option<Syntax> {
     // A key of JSON is a text, with a colon after it that belongs to no keyword.
     let is_text = matches!(reader.peek(), Some(('"', _))) && reader.read().is_ok();
     let after = reader.rest().trim_start().strip_prefix(':');
-    let is_json = is_text && after.is_some_and(|after| !after.starts_with(char::is_alphabetic));
+    let is_literal = |after: &str| ["null", "true", "false"].iter().any(|word| after.starts_with(word));
+    let is_json = is_text && after.is_some_and(|after| !after.starts_with(char::is_alphabetic) || is_literal(after));
     Some(if is_json { Syntax::Json } else { Syntax::Edn })
 }
 
@@ -68,6 +69,14 @@ const FIELDS: [&str; 9] = ["process", "client", "type", "f", "op", "key", "value
 const MISNAMED: [(&str, &[&str]); 2] =
     [("key", &["key", "k", "register"]), ("value", &["value", "values", "val", "v", "result", "output", "ret"])];
 
+/// Removes the field `mismatch`. Another tool can have a field of this name with other values, and that one stays.
+fn take_mismatch(fields: &mut Vec<(Form<'_>, Form<'_>)>) -> Option<Mismatch> {
+    let position = fields.iter().position(|(name, _)| name.name() == Some("mismatch"))?;
+    let mismatch = Mismatch::parse(&fields[position].1)?;
+    fields.remove(position);
+    Some(mismatch)
+}
+
 /// Adds a value as an entry, if the entry is a client's.
 fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(), String> {
     let Form::Map(pairs) = form else {
@@ -108,6 +117,8 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
     };
     let needs_value = kind == EntryType::Ok && matches!(&*f, "read" | "get" | "dequeue" | "drain");
     let lacks = [key.is_none() && kind == EntryType::Invoke, value.is_none() && needs_value];
+    let can_mismatch = kind == EntryType::Fail && matches!(&*f, "cas" | "acquire" | "release");
+    let mismatch = if can_mismatch { take_mismatch(&mut others) } else { None };
     for (name, value) in &others {
         let name = name.name().map_or_else(|| name.shown(), str::to_owned);
         check_other_field(&name, value, kind, lacks)?;
@@ -133,6 +144,7 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
         key,
         value: value.unwrap_or(Form::Nil),
         fail_means_mismatch: false,
+        mismatch,
         time,
         index,
     });

@@ -138,7 +138,8 @@ impl<'a> Operation<'a> {
         let process = parse_process(client.map_or_else(|| "0".into(), text).into());
         let entry = |kind, value: Option<&Form<'a>>, time| {
             let (process, f, value) = (process.clone(), f.clone(), value.cloned().unwrap_or(Form::Nil));
-            Entry { line, process, kind, f, key: key.cloned(), value, fail_means_mismatch: false, time, index: None }
+            let key = key.cloned();
+            Entry { line, process, kind, f, key, value, fail_means_mismatch: false, mismatch: None, time, index: None }
         };
         let answer = match reply {
             // The time of an `info` means nothing, and its client may continue.

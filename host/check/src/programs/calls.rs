@@ -1,9 +1,10 @@
-//! Follows the system calls of programs that the simulated machine lacks.
+//! Follows the system calls of programs that the simulated machine lacks, and the requests that exceed its limits.
 
+use super::MACHINE_LIMITS;
 use crate::{Ruling, Status};
 use raftbox_event::{Endpoint, EventNumber, NodeId};
 use raftbox_observe::Observed;
-use raftbox_observe::host_line::UnsupportedCall;
+use raftbox_observe::host_line::{MachineLimit, UnsupportedCall};
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Default)]
@@ -13,6 +14,8 @@ pub(super) struct UnsupportedCalls {
     first_sync: Option<(EventNumber, NodeId)>,
     /// The event of the first crash after that call.
     first_loss: Option<EventNumber>,
+    /// The first request that has exceeded a limit, with its event and its machine.
+    first_limit: Option<(EventNumber, NodeId, MachineLimit)>,
 }
 
 impl UnsupportedCalls {
@@ -23,14 +26,34 @@ impl UnsupportedCalls {
         self.names.insert(call.to_string());
     }
 
+    pub(super) fn add_limit(&mut self, event: EventNumber, node: NodeId, limit: MachineLimit) {
+        self.first_limit.get_or_insert((event, node, limit));
+    }
+
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         if observed.is_crash() && self.first_sync.is_some() {
             self.first_loss.get_or_insert(observed.number());
         }
     }
 
-    /// Takes back a violation that raftbox itself can have caused. The rules on facts miss the sync at once, and all others after a crash.
-    pub(super) fn withdraw_if_caused_by_sync(&self, ruling: &mut Ruling) {
+    /// Takes back the violations that raftbox itself can have caused. The run then has no result.
+    pub(super) fn withdraw_if_caused_by_machine(&self, rulings: &mut Vec<Ruling>) {
+        for ruling in rulings.iter_mut() {
+            self.withdraw_if_caused_by_sync(ruling);
+        }
+
+        // On Linux the request would have succeeded, so nothing after it says how the program behaves there.
+        let Some((event, node, limit)) = self.first_limit else { return };
+        let count = rulings.len();
+        rulings.retain(|ruling| ruling.breach().is_none_or(|breach| breach.event < event));
+        if rulings.len() < count {
+            let why = format!("{} needs {limit}", Endpoint::of_node(node));
+            rulings.push(Ruling::new(MACHINE_LIMITS, Status::Unknown(why)));
+        }
+    }
+
+    /// The rules on facts miss the sync at once, and all others after a crash.
+    fn withdraw_if_caused_by_sync(&self, ruling: &mut Ruling) {
         if let Some((event, node)) = self.first_sync
             && let Some(breach) = ruling.breach().filter(|breach| breach.event > event)
             && (breach.is_from_facts() || self.first_loss.is_some_and(|crash| crash < breach.event))

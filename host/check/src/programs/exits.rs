@@ -99,6 +99,8 @@ struct ProcessState {
     /// last line here, or the report of its panic.
     output: String,
     last_line_at: Micros,
+    /// Its line with an error, if only lines of the same instant have followed, such as the usage of a command.
+    error_line: Option<String>,
     /// Whether it has begun to print the report of a panic.
     is_panicking: bool,
     panic_names_defect: bool,
@@ -132,9 +134,8 @@ impl ProcessState {
         }
 
         let line = reasons::last_line(&self.output)?;
-        if line.starts_with("Error: ") {
-            // `main` of a Rust program has returned this.
-            Some(format!("{ending}: {line}"))
+        if let Some(error) = &self.error_line {
+            Some(format!("{ending}: {error}"))
         } else if now.at - self.last_line_at <= LAST_LINE_AGE_MAX {
             Some(format!("{ending}; its last line: {line}"))
         } else {
@@ -224,6 +225,8 @@ impl Exits {
                 return;
             }
         }
+        let earlier_error = process.error_line.take().filter(|_| process.last_line_at == now.at);
+        process.error_line = reasons::returned_error(line).or(earlier_error);
         process.is_panicking |= begins_panic;
         process.output.extend([line, "\n"]);
         process.last_line_at = now.at;

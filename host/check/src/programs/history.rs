@@ -9,7 +9,7 @@
 
 use super::disks::Disks;
 use super::{Clients, HISTORY};
-use crate::history::entry::EntryType;
+use crate::history::entry::{EntryType, Mismatch};
 use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
@@ -119,8 +119,30 @@ impl PrintedHistory {
             return Some(JudgedHistory::without_operations(ruling));
         }
 
+        // A violation counts only if it needs no guess about a reply.
+        let judged = self.judge_trusting(Mismatch::Assumed, disks, clients, some_may_lag)?;
+        let Some(breach) = judged.ruling.breach() else { return Some(judged) };
+        let mut without_guesses = self.judge_trusting(Mismatch::Certain, disks, clients, some_may_lag)?;
+        if !without_guesses.ruling.is_violated() {
+            without_guesses.ruling.status = Status::Unknown(format!(
+                "raftbox takes the status 409 or 412 for \"found another value\", and then {}. If the status means only \
+                 that, list it in `mismatch`. If it can mean other conflicts, list it in `rejected`",
+                breach.sentence
+            ));
+        }
+        Some(without_guesses)
+    }
+
+    /// Judges the history with the mismatches that are at least as sure as `trusted`.
+    fn judge_trusting(
+        &self,
+        trusted: Mismatch,
+        disks: &Disks,
+        clients: &Clients,
+        some_may_lag: bool,
+    ) -> Option<JudgedHistory> {
         let first_entry = self.entries.first()?;
-        let mut recorded = match edn::parse_printed(&self.text()) {
+        let mut recorded = match edn::parse_printed_trusting(&self.text(), trusted) {
             Ok(recorded) => recorded,
             Err(mistake) => {
                 let moment = self.event_of_line(mistake.line).unwrap_or(first_entry.moment);

@@ -2,6 +2,7 @@
 
 use super::Programs;
 use raftbox_event::names;
+use raftbox_observe::client_line::UnsentOperations;
 
 /// A part of a run that no checker has judged.
 #[derive(Clone, Debug)]
@@ -31,6 +32,7 @@ impl Programs {
             let why = format!("S{node} had a disk fault or was no member, so one current server sufficed");
             parts.push(UnjudgedPart { name: "stale servers at the end", count: 1, why });
         }
+        parts.extend(self.reached.unsent.map(unsent_operations));
         // A single entry only founds the cluster.
         if let count @ 2.. = self.judged_facts().old_entries {
             let why = "a server started with them, so the rules of Raft apply only to later ones".into();
@@ -42,4 +44,18 @@ impl Programs {
         }
         parts
     }
+}
+
+fn unsent_operations(unsent: UnsentOperations) -> UnjudgedPart {
+    let name = match (unsent.cas, unsent.delete) {
+        (true, true) => "compare-and-sets and deletes",
+        (true, false) => "compare-and-sets",
+        (false, _) => "deletes",
+    };
+    let why = if unsent.has_adapter {
+        "the adapter has no such function".to_owned()
+    } else {
+        format!("[client] has no {}", Vec::from_iter(unsent.names().map(|key| format!("`{key}`"))).join(" or "))
+    };
+    UnjudgedPart { name, count: 1, why }
 }

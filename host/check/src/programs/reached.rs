@@ -8,6 +8,7 @@ use super::history::{entry_type, string_field};
 use crate::history::entry::EntryType;
 use raftbox_abi::note::Role;
 use raftbox_event::{Event, Input, NodeId, Operation, printable};
+use raftbox_observe::client_line::UnsentOperations;
 use raftbox_observe::facts::{self, RaftFact};
 use raftbox_observe::logs::progress::Report;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
@@ -31,6 +32,8 @@ pub(super) struct Reached {
     leader_changes: u64,
     /// Whether the client's default request to delete has succeeded, if the client has tried it.
     pub(super) can_delete: Option<bool>,
+    /// The operations for which the built-in client has no request.
+    pub(super) unsent: Option<UnsentOperations>,
     snapshots_in_logs: u64,
     snapshots_in_facts: u64,
 }

@@ -66,8 +66,8 @@ impl Programs {
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
 
+        self.unsupported_calls.withdraw_if_caused_by_machine(&mut rulings);
         for ruling in &mut rulings {
-            self.unsupported_calls.withdraw_if_caused_by_sync(ruling);
             if let Status::Violated(breach) = &mut ruling.status {
                 let bug = self.facts.library_bug(breach);
                 breach.caveats.extend(bug.map(Caveat::LibraryBug));

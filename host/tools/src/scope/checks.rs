@@ -8,7 +8,7 @@
 //! patterns for the lines that they print. A rule that never matches would turn its properties off unnoticed.
 
 use super::{Absence, Item, Scope, Topic};
-use raftbox_check::programs::{LOG_RULES, Programs};
+use raftbox_check::programs::{LOG_RULES, MACHINE_LIMITS, Programs};
 use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
 use raftbox_event::printable;
 use raftbox_observe::client_line::REPLIES;
@@ -78,8 +78,8 @@ impl Scope {
         let mut rulings = Vec::from_iter(rulings);
         // Each failure of a program has a ruling of its own, but the property counts once.
         rulings.dedup_by_key(|ruling| ruling.property);
-        // These two properties only report lines and replies that raftbox cannot parse, so they do not count as judged.
-        rulings.retain(|ruling| ![LOG_RULES, REPLIES].contains(&ruling.property));
+        // These properties only report what raftbox cannot parse or run, so they do not count as judged.
+        rulings.retain(|ruling| ![LOG_RULES, MACHINE_LIMITS, REPLIES].contains(&ruling.property));
 
         for ruling in rulings {
             let property = ruling.property;

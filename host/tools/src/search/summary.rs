@@ -170,6 +170,13 @@ impl Summary {
         self.skipped.runs
     }
 
+    /// Returns the number of seeds that have neither passed nor violated anything.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn undecided_seeds(&self) -> usize {
+        self.failures.values().filter(|failures| !failures.iter().any(Failure::is_violation)).count()
+    }
+
     /// Returns the scope of all seeds, also of those that were skipped.
     #[doc(hidden)]
     #[must_use]
