@@ -88,6 +88,36 @@ fn other_correct_styles_pass() {
     }
 }
 
+/// Returns a correct Raft that saves once in each tick, and sends its waiting messages only after that.
+fn batching(tick_ms: u32) -> String {
+    let script = RAFT
+        .replace("persist();", "isDirty = true;")
+        .replace("send(peer", "post(peer")
+        .replace("send(from", "post(from");
+    let batching = format!(
+        "let isDirty = false;\nconst outbox = [];\nconst post = (to, m) => void outbox.push([to, m]);\n\
+         function flush() {{\n  if (isDirty) persist();\n  isDirty = false;\n  for (const [to, m] of outbox.splice(0)) send(to, m);\n}}\n\
+         function onStart() {{\n  setInterval(flush, {tick_ms});"
+    );
+    script.replace("function onStart() {", &batching)
+}
+
+#[test]
+fn no_rule_accuses_a_raft_that_batches_its_saves() {
+    // After its pause, S2 grants votes in several terms within one tick, and saves only the last one.
+    let burst = "nodes = 3\nfor = '2s'\nstep = [{ at = '1ms', do = 'partition', groups = [['S1'], ['S3']] },\n\
+                 { at = '1ms', do = 'pause', node = 'S2' }, { at = '900ms', do = 'resume', node = 'S2' }]";
+    for tick_ms in [5, 25] {
+        let folder = folder_with(&[("raft.js", &batching(tick_ms)), ("burst.toml", burst)]);
+        for search in ["burst.toml --seeds 0..20", "deep --seeds 0..10", "chaos --seeds 0..4 --for 20s"] {
+            assert_result(run_in(&folder, &format!("hunt {search} --guest raft.js")), 0, &["no violations"]);
+        }
+    }
+
+    let sends_first = batching(5).replace("if (isDirty) persist();", "if (isDirty) setTimeout(persist, 1);");
+    assert_result(run_script(&sends_first, SHORT_RUN), 1, &["saved-before-reply"]);
+}
+
 #[test]
 fn a_wrong_step_has_its_line_also_in_a_run_file_without_the_script() {
     let folder = folder_with(&[("mine.js", &edited(&[(" && log[n].term === currentTerm", "")]))]);

@@ -1,6 +1,8 @@
 //! A leader has the durable votes of a quorum in its term (paper, 5.2). If it notes the votes that it receives, only
 //! those count.
 //!
+//! A vote is also durable if its node has saved a later term before it sent the vote.
+//!
 //! The quorum is that of the configuration which the new leader itself has reported.
 //!
 //! ```text
@@ -44,7 +46,13 @@ impl LeaderHasVotes {
         // The leader's own vote needs no message.
         let received_votes = model.node(leader).received_votes.as_ref();
         let has_arrived = |voter| voter == leader || received_votes.is_none_or(|votes| votes.contains(&(term, voter)));
-        let is_durable = |voter| model.find_node(voter).is_some_and(|node| node.voted_for(term) == Some(leader));
+        let are_replies_judged = model.sight.covers(Sight::SENDS);
+        let is_durable = |voter| match model.find_node(voter) {
+            Some(node) if let Some(candidate) = node.voted_for(term) => candidate == leader,
+            // Without notes of replies, nothing shows the vote that a saved later term covers.
+            Some(node) => !are_replies_judged && node.hard_state.term > term,
+            None => false,
+        };
         let vote_counts = |voter| is_durable(voter) && has_arrived(voter);
         if members.is_quorum(vote_counts) {
             return;
@@ -58,7 +66,6 @@ impl LeaderHasVotes {
                 format!("{noun} from {}", members.voter_names(is_durable))
             };
             // Unless replies are judged, the mistake can be that of a voter who has sent a vote before saving it.
-            let are_replies_judged = model.sight.covers(Sight::SENDS);
             step.breach(NAME, format!("S{leader} led term {term} with {votes}, not a quorum of {members}"))
                 .wrong_step(are_replies_judged)
                 .involving(members.voters())

@@ -2,10 +2,13 @@
 //!
 //! A fact is a line, `@raft GROUP ID KIND key=value ...`. The machine records the text after `@raft` as a note. [`Change`] describes each kind.
 
+mod lists;
 mod printed;
 
+pub use lists::ids;
 pub use printed::{in_line, in_line_of_0_1_5};
 
+use lists::{is_plain_id, without_brackets, words};
 use raftbox_abi::note::{EntryKind, Role};
 use raftbox_event::{Effect, Event, Lever, NodeId};
 
@@ -172,11 +175,26 @@ pub fn kind_of(text: &str) -> Option<&str> {
 struct Fields<'a>(Vec<(&'a str, &'a str)>);
 
 impl<'a> Fields<'a> {
-    fn text(&mut self, key: &str) -> Option<&'a str> {
+    /// Takes a value. Loggers print an empty one as `""`.
+    fn raw(&mut self, key: &str) -> Option<&'a str> {
         let (_, value) = self.0.swap_remove(self.0.iter().position(|(known, _)| *known == key)?);
-        // Loggers print an empty value as `""`, and a list as `[1,2]`.
-        let value = value.trim_matches('"');
-        Some(value.strip_prefix('[').and_then(|list| list.strip_suffix(']')).unwrap_or(value))
+        Some(value.trim_matches('"'))
+    }
+
+    fn text(&mut self, key: &str) -> Option<&'a str> {
+        let value = self.raw(key)?;
+        Some(value.strip_prefix('[').and_then(|inner| inner.strip_suffix(']')).unwrap_or(value))
+    }
+
+    /// Returns a list of IDs without its brackets. Nested lists and maps are no IDs.
+    fn list(&mut self, key: &str) -> Result<Option<&'a str>, String> {
+        let Some(value) = self.raw(key) else { return Ok(None) };
+        let list = without_brackets(value);
+        if ids(list).all(is_plain_id) {
+            Ok(Some(list))
+        } else {
+            Err(format!("`{key}` must be a list of IDs, such as 1,2,3"))
+        }
     }
 
     fn needed(&mut self, key: &str) -> Result<&'a str, String> {
@@ -209,7 +227,7 @@ impl<'a> Fields<'a> {
             vote: self.text("vote"),
             last: (self.number("index")?, self.number("log-term")?),
             snapshot: self.optional("snapshot")?.unwrap_or(0),
-            voters: self.text("voters"),
+            voters: self.list("voters")?,
             ends_with_committed_change: self.choice("committed-change", &["false", "true"])? == 1,
             queues_replies: self.choice("replies", &["sent", "queued"])? == 1,
             is_tap: tap.is_some(),
@@ -234,7 +252,7 @@ impl<'a> Fields<'a> {
                 kind: [EntryKind::Command, EntryKind::Noop, EntryKind::Config]
                     [self.choice("kind", &["command", "no-op", "members"])?],
                 hash: self.hash(),
-                voters: self.text("voters"),
+                voters: self.list("voters")?,
             },
             "truncate" => Change::Truncate { from: self.number("from")? },
             "snapshot" => Change::Snapshot { index: self.number("index")?, term: self.number("term")? },
@@ -243,9 +261,10 @@ impl<'a> Fields<'a> {
                 term: self.number("term")?,
                 is_saved: self.choice("saved", &["false", "true"])? == 1,
             },
-            "members" => {
-                Change::Members { voters: self.needed("voters")?, outgoing: self.text("outgoing").unwrap_or_default() }
-            }
+            "members" => Change::Members {
+                voters: self.list("voters")?.ok_or("it needs `voters=`")?,
+                outgoing: self.list("outgoing")?.unwrap_or_default(),
+            },
             "vote" => Change::Vote { term: self.number("term")?, candidate: self.needed("for")? },
             "ack" => Change::Ack { term: self.number("term")?, index: self.number("index")? },
             "heard" => {
@@ -267,7 +286,7 @@ impl<'a> RaftFact<'a> {
     /// # Errors
     /// The mistake in it.
     pub fn read(text: &'a str) -> Result<Self, String> {
-        let mut words = text.split_ascii_whitespace();
+        let mut words = words(text);
         let [group, node, kind] = [(); 3].map(|()| words.next().unwrap_or_default());
         let mut fields = Fields(words.map(|word| word.split_once('=').unwrap_or((word, ""))).collect());
         let change = fields.change(kind)?;
@@ -290,11 +309,6 @@ impl<'a> RaftFact<'a> {
     pub fn group_name(&self) -> Option<&'a str> {
         Some(self.group).filter(|group| !group.starts_with('?'))
     }
-}
-
-/// Returns the IDs in a list.
-pub fn ids(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').map(|id| id.trim_matches('"')).filter(|id| !id.is_empty())
 }
 
 #[cfg(test)]

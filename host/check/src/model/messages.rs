@@ -16,6 +16,7 @@ impl Model {
                 Rpc::Acknowledge { term, index } => Transition::Acknowledges { term, index },
                 Rpc::RequestVote { term, last, is_pre_vote: false } => Transition::AsksForVotes { term, last },
                 Rpc::Vote { term, is_granted: true, is_pre_vote: false } => {
+                    self.node_mut(id).cover_vote_by_later_term(term, peer);
                     Transition::GrantsVote { candidate: peer, term }
                 }
                 _ => Transition::Other,

@@ -140,6 +140,16 @@ impl Node {
         Some(self.votes[position].vote)
     }
 
+    /// Counts a sent vote as durable if the node has saved a later term, and no other vote in this one. It can never vote
+    /// in this term again, so a node that batches its saves may skip the vote itself.
+    pub(super) fn cover_vote_by_later_term(&mut self, term: u64, candidate: NodeId) {
+        if self.hard_state.term > term
+            && let Err(position) = self.votes.binary_search_by_key(&term, |vote| vote.term)
+        {
+            self.votes.insert(position, HardState { term, vote: candidate });
+        }
+    }
+
     /// The term that it leads. A leader that learns of a later term leads no more, also if it does not note that.
     pub(crate) fn leader_term(&self) -> Option<u64> {
         match self.role {

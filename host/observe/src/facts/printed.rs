@@ -69,6 +69,7 @@ mod tests {
             r#"user=admin@raft msg="@raft a 1 members voters=1,2" term=7"#,
             r#"level=INFO msg="@raft a 1 members" voters="[1 2]" node=1"#,
             r#"{"msg":"store: @raft\ta 1 members voters=1,2\n","node":1}"#,
+            r#"level=INFO msg="@raft a 1 members" voters="{1, 2}""#,
             r#"{"voters":[1, 2],"fields":{"message":"@raft a 1 members"},"term":7}"#,
         ] {
             assert_eq!(RaftFact::read(&in_line(line).unwrap()), RaftFact::read("a 1 members voters=1,2"), "{line}");
