@@ -1,5 +1,7 @@
 //! Each command and flag works for each kind of input, or says why it cannot.
 
+use raftbox::scenario::Faults;
+use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
 
 /// An exit code, and a part of the output. After `FILE:`, it is a part of that file.
@@ -106,5 +108,16 @@ fn check_reads_a_coloured_store_and_names_knossos_only_if_that_would_differ() {
             .write("store/latest/history.txt", format!("0\t:invoke\t:write\t3\n0\t:ok\t:write\t3\n{}", reads.concat()));
         let (said, actual) = folder.command("check @store");
         assert_eq!((actual, said.contains("Knossos")), (code, differs), "{said}");
+    }
+}
+
+#[test]
+fn each_kind_can_be_switched_off() {
+    // A fault that happens although it is off fails an internal check, and the search has no result.
+    let keys = Faults::KINDS.iter().copied().chain(["crash,members,replace"]);
+    for (key, search) in keys.flat_map(|key| ["chaos --for 10s", "deep --for 5s"].map(|search| (key, search))) {
+        let line = format!("hunt {search} --seeds 0..3 --quiet --without {key}");
+        let (said, code) = command(&Vec::from_iter(line.split(' ')));
+        assert!(code != 1 && !said.contains("bug in raftbox"), "{line}: {said}");
     }
 }

@@ -28,6 +28,7 @@ use super::Pace;
 use super::fact::Fact;
 use super::mistake::{Checked, describe_unknown, wrong_key};
 use super::moves::{MOVES, Move};
+use raftbox_event::Lever;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Size, Span, Spans};
 use serde::{Deserialize, Serialize};
@@ -58,6 +59,8 @@ pub enum FaultTrait {
     /// Only programs have it. It draws its own random numbers, so it changes no other fault of a seed. A `burst` never
     /// includes it.
     ProgramsOnly,
+    /// It consists of other kinds, such as `crash`, and leaves out those that are switched off.
+    Mixed,
     /// A search over seeds reports it as untested if it never happens, also with the profile `chaos`. The other kinds
     /// of `chaos` need not fit each cluster.
     Required,
@@ -251,28 +254,38 @@ faults! {
     /// For programs: The same with SIGTERM. A program that still runs after `lasts` gets SIGKILL.
     terminate: Recurring = Terminate(29) [ProgramsOnly, Machine, Required],
     /// For programs: A majority of the machines, or more, crash at once.
-    blackout: Recurring = Blackout(30) [ProgramsOnly, Machine],
+    blackout: Recurring = Blackout(30) [ProgramsOnly, Machine, Mixed],
     /// For programs: Two groups are connected only through one server.
     bridge: Recurring = Bridge(31) [ProgramsOnly, Cut],
     /// For programs: The leader crashes, pauses or is cut off. To end this fault, raftbox restarts all crashed servers,
     /// resumes all paused ones, or heals all links.
-    leader: Recurring = Leader(32) [ProgramsOnly, Machine],
+    leader: Recurring = Leader(32) [ProgramsOnly, Machine, Mixed],
     /// For programs: A server crashes, pauses or is cut off right after it prints one of `lines`.
-    after: AfterLines = After(33) [ProgramsOnly, Machine, Required],
+    after: AfterLines = After(33) [ProgramsOnly, Machine, Required, Mixed],
     /// For programs: One more server gets SIGTERM, and restarts as its next version, with its old files.
     upgrade: Recurring = Upgrade(34) [ProgramsOnly, Required],
     /// For programs: A random server crashes as soon as it does something that no server has done in this run, such as
     /// the first rename of a file. `crash = false` switches this off too.
-    rare: Recurring = Rare(35) [ProgramsOnly, Machine],
+    rare: Recurring = Rare(35) [ProgramsOnly, Machine, Mixed],
     /// For programs: A server waits before it applies entries, or before it saves a snapshot. It needs a lever of its
     /// tap.
     lag: Recurring = Lag(36) [ProgramsOnly, Machine, Lever],
     /// For programs: A move, which is a sequence of faults that waits for states. It needs facts and a client. With
     /// `swarm`, one seed in four has moves, and hardly any other fault.
-    moves: Moves = Moves(37) [ProgramsOnly],
+    moves: Moves = Moves(37) [ProgramsOnly, Mixed],
 }
 
 impl FaultKind {
+    /// Returns the kind that pulls a lever.
+    #[must_use]
+    pub fn of_lever(lever: Lever) -> Self {
+        match lever {
+            Lever::Snapshot | Lever::Compact => Self::Compact,
+            Lever::Transfer(_) => Self::Transfer,
+            Lever::Stall(_) | Lever::Resume(_) => Self::Lag,
+        }
+    }
+
     /// Returns the kind with this key.
     #[must_use]
     pub fn from_key(key: &str) -> Option<Self> {
@@ -444,7 +457,8 @@ impl Faults {
 
         // A kind can happen without a value here. A walk draws its own faults, and a cluster gets the kinds of programs
         // only after raftbox has timed its elections.
-        let can_happen = self.has(kind) || self.walk || kind.has_trait(FaultTrait::ProgramsOnly);
+        let has_mixed_kind = FaultKind::all_with(FaultTrait::Mixed).any(|mixed| self.has(mixed));
+        let can_happen = self.has(kind) || self.walk || has_mixed_kind || kind.has_trait(FaultTrait::ProgramsOnly);
         if can_happen && !self.is_off(kind) {
             self.without.push(key.to_owned());
             self.without.shared_sort();
@@ -458,10 +472,11 @@ impl Faults {
         self.without.iter().any(|off| off == kind.key())
     }
 
-    /// Removes the kinds that are switched off, and empties `without`. `rare` is a crash too, so it goes with `crash`.
+    /// Removes the kinds that are switched off, and empties `without`. `rare` and `blackout` go with `crash`.
     pub fn leave_out_switched_off(&mut self) {
         if self.is_off(FaultKind::Crash) {
             self.rare = None;
+            self.blackout = None;
         }
         for key in std::mem::take(&mut self.without) {
             if let Some(kind) = FaultKind::from_key(&key) {

@@ -118,6 +118,10 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
 
     // Remove the faults that must not happen. This follows the draws, so that it changes no other kind.
     mixed.faults.leave_out_switched_off();
+    if mixed.has_programs() {
+        // The kinds that consist of others still need the list.
+        mixed.faults.without.clone_from(&scenario.faults.without);
+    }
     for kind in FaultKind::all_with(FaultTrait::Request) {
         if scenario.lacks_request_for(kind) {
             mixed.faults.leave_out(kind);

@@ -3,7 +3,7 @@
 //!
 //! A kind that is off stays in the scenario, with its name in `faults.without`. So a seed mixes the other kinds as before.
 
-use crate::Faults;
+use crate::{FaultKind, FaultTrait, Faults, OwnFile, reader};
 use toml::{Table, Value};
 
 /// The table of random faults.
@@ -18,43 +18,71 @@ pub(super) fn removed(file: &mut Table) {
     }
 }
 
-/// Moves the switches of a file to the profile below it, or those of a variant to its file. A kind that is described again is on.
+fn walks(faults: &Table) -> bool {
+    faults.get("walk") == Some(&Value::Boolean(true))
+}
+
+/// Whether a table of faults draws kinds that it does not describe: in a walk, or as a part of another kind.
+fn draws_other_kinds(faults: &Table) -> bool {
+    let describes = |kind: FaultKind| faults.get(kind.key()).is_some_and(Value::is_table);
+    walks(faults) || FaultKind::all_with(FaultTrait::Mixed).any(describes)
+}
+
+/// Adds the switches and the list `without` of a file to those of the profile below it, or those of a variant to its file.
+/// A kind that is described again is on.
 ///
 /// # Errors
 /// The first kind that is switched on, but that nothing below describes.
-pub(super) fn apply(under: &mut Table, over: &mut Table) -> Result<(), String> {
+pub(super) fn apply(under: &Table, over: &mut Table) -> Result<(), String> {
     let Some(Value::Table(own)) = over.get_mut(FAULTS) else { return Ok(()) };
-    let mut none = Table::new();
-    let below = under.get_mut(FAULTS).and_then(Value::as_table_mut).unwrap_or(&mut none);
-    let mut off: Vec<Value> = below.get(WITHOUT).and_then(Value::as_array).cloned().unwrap_or_default();
-    let before = off.clone();
-    // A walk draws its faults itself, so a switch is valid there without a table for its kind.
-    let walks = below.get("walk") == Some(&Value::Boolean(true));
-    let mut unknown = None;
-    own.retain(|key, value| {
-        if !Faults::KINDS.contains(&key) {
-            return true;
-        }
+    let none = Table::new();
+    let below = under.get(FAULTS).and_then(Value::as_table).unwrap_or(&none);
+    let inherited = below.get(WITHOUT).and_then(Value::as_array).cloned().unwrap_or_default();
+    let can_draw_any = draws_other_kinds(below) || draws_other_kinds(own);
+
+    let mut off = inherited.clone();
+    for key in Faults::KINDS.iter().copied() {
+        let Some(value) = own.get(key) else { continue };
+        let was_off = inherited.contains(&key.into());
         off.retain(|kind| kind.as_str() != Some(key));
-        match value {
-            Value::Boolean(false) => {
-                off.extend((walks || below.contains_key(key)).then(|| Value::from(key)));
-                false
-            }
-            Value::Boolean(true) => {
-                if !walks && !below.contains_key(key) {
-                    unknown.get_or_insert_with(|| key.to_owned());
-                }
-                false
-            }
-            _ => true,
+        match value.as_bool() {
+            Some(false) if below.contains_key(key) || can_draw_any => off.push(key.into()),
+            Some(true) if !was_off && !below.contains_key(key) && !walks(below) => return Err(key.to_owned()),
+            _ => {}
         }
-    });
-    if off != before {
-        off.sort_by(|one, other| one.as_str().cmp(&other.as_str()));
-        below.insert(WITHOUT.into(), off.into());
     }
-    unknown.map_or(Ok(()), Err)
+    own.retain(|key, value| !(value.is_bool() && Faults::KINDS.contains(&key)));
+
+    // The list of `own` replaces the one below when the tables are merged. So it gets all kinds, unless it has them.
+    if off.is_empty() && inherited.is_empty() {
+        return Ok(());
+    }
+    off.extend(own.get(WITHOUT).and_then(Value::as_array).into_iter().flatten().cloned());
+    off.sort_by(|one, other| one.as_str().cmp(&other.as_str()));
+    off.dedup();
+    own.insert(WITHOUT.into(), off.into());
+    Ok(())
+}
+
+impl OwnFile<'_> {
+    /// Returns the kinds that the file or its variant switches off, in either form.
+    ///
+    /// This reads the text again, without any profile. So it can check the result of [`apply`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn switched_off(&self) -> Vec<FaultKind> {
+        let file = reader::parse("", self.text).unwrap_or_default();
+        let variant = self.variant.and_then(|name| file.get("variant")?.get(name));
+        let tables = [variant.and_then(|variant| variant.get(FAULTS)), file.get(FAULTS)];
+
+        // The first of these tables that mentions a kind decides.
+        let is_off_in = |faults: &Value, key: &str| {
+            let is_listed = faults.get(WITHOUT).and_then(Value::as_array).is_some_and(|all| all.contains(&key.into()));
+            if is_listed { Some(true) } else { faults.get(key).map(|value| value.as_bool() == Some(false)) }
+        };
+        let is_off = |kind: &FaultKind| tables.iter().flatten().find_map(|faults| is_off_in(faults, kind.key()));
+        FaultKind::ALL.iter().copied().filter(|kind| is_off(kind) == Some(true)).collect()
+    }
 }
 
 #[cfg(test)]
@@ -74,6 +102,25 @@ mod tests {
         assert_eq!(off(text, Some("b")), ["crash"]);
         assert_eq!(off(text, Some("c")), ["crash", "stall"]);
         assert_eq!(off("profile = \"chaos\"\n[faults]\nswarm = false", None), [""; 0]);
+    }
+
+    #[test]
+    fn switches_and_lists_add_up() {
+        let text = "profile = 'chaos'\nfaults = { crash = false, without = ['rot'] }\n\
+                    variant.b.faults.without = ['pause']\nvariant.c.faults = { rot = true, without = ['jam'] }";
+        for (variant, expected) in
+            [(None, &["crash", "rot"][..]), (Some("b"), &["crash", "pause", "rot"]), (Some("c"), &["crash", "jam"])]
+        {
+            assert_eq!(off(text, variant), expected);
+            let written = crate::OwnFile { text, variant }.switched_off();
+            assert_eq!(Vec::from_iter(written.iter().map(|kind| kind.key())), expected);
+        }
+    }
+
+    #[test]
+    fn a_kind_can_be_off_that_only_another_kind_has() {
+        let text = "program.go = '.'\nfaults = { crash = false, leader = { every = '1s', lasts = '1s' } }";
+        assert_eq!(off(text, None), ["crash"]);
     }
 
     #[test]

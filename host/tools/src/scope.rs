@@ -24,6 +24,7 @@
 //! | `counter` | the counts of the events |
 //! | `evidence` | the steps and answers that each checker has examined |
 //! | `faults`, `steps`, `idle` | random faults, steps, and why they had no effect |
+//! | `switched_off` | no item: it checks that a fault which is off has not happened |
 //! | `rates` | the shares of messages and crashes that a file sets |
 //! | `words`, `brief` | the text for people, in full and for one screen |
 
@@ -35,6 +36,7 @@ mod faults;
 mod idle;
 mod rates;
 mod steps;
+mod switched_off;
 mod words;
 
 pub use brief::Limit;

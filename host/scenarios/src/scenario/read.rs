@@ -113,7 +113,7 @@ impl Scenario {
                 disk.entry("survive").or_insert_with(|| Program::SURVIVE.to_string().into());
             }
         }
-        switches::apply(&mut whole, &mut own).map_err(|kind| switched(String::new(), &kind))?;
+        switches::apply(&whole, &mut own).map_err(|kind| switched(String::new(), &kind))?;
         merge_tables(&mut whole, &own);
         if let Some(variant) = variant {
             let Some(over) = variants.get(variant) else {
@@ -130,7 +130,7 @@ impl Scenario {
                 let what = "this has no effect: a variant has the profile of its file; use --profile for another one";
                 return Err(mistake(find(text, &format!("{key}profile")), what.into()));
             }
-            switches::apply(&mut whole, &mut over).map_err(|kind| switched(key, &kind))?;
+            switches::apply(&whole, &mut over).map_err(|kind| switched(key, &kind))?;
             variant::merge_variant(&mut whole, &over);
             whole.insert("name".into(), variant::full_name(&alone.name, variant).into());
         }

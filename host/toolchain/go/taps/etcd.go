@@ -97,8 +97,12 @@ func (rn *RawNode) raftboxPerformsLevers() {
 	for lever, ok := levers.next(); ok; lever, ok = levers.next() {
 		successor, err := strconv.ParseUint(lever.successor, 10, 64)
 		if lever.kind == raftboxTransfer && err == nil && rn.raft.state == StateLeader {
-			lever.performed()
+			// The library ignores a transfer to a learner or a stranger, and one that is under way.
+			earlier := rn.raft.leadTransferee
 			rn.TransferLeader(successor)
+			if earlier != successor && rn.raft.leadTransferee == successor {
+				lever.performed()
+			}
 		}
 	}
 }

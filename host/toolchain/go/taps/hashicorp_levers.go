@@ -40,8 +40,12 @@ func (r *Raft) raftboxHandsOver(lever raftboxLever) {
 	}
 	for _, server := range members.Configuration().Servers {
 		if server.Suffrage == Voter && raftboxWord(string(server.ID)) == lever.successor {
-			lever.performed()
-			r.LeadershipTransferToServer(server.ID, server.Address)
+			// The library refuses a second transfer later, and any other one at once.
+			isBusy := r.getLeadershipTransferInProgress()
+			_, isRefused := r.LeadershipTransferToServer(server.ID, server.Address).(errorFuture)
+			if !isBusy && !isRefused {
+				lever.performed()
+			}
 		}
 	}
 }

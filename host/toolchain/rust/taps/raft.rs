@@ -142,8 +142,12 @@ impl<T: Storage> RawNode<T> {
         while let Some(lever) = self.raft.raft_log.raftbox.levers.take() {
             if let (TRANSFER, StateRole::Leader, Ok(successor)) = (lever.kind, self.raft.state, lever.successor.parse())
             {
-                lever.performed();
+                // The library ignores a transfer to a learner or a stranger, and one that is under way.
+                let earlier = self.raft.lead_transferee;
                 self.transfer_leader(successor);
+                if earlier != Some(successor) && self.raft.lead_transferee == Some(successor) {
+                    lever.performed();
+                }
                 has_work = true;
             }
         }

@@ -134,6 +134,12 @@ pub struct Counter {
     pub(super) cuts: BTreeMap<(Endpoint, Endpoint), Micros>,
     /// The nodes that are paused or were paused for some time, each with the time of its first pause.
     pub(super) pauses: BTreeMap<NodeId, Micros>,
+    /// The times of the first crash between turns, the first pause and the first cut.
+    pub(super) first_crash_at: Option<Micros>,
+    pub(super) first_pause_at: Option<Micros>,
+    pub(super) first_cut_at: Option<Micros>,
+    /// The kinds of faults for which a node has got a request, a lever, a signal or a new clock.
+    pub(super) requested: BTreeSet<FaultKind>,
     /// The kinds of faults whose request a node has accepted.
     pub(super) accepted: BTreeSet<FaultKind>,
     /// The number of levers that the libraries of programs have performed, by their kind of fault.
@@ -248,28 +254,44 @@ impl Counter {
                 follow(&mut self.cuts, (from, to), !up, at);
                 if !up {
                     self.add(Happening::Cut);
+                    self.first_cut_at.get_or_insert(at);
                 }
             }
             Input::Boot { node, survivors } => self.boot(node, !survivors.is_empty()),
-            Input::Crash { .. } => self.add(Happening::Crash),
+            Input::Crash { .. } => {
+                self.add(Happening::Crash);
+                self.first_crash_at.get_or_insert(at);
+            }
             Input::Pause { node } => {
                 follow(&mut self.pauses, node, true, at);
                 self.add(Happening::Pause);
+                self.first_pause_at.get_or_insert(at);
             }
             Input::Resume { node } => follow(&mut self.pauses, node, false, at),
-            Input::Signal { node, signal: Signal::Terminate } => _ = self.terminating.insert(node),
-            Input::Clock { .. } => self.add(Happening::ClockChange),
+            Input::Signal { node, signal: Signal::Terminate } => {
+                self.terminating.insert(node);
+                self.requested.insert(FaultKind::Terminate);
+            }
+            Input::Signal { signal: Signal::Kill, .. } => _ = self.requested.insert(FaultKind::Kill),
+            Input::Clock { jump, .. } => {
+                self.add(Happening::ClockChange);
+                // At time 0, a clock only gets its first state. The repair at the end changes only its drift.
+                self.requested.extend((at > 0 && jump != 0).then_some(FaultKind::Clock));
+            }
             Input::Synced { node, status: 0, .. } => self.has_lied |= self.lying.contains(&node),
             Input::Synced { .. } => self.add(Happening::FailedSync),
             Input::Disk { node, fault } => self.disk(node, fault),
             Input::Decide { decision, .. } => self.decision(decision),
             Input::Request { client, to, body, .. } => match kind_of_request(body, to) {
-                Some(kind) => _ = self.asking.insert(client, kind),
+                Some(kind) => {
+                    self.asking.insert(client, kind);
+                    self.requested.insert(kind);
+                }
                 None => _ = self.asking.remove(&client),
             },
             Input::ClientTimeout { .. } => self.add(Happening::ClientTimeout),
             Input::Operate { node, operation } => self.operation(node, operation),
-            Input::Signal { .. } | Input::Wake { .. } | Input::Unknown { .. } => {}
+            Input::Wake { .. } | Input::Unknown { .. } => {}
         }
     }
 
@@ -332,11 +354,7 @@ impl Counter {
     }
 
     fn lever(&mut self, lever: Lever) {
-        let kind = match lever {
-            Lever::Snapshot | Lever::Compact => FaultKind::Compact,
-            Lever::Transfer(_) => FaultKind::Transfer,
-            Lever::Stall(_) | Lever::Resume(_) => FaultKind::Lag,
-        };
+        let kind = FaultKind::of_lever(lever);
         self.accepted.insert(kind);
         *self.performed_levers.entry(kind).or_default() += 1;
     }
@@ -354,6 +372,7 @@ impl Counter {
                 });
             }
             Operation::Installs { .. } if self.started.remove(&node) => self.add(Happening::Reinstall),
+            Operation::Pulls(lever, _) => _ = self.requested.insert(FaultKind::of_lever(lever)),
             Operation::ChangesAddress => self.add(Happening::AddressChange),
             Operation::Upgrades(_) => self.add(Happening::Upgrade),
             Operation::Move(stage, name) => {

@@ -15,7 +15,7 @@
 //!
 //! The kind `Sites` stands for the fault points in the nodes' own code. It has no interval.
 
-use super::{Absence, Counter, Item, Scope, Topic};
+use super::{Absence, Counter, Item, Scope, Topic, switched_off};
 use raftbox_event::units::Span;
 use raftbox_scenario::moves::Move;
 use raftbox_scenario::plan::Plan;
@@ -155,6 +155,7 @@ impl Scope {
     /// A ledger identifies its checks by a hash of these items. If a text changes, the seeds in older ledgers run
     /// again.
     pub fn demand_faults(&mut self, scenario: &Scenario, file: OwnFile<'_>, lacks_sites: bool) {
+        switched_off::check_scenario(scenario, file);
         for (kind, interval) in enabled_kinds(scenario) {
             if !file.has(&format!("faults.{}", kind.key())) {
                 continue;
@@ -174,6 +175,7 @@ impl Scope {
 
     /// Adds the random faults and the steps of a live run.
     pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], counter: &Counter) {
+        switched_off::check_run(plan, counter);
         self.add_faults(plan, misses, counter);
         self.add_steps(&plan.scenario, misses, counter);
         self.add_upgrades(&plan.scenario, counter);

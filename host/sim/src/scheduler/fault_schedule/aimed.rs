@@ -55,9 +55,14 @@ impl Schedule<'_> {
         });
     }
 
-    /// Returns the servers that the scenario exempts from neither of these kinds of fault.
+    /// Whether a kind is on, and can hit a server.
+    fn may_hit(&self, node: NodeId, kind: FaultKind) -> bool {
+        !self.scenario.faults.is_off(kind) && !self.scenario.spares(node, kind)
+    }
+
+    /// Returns the servers that both of these kinds can hit.
     fn exposed_servers(&self, kinds: [FaultKind; 2]) -> Vec<NodeId> {
-        (1..=self.scenario.nodes).filter(|node| !kinds.iter().any(|kind| self.scenario.spares(*node, *kind))).collect()
+        (1..=self.scenario.nodes).filter(|node| kinds.iter().all(|kind| self.may_hit(*node, *kind))).collect()
     }
 
     fn add_blackout(&mut self, at: Micros, duration: Micros, draw: &mut Draw) {
@@ -102,6 +107,7 @@ impl Schedule<'_> {
                 self.act_at(at, Act::Pause(Target::Leader));
                 servers.for_each(|node| self.end_at(at + duration, Act::Resume(node)));
             }
+            _ if self.scenario.faults.is_off(FaultKind::Partition) => {}
             _ => {
                 self.act_at(at, Act::Isolate(Target::Leader, ALONE));
                 self.end_at(at + duration, heal_all_links());
@@ -129,11 +135,12 @@ impl Schedule<'_> {
         let target = Target::Node(node);
         let point = random_crash_point(draw);
         let (harm, repair) = match draw.below(3) {
-            0 if !self.scenario.spares(node, FaultKind::Crash) => {
+            0 if self.may_hit(node, FaultKind::Crash) => {
                 let within_turn = if draw.happens(HALF) { Some(point) } else { None };
                 (Act::Crash(target, within_turn), Act::Restart(target, None))
             }
-            1 if !self.scenario.spares(node, FaultKind::Pause) => (Act::Pause(target), Act::Resume(target)),
+            1 if self.may_hit(node, FaultKind::Pause) => (Act::Pause(target), Act::Resume(target)),
+            _ if self.scenario.faults.is_off(FaultKind::Partition) => return,
             _ => (Act::Isolate(target, ALONE), heal_all_links()),
         };
 

@@ -1,0 +1,133 @@
+//! The check that a kind of fault never happens if it is switched off. A failure of it is a bug in raftbox.
+//!
+//! It has two parts: the scenario has each switch of its file, and the events have no fault that the scenario lacks.
+
+use super::counter::{Counter, Happening};
+use super::faults::enabled_kinds;
+use raftbox_event::Micros;
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::{FaultKind, FaultTrait, OwnFile, Scenario};
+
+/// Checks that the kinds which a file switches off are off in its scenario.
+///
+/// # Panics
+/// If one is on.
+pub(super) fn check_scenario(scenario: &Scenario, file: OwnFile<'_>) {
+    let enabled = enabled_kinds(scenario);
+    for kind in file.switched_off() {
+        assert!(enabled.iter().all(|(other, _)| *other != kind), "the switch of `{}` was lost", kind.key());
+    }
+}
+
+/// Checks the events of a run with only random faults. Steps can ask for any fault.
+///
+/// # Panics
+/// If they show a kind that is off, and no kind that is on has that event among its own steps.
+pub(super) fn check_run(plan: &Plan, counter: &Counter) {
+    let scenario = &plan.scenario;
+    if scenario.faults.without.is_empty() || !scenario.step.is_empty() || !plan.interventions.is_empty() {
+        return;
+    }
+
+    let faults = &scenario.faults;
+    let is_in_walk = |kind| faults.walk && matches!(kind, FaultKind::Members | FaultKind::Replace);
+    let is_on = |kind: &FaultKind| (faults.has(*kind) || is_in_walk(*kind)) && !faults.is_off(*kind);
+
+    // Each step of a walk cuts links and sets clocks, to choose the nodes that talk.
+    let is_means_of_walk =
+        |kind: FaultKind| faults.walk && (kind.has_trait(FaultTrait::Cut) || kind == FaultKind::Clock);
+
+    for kind in FaultKind::ALL.iter().copied().filter(|kind| faults.is_off(*kind) && !is_means_of_walk(*kind)) {
+        let (has_happened, other_causes) = trace_of(kind, scenario, counter);
+        assert!(!has_happened || other_causes.iter().any(is_on), "`{}` is switched off, and has happened", kind.key());
+    }
+}
+
+/// Returns whether the events have the trace of a kind, and the other kinds that leave the same trace.
+fn trace_of(kind: FaultKind, scenario: &Scenario, counter: &Counter) -> (bool, &'static [FaultKind]) {
+    use FaultKind as Kind;
+
+    // With `core`, the nodes outside the healed majority are down, paused or cut off after the fault window.
+    let is_random = |first: Option<Micros>| first.is_some_and(|at| at < scenario.duration.0 || !scenario.faults.core);
+    let has = |happening| counter.get(happening) > 0;
+    let was_requested = counter.requested.contains(&kind);
+    match kind {
+        Kind::Crash => (
+            is_random(counter.first_crash_at) || has(Happening::CrashInTurn),
+            &[Kind::Misdirect, Kind::Lie, Kind::Wipe, Kind::Swap, Kind::Members, Kind::Replace, Kind::Upgrade],
+        ),
+        Kind::Kill => (was_requested, &[Kind::Terminate, Kind::Members, Kind::Replace, Kind::Upgrade]),
+        Kind::Terminate => (was_requested, &[Kind::Members, Kind::Replace, Kind::Upgrade]),
+        Kind::Pause => (is_random(counter.first_pause_at), &[]),
+        Kind::Clock | Kind::Compact | Kind::Lag | Kind::Transfer => (was_requested, &[]),
+        Kind::Members => (was_requested, &[Kind::Replace]),
+        Kind::Moves => (!counter.moves.is_empty(), &[]),
+
+        Kind::SyncFails => (has(Happening::FailedSync), &[]),
+        Kind::WriteFails => (has(Happening::FailedWrite), &[]),
+        Kind::Full => (has(Happening::FullDisk), &[]),
+        Kind::Rot => (has(Happening::Rot), &[]),
+        Kind::Misdirect => (has(Happening::MisdirectedWrite), &[]),
+        Kind::Lie => (has(Happening::LyingDisk), &[]),
+        Kind::Wipe => (has(Happening::Wipe), &[Kind::Members, Kind::Replace]),
+        Kind::Swap => (has(Happening::Swap), &[]),
+        Kind::Sites => (has(Happening::FaultPoint), &[]),
+
+        // No event tells these cuts apart. Delays have no event, and the other kinds consist of those above.
+        Kind::Partition | Kind::OneWay | Kind::Deaf | Kind::Mute | Kind::Flap | Kind::Bridge => (
+            is_random(counter.first_cut_at),
+            &[
+                Kind::Partition,
+                Kind::OneWay,
+                Kind::Deaf,
+                Kind::Mute,
+                Kind::Flap,
+                Kind::Bridge,
+                Kind::Leader,
+                Kind::After,
+                Kind::Moves,
+            ],
+        ),
+        _ => (false, &[]),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_event::{Cause, Event};
+    use raftbox_observe::Observed;
+
+    const BOTH_FORMS: &str = "profile = 'chaos'\nfaults = { pause = false, without = ['rot'] }";
+
+    fn read(text: &str) -> Scenario {
+        Scenario::read("a", text, None).unwrap()
+    }
+
+    fn check_run_with_pause(scenario: Scenario) {
+        let mut counter = Counter::default();
+        counter.observe(&Observed { index: 0, at: 1, event: &Event::Cause(Cause::Pause { node: 1 }), note: None });
+        check_run(&Plan { scenario, seed: 0, interventions: Vec::new() }, &counter);
+    }
+
+    #[test]
+    fn a_fault_may_happen_if_it_is_on_or_a_step() {
+        check_scenario(&read(BOTH_FORMS), OwnFile { text: BOTH_FORMS, variant: None });
+        check_run_with_pause(read("profile = 'chaos'\nfaults.rot = false"));
+        check_run_with_pause(read(&format!("{BOTH_FORMS}\nstep = [{{ at = '1s', do = 'pause', node = 'S1' }}]")));
+    }
+
+    #[test]
+    #[should_panic(expected = "the switch of `pause` was lost")]
+    fn a_list_that_replaces_a_switch_is_caught() {
+        let mut scenario = read(BOTH_FORMS);
+        scenario.faults.without = vec!["rot".into()];
+        check_scenario(&scenario, OwnFile { text: BOTH_FORMS, variant: None });
+    }
+
+    #[test]
+    #[should_panic(expected = "`pause` is switched off, and has happened")]
+    fn a_fault_that_is_off_is_caught() {
+        check_run_with_pause(read(BOTH_FORMS));
+    }
+}
