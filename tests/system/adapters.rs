@@ -91,6 +91,22 @@ fn a_flawed_go_adapter_gives_no_result() {
 }
 
 #[test]
+fn a_function_in_another_form_gets_a_warning() {
+    needs_go();
+    let adapter = "package a\n\nimport \"context\"\n\ntype Client struct{}\n\nfunc (Client) CAS() {}\n\
+                   func Read(context.Context, string, string) (string, bool, error) { return \"\", false, nil }\n\
+                   func Write(context.Context, string, string, string) error { return nil }\n";
+    let folder = folder_with(&[
+        ("go.mod", "module kv\n\ngo 1.26\n"),
+        ("main.go", "package main\n\nfunc main() {}\n"),
+        ("a/a.go", adapter),
+        ("c.toml", "program.go = '.'\nclient = { protocol = 'adapter', go = 'a', port = 1 }"),
+    ]);
+    let (text, _) = output(&mut raftbox_in(&folder, "cluster c.toml --for 1s"));
+    assert!(text.contains("never calls `CAS`") && !text.contains("`Delete`"), "{text}");
+}
+
+#[test]
 fn a_missing_or_wrong_go_function_stops_the_build() {
     needs_go();
     let read = "func Read(context.Context, string, string) (string, bool, error) { return \"\", false, nil }\n";

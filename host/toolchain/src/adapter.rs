@@ -15,6 +15,8 @@ pub(crate) struct Names {
     pub(crate) cas: &'static str,
     pub(crate) delete: &'static str,
     pub(crate) rejected: &'static str,
+    /// The only form in which raftbox finds these functions.
+    pub(crate) form: &'static str,
     /// The declarations of all these functions, for errors.
     pub(crate) signatures: &'static str,
 }
@@ -30,7 +32,14 @@ pub struct Operations {
 
 impl Names {
     /// Checks the public functions of the adapter in `place`. Returns its operations, and warnings.
-    pub(crate) fn check(&self, place: &Path, functions: &[&str]) -> Result<(Operations, Vec<String>), Failure> {
+    ///
+    /// `is_named` says whether its code has a name in any other form than after a dot, for example as a method.
+    pub(crate) fn check(
+        &self,
+        place: &Path,
+        functions: &[&str],
+        is_named: &dyn Fn(&str) -> bool,
+    ) -> Result<(Operations, Vec<String>), Failure> {
         let place = place.display();
         if let Some(name) = [self.read, self.write].into_iter().find(|name| !functions.contains(name)) {
             return Err(self.with_signatures(&format!("{place}: the adapter lacks the public function `{name}`")));
@@ -41,6 +50,9 @@ impl Names {
         let mut warnings = Vec::new();
         for name in functions.iter().filter(|name| !known.contains(name)) {
             warnings.push(format!("raftbox never calls `{name}` in {place}; an adapter has {}", known.join(", ")));
+        }
+        for name in known.iter().filter(|name| !functions.contains(name) && is_named(name)) {
+            warnings.push(format!("raftbox never calls `{name}` in {place}, because it is no {}", self.form));
         }
 
         let operations =

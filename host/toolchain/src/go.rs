@@ -55,6 +55,7 @@ pub mod harness;
 mod installation;
 mod layout;
 mod library;
+mod linked;
 mod linux_files;
 mod linux_library;
 mod linux_tests;

@@ -1,6 +1,6 @@
 //! The Raft lab of a course: each rule and each diagnosis fires on a planted bug, and none on the correct Raft.
 
-use crate::tools::{needs_go, output, raftbox_in};
+use crate::tools::{command_in, needs_go, output, raftbox_in};
 use raftbox_test_support::accounts::{WIDTHS, check_picture, true_lab_account};
 use raftbox_test_support::in_checkout;
 use std::fs;
@@ -42,6 +42,43 @@ fn a_partial_view_is_reported() {
     let (said, code) = run("hides-from-the-watcher", "-run TestElection");
     let reasons = ["another function than Make has created", "two calls of Make got the same applyCh"];
     assert!(code == 0 && reasons.iter().all(|reason| said.contains(reason)), "{said}");
+}
+
+/// Runs `raftbox go test` in a copy of the Raft's package. Each edit replaces a text in one of its files.
+fn run_edited(edits: &[(&str, &str, &str)], words: &str) -> (String, i32) {
+    needs_go();
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(output(Command::new("cp").arg("-R").arg(in_checkout(LAB)).arg(folder.path())).1, 0);
+
+    let package = folder.path().join("course/raft");
+    for (file, old, new) in edits {
+        let text = fs::read_to_string(package.join(file)).unwrap();
+        assert!(text.contains(old), "{file} lacks {old:?}");
+        fs::write(package.join(file), text.replace(old, new)).unwrap();
+    }
+    command_in(package, &format!("go test {words}"))
+}
+
+#[test]
+fn a_crash_keeps_all_fields_of_the_persister() {
+    let edits = [
+        ("persister.go", "\tsnapshot []byte\n}", "\tsnapshot []byte\n\tbase int\n}"),
+        ("raft.go", "\trf.persister.Save(", "\trf.persister.base = rf.base\n\trf.persister.Save("),
+        ("raft.go", "state.CurrentTerm, state.Base,", "state.CurrentTerm, rf.persister.base,"),
+    ];
+    let (said, code) = run_edited(&edits, "--faults --seeds 0..10");
+    assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn a_lab_that_is_not_watched_says_why() {
+    let edits = [(
+        "raft.go",
+        "func Make(peers []*labrpc.ClientEnd,",
+        "type ends = []*labrpc.ClientEnd\n\nfunc Make(peers ends,",
+    )];
+    let (said, code) = run_edited(&edits, "-run TestElection");
+    assert!(code == 0 && said.contains("not watched") && said.contains("Make has other parameters"), "{said}");
 }
 
 #[test]

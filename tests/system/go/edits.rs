@@ -7,6 +7,7 @@ use raftbox_toolchain::go::Toolchain;
 use raftbox_toolchain::go::flags::Flags;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 /// Prints stacks and addresses, and polls, so that its pauses depend on fuel. With an argument, it loops forever.
 const PROGRAM: &str = r#"package main
@@ -222,4 +223,43 @@ fn flip_a_bit(file: &Path) {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(file, bytes).unwrap();
+}
+
+#[test]
+fn neither_a_damaged_program_in_the_cache_nor_an_edited_module_gives_a_wrong_run() {
+    needs_go();
+    let main = "package main\n\nimport \"go.etcd.io/raft/v3\"\n\nfunc main() { println(raft.ErrStopped.Error(), \"planted text\") }\n";
+    let folder =
+        folder_with(&[("main.go", main), ("c.toml", "nodes = 1\nfor = '1s'\nprogram = { go = '.', tap = false }")]);
+    for name in ["go.mod", "go.sum"] {
+        fs::copy(in_checkout("tests/programs/ready").join(name), folder.path().join(name)).unwrap();
+    }
+
+    // Go's own cache of downloads fills a private module cache, which the test may edit.
+    let (shared_modules, _) = output(Command::new("go").args(["env", "GOMODCACHE"]));
+    assert_eq!(output(Command::new("go").args(["mod", "download"]).current_dir(&folder)).1, 0);
+    let home = tempfile::tempdir().unwrap();
+    let modules = home.path().join("modules");
+    let run = || {
+        let mut command = raftbox_in(&folder, "cluster c.toml");
+        command.env("XDG_CACHE_HOME", home.path()).env("GOMODCACHE", &modules).env("GOFLAGS", "-modcacherw");
+        output(command.env("GOPROXY", format!("file://{}/cache/download", shared_modules.trim()))).0
+    };
+    let find = |place: &Path, pattern: &str| output(Command::new("find").arg(place).args(["-path", pattern])).0;
+    assert!(run().contains("raft: stopped planted text"));
+
+    // Go itself trusts the ID at the start of a program, and would keep this file.
+    for program in find(home.path(), "*/go/*.wasm").lines() {
+        let mut bytes = fs::read(program).unwrap();
+        let text = bytes.windows(12).position(|window| window == b"planted text").unwrap();
+        bytes[text] = b'g';
+        fs::write(program, bytes).unwrap();
+    }
+    fs::write(folder.path().join("main.go"), main).unwrap();
+    assert!(run().contains("raft: stopped planted text"));
+
+    let node = find(&modules, "*/raft/v3@*[0-9]/node.go");
+    let edited = fs::read_to_string(node.trim()).unwrap().replace("raft: stopped", "raft: edited");
+    fs::write(node.trim(), edited).unwrap();
+    assert!(run().contains("raft: edited planted text"));
 }

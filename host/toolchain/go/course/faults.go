@@ -34,9 +34,10 @@ type raftboxStep struct {
 }
 
 type raftboxCluster struct {
-	make      reflect.Value
-	machines  []*raftboxMachine
-	saved     [][][]byte
+	make     reflect.Value
+	machines []*raftboxMachine
+	// saved has the persister of each server at its last crash.
+	saved     []reflect.Value
 	starts    sync.Mutex
 	snapshots int
 	// faults are the steps that are in force.
@@ -72,7 +73,7 @@ func RaftboxFaults(makeRaft any) {
 	if _, err := fmt.Fscan(plan, &servers, &c.snapshots); err != nil {
 		return
 	}
-	raftboxOwnNetwork, c.machines, c.saved = c, make([]*raftboxMachine, servers), make([][][]byte, servers)
+	raftboxOwnNetwork, c.machines, c.saved = c, make([]*raftboxMachine, servers), make([]reflect.Value, servers)
 	for me := range c.machines {
 		c.start(me)
 	}

@@ -34,14 +34,12 @@ var raftboxStarting *raftboxMachine
 // start starts a server with the state that it has saved.
 func (c *raftboxCluster) start(me int) {
 	types := c.make.Type()
-	m := &raftboxMachine{cluster: c, me: me, persister: reflect.New(types.In(2).Elem()), crashed: make(chan struct{})}
-	for place, field := range raftboxBytes(m.persister) {
-		if place < len(c.saved[me]) {
-			*field = bytes.Clone(c.saved[me][place])
-		}
+	m := &raftboxMachine{cluster: c, me: me, persister: c.saved[me], crashed: make(chan struct{})}
+	if !m.persister.IsValid() {
+		m.persister = reflect.New(types.In(2).Elem())
 	}
-	if len(c.saved[me]) > 1 && len(c.saved[me][1]) > 0 {
-		m.restore(c.saved[me][1])
+	if saved := raftboxBytes(m.persister); len(saved) > 1 && len(*saved[1]) > 0 {
+		m.restore(*saved[1])
 	}
 	for to := range c.machines {
 		end := &ClientEnd{raftbox: raftboxEnd{name: strconv.FormatInt(raftboxNext(), 10)}}
@@ -59,14 +57,10 @@ func (c *raftboxCluster) start(me int) {
 // crash stops a server, and starts it again after a time. A Raft that has never saved its state is left alone.
 func (m *raftboxMachine) crash(down time.Duration) {
 	c := m.cluster
-	var saved [][]byte
-	for _, field := range raftboxBytes(m.persister) {
-		saved = append(saved, bytes.Clone(*field))
-	}
-	if m.isDown || len(saved) == 0 || len(saved[0]) == 0 {
+	if saved := raftboxBytes(m.persister); m.isDown || len(saved) == 0 || len(*saved[0]) == 0 {
 		return
 	}
-	m.isDown, c.saved[m.me] = true, saved
+	m.isDown, c.saved[m.me] = true, raftboxCopyPersister(m.persister)
 	// No other goroutine may run between the copy and its report.
 	raftboxDeleteServer(c, m.me)
 	close(m.crashed)

@@ -20,6 +20,7 @@ const NAMES: Names = Names {
     cas: "CAS",
     delete: "Delete",
     rejected: "Rejected",
+    form: "function at the start of a line, without a receiver and without type parameters",
     signatures:
         "    func Connect(ctx context.Context, address string) (C, error) // without it, C is string: the address
     func Read(ctx context.Context, client C, key string) (value string, found bool, err error)
@@ -48,7 +49,8 @@ impl Toolchain {
         }
         functions.retain(|name| name.starts_with(char::is_uppercase));
 
-        let (operations, warnings) = NAMES.check(&package.folder, &functions)?;
+        let is_named = |name: &str| sources.iter().any(|masked| has_unqualified(masked, name));
+        let (operations, warnings) = NAMES.check(&package.folder, &functions, &is_named)?;
         for warning in warnings {
             self.warn(warning);
         }
@@ -61,6 +63,13 @@ impl Toolchain {
             Err(failure) => Err(failure),
         }
     }
+}
+
+/// Whether masked code has a name that follows no dot. After a dot, it belongs to another package or is only a call.
+fn has_unqualified(masked: &str, name: &str) -> bool {
+    let is_in_name = |letter: char| letter.is_alphanumeric() || letter == '_';
+    let mut qualified_names = masked.split(|letter: char| !is_in_name(letter) && letter != '.');
+    qualified_names.any(|qualified| qualified == name)
 }
 
 /// Returns the function `main` for an adapter with these functions.
@@ -88,6 +97,14 @@ pub(super) fn in_package_main(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn each_form_of_a_declaration_has_the_name_and_a_call_has_not() {
+        for code in ["func (c *client) CAS(", "var CAS = swap", "func CAS[C any](", "\t func CAS("] {
+            assert!(super::has_unqualified(code, "CAS"), "{code}");
+        }
+        assert!(!super::has_unqualified("kv.CAS(x).CAS() + CASE", "CAS"));
+    }
+
     #[test]
     fn only_the_clause_of_the_package_changes() {
         assert_eq!(super::in_package_main("// package kv\npackage kv // kv\n"), "// package kv\npackage main // kv\n");

@@ -27,9 +27,8 @@ use super::linux_files::{self, BuildPackages};
 use super::listing::{Listing, Listings};
 use super::modules::{self, FileChanges};
 use super::native::{self, Certainty, NativeNeed};
-use super::{Package, Toolchain, children, paths, taps};
+use super::{Package, Toolchain, children, linked, paths, taps};
 use raftbox_programs::Failure;
-use raftbox_sim::cache;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -205,10 +204,7 @@ impl Toolchain {
         args.extend(["-overlay", &overlay.to_string_lossy(), "-o", &file.to_string_lossy()].map(str::to_owned));
         args.extend(if verb == "test" { flags.build.clone() } else { flags.build_flags_without_vet() });
         args.extend_from_slice(patterns);
-        run_go(&args, self.context(flags), WASI)?;
-
-        cache::mark_used(&file);
-        std::fs::read(&file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))
+        linked::with_checksum(&file, || run_go(&args, self.context(flags), WASI).map(drop))
     }
 
     /// Builds the child programs into a test. If one does not compile, its errors are stored in place of its code.

@@ -4,6 +4,7 @@
 use super::code;
 use super::edits::COURSE_FILES;
 use super::signature::{Function, functions};
+use crate::build_notes::BuildNote;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -88,6 +89,29 @@ fn joint(text: &str, masked: &str) -> Option<String> {
          var raftboxSnapshot = raftboxWatcher.RaftboxSnapshot\n\n\
          func init() {{ raftboxWatcher.RaftboxFaults(Make) }}\n"
     ))
+}
+
+/// Returns a note if sources without hooks have the network and the `Make` of a lab.
+pub(super) fn note_on_unwatched_lab(sources: &[(PathBuf, String)]) -> Option<BuildNote> {
+    // The hooks need the fields of an end too, and this note does not.
+    let (network, _) = sources.iter().find(|(_, text)| text.contains(END.trim_end_matches(" {")))?;
+    let masked_sources = Vec::from_iter(sources.iter().map(|(_, text)| code::masked(text)));
+    let all_functions = masked_sources.iter().flat_map(|masked| functions(masked));
+    let makes = Vec::from_iter(all_functions.filter(|function| function.name == "Make"));
+    if makes.is_empty() {
+        return None;
+    }
+
+    let has_usual_make = makes.iter().any(|make| peers(make).is_some());
+    let reason = if has_usual_make {
+        format!("{} lacks the course's ClientEnd.Call, or its call of a handler", network.file_name()?.display())
+    } else {
+        "Make has other parameters than (peers []*labrpc.ClientEnd, me int, persister, applyCh)".to_owned()
+    };
+    Some(BuildNote {
+        summary: format!("a lab that is not watched, because {reason}"),
+        warning: format!("this lab is not watched, so raftbox checks no rule of Raft: {reason}"),
+    })
 }
 
 /// Returns the changed and the added files, if these sources are a lab.

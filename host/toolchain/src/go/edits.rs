@@ -90,10 +90,11 @@ pub(super) const MODULES: [Patch; 2] = [
 
 /// The name and text of each file that `course` adds to the package `labrpc` of a university course's Raft lab.
 /// These files report the lab's RPCs to raftbox's checker.
-pub(super) const COURSE_FILES: [(&str, &str); 5] = [
+pub(super) const COURSE_FILES: [(&str, &str); 6] = [
     ("raftbox_clerks.go", embed!("course/clerks.go")),
     ("raftbox_faults.go", embed!("course/faults.go")),
     ("raftbox_machine.go", embed!("course/machine.go")),
+    ("raftbox_persister.go", embed!("course/persister.go")),
     ("raftbox_record.go", embed!("course/record.go")),
     ("raftbox_watch.go", embed!("course/watch.go")),
 ];

@@ -108,10 +108,15 @@ impl Toolchain {
         inputs
             .packages
             .extend(lines.lines().filter(|line| !line.is_empty() && !line.contains('\t')).map(PathBuf::from));
-        for package in listing.values().filter(|package| !package.folder.starts_with(&self.module_cache)) {
+        // People also edit Go's cache of modules, to try a fix in a library. They add no embedded files there.
+        for package in listing.values() {
             inputs.packages.insert(package.folder.clone());
-            inputs.files.insert(package.module.folder.join("go.mod"));
-            inputs.is_open |= !package.included_files.is_empty();
+            if package.folder.starts_with(&self.module_cache) {
+                inputs.files.extend(package.included_files.iter().map(|name| package.folder.join(name)));
+            } else {
+                inputs.files.insert(package.module.folder.join("go.mod"));
+                inputs.is_open |= !package.included_files.is_empty();
+            }
         }
         Ok(())
     }

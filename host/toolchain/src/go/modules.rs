@@ -94,13 +94,22 @@ impl Toolchain {
             builder.add_module(module, &module_packages)?;
         }
         let OverlayBuilder {
-            mut new_texts, virtual_files, replace_flags, linux_packages, tapped_packages, notes, ..
+            mut new_texts,
+            virtual_files,
+            replace_flags,
+            linux_packages,
+            tapped_packages,
+            mut notes,
+            ..
         } = builder;
 
         // The remaining changes depend on the whole build, and go into the user's own module.
-        let course_files =
-            if can_hook_course { course::add_hooks(&read_user_sources(packages, root_package)) } else { None };
+        let user_sources = if can_hook_course { read_user_sources(packages, root_package) } else { Vec::new() };
+        let course_files = course::add_hooks(&user_sources);
         let is_course_lab = course_files.is_some();
+        if !is_course_lab {
+            notes.extend(course::note_on_unwatched_lab(&user_sources));
+        }
         if assertions::are_on(flags) {
             let mut declarations = assertion_declarations_file(packages, root_package, kind);
             if flags.is_adapter
@@ -203,7 +212,7 @@ impl OverlayBuilder<'_> {
                 self.virtual_files.extend(files);
             } else {
                 let failure = |error| Failure(format!("{}: cannot copy this module: {error}", module.folder.display()));
-                files.iter().try_for_each(copy_if_missing).map_err(failure)?;
+                files.iter().try_for_each(copy_if_changed).map_err(failure)?;
                 cache::mark_used(&location.folder);
             }
         }
@@ -329,9 +338,12 @@ impl ModuleLocation {
     }
 }
 
-/// Copies a file atomically, because another process or thread can do the same meanwhile.
-fn copy_if_missing(MovedFile { from, to }: &MovedFile) -> std::io::Result<()> {
-    if to.exists() {
+/// Copies a file, unless its copy is current: the original can be edited, and the copy damaged.
+///
+/// It does so atomically, because another process or thread can do the same meanwhile.
+fn copy_if_changed(MovedFile { from, to }: &MovedFile) -> std::io::Result<()> {
+    let original = fs::read(from)?;
+    if fs::read(to).is_ok_and(|copy| copy == original) {
         return Ok(());
     }
     if let Some(folder) = to.parent() {
@@ -340,7 +352,7 @@ fn copy_if_missing(MovedFile { from, to }: &MovedFile) -> std::io::Result<()> {
 
     // `fs::copy` would keep the read-only permissions of the module cache.
     let temporary = to.with_extension(format!("{}-{:?}", std::process::id(), std::thread::current().id()));
-    fs::write(&temporary, fs::read(from)?)?;
+    fs::write(&temporary, original)?;
     fs::rename(&temporary, to)
 }
 

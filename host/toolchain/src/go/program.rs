@@ -43,7 +43,7 @@ pub enum Unbuilt {
 /// The places that a build has read.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Inputs {
-    /// The folders of packages. Those in Go's cache of modules never change, so they are left out.
+    /// The folders of packages.
     pub(super) packages: BTreeSet<PathBuf>,
     /// Other files, also missing ones.
     pub(super) files: BTreeSet<PathBuf>,

@@ -24,6 +24,7 @@ const NAMES: Names = Names {
     cas: "cas",
     delete: "delete",
     rejected: "rejected",
+    form: "`pub fn` or `pub async fn` at the top level of that file",
     signatures:
         "    pub async fn connect(address: &str) -> Result<C, E> // without it, the others get the address: &str
     pub async fn read(client: &mut C, key: &str) -> Result<Option<String>, E>
@@ -82,9 +83,10 @@ impl Cargo {
 
         let root = Path::new(library["target"]["src_path"].as_str().unwrap_or_default());
         let text = fs::read_to_string(root).map_err(|error| Failure(format!("{}: {error}", root.display())))?;
-        let functions = public_functions(&text);
+        let tokens = tokens::read(&mut text.as_str());
+        let functions = public_functions(&tokens);
         let names: Vec<&str> = functions.iter().map(|function| function.name).collect();
-        let (operations, warnings) = NAMES.check(root, &names)?;
+        let (operations, warnings) = NAMES.check(root, &names, &|name| declares(&tokens, name))?;
 
         // With the executable, the message about the library describes the program.
         let mut program = library.clone();
@@ -158,8 +160,7 @@ fn libraries(messages: &[Value]) -> impl Iterator<Item = (&Value, &str)> {
 }
 
 /// Returns the public functions at the top level of a file.
-fn public_functions(mut source: &str) -> Vec<Function<'_>> {
-    let tokens = tokens::read(&mut source);
+fn public_functions<'a>(tokens: &[Token<'a>]) -> Vec<Function<'a>> {
     let mut functions = Vec::new();
     for start in 0..tokens.len() {
         let (name, is_async, rest) = match &tokens[start..] {
@@ -174,6 +175,25 @@ fn public_functions(mut source: &str) -> Vec<Function<'_>> {
         functions.push(Function { name, is_async, takes_timeout });
     }
     functions
+}
+
+/// Whether some code declares a function with this name at any depth, or imports the name.
+fn declares(tokens: &[Token<'_>], name: &str) -> bool {
+    let mut statements = tokens.split(|token| *token == Token::Word(";"));
+    let imports = statements.any(|statement| {
+        let from_use = statement.iter().position(|token| *token == Token::Word("use")).unwrap_or(statement.len());
+        has_word(&statement[from_use..], name)
+    });
+    imports
+        || tokens.windows(2).any(|pair| pair == [Token::Word("fn"), Token::Word(name)])
+        || tokens.iter().any(|token| matches!(token, Token::Group('{', inner) if declares(inner, name)))
+}
+
+fn has_word(tokens: &[Token<'_>], word: &str) -> bool {
+    tokens.iter().any(|token| match token {
+        Token::Group(_, inner) => has_word(inner, word),
+        _ => *token == Token::Word(word),
+    })
 }
 
 /// Returns the function `main` for an adapter with these functions.
@@ -225,6 +245,15 @@ mod tests {
             Function { name: "connect", is_async: false, takes_timeout: true },
             Function { name: "read", is_async: true, takes_timeout: false },
         ];
-        assert_eq!(public_functions(source), expected);
+        assert_eq!(public_functions(&tokens::read(&mut &*source)), expected);
+    }
+
+    #[test]
+    fn a_method_or_an_import_declares_a_name_and_a_call_does_not() {
+        let declares_cas = |mut source| declares(&tokens::read(&mut source), "cas");
+        for source in ["pub use swaps::cas;", "pub use a::{b, swap as cas};", "impl A { pub fn cas() {} }"] {
+            assert!(declares_cas(source), "{source}");
+        }
+        assert!(!declares_cas("use a::b; pub fn write() { kv::cas(); b.cas() }"));
     }
 }
