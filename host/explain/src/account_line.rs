@@ -33,6 +33,9 @@ pub struct Line {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<Lane>,
+    /// The event at which the picture draws this line, if that is not `event`. It is for the picture, and can change in any release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) drawn_at: Option<EventNumber>,
     /// Whether it shows a violation, without being the wrong step. It is for the picture, and can change in any release.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(crate) is_harm: bool,
@@ -63,6 +66,7 @@ impl Line {
             text: printable(text).into_owned(),
             label: None,
             lane: None,
+            drawn_at: None,
             is_harm: false,
             is_fault: false,
             excerpt: None,
@@ -77,6 +81,11 @@ impl Line {
     #[must_use]
     pub fn event_number(&self) -> EventNumber {
         EventNumber::new(self.event)
+    }
+
+    /// Returns the event by which the picture orders it.
+    pub(crate) fn picture_event(&self) -> EventNumber {
+        self.drawn_at.unwrap_or(self.event_number())
     }
 
     /// Sets the part of the sentence that the picture shows.
@@ -221,6 +230,11 @@ pub(crate) struct Excerpt {
 }
 
 impl Source {
+    /// Whether it is the place at which a file is created.
+    pub(crate) fn is_creation(&self) -> bool {
+        self.action == ActionKind::Create
+    }
+
     pub(crate) fn new(action: ActionKind, Stack { frames, is_earlier }: Stack, deciding: usize) -> Self {
         let text = describe(action, is_earlier, &frames);
         Self { action, earlier: is_earlier, stack: frames, text, deciding, excerpts: Vec::new() }

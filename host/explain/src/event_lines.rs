@@ -49,6 +49,7 @@ use raftbox_event::{
     NodeId, Survivor, SyncedBytes, one_line,
 };
 use raftbox_observe::Observed;
+use raftbox_observe::log_line::without_colours;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -309,7 +310,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Effect::Trapped { .. } => "and is down".into(),
             // The cause before this event was ignored, for example because its node is down.
             Effect::Moot { reason } => reason.words().into(),
-            Effect::Printed { line, .. } => String::from_utf8_lossy(line).into_owned(),
+            Effect::Printed { line, .. } => without_colours(&String::from_utf8_lossy(line)).into_owned(),
             Effect::Exited { code, .. } => format!("with code {code}"),
             Effect::Connection { peer, port, change, .. } => {
                 format!("it {}", change.words(peer, port))

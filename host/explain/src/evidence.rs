@@ -46,12 +46,15 @@ use raftbox_check::duties::{Duties, MissedDuty};
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY};
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, MessageName, Micros, NodeId};
+use raftbox_event::{
+    Cause, DiskFault, Effect, Endpoint, Event, EventNumber, Lever, MessageName, Micros, NodeId, Operation,
+};
 use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
 use raftbox_observe::source::FileRead;
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Plan;
+use raftbox_scenario::{FaultKind, FaultTrait, Faults};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -92,6 +95,15 @@ pub(crate) struct Exit {
     pub(crate) code: u32,
 }
 
+/// The pull of a lever, or the note that the server's library has performed it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LeverEvent {
+    pub(crate) moment: EventRef,
+    pub(crate) node: NodeId,
+    pub(crate) lever: Lever,
+    pub(crate) is_performed: bool,
+}
+
 /// A jump of a machine's clock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ClockJump {
@@ -114,6 +126,8 @@ pub struct Evidence {
     pub(crate) has_versions: bool,
     /// The key `stale_reads` of the built-in client, if the scenario has that client.
     pub(crate) stale_reads: Option<bool>,
+    /// The kinds of levers that random faults or their moves can pull.
+    pub(crate) random_levers: Vec<FaultKind>,
 
     /// The faults and the changes of state, in order.
     pub(crate) incidents: Vec<Incident>,
@@ -144,6 +158,7 @@ pub struct Evidence {
     pub(crate) missed_duty: Option<MissedDuty>,
     pub(crate) exits: Vec<Exit>,
     pub(crate) clock_jumps: Vec<ClockJump>,
+    pub(crate) levers: Vec<LeverEvent>,
     /// The servers whose disks have reported syncs without saving anything.
     pub(crate) lying_disks: Vec<NodeId>,
     /// The event of the failure.
@@ -186,6 +201,12 @@ impl GuestReplyTracker {
     }
 }
 
+/// Returns the kinds of levers that random faults or moves can pull.
+fn random_levers(faults: &Faults) -> Vec<FaultKind> {
+    let is_random = |kind: &FaultKind| !faults.is_off(*kind) && (faults.has(*kind) || faults.has(FaultKind::Moves));
+    FaultKind::all_with(FaultTrait::Lever).filter(is_random).collect()
+}
+
 impl Evidence {
     /// Reads the events of a run. For Raft guests it keeps only what this failure needs.
     #[must_use]
@@ -198,6 +219,7 @@ impl Evidence {
     ) -> Self {
         let scenario = &plan.scenario;
         let mut evidence = Self {
+            random_levers: random_levers(&scenario.faults),
             servers: scenario.nodes,
             faults: LastingFaults::new(scenario.nodes),
             has_programs: scenario.has_programs(),
@@ -304,6 +326,12 @@ impl Evidence {
             Event::Effect(Effect::Printed { node, line }) => {
                 self.output.push(Output { moment, node, text: String::from_utf8_lossy(line).into_owned() });
             }
+            Event::Effect(ref effect) if let Some((node, lever)) = Lever::performed_in(effect) => {
+                self.levers.push(LeverEvent { moment, node, lever, is_performed: true });
+            }
+            _ if let Some((node, Operation::Pulls(lever, _))) = Operation::of(observed.event) => {
+                self.levers.push(LeverEvent { moment, node, lever, is_performed: false });
+            }
             Event::Effect(Effect::Exited { node, code }) => self.exits.push(Exit { moment, node, code }),
             Event::Cause(Cause::Disk { node, fault: DiskFault::Lies { lies: true } }) => self.lying_disks.push(node),
             // At time 0, a clock only gets its first state.
@@ -368,6 +396,11 @@ impl Evidence {
     /// Describes the faults that were in force at a violation.
     pub(crate) fn faults_at(&self, breach: &Breach) -> Vec<String> {
         self.faults.during(&self.events_of(breach))
+    }
+
+    /// Whether a lever made a server wait at a violation.
+    pub(crate) fn stalls_work_at(&self, breach: &Breach) -> bool {
+        self.faults.stalls_work_during(&self.events_of(breach))
     }
 
     /// Quotes the moves that have led to a violation.

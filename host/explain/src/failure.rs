@@ -28,6 +28,7 @@
 //! | `standstill` | those for programs that make no progress |
 //! | `waits` | the goroutines and threads that wait during a standstill |
 //! | `members` | the last changes of the members, and the versions of the servers |
+//! | `levers` | the steps that raftbox has asked for |
 //! | `quotation` | the part of a program's line that is quoted |
 //! | `source` | the places in the source |
 //! | `lanes` | the spans and the messages around the lines |
@@ -41,6 +42,7 @@ mod chain;
 mod exits;
 mod facts;
 mod lanes;
+mod levers;
 mod losses;
 mod markdown;
 mod members;
@@ -118,6 +120,7 @@ impl FailureAccount {
             server = None;
         }
         chain.blame(server);
+        let asked = levers::mark_asked_steps(&mut chain, evidence.stalls_work_at(breach));
 
         // The lines were chosen by their importance, but are read in the order of time.
         let Chain { mut lines, suspect, spans, samples, hint, age_of_loss, .. } = chain;
@@ -132,7 +135,8 @@ impl FailureAccount {
             age: age_of_loss.and_then(losses::remark_on_age),
             spans,
             samples,
-            hint: hint.map(str::to_owned),
+            asked,
+            hint,
             suspect,
             has_programs: evidence.has_programs,
             duty: evidence.missed_duty.map(NamedDuty::from),

@@ -77,6 +77,8 @@ pub enum FileRead {
 pub struct Sources {
     /// The stack of each effect that has one.
     pub stacks: BTreeMap<EventNumber, Stack>,
+    /// For each packet with a stack: the first event after the call that sent it. Its own event comes when the turn ends.
+    pub sent_before: BTreeMap<EventNumber, EventNumber>,
     /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
     pub waiters: BTreeMap<EventNumber, Vec<Waiter>>,
     /// The reads up to the last of those events, in order. Each has the cause of its turn, and its machine.

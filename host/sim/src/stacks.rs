@@ -131,9 +131,13 @@ impl Stacks {
             }
             let calls = std::mem::take(&mut *self.calls());
             for ((number, place), event) in own {
-                found
-                    .stacks
-                    .extend(stack(&calls, place, event, header.plan.scenario.has_programs()).map(|it| (number, it)));
+                let Some(calls) = calls_up_to(&calls, place, event, header.plan.scenario.has_programs()) else {
+                    continue;
+                };
+                found.stacks.extend(stack(calls).map(|stack| (number, stack)));
+                if let Some(Call { before, kind: CallKind::Send(_), .. }) = calls.last() {
+                    found.sent_before.insert(number, EventNumber::new(first.get() + *before as u64));
+                }
             }
             found.waiters.extend(self.waiters().take().map(|waiters| (first, waiters)));
             if let Some(node) = Event::Cause(cause).node() {
@@ -145,8 +149,8 @@ impl Stacks {
     }
 }
 
-/// Returns the stack of an event. `place` is its index in its step.
-fn stack(calls: &[Call], place: usize, event: &Event<'_>, has_programs: bool) -> Option<Stack> {
+/// Returns the calls of a step up to the one that has caused an event. `place` is the index of that event in the step.
+fn calls_up_to<'a>(calls: &'a [Call], place: usize, event: &Event<'_>, has_programs: bool) -> Option<&'a [Call]> {
     let calls = &calls[..calls.partition_point(|call| call.before <= place)];
     let is_it = |call: &Call| match (event, &call.kind) {
         (Event::Effect(Effect::Sent { bytes, .. }), kind) if has_programs => {
@@ -157,7 +161,12 @@ fn stack(calls: &[Call], place: usize, event: &Event<'_>, has_programs: bool) ->
         (Event::Effect(Effect::Exited { .. }), kind) => *kind == CallKind::Exit,
         (_, kind) => *kind == CallKind::Direct,
     };
-    let (call, earlier) = calls[..=calls.iter().rposition(is_it)?].split_last()?;
+    Some(&calls[..=calls.iter().rposition(is_it)?])
+}
+
+/// Returns the stack of the last of some calls.
+fn stack(calls: &[Call]) -> Option<Stack> {
+    let (call, earlier) = calls.split_last()?;
     if !call.frames.is_empty() {
         return Some(Stack { frames: call.frames.clone(), is_earlier: false });
     }

@@ -1,8 +1,10 @@
 //! An account follows wrong data back to its file, its snapshot or its delete.
 
 use super::evidence::{node, playing};
-use crate::tools::{needs_go, on_cluster};
+use crate::tools::{command_in, folder_with, needs_go, on_cluster};
+use raftbox_test_support::in_checkout;
 use serde_json::Value;
+use std::fs;
 
 const CRASH: &str = "step = [{ at = '1s', do = 'crash', node = 'S1' }, { at = '2s', do = 'restart', node = 'S1' }]";
 
@@ -43,9 +45,30 @@ fn a_lost_name_is_the_wrong_step_only_if_no_other_damaged_file_was_read() {
     let found = after_a_crash("posix", saves);
     assert!(step(&found, "creates /tmp/data").is_some_and(|line| line["mark"] == "!"), "{found}");
     assert!(found["disk"].to_string().contains("this seed") && !found["disk"].to_string().contains("also"), "{found}");
+    assert!(found["hint"].is_null(), "{found}");
 
     let found = after_a_crash("posix", &format!("read /tmp/a; scribble /tmp/a; {saves}"));
     assert!(step(&found, "creates /tmp/data").is_some() && found["unknown"].is_string(), "{found}");
+}
+
+#[test]
+fn the_lost_file_of_bbolt_gets_its_remedies() {
+    needs_go();
+    let source = |name: &str| fs::read_to_string(in_checkout("tests/programs/engines").join(name)).unwrap();
+    let cluster = format!(
+        "nodes = 1\nfor = '3s'\ndisk = {{ names = 'posix', survive = '0' }}\n{CRASH}\nprogram.go = 'bbolt'\n\
+         client = {{ protocol = 'http', keys = 32 }}"
+    );
+    let folder = folder_with(&[
+        ("go.mod", &source("go.mod")),
+        ("go.sum", &source("go.sum")),
+        ("bbolt/main.go", &source("bbolt/main.go")),
+        ("store/store.go", &source("store/store.go").replace("\tSync(Folder, \"/tmp\")\n", "")),
+        ("c.toml", &cluster),
+    ]);
+    let (said, code) = command_in(&folder, "cluster c.toml");
+    let remedies = ["bbolt never syncs", "Sync the folder", "if this is intended, set `disk.names"];
+    assert!(code == 1 && remedies.iter().all(|remedy| said.contains(remedy)), "{said}");
 }
 
 #[test]

@@ -119,7 +119,7 @@ fn a_reader_finds_a_stale_follower_and_the_account_names_the_key_for_that() {
     // A worker leaves a follower at its first write, and a single worker has no readers.
     for (workers, code) in [(2, 1), (1, 0)] {
         let (said, actual) = command("stale", "", &format!("{MAP}workers = {workers}"), "cluster c.toml");
-        assert!(actual == code && said.contains("set `stale_reads = true`") == (code == 1), "{said}");
+        assert!(actual == code && said.contains("if this is intended, `stale_reads = true`") == (code == 1), "{said}");
     }
 }
 

@@ -43,10 +43,10 @@ fn an_account_shows_the_line_that_sends_too_early() {
     });
     let account = "\
         ... broken    S2 sent S1 its vote in term 2 before it had saved that vote (figure 2, persistent state); ...\n\
-        ... 0.250 s  · S2 begins its next sync, which the reply does not wait for\n\
-        ... sync in main.(*server).save (main.go:60) ← main.(*server).run (main.go:82) ← ...\n\
         ... 0.250 s  ! S2 has sent that reply by now\n\
-        ... send in ... ← main.(*server).send (main.go:66) ← main.(*server).run (main.go:81) ← ...";
+        ... send in ... ← main.(*server).send (main.go:66) ← main.(*server).run (main.go:81) ← ...\n\
+        ... 0.250 s  · S2 begins its next sync, which the reply does not wait for\n\
+        ... sync in main.(*server).save (main.go:60) ← main.(*server).run (main.go:82) ← ...";
     assert_eq!((code, missing_line(account, &said)), (1, None), "{said}");
 }
 

@@ -172,6 +172,24 @@ impl LastingFaults {
         changes.is_some_and(|changes| changes.partition_point(|change| *change <= event) % 2 == 1)
     }
 
+    /// Returns each kind of fault that was in force right before any of some events, with its servers.
+    fn servers_during(&self, events: &RangeInclusive<EventNumber>) -> BTreeMap<Fault, BTreeSet<NodeId>> {
+        let overlaps =
+            |span: &[EventNumber]| span[0] < *events.end() && span.get(1).is_none_or(|end| end >= events.start());
+        let mut servers = BTreeMap::<Fault, BTreeSet<NodeId>>::new();
+        for (&(fault, node), changes) in &self.changes {
+            if changes.chunks(2).any(overlaps) {
+                servers.entry(fault).or_default().insert(node);
+            }
+        }
+        servers
+    }
+
+    /// Whether a lever made a server wait right before any of some events.
+    pub(super) fn stalls_work_during(&self, events: &RangeInclusive<EventNumber>) -> bool {
+        self.servers_during(events).keys().any(|fault| matches!(fault, Fault::Stalled(_)))
+    }
+
     /// Describes each kind of fault that was in force right before any of some events, such as `disk stalls: S1 and S2`.
     pub(crate) fn during(&self, events: &RangeInclusive<EventNumber>) -> Vec<String> {
         let mut cuts = Cuts::default();
@@ -181,15 +199,7 @@ impl LastingFaults {
             }
         }
 
-        let overlaps =
-            |span: &[EventNumber]| span[0] < *events.end() && span.get(1).is_none_or(|end| end >= events.start());
-        let mut servers = BTreeMap::<Fault, BTreeSet<NodeId>>::new();
-        for (&(fault, node), changes) in &self.changes {
-            if changes.chunks(2).any(overlaps) {
-                servers.entry(fault).or_default().insert(node);
-            }
-        }
-
+        let servers = self.servers_during(events);
         let of_servers = servers.iter().map(|(fault, nodes)| format!("{}: {}", fault.words(), node_names(nodes)));
         cut_links(&cuts).into_iter().chain(of_servers).collect()
     }

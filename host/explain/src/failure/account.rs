@@ -10,6 +10,9 @@ use raftbox_scenario::judgement::{CauseKey, Failure};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+const BBOLT_HINT: &str = "bbolt never syncs the folder of a new file, which is safe only on file systems like ext4. Sync the \
+    folder after opening the store, or, if this is intended, set `disk.names = \"ext4\"`";
+
 /// The account of a failure. It has at most nine events, each with the places in the source that raftbox knows.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -29,7 +32,7 @@ pub struct FailureAccount {
     /// The moves that were under way at the failure, each as its name and its sentence.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) moves: Vec<String>,
-    /// The events that concern it, in order.
+    /// The events that concern it, in the order in which they happened. A packet gets its number at the end of its turn.
     pub chain: Vec<Line>,
     /// The first step that a guest should have taken, if one is missing: the `name` of its duty, the `server`, the
     /// `event` that called for it, the facts as `text`, the `rule`, and the `lesson` about it.
@@ -69,7 +72,10 @@ pub struct FailureAccount {
     /// Says whether a client has seen harm, if the violation is a step inside the cluster.
     #[doc(hidden)]
     pub harm: Option<String>,
-    /// After a stale read: the advice to set `stale_reads`, or the reason why the read is wrong even with that key.
+    /// For each kind of step that raftbox has asked a server's library for: a sentence with the key that stops it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) asked: Vec<String>,
+    /// Advice that the run supports, such as the key `stale_reads` after a stale read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) hint: Option<String>,
     /// After a crash with `disk.names = "posix"`: whether the seed also fails with `"ext4"`, as text.
@@ -317,6 +323,17 @@ impl FailureAccount {
             None => "has no result".into(),
         };
         self.disk = Some(format!("this seed {result} with disk.names = \"ext4\""));
+
+        if failures.is_empty() && self.loses_file_of_bbolt() {
+            self.hint = Some(BBOLT_HINT.into());
+        }
+    }
+
+    /// Whether a crash has undone the creation of a file by bbolt, or by its ancestor bolt.
+    fn loses_file_of_bbolt(&self) -> bool {
+        let creations = self.chain.iter().flat_map(|line| &line.source).filter(|source| source.is_creation());
+        let mut functions = creations.flat_map(|source| &source.stack).map(|frame| frame.function.as_str());
+        functions.any(|function| matches!(function.rsplit('/').next(), Some("bbolt.Open" | "bolt.Open")))
     }
 
     /// Returns the time at which the violation first showed.

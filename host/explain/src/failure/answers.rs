@@ -19,9 +19,11 @@ use super::chain::Chain;
 use super::{losses, snapshots};
 use crate::evidence::{Evidence, TimedOperation};
 use crate::incident::Category;
+use crate::phrases::node_names;
 use raftbox_check::Contradiction;
 use raftbox_check::history::{Call, shown};
 use raftbox_event::{EventNumber, NodeId};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The most operations that contradict the answer in an account.
@@ -115,7 +117,7 @@ pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     if !has_lost_write {
         let is_old_value = culprit.operation.call == Call::Get && (source.is_some() || culprit.found_value().is_none());
         if is_old_value && evidence.servers > 1 {
-            chain.hint = evidence.stale_reads.map(stale_reads_hint);
+            chain.hint = stale_reads_hint(chain, culprit, &missed);
         }
         chain.add(evidence.peer_trigger_line(culprit));
         chain.add(repeats.into_iter().map(|repeat| repeat.line));
@@ -136,12 +138,33 @@ pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     Some(WrongAnswer { server, sentence: describe_violation(evidence, culprit, source, server) })
 }
 
-fn stale_reads_hint(are_allowed: bool) -> &'static str {
-    if are_allowed {
-        "`stale_reads` allows old values, but in the end no server returned the latest one"
-    } else {
-        "if your servers may answer a read with an old value, set `stale_reads = true` in [client]"
+/// Returns the advice after a read of an old value, if the run supports any.
+fn stale_reads_hint(chain: &Chain<'_>, read: &TimedOperation, missed: &[&TimedOperation]) -> Option<String> {
+    let evidence = chain.evidence;
+    if evidence.stale_reads? {
+        let rule = "`stale_reads` allows old values, but in the end each server must return the latest one";
+        let current = servers_with_latest_value(evidence, read, missed);
+        return Some(if current.is_empty() { rule.into() } else { format!("{rule}, as {} did", node_names(&current)) });
     }
+
+    // A server whose state was replaced since the missed write can have lost it, and does not only lag.
+    let since = missed.iter().map(|op| op.began.number()).min()?;
+    let server = evidence.deciding_server(read)?;
+    let may_have_lost = snapshots::has_new_state(chain, server, &(since..read.last_event().number()));
+    (!may_have_lost).then(|| "if this is intended, `stale_reads = true` in [client] allows reads of old values".into())
+}
+
+/// Returns the servers whose last read before the next change of the key has returned a value that `read` has missed.
+fn servers_with_latest_value(evidence: &Evidence, read: &TimedOperation, missed: &[&TimedOperation]) -> Vec<NodeId> {
+    let before_next_change =
+        operations_on_key(evidence, read).take_while(|op| op.began <= read.began || !op.changes_key());
+    let mut is_current_by_server = BTreeMap::new();
+    for op in before_next_change.filter(|op| op.operation.call == Call::Get && op.operation.answered.is_some()) {
+        if let Some(server) = evidence.deciding_server(op) {
+            is_current_by_server.insert(server, missed.iter().any(|write| write.explains(op)));
+        }
+    }
+    is_current_by_server.into_iter().filter_map(|(server, is_current)| is_current.then_some(server)).collect()
 }
 
 /// Adds the loss of the last missed write that a crash has taken before the event `end`. Returns whether there is one.

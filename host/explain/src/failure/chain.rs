@@ -36,7 +36,7 @@ pub(super) struct Chain<'a> {
     /// The server whose faults are worth a trial: a further run that tests whether the failure needs them.
     pub(super) suspect: Option<NodeId>,
     /// Advice for the user, such as a key to set.
-    pub(super) hint: Option<&'static str>,
+    pub(super) hint: Option<String>,
     /// The age of the lost change in the lines, at the crash that has undone it.
     pub(super) age_of_loss: Option<Micros>,
     /// The lines so far, the most important one first.

@@ -8,12 +8,12 @@
 
 use super::chain::{Chain, quote_output};
 use super::losses::{self, Loss};
-use super::{reads, snapshots};
+use super::{levers, reads, snapshots};
 use crate::account_line::{ActionKind, Line};
-use crate::evidence::Exit;
+use crate::evidence::{Exit, Output};
 use crate::incident::Category;
 use crate::phrases::{clock, ordinal};
-use raftbox_check::reasons::begins_crash;
+use raftbox_check::reasons::{begins_crash, crash_reason, returned_error};
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
 use std::ops::Range;
@@ -33,7 +33,11 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
     let last_turn = chain.evidence.traffic.turn_containing(exit);
     let panic_line = chain.output(node, &last_turn.events).find(|line| begins_crash(&line.text));
     let panic = panic_line.map(|line| line.moment.number());
-    let output_events = life.start..panic.map_or(exit, EventNumber::next);
+
+    // Nor does the usage that a command prints after its error.
+    let error_line = chain.output(node, &last_turn.events).rfind(|line| returned_error(&line.text).is_some());
+    let reason = panic.or(error_line.map(|line| line.moment.number()));
+    let output_events = life.start..reason.map_or(exit, EventNumber::next);
 
     if let Some(stop) = chain.last_incident(node, &[Category::Stop], EventNumber::MAX)
         && stop.event_number() == exit
@@ -56,6 +60,7 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
 
     // Only the very last line comes here. The others get the room that is left in the end.
     let mut last_output = chain.output(node, &output_events).rev().take(LAST_LINES).map(quote_output);
+    levers::add_unfinished(chain, node, &life);
     chain.add(last_output.next());
 
     // Show where its state came from.
@@ -104,23 +109,44 @@ fn exits_with_same_reason(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
         Some(latest) if latest.moment == chain.end => ExitReason::new(chain, latest),
         _ => return Vec::new(),
     };
-    exits.take_while(|exit| ExitReason::new(chain, exit) == reason).map(|exit| exit.moment).collect()
+    exits.take_while(|exit| ExitReason::new(chain, exit).is_same(&reason)).map(|exit| exit.moment).collect()
 }
 
-/// The parts of two exits that must be equal for them to count as the same failure.
-#[derive(PartialEq, Eq)]
+/// The parts of two exits that must agree for them to count as the same failure.
 struct ExitReason {
     code: u32,
-    /// The last line of the program without its digits, because numbers such as times can differ.
-    last_line: Option<String>,
+    /// The message of its panic or its error, or else all lines of its last turn with output. They have no digits,
+    /// because numbers such as times can differ.
+    lines: Vec<String>,
 }
 
 impl ExitReason {
     fn new(chain: &Chain<'_>, exit: &Exit) -> Self {
         let life = chain.life_start(exit.node, exit.moment.number())..exit.moment.number();
-        let last_output = chain.output(exit.node, &life).next_back();
-        let last_line = last_output.map(|line| line.text.replace(|letter: char| letter.is_ascii_digit(), ""));
-        Self { code: exit.code, last_line }
+        let last_turn = match chain.output(exit.node, &life).next_back() {
+            Some(line) => chain.evidence.traffic.turn_containing(line.moment.number()).events,
+            None => life,
+        };
+        let output: Vec<&Output> = chain.output(exit.node, &last_turn).collect();
+        let text: String = output.iter().flat_map(|line| [&line.text, "\n"]).collect();
+
+        // The place of a panic keeps its digits.
+        let without_digits = |line: &str| line.replace(|letter: char| letter.is_ascii_digit(), "");
+        let lines = if let Some(crash) = crash_reason(&text) {
+            let (message, place) = crash.rsplit_once("; at ").unwrap_or((&crash, ""));
+            vec![without_digits(message) + place]
+        } else if let Some(error) = output.iter().rev().find_map(|line| returned_error(&line.text)) {
+            vec![without_digits(&error)]
+        } else {
+            text.lines().map(without_digits).collect()
+        };
+        Self { code: exit.code, lines }
+    }
+
+    /// A server that fails at its start prints more in that turn than one that has been running.
+    fn is_same(&self, other: &Self) -> bool {
+        let has_same_end = self.lines.ends_with(&other.lines) || other.lines.ends_with(&self.lines);
+        self.code == other.code && has_same_end && self.lines.is_empty() == other.lines.is_empty()
     }
 }
 

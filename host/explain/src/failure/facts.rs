@@ -36,7 +36,8 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
     let earliest_clue = clues.iter().map(|clue| clue.line.event_number()).min().unwrap_or(breach.event);
 
     chain.add_violating_step(node, violating.line.clone());
-    chain.add(others.iter().map(|clue| clue.line.clone()));
+    let evidence = chain.evidence;
+    chain.add(others.iter().map(|clue| clue.line.clone()).filter(|line| !precedes_late_vote(evidence, breach, line)));
 
     // The picture shows how long data was unsaved. For an entry that follows from the events, but not for a vote.
     let lacks_sync = breach.caveats.contains(&Caveat::NoSync);
@@ -66,6 +67,19 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
     chain.add(chain.last_disk_damage(node, breach.event).filter(|line| line.event_number() > earliest_clue));
     snapshots::add_reported_origin(chain, node, &(breach.event..breach.event.next()));
     chain.add_incident(chain.last_election(breach.event));
+}
+
+/// Whether a line has only the new term or vote, in a violation whose lines show the grant and the late sync of that vote.
+fn precedes_late_vote(evidence: &Evidence, breach: &Breach, line: &Line) -> bool {
+    let change_in = |event: EventNumber| {
+        let fact = evidence.clue_facts.iter().find(|fact| fact.moment.number() == event)?;
+        Some(RaftFact::read(&fact.text).ok()?.change)
+    };
+    let is_grant =
+        |clue: &Clue| matches!(*clue, Clue::Fact(_, event) if matches!(change_in(event), Some(Change::Vote { .. })));
+    matches!(change_in(line.event_number()), Some(Change::Term { .. }))
+        && breach.clues.iter().any(is_grant)
+        && breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..)))
 }
 
 fn clue_line(evidence: &Evidence, clue: &Clue) -> Option<ClueLine> {
@@ -108,9 +122,9 @@ fn describe_fact(evidence: &Evidence, change: Change<'_>) -> String {
             let log = if index == 0 { "an empty log".into() } else { format!("a log up to {index}@{term}") };
             format!("starts in term {}, with {log}", start.term)
         }
-        Change::Term { term, vote: None } => format!("begins to save term {term}"),
-        Change::Term { term, vote: Some("") } => format!("begins to save term {term} without a vote"),
-        Change::Term { term, vote: Some(vote) } => format!("begins to save its vote for {} in term {term}", name(vote)),
+        Change::Term { term, vote: None } => format!("has to save term {term}"),
+        Change::Term { term, vote: Some("") } => format!("has to save term {term} without a vote"),
+        Change::Term { term, vote: Some(vote) } => format!("has to save its vote for {} in term {term}", name(vote)),
         Change::Role { role, term, .. } => becomes(role, term),
         Change::Append { index, term, voters: Some(voters), .. } => {
             format!("{}, with the voters {}", appends(index, term), list(voters))

@@ -31,7 +31,7 @@ mod wanted;
 pub use wanted::WantedStacks;
 
 use super::account::FailureAccount;
-use crate::account_line::{ActionKind, Excerpt, Source};
+use crate::account_line::{ActionKind, Excerpt, Line, Source};
 use crate::phrases::shortened;
 use raftbox_event::{EventNumber, printable};
 use raftbox_observe::source::{Frame, Sources, Stack};
@@ -116,10 +116,32 @@ impl FailureAccount {
         }
     }
 
+    /// Puts each line about a packet before the lines whose events came after the call that sent it. A machine sends its
+    /// packets only at the end of a turn, so the events alone would show a send after a later sync.
+    fn move_sends_to_their_calls(&mut self, sources: &Sources) {
+        let events = Vec::from_iter(self.chain.iter().map(Line::event_number));
+        self.chain.sort_by_key(|line| match sources.sent_before.get(&line.event_number()) {
+            Some(&next_event) => (next_event, false),
+            None => (line.event_number(), true),
+        });
+
+        // The picture orders its parts by events. So the moved lines exchange theirs, and take their arrows along.
+        let mut moves = BTreeMap::new();
+        for (line, event) in self.chain.iter_mut().zip(events).filter(|(line, event)| line.event_number() != *event) {
+            line.drawn_at = Some(event);
+            moves.insert(line.event_number(), event);
+        }
+        for end in self.messages.iter_mut().flat_map(|arrow| [&mut arrow.sent, &mut arrow.arrived]) {
+            *end = moves.get(end).copied().unwrap_or(*end);
+        }
+    }
+
     /// Adds the wanted stacks: those of the actions, and those of waiting threads if the cluster makes no progress.
     #[doc(hidden)]
     pub fn add_stacks(&mut self, wanted: &WantedStacks, sources: &Sources) {
         self.waits = self.samples.waits(sources, self.suspect);
+
+        self.move_sends_to_their_calls(sources);
 
         let mut added_stacks: Vec<Vec<Frame>> = Vec::new();
         for line in &mut self.chain {

@@ -52,8 +52,10 @@ impl FailureAccount {
     }
 
     /// Returns the faults that the failure needs, and when it became certain, as far as trials have shown that.
+    ///
+    /// The hint follows them. It can name a key that accepts the failure, so the user must have read all else.
     pub(super) fn findings_of_trials(&self) -> Vec<Finding> {
-        let results = [("needed", &self.needed), ("certain", &self.certain)];
+        let results = [("needed", &self.needed), ("certain", &self.certain), ("hint", &self.hint)];
         results.into_iter().filter_map(|(label, text)| Some((label, text.clone()?))).collect()
     }
 
@@ -65,6 +67,7 @@ impl FailureAccount {
     /// Returns the findings that follow from the failing run alone.
     pub(super) fn findings_of_run(&self, later_violations: &[String]) -> Vec<Finding> {
         let mut findings = Vec::from_iter(self.moves.iter().map(|quote| ("move", quote.clone())));
+        findings.extend(self.asked.iter().map(|sentence| ("asked", sentence.clone())));
         findings.extend(self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())));
         if self.waits.len() > WAITS_MAX {
             findings.push(("waits", format!("`--format json` has {} more", self.waits.len() - WAITS_MAX)));
@@ -79,7 +82,6 @@ impl FailureAccount {
             ("disk", self.disk.clone().unwrap_or_default()),
             ("age", self.age.clone().unwrap_or_default()),
             ("harm", self.harm.clone().unwrap_or_default()),
-            ("hint", self.hint.clone().unwrap_or_default()),
             ("source", self.no_source.clone().unwrap_or_default()),
         ]);
         findings.retain(|(_, text)| !text.is_empty());

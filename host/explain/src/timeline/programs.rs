@@ -17,6 +17,7 @@ use raftbox_check::programs::entry_in;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, printable};
 use raftbox_observe::client_line::{answer_in, is_sending};
+use raftbox_observe::log_line::without_colours;
 use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
@@ -100,7 +101,7 @@ impl Programs {
                 if let Some(violation) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
                     story.add('✗', Tone::Bad, format!("{name} {violation}")).about(node, Topic::State);
                 } else if !self.is_for_checkers(event, node, &line) {
-                    story.add('·', Tone::Plain, format!("{name}: {}", printable(&line)));
+                    story.add('·', Tone::Plain, format!("{name}: {}", printable(&without_colours(&line))));
                 }
             }
             Event::Effect(Effect::Exited { code: 0, .. }) => {

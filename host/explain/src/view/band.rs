@@ -35,6 +35,11 @@ pub struct Bands {
 }
 
 impl Bands {
+    /// Creates the bands of a run with these disks, before its first event.
+    pub(super) fn for_disks(disk: &raftbox_scenario::Disk) -> Self {
+        Self { waits: Waits::new(disk), ..Self::default() }
+    }
+
     /// Each span.
     pub fn all(&self) -> impl Iterator<Item = &Band> {
         self.all.iter().chain(&self.pending)
@@ -95,7 +100,9 @@ impl Bands {
     /// Takes the next event into account; `before` is the state before it.
     pub(super) fn observe(&mut self, seen: &Seen<'_>, before: &View) {
         let moment = seen.moment();
-        self.waits.observe(seen).into_iter().for_each(|band| self.add_wait(band));
+        if let Some(band) = self.waits.observe(seen) {
+            self.add_wait(band);
+        }
         match seen.observed.event {
             Event::Cause(Cause::Link { .. }) => {
                 if self.link_changes.is_some_and(|first| first.at != moment.at) {
@@ -243,19 +250,19 @@ mod tests {
             (130_000, arrives(1)),
             (140_000, sync(1)),
             (150_000, sent(2)),
-            (190_000, synced(1)),
-            (191_000, sync(2)),
-            (250_000, Event::Cause(Cause::Resume { node: 2 })),
+            (240_000, synced(1)),
+            (241_000, sync(2)),
+            (350_000, Event::Cause(Cause::Resume { node: 2 })),
         ];
         let described = |events: &[(Micros, Event<'_>)]| {
             let all = spans(events);
             all.iter().map(|(name, from, until)| format!("{name} {from} {until:?}")).collect::<Vec<_>>().join("\n")
         };
-        // A sync of 40 ms and a wait of less than 100 ms have no span. Overlapping spans are merged.
+        // A wait of less than 100 ms has no span. Overlapping spans are merged.
         assert_eq!(
             described(&events),
-            "S1→S2 is slow 0 Some(130000)\nS2 is paused 30000 Some(250000)\nS3's disk does not answer 140000 \
-             Some(190000)\nS3's disk does not answer 191000 None\nS1→S2 is slow 150000 None"
+            "S1→S2 is slow 0 Some(130000)\nS2 is paused 30000 Some(350000)\nS3's disk does not answer 140000 \
+             Some(240000)\nS3's disk does not answer 241000 None\nS1→S2 is slow 150000 None"
         );
     }
 

@@ -26,6 +26,7 @@ use raftbox_event::{
     Cause, ClientId, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, Lever, MessageName,
     Micros, NodeId, Survivor, SyncedBytes,
 };
+use raftbox_observe::log_line::without_colours;
 
 /// An event, with the state before it and the tables of its run.
 #[derive(Clone, Copy, Debug)]
@@ -324,7 +325,9 @@ impl Scene<'_> {
                 format!("{} traps and is down: its guest panicked or broke a rule", self.name_with_role(node))
             }
             Effect::Moot { reason } => format!("ignored: {}", reason.words()),
-            Effect::Printed { line, .. } => format!("{who} prints: {}", String::from_utf8_lossy(line)),
+            Effect::Printed { line, .. } => {
+                format!("{who} prints: {}", without_colours(&String::from_utf8_lossy(line)))
+            }
             Effect::Exited { code, .. } => format!("{who} ends with exit code {code}"),
             Effect::Connection { peer, port, change, .. } => format!("{who} {}", change.words(peer, port)),
         }

@@ -58,7 +58,8 @@ impl Tables {
     pub(super) fn of(scenario: &Scenario) -> Self {
         let programs = if scenario.has_programs() { Some(Programs::of(scenario)) } else { None };
         let has_bugs = scenario.guests().iter().any(Option::is_some);
-        Self { messages: Messages::new(programs.is_some()), programs, has_bugs, ..Self::default() }
+        let bands = Bands::for_disks(&scenario.disk);
+        Self { messages: Messages::new(programs.is_some()), bands, programs, has_bugs, ..Self::default() }
     }
 
     /// The reason why the world ignored a cause; `None` if it did not, or if the event is no cause.

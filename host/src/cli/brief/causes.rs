@@ -107,7 +107,11 @@ pub(super) fn account(seed_account: &SeedAccount, height: usize, environment: &E
     let mut screen = Screen::new(environment.width);
     screen.add(format!("\n{BOLD}{}{BOLD:#} ({legend})\n", account::title(seed_account.seed)));
     add_rows(&mut screen, seed_account.account.brief_rows());
-    screen.fit(height);
+
+    // The hint comes after the trials, and needs its room too.
+    let mut hint = Screen::new(environment.width);
+    add_rows(&mut hint, seed_account.account.brief_rows_of_trials());
+    screen.fit(height.saturating_sub(hint.height()));
     screen
 }
 

@@ -155,7 +155,7 @@ impl<'a> Layout<'a> {
         let seam = self.strips.len();
         // The event at which each band is free again.
         let mut ends = vec![EventNumber::FIRST];
-        let events = || account.steps().map(Line::event_number);
+        let events = || account.steps().map(Line::picture_event);
         let first = events().chain(self.arrows.iter().map(|arrow| arrow.sent)).min().unwrap_or(EventNumber::FIRST);
         for span in account.spans.iter().filter(|span| span.lane == lane) {
             let has_start = span.from >= first || matches!(span.phase, Phase::Operation(_) | Phase::Unsaved(_));
@@ -188,17 +188,17 @@ impl<'a> Layout<'a> {
         let mut label = Block::default();
         label.add(&Vec::from_iter(above.into_iter().flatten()).join(" · "), Font(12, tag.is_some()), faint, room);
         label.add(if room > 3 * BESIDE_MIN { &line.text } else { line.label() }, Font(14, tag.is_some()), ink, room);
-        let is_hit = self.arrows.iter().any(|arrow| arrow.arrived == line.event_number() && arrow.from < arrow.to);
+        let is_hit = self.arrows.iter().any(|arrow| arrow.arrived == line.picture_event() && arrow.from < arrow.to);
         let offset = match self.flow {
             Flow::Right(_) if is_hit => 4,
             Flow::Down if self.is_crowded => DISC + 4,
             _ => -DISC - padding,
         };
         let moment = (
-            line.event_number(),
-            self.steps.iter().filter(|step| step.line.event_number() == line.event_number()).count(),
+            line.picture_event(),
+            self.steps.iter().filter(|step| step.line.picture_event() == line.picture_event()).count(),
         );
-        let step = Step { line, moment, band: self.band(line.lane(), line.event_number()), label, padding, offset };
+        let step = Step { line, moment, band: self.band(line.lane(), line.picture_event()), label, padding, offset };
         if !is_down {
             let labels = &mut self.strips[self.lanes[&line.lane()].start() + 1];
             labels.size = labels.size.max(step.size()[1] + 12);
@@ -279,7 +279,7 @@ impl<'a> Layout<'a> {
     pub(super) fn departure(&self, arrow: &Arrow) -> i32 {
         let edges = self.bands.iter().filter(|band| band.span.lane == arrow.from).flat_map(|band| band.events);
         let later =
-            self.steps.iter().map(|step| step.line.event_number()).chain(edges).filter(|event| *event >= arrow.sent);
+            self.steps.iter().map(|step| step.line.picture_event()).chain(edges).filter(|event| *event >= arrow.sent);
         let limits = later.map(|event| self.places[&(event, 0)] - if event == arrow.sent { 0 } else { DISC });
         limits.fold(self.places[&(arrow.arrived, 0)] - SLANT, i32::min)
     }
