@@ -55,8 +55,9 @@ fn the_numbers_are_those_that_the_steps_imply() {
     }
     assert_eq!(recovers["never_recovered"], false);
 
-    // The repair after `for` brings a leader back, but that is no recovery.
-    assert_eq!((&stays_down["leaderless_us"], &stays_down["never_recovered"]), (&json!(1_000_000), &json!(true)));
+    // The repair after `for` brings a leader back.
+    assert_eq!((&stays_down["leaderless_us"], &stays_down["down_at_end"]), (&json!(1_000_000), &json!(true)));
+    assert_eq!(stays_down["never_recovered"], false);
     assert_eq!(series[1]["statistics"]["leaderless_us"]["worst"]["open"], true);
 }
 
@@ -118,6 +119,34 @@ fn shards_threads_and_a_ledger_give_the_same_files() {
 }
 
 #[test]
+fn a_merge_notices_a_value_that_no_ledger_has() {
+    let folder = folder();
+    folder.command("hunt @failover.toml --seeds 0..2 --compare nodes=3,5 --ledger @a.jsonl");
+    assert_eq!(folder.command("merge @a.jsonl").1, 0);
+
+    // A kill before the first result of the second value leaves only the lines of the first one.
+    let whole = folder.read("a.jsonl");
+    let first_value = whole.split_inclusive('\n').take_while(|line| !line.contains("[1,\"nodes=5\"]"));
+    folder.write("a.jsonl", String::from_iter(first_value));
+    let (said, code) = folder.command("merge @a.jsonl");
+    assert!(code == 3 && said.contains("with nodes=5 lack seeds") && !said.contains("same flags"), "{said}");
+}
+
+#[test]
+fn each_shard_has_its_own_files_and_an_edited_table_stays() {
+    let folder = folder();
+    let hunt = "hunt @failover.toml --seeds 0..4 --shard 2/2 --data @{shard}.csv --plot @{shard}.svg";
+    for _ in 0..2 {
+        assert_eq!(folder.command(hunt).1, 0);
+    }
+    assert!(folder.read("2.svg").contains("2 runs"));
+
+    let edited = folder.read("2.csv").replace('\n', ",remark\n");
+    folder.write("2.csv", &edited);
+    assert_eq!((folder.command(hunt).1, folder.read("2.csv")), (2, edited));
+}
+
+#[test]
 fn a_missing_number_is_reported() {
     let folder = folder();
     folder.server(&[""]);
@@ -134,7 +163,18 @@ fn a_missing_number_is_reported() {
 fn equal_timeouts_run_with_a_remark() {
     let (said, code) = brief(&folder(), "hunt @failover.toml --seeds 0..2 --set election_max=150ms --measure");
     assert!(code <= 1 && said.contains("all election timeouts are 150ms"), "{said}");
-    assert!(said.contains("of 2 runs never recovered"), "{said}");
+    assert!(said.contains("of 2 runs had no leader at the end of the measured time"), "{said}");
+}
+
+#[test]
+fn only_a_cluster_that_stays_down_has_never_recovered() {
+    let folder = folder();
+    let scenario = "for = '1s'\nnodes = 3\nnetwork.latency = '400ms'";
+    folder.write("endless.toml", scenario);
+    assert_eq!(measured(&folder, "hunt @endless.toml --seeds 0..2 --measure")[0]["never_recovered"], 2);
+
+    let recovers = &measured(&folder, "hunt @failover.toml --seeds 0 --measure")[0]["runs"][0];
+    assert!(recovers["never_recovered"] == false && recovers["recovery_us"].as_u64() > Some(0), "{recovers}");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn a_little_randomness_helps_and_more_of_it_costs_time() {
     assert!(narrow > 3.0 * wide && enough < wide, "{narrow} {enough} {wide}");
 
     let equal = &measure("figure-16.toml", "--seeds=0..3 --for=11s --set=election_max=150ms")[0];
-    assert!(equal["never_recovered"] == 3 && median(equal, "leaderless_us") > 10e6, "{equal}");
+    assert!(equal["down_at_end"] == 3 && median(equal, "leaderless_us") > 10e6, "{equal}");
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn the_delay_explains_the_gap_to_the_paper_and_the_logs_do_not() {
 #[test]
 fn only_three_servers_fail_after_two_crashes() {
     let series = measure("two-crashes.toml", "--seeds=0..10 --compare=nodes=3,5,7");
-    assert_eq!([0, 1, 2].map(|index| series[index]["never_recovered"].as_u64()), [10, 0, 0].map(Some));
+    assert_eq!([0, 1, 2].map(|index| series[index]["down_at_end"].as_u64()), [10, 0, 0].map(Some));
     assert!(series.is_sorted_by(|few, more| median(few, "messages") < median(more, "messages")));
     assert!(median(&series[2], "latency_us") < 1.1 * median(&series[0], "latency_us"));
 }
@@ -117,6 +117,6 @@ fn real_servers_are_down_only_if_their_leader_crashes() {
     assert!(median(one, "elections") >= 2.0, "{one}");
     assert!(median(one, "leaderless_us") > 0.0 && median(one, "write_gap_us") > median(one, "leaderless_us"));
     assert!(median(calm, "latency_us") > 0.0 && median(calm, "messages") > 0.0, "{calm}");
-    assert_eq!([calm, one, all].map(|series| series["never_recovered"].as_u64()), [0, 0, 2].map(Some));
+    assert_eq!([calm, one, all].map(|series| series["down_at_end"].as_u64()), [0, 0, 2].map(Some));
     assert_eq!(median(all, "leaderless_us"), 1.5e6);
 }

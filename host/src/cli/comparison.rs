@@ -1,7 +1,7 @@
 //! `--compare`: runs the same seeds with several values of one setting, and prints their measurements side by side.
 //!
 //! Each value is a search of its own, with its own commands and its own lines in a ledger. So `merge` needs to know
-//! nothing more than its label.
+//! only its label, and those of the other values.
 
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
@@ -123,6 +123,7 @@ impl Comparison {
             write!(output_if(is_text, out), "{warnings}")?;
             let mut searchable = built.searchable(request.tool());
             searchable.about.compared = Some((position, self.label(value)));
+            searchable.about.comparison = self.values.iter().map(|value| self.label(value)).collect();
 
             let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..searchable.about.clone() };
             let printer =

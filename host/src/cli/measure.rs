@@ -10,6 +10,7 @@ use clap::ValueHint;
 use raftbox_event::printable;
 use raftbox_tools::measure::plot::{self, Layout};
 use raftbox_tools::measure::{Distribution, Quantity, Series, export};
+use raftbox_tools::search::shard;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -20,14 +21,14 @@ const MISSING: &str = "-";
 /// The flags that ask for measurements.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Measuring {
-    /// Print a table of outages, latencies, elections and messages. The plot and the printed commands are about one quantity: leaderless (the default), write-gap, latency, latency-p99, elections, terms or messages
+    /// Print a table of outages, latencies, elections and messages. The plot and the printed commands are about one quantity: leaderless (the default), write-gap, latency, latency-p99, elections, terms, messages or recovery
     #[arg(long, value_name = "QUANTITY", num_args = 0..=1, require_equals = true, help_heading = "Output")]
     #[arg(default_missing_value = "leaderless", value_parser = str::parse::<Quantity>)]
     measure: Option<Quantity>,
-    /// Write the measurements of each seed, as CSV or JSON
+    /// Write the measurements of each seed, as CSV or JSON. {shard} becomes the number of the shard
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     data: Option<PathBuf>,
-    /// Draw the distribution of the measured quantity
+    /// Draw the distribution of the measured quantity. {shard} becomes the number of the shard
     #[arg(long, value_name = "SVG", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     plot: Option<PathBuf>,
 }
@@ -54,14 +55,20 @@ impl Measuring {
         self.measure.is_some() || self.data.is_some() || self.plot.is_some()
     }
 
+    /// Gives each machine its own files, if their names have `{shard}`.
+    pub(super) fn for_shard(&self, shard: (u64, u64)) -> Self {
+        let fill = |file: &Option<PathBuf>| file.as_deref().map(|file| shard::fill(file, shard));
+        Self { measure: self.measure, data: fill(&self.data), plot: fill(&self.plot) }
+    }
+
     /// Checks before the first seed whether the files can be written.
     pub(super) fn check(&self) -> Result<(), Error> {
         if let Some(file) = &self.data {
-            let mark = match DataFormat::of(file)? {
-                DataFormat::Csv => export::CSV_MARK,
-                DataFormat::Json => export::JSON_MARK,
+            let is_ours = match DataFormat::of(file)? {
+                DataFormat::Csv => export::is_own_csv,
+                DataFormat::Json => export::is_own_json,
             };
-            files::check_new("--data", file, mark, "file of measurements")?;
+            files::check_unedited("--data", file, is_ours, "file of measurements as raftbox wrote it")?;
         }
         if let Some(file) = &self.plot {
             files::check_new("--plot", file, plot::MARK, "plot by raftbox")?;
@@ -198,7 +205,9 @@ fn remarks(summaries: &[Summary], all_series: &[Series]) -> Vec<String> {
 
         // Several quantities can be missing for one reason.
         let mut missing: BTreeMap<(&str, u64), Vec<&str>> = BTreeMap::new();
-        for quantity in Quantity::ALL {
+        // A run without faults has nothing to recover from, so that needs no remark.
+        let has_recovery = Distribution::new(series, Quantity::Recovery).is_some();
+        for quantity in Quantity::ALL.into_iter().filter(|quantity| *quantity != Quantity::Recovery || has_recovery) {
             let present = Distribution::new(series, quantity).map_or(0, |distribution| distribution.points().len());
             if let count @ 1.. = runs - present as u64 {
                 missing.entry((quantity.why_missing(), count)).or_default().push(quantity.name());

@@ -10,7 +10,7 @@ use super::seeds::ReportOptions;
 use super::{EXIT_CODES, Environment, Error, comparison, conclusion, files, output_if};
 use crate::Summary;
 use clap::ValueHint;
-use raftbox_event::names;
+use raftbox_event::{names, printable};
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::search::{About, Observer, Stop, merge};
@@ -86,11 +86,9 @@ pub(super) fn run(
 
         if summary.stopped == Some(Stop::Incomplete) {
             let shards = names(search.flags_of_unfinished_shards());
-            writeln!(
-                err,
-                "warning: the ledgers of {} lack seeds; run the same command again for {shards}",
-                about.name
-            )?;
+            let value = about.compared.as_ref().map(|(_, label)| format!(" with {}", printable(label)));
+            let subject = format!("{}{}", about.name, value.unwrap_or_default());
+            writeln!(err, "warning: the ledgers of {subject} lack seeds; run the same command again for {shards}")?;
             note_different_flags(about, &summaries, err)?;
         }
         summaries.push(summary);
@@ -114,7 +112,9 @@ pub(super) fn run(
 fn note_different_flags(incomplete: &About, earlier: &[Summary], err: &mut dyn Write) -> Result<(), Error> {
     const ANY_SEED: u64 = 0;
 
-    let is_namesake = |other: &&Summary| other.about.name == incomplete.name && other.stopped == Some(Stop::Incomplete);
+    // The values of a comparison differ in a flag on purpose.
+    let is_same_value = |other: &About| other.name == incomplete.name && other.compared == incomplete.compared;
+    let is_namesake = |other: &&Summary| is_same_value(&other.about) && other.stopped == Some(Stop::Incomplete);
     if let Some(namesake) = earlier.iter().find(is_namesake)
         && let Some(first) = namesake.about.reproduction_command(ANY_SEED)
         && let Some(second) = incomplete.reproduction_command(ANY_SEED)

@@ -113,9 +113,10 @@ impl ClusterSearch<'_> {
             harm::check(file)?;
         }
         self.bug_report.check()?;
-        self.measuring.check()?;
+        let measuring = &self.measuring.for_shard(execution.shard());
+        measuring.check()?;
         if let Some(comparison) = self.comparison {
-            return comparison.run(&ClusterSearch { execution, ..self }, environment, out, err);
+            return comparison.run(&ClusterSearch { execution, measuring, ..self }, environment, out, err);
         }
         let output_files = OutputFiles::prepare(self.paths, environment)?;
         if matches!(&self.layout, Layout::Cluster(output) if output.lists_events()) && !self.has_single_seed() {
@@ -133,7 +134,7 @@ impl ClusterSearch<'_> {
             return write_pack(file, &built, &mut output_if(self.is_text(), out));
         }
         let explainer = &mut Explainer { nodes: &built.nodes, threads: execution.threads(), environment, err };
-        ClusterSearch { execution, ..self }.search(&built, &output_files, explainer, out)
+        ClusterSearch { execution, measuring, ..self }.search(&built, &output_files, explainer, out)
     }
 
     /// Checks whether a built cluster can do what the flags ask for.

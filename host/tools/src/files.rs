@@ -151,6 +151,11 @@ pub fn check_new(flag: &str, file: &Path, mark: &str, what: &str) -> Result<(), 
     check_replaceable(flag, file, |head| head.starts_with(mark.as_bytes()), what)
 }
 
+/// Does the same as [`check_new`] for a kind of text to which users can add their own. `is_ours` gets all of it.
+pub fn check_unedited(flag: &str, file: &Path, is_ours: fn(&str) -> bool, what: &str) -> Result<(), Error> {
+    check_replaceable(flag, file, |_head| fs::read_to_string(file).is_ok_and(|text| is_ours(&text)), what)
+}
+
 /// The number of bytes at the start of a file that show which program wrote it.
 const HEAD_BYTES: u64 = 256;
 

@@ -1,13 +1,13 @@
 //! Measures how well a cluster works: how long it is down, how fast it writes, and what that costs.
 //!
-//! Each run gives one number for each [`Quantity`]. It covers the fault window (`for`), and not the repair after it. All
+//! Each run gives one number for each [`Quantity`]. All but `recovery` cover only the fault window (`for`). All
 //! times are simulated. The runs of one scenario are a [`Series`], and an experiment compares several of those.
 //!
 //! ```text
 //! events ──Meter──▶ Measurement ──seeds──▶ Series ──one quantity──▶ Distribution ──▶ table, plot, CSV, JSON
 //! ```
 //!
-//! A run can end during an outage. Its time is then *open*: the outage would have lasted longer. Such a run counts with
+//! That window can end during an outage. Its time is then *open*: the outage would have lasted longer. Such a run counts with
 //! its time so far, and is marked.
 //!
 //! The command and the page use this same code. It has no floats, so both give the same digits.
@@ -17,6 +17,7 @@
 //! | `quantity` | the quantities, with their names and units |
 //! | `meter` | follows the events of a run |
 //! | `writes` | finds the gaps and latencies in the history of its clients |
+//! | `repairs` | finds the time from a repair to the next success |
 //! | `distribution` | sorts the runs of a series by one quantity |
 //! | `plot`, `axis` | draw distributions as SVG |
 //! | `export` | writes all runs as CSV or JSON |
@@ -27,6 +28,7 @@ pub mod export;
 mod meter;
 pub mod plot;
 mod quantity;
+mod repairs;
 mod writes;
 
 pub use distribution::{Distribution, Point};
@@ -42,6 +44,7 @@ use std::ops::Not;
 /// The numbers of one run. A ledger stores them under these names. A number is missing if the run does not show it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Measurement {
     #[serde(skip_serializing_if = "Option::is_none")]
     leaderless: Option<Micros>,
@@ -57,6 +60,14 @@ pub struct Measurement {
     /// The number of messages between servers, and the highest commit index.
     #[serde(skip_serializing_if = "Option::is_none")]
     messages: Option<[u64; 2]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recovery: Option<Micros>,
+    #[serde(skip_serializing_if = "Not::not")]
+    is_recovery_open: bool,
+    /// Whether the cluster was down from the end of the fault window to the end of the run.
+    #[serde(skip_serializing_if = "Not::not")]
+    never_recovered: bool,
+    // These two are about the end of the fault window.
     #[serde(skip_serializing_if = "Not::not")]
     ends_without_leader: bool,
     #[serde(skip_serializing_if = "Not::not")]
@@ -66,7 +77,7 @@ pub struct Measurement {
 impl Measurement {
     /// Whether the cluster was still down at the end of the fault window.
     #[must_use]
-    pub fn never_recovered(&self) -> bool {
+    pub fn is_down_at_end(&self) -> bool {
         self.ends_without_leader || self.ends_without_writes
     }
 }
@@ -83,24 +94,41 @@ pub struct Series {
 }
 
 impl Series {
-    /// Returns the number of runs in which the cluster was still down at the end.
-    #[must_use]
-    pub fn never_recovered(&self) -> u64 {
-        self.runs.values().filter(|run| run.never_recovered()).count() as u64
+    fn count(&self, is_counted: impl Fn(&Measurement) -> bool) -> u64 {
+        self.runs.values().filter(|run| is_counted(run)).count() as u64
     }
 
-    /// Says how many runs never recovered, and what they lacked. Returns `None` if all did.
+    /// Returns the number of runs in which the cluster was still down at the end of the fault window.
+    #[must_use]
+    pub fn down_at_end(&self) -> u64 {
+        self.count(Measurement::is_down_at_end)
+    }
+
+    /// Returns the number of runs in which the cluster did not come back after that window either.
+    #[must_use]
+    pub fn never_recovered(&self) -> u64 {
+        self.count(|run| run.never_recovered)
+    }
+
+    /// Says how many runs were down at the end of the fault window, what they lacked, and how many never recovered.
     #[must_use]
     pub fn describe_unrecovered(&self) -> Option<String> {
-        let count = self.never_recovered();
-        let leaderless = self.runs.values().filter(|run| run.ends_without_leader).count() as u64;
+        let runs = self.runs.len();
+        let count = self.down_at_end();
+        let leaderless = self.count(|run| run.ends_without_leader);
         let state = match (leaderless, count - leaderless) {
-            (0, 0) => return None,
-            (_, 0) => "no leader".to_owned(),
-            (0, _) => "a leader, but writes had not resumed".to_owned(),
-            (_, others) => format!("no leader ({leaderless}), or writes had not resumed ({others})"),
+            (0, 0) => None,
+            (_, 0) => Some("no leader".to_owned()),
+            (0, _) => Some("no writes".to_owned()),
+            (_, others) => Some(format!("no leader ({leaderless}) or no writes ({others})")),
         };
-        Some(format!("{count} of {} runs never recovered: at their end there was {state}", self.runs.len()))
+
+        let down = state.map(|state| format!("{count} of {runs} runs had {state} at the end of the measured time"));
+        let never = match self.never_recovered() {
+            0 => None,
+            count => Some(format!("{count} of {runs} runs never recovered")),
+        };
+        down.into_iter().chain(never).reduce(|down, never| format!("{down}; {never}"))
     }
 
     /// Returns the command that repeats a run.

@@ -129,7 +129,7 @@ fn a_prepared_experiment_counts_runs_that_never_recover_and_can_be_stopped() {
         wait_for_runs(page, &["100"; 3]);
         assert_eq!(
             page.texts("tbody .notes"),
-            ["100 of 100 runs never recovered: at their end there was no leader.", "", ""]
+            ["100 of 100 runs had no leader at the end of the measured time.", "", ""]
         );
         assert_eq!(page.count("#answer[open]"), 1);
     });

@@ -115,14 +115,14 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_never_recovers_counts_and_is_marked() {
+    fn a_run_that_is_down_at_the_end_counts_and_is_marked() {
         let runs = [run(300, false), run(900, true), run(100, false), Measurement::default(), run(200, false)];
         let series = Series { runs: (10..).zip(runs).collect(), ..Series::default() };
 
         let distribution = Distribution::new(&series, Quantity::Leaderless).unwrap();
         assert_eq!(distribution.format_row(), ["200 ms", "> 375 ms", "> 900 ms", "> 900 ms"]);
         assert_eq!([distribution.median().seed, distribution.worst().seed], [14, 11]);
-        assert_eq!((distribution.points().len(), series.never_recovered()), (4, 1));
+        assert_eq!((distribution.points().len(), series.down_at_end()), (4, 1));
         assert!(Distribution::new(&series, Quantity::Latency).is_none());
     }
 }

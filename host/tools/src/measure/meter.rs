@@ -4,21 +4,25 @@
 //! Every seed of a search has a meter. Most events of guests change none of these facts, and so never reach them.
 
 use super::Measurement;
-use super::writes::Writes;
+use super::repairs::Repairs;
+use super::writes::{Answers, Writes};
 use raftbox_abi::note::{Body, Note};
 use raftbox_check::Checkers;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Input, Micros, NodeId};
 use raftbox_observe::Observed;
-use raftbox_scenario::Scenario;
 use raftbox_scenario::fact::{Facts, OfNode, Quantity, Value};
+use raftbox_scenario::{FaultKind, Scenario};
 
-/// Measures the fault window of a run.
+/// Measures the fault window of a run, and the recovery after it.
+#[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Meter {
     facts: Facts,
     node_count: NodeId,
     has_programs: bool,
     /// A walk sets the clocks forward as it likes, so its times mean nothing.
     is_walk: bool,
+    has_faults: bool,
+    are_reads_stale: bool,
     window_end: Micros,
     /// The time of the last event. A violation can end a run within its fault window.
     now: Micros,
@@ -29,6 +33,21 @@ pub struct Meter {
     messages: u64,
     highest_term: u64,
     highest_commit: u64,
+    repairs: Repairs,
+    /// The time after the fault window, once it has begun.
+    aftermath: Option<Aftermath>,
+}
+
+/// The state of a run after its fault window.
+struct Aftermath {
+    /// The facts, until they have a leader.
+    facts_without_leader: Option<Facts>,
+    last_retry_at: Option<Micros>,
+}
+
+/// Whether a client of guests has to try again, or gives up.
+fn is_retry(observed: &Observed<'_>) -> bool {
+    matches!(observed.event.input(), Some(Input::Request { attempt: 1.., .. } | Input::ClientTimeout { .. }))
 }
 
 impl Meter {
@@ -42,6 +61,8 @@ impl Meter {
             node_count: scenario.nodes,
             has_programs,
             is_walk: scenario.faults.walk,
+            has_faults: !scenario.step.is_empty() || FaultKind::ALL.iter().any(|kind| scenario.faults.has(*kind)),
+            are_reads_stale: has_programs && scenario.has_stale_reads(),
             window_end: scenario.duration.0,
             now: 0,
             has_role_notes: false,
@@ -50,6 +71,8 @@ impl Meter {
             messages: 0,
             highest_term: 0,
             highest_commit: 0,
+            repairs: Repairs::default(),
+            aftermath: None,
         }
     }
 
@@ -58,8 +81,9 @@ impl Meter {
     pub fn observe(&mut self, observed: &Observed<'_>) {
         // The repair begins at the very end of the window.
         self.now = observed.at;
+        self.repairs.observe(observed);
         if observed.at >= self.window_end {
-            return;
+            return self.observe_aftermath(observed);
         }
 
         let changes_facts = match observed.event {
@@ -86,8 +110,8 @@ impl Meter {
                 self.read_highest();
                 true
             }
-            Event::Cause(cause) => {
-                if matches!(cause.input(), Input::Request { attempt: 1.., .. } | Input::ClientTimeout { .. }) {
+            Event::Cause(_) => {
+                if is_retry(observed) {
                     self.last_retry_at = Some(observed.at);
                 }
                 observed.is_crash()
@@ -96,6 +120,21 @@ impl Meter {
         if changes_facts || self.has_programs {
             self.update_facts(observed);
         }
+    }
+
+    #[inline(never)]
+    fn observe_aftermath(&mut self, observed: &Observed<'_>) {
+        let aftermath = self.aftermath.get_or_insert_with(|| Aftermath {
+            facts_without_leader: (!self.facts.has_leader()).then(|| self.facts.clone()),
+            last_retry_at: None,
+        });
+        if is_retry(observed) {
+            aftermath.last_retry_at = Some(observed.at);
+        }
+        aftermath.facts_without_leader.take_if(|facts| {
+            facts.observe(observed);
+            facts.has_leader()
+        });
     }
 
     #[inline(never)]
@@ -153,11 +192,34 @@ impl Meter {
             measurement.messages = Some([self.messages, self.highest_commit]);
         }
 
-        let writes = match programs {
+        let late_retry_at = self.aftermath.as_ref().and_then(|aftermath| aftermath.last_retry_at);
+        let (writes, answers) = match programs {
             Some(programs) => Writes::of_programs(programs, end),
-            None => Writes::of_guests(checkers.recorder(), self.last_retry_at, end),
+            None => Writes::of_guests(checkers.recorder(), [self.last_retry_at, late_retry_at], end),
         };
         writes.add_to(&mut measurement);
+        self.add_recovery(&answers, &mut measurement);
         Some(measurement)
+    }
+
+    /// Adds the time from a repair to a success, and whether the cluster was down until the run ended.
+    fn add_recovery(&mut self, answers: &Answers, measurement: &mut Measurement) {
+        // A run that ends with its fault window, or by a violation within it, has had no chance to recover.
+        let aftermath = self.aftermath.as_ref().filter(|_| self.now > self.window_end);
+        if aftermath.is_some() && self.has_faults {
+            self.repairs.add_end_of_faults(self.window_end);
+        }
+
+        let successes = answers.successes(self.are_reads_stale);
+        if let Some((time, is_open)) = self.repairs.longest_recovery(&successes, answers.last_vain_attempt) {
+            measurement.recovery = Some(time);
+            measurement.is_recovery_open = is_open;
+        }
+
+        let Some(aftermath) = aftermath else { return };
+        let lacks_leader = measurement.ends_without_leader && aftermath.facts_without_leader.is_some();
+        let has_late_success = successes.last().is_some_and(|last| *last >= self.window_end);
+        let has_tried = answers.last_vain_attempt >= Some(self.window_end);
+        measurement.never_recovered = !has_late_success && (lacks_leader || has_tried);
     }
 }

@@ -7,6 +7,7 @@ use super::axis::Axis;
 use super::quantity::decimal;
 use super::{Distribution, Point, Quantity, Series};
 use raftbox_check::history::linearizability::drawing::escaped;
+use raftbox_event::printable;
 use std::fmt::Write as _;
 
 /// The start of every plot.
@@ -191,7 +192,12 @@ fn draw_legend(all_series: &[Series], top: u64, svg: &mut String) {
 
         let (group, dashes) = style_of(index);
         *svg += &format!("<g {group}><path d=\"M{LEFT} {y}h24\" stroke-width=\"3\"{dashes}/></g>");
-        *svg += &format!("<text x=\"{}\" y=\"{}\" fill=\"#14181f\">{}</text>\n", LEFT + 32, y + 4, escaped(&text));
+        *svg += &format!(
+            "<text x=\"{}\" y=\"{}\" fill=\"#14181f\">{}</text>\n",
+            LEFT + 32,
+            y + 4,
+            escaped(&printable(&text))
+        );
     }
 }
 

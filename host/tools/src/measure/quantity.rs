@@ -26,11 +26,13 @@ pub enum Quantity {
     Terms,
     /// The messages between servers, divided by the highest commit index.
     Messages,
+    /// The longest time from a repair to the next success.
+    Recovery,
 }
 
 impl Quantity {
     /// All quantities, in the order of tables.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Leaderless,
         Self::WriteGap,
         Self::Latency,
@@ -38,6 +40,7 @@ impl Quantity {
         Self::Elections,
         Self::Terms,
         Self::Messages,
+        Self::Recovery,
     ];
 
     /// Returns its name in flags and addresses.
@@ -51,6 +54,7 @@ impl Quantity {
             Self::Elections => "elections",
             Self::Terms => "terms",
             Self::Messages => "messages",
+            Self::Recovery => "recovery",
         }
     }
 
@@ -65,6 +69,7 @@ impl Quantity {
             Self::Elections => "elections won",
             Self::Terms => "highest term",
             Self::Messages => "messages for each commit",
+            Self::Recovery => "longest time to recover",
         }
     }
 
@@ -77,13 +82,14 @@ impl Quantity {
             Self::WriteGap => "no client tried to write",
             Self::Latency | Self::LatencyP99 => "no write succeeded",
             Self::Messages => "the nodes report no commit",
+            Self::Recovery => "no operation followed a repair",
         }
     }
 
     /// Whether it is a time, and not a count.
     #[must_use]
     pub fn is_time(self) -> bool {
-        matches!(self, Self::Leaderless | Self::WriteGap | Self::Latency | Self::LatencyP99)
+        matches!(self, Self::Leaderless | Self::WriteGap | Self::Latency | Self::LatencyP99 | Self::Recovery)
     }
 
     /// Returns the smallest distance between two marks of its axis. Nobody wins half an election.
@@ -101,6 +107,7 @@ impl Quantity {
             Self::Elections => run.elections.map(|elections| elections.saturating_mul(ONE)),
             Self::Terms => run.terms.map(|term| term.saturating_mul(ONE)),
             Self::Messages => run.messages.and_then(|[sent, commits]| sent.saturating_mul(ONE).checked_div(commits)),
+            Self::Recovery => run.recovery,
         }
     }
 
@@ -109,6 +116,7 @@ impl Quantity {
         match self {
             Self::Leaderless => run.ends_without_leader,
             Self::WriteGap => run.ends_without_writes,
+            Self::Recovery => run.is_recovery_open,
             _ => false,
         }
     }

@@ -1,7 +1,8 @@
 //! Finds the gaps between successful writes, and their latencies, in the history of a run's clients.
 //!
 //! The last gap needs care. It is no outage if the clients have nothing more to write, or if it is an ordinary pause that
-//! the end of the run cuts off. So it counts only if a request has had *trouble* in it: it was repeated, or has failed.
+//! the end of the run cuts off. So it counts only if a request has had *trouble* in it: it was repeated, has failed, or
+//! still waits at the end.
 //!
 //! ```text
 //! successes at     trouble at   end     longest gap
@@ -29,26 +30,62 @@ pub(super) struct Writes {
     end: Micros,
 }
 
+/// The answers to all operations of a run, also after its fault window.
+#[derive(Default)]
+pub(super) struct Answers {
+    /// The times at which a read was answered.
+    reads: Vec<Micros>,
+    /// The same for all other operations.
+    others: Vec<Micros>,
+    /// The last time at which a client began an attempt that did not succeed.
+    pub(super) last_vain_attempt: Option<Micros>,
+}
+
+impl Answers {
+    /// Returns the times of the successes, in order. A stale read needs no working cluster, so it is none.
+    pub(super) fn successes(&self, are_reads_stale: bool) -> Vec<Micros> {
+        let mut successes = self.others.clone();
+        if !are_reads_stale {
+            successes.extend(&self.reads);
+        }
+        successes.shared_sort();
+        successes
+    }
+
+    fn add(&mut self, operation: &Operation, time: &dyn Fn(u64) -> Micros) {
+        match &operation.answered {
+            Some((place, _)) if operation.call == Call::Get => self.reads.push(time(*place)),
+            Some((place, _)) => self.others.push(time(*place)),
+            None => self.last_vain_attempt = self.last_vain_attempt.max(Some(time(operation.asked))),
+        }
+    }
+}
+
 impl Writes {
-    pub(super) fn of_guests(recorder: &Recorder, last_retry_at: Option<Micros>, end: Micros) -> Self {
+    /// `retries` has the last time at which a client had to try again: within the fault window, and in the whole run.
+    pub(super) fn of_guests(recorder: &Recorder, retries: [Option<Micros>; 2], end: Micros) -> (Self, Answers) {
+        let [last_retry_at, last_vain_attempt] = retries;
         let mut writes = Self { last_trouble_at: last_retry_at, end, ..Self::default() };
+        let mut all_answers = Answers { last_vain_attempt, ..Answers::default() };
         let operations = recorder.history().operations;
         for operation in &operations {
             writes.add(operation, &|place| recorder.time(place));
+            all_answers.add(operation, &|place| recorder.time(place));
         }
 
         // The history lacks the writes that all nodes have refused. Without a leader, a client cannot even open a session.
         let mut answers = operations.iter().filter_map(|operation| operation.answered.as_ref());
         let has_answer = answers.any(|(place, _)| recorder.time(*place) < end);
         writes.has_attempt |= last_retry_at.is_some() && !has_answer;
-        writes
+        (writes, all_answers)
     }
 
-    pub(super) fn of_programs(programs: &Programs, end: Micros) -> Self {
+    pub(super) fn of_programs(programs: &Programs, end: Micros) -> (Self, Answers) {
         let mut writes = Self { end, ..Self::default() };
+        let mut answers = Answers::default();
         let (text, times) = programs.history();
         // The checker reports a history that cannot be read.
-        let Ok(recorded) = edn::parse_printed(&text) else { return writes };
+        let Ok(recorded) = edn::parse_printed(&text) else { return (writes, answers) };
         let time_of_line = |line: u64| {
             let index = usize::try_from(line).ok().and_then(|line| line.checked_sub(1));
             index.and_then(|index| times.get(index)).copied().unwrap_or(end)
@@ -56,35 +93,41 @@ impl Writes {
 
         for operation in &recorded.history.operations {
             writes.add(operation, &time_of_line);
+            answers.add(operation, &time_of_line);
         }
 
         // A compare-and-set also fails in a healthy cluster.
         let failed = recorded.failed().iter().filter(|operation| !matches!(operation.call, Call::CompareAndSet(..)));
-        let unanswered = recorded.history.operations.iter().filter(|operation| operation.answered.is_none());
-        for operation in failed.chain(unanswered) {
+        for operation in failed {
+            answers.add(operation, &time_of_line);
             let asked_at = time_of_line(operation.asked);
             if asked_at < end {
                 writes.has_attempt |= operation.call != Call::Get;
                 writes.last_trouble_at = writes.last_trouble_at.max(Some(asked_at));
             }
         }
-        writes
+        (writes, answers)
     }
 
     /// Adds an operation. `time` translates the places of its history.
     fn add(&mut self, operation: &Operation, time: &dyn Fn(u64) -> Micros) {
         let asked_at = time(operation.asked);
-        if operation.call == Call::Get || asked_at >= self.end {
+        if asked_at >= self.end {
             return;
         }
-        self.has_attempt = true;
+        self.has_attempt |= operation.call != Call::Get;
 
-        if let Some((place, answer)) = &operation.answered
-            && *answer != Answer::Swapped(false)
-            && time(*place) < self.end
-        {
-            self.successes.push(time(*place));
-            self.latencies.push(time(*place).saturating_sub(asked_at));
+        let Some((place, answer)) = &operation.answered else {
+            self.last_trouble_at = self.last_trouble_at.max(Some(asked_at));
+            return;
+        };
+        let answered_at = time(*place);
+        if answered_at >= self.end {
+            // A client that waits for a read cannot write either.
+            self.last_trouble_at = Some(self.end);
+        } else if operation.call != Call::Get && *answer != Answer::Swapped(false) {
+            self.successes.push(answered_at);
+            self.latencies.push(answered_at.saturating_sub(asked_at));
         }
     }
 
@@ -121,6 +164,18 @@ mod tests {
         let mut measurement = Measurement::default();
         writes.add_to(&mut measurement);
         (measurement.write_gap, measurement.ends_without_writes)
+    }
+
+    #[test]
+    fn a_write_that_succeeds_only_after_the_end_keeps_its_gap_open() {
+        let mut writes = Writes { end: 9, ..Writes::default() };
+        for (asked, answered) in [(0, 1), (1, 2), (3, 12)] {
+            let answered = Some((answered, Answer::Done));
+            writes.add(&Operation { process: 0, key: vec![], call: Call::Delete, asked, answered }, &|place| place);
+        }
+        let mut measurement = Measurement::default();
+        writes.add_to(&mut measurement);
+        assert_eq!((measurement.write_gap, measurement.ends_without_writes), (Some(7), true));
     }
 
     #[test]

@@ -152,6 +152,7 @@ pub fn read<'a>(ledgers: &'a [(String, String)]) -> Result<Vec<Merged<'a>>, Erro
     }
 
     subjects.extend(unstarted_programs(&subjects));
+    add_unstarted_values(&mut subjects);
     subjects.sort_by(|left, right| {
         (&left.about.compared, &left.about.name).cmp(&(&right.about.compared, &right.about.name))
     });
@@ -251,6 +252,21 @@ fn unstarted_programs<'a>(subjects: &[Merged<'a>]) -> Vec<Merged<'a>> {
     unstarted
 }
 
+/// Adds the values of a comparison that are in no ledger, because their command was killed before their first result.
+fn add_unstarted_values(subjects: &mut Vec<Merged<'_>>) {
+    for index in 0..subjects.len() {
+        let labels = subjects[index].about.comparison.clone();
+        for value in (0..).zip(labels.iter().cloned()) {
+            let compared = Some(value);
+            if subjects.iter().all(|other| other.about.compared != compared) {
+                let mut unstarted = subjects[index].unstarted_sibling(&subjects[index].about.name);
+                unstarted.about.compared = compared;
+                subjects.push(unstarted);
+            }
+        }
+    }
+}
+
 impl Merged<'_> {
     /// Adds the last search of a ledger. The merged description spans the seeds of all of them.
     fn add_search(&mut self, search: About) {
@@ -260,7 +276,7 @@ impl Merged<'_> {
         self.about = About { shard: About::UNSHARDED, seeds: start..end, ..search };
     }
 
-    /// Returns another program of the same command, for which all seeds are missing.
+    /// Returns another search of the same command, for which all seeds are missing.
     fn unstarted_sibling(&self, name: &str) -> Self {
         let About { tested, tool, seeds, .. } = self.about.clone();
         let about = About { tested, tool, seeds, name: name.into(), ..About::default() };

@@ -146,6 +146,9 @@ pub struct About {
     /// With `--compare`: the position of its value in the list, and its label, such as `nodes=3`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compared: Option<(u32, String)>,
+    /// With `--compare`: the labels of all values, in their order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub comparison: Vec<String>,
 }
 
 impl About {

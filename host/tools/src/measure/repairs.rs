@@ -1,0 +1,98 @@
+//! Measures the time from a repair to the next success.
+//!
+//! A *repair* is a healed link, a restart, the end of a pause, or the end of the fault window. Of several before one
+//! success, the last one counts. A repair does not count if a further fault comes before the success.
+//!
+//! ```text
+//! 1 s crash    2 s restart    2.3 s success                              0.3 s
+//! 1 s crash    2 s restart    2.1 s cut    4 s heal    4.5 s success     0.5 s
+//! 1 s crash    2 s restart    2.1 s cut    3 s success                   none
+//! ```
+
+use raftbox_event::{Event, Input, Micros, NodeId, is_server};
+use raftbox_observe::Observed;
+use std::collections::BTreeSet;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Change {
+    Fault,
+    Repair,
+}
+
+/// The faults and repairs of a run that its events show.
+#[derive(Default)]
+pub(super) struct Repairs {
+    /// In the order of their times.
+    changes: Vec<(Micros, Change)>,
+    started: BTreeSet<NodeId>,
+}
+
+impl Repairs {
+    #[inline]
+    pub(super) fn observe(&mut self, observed: &Observed<'_>) {
+        let Event::Cause(cause) = observed.event else { return };
+        let change = match cause.input() {
+            Input::Boot { node, .. } if is_server(node) && !self.started.insert(node) => Change::Repair,
+            Input::Link { up: true, .. } | Input::Resume { .. } => Change::Repair,
+            Input::Link { up: false, .. } | Input::Pause { .. } | Input::Signal { .. } => Change::Fault,
+            _ if observed.is_crash() => Change::Fault,
+            _ => return,
+        };
+        self.changes.push((observed.at, change));
+    }
+
+    /// Adds the end of the fault window. It also repairs the faults that no event shows, such as a slow link.
+    pub(super) fn add_end_of_faults(&mut self, at: Micros) {
+        let position = self.changes.partition_point(|(other, _)| *other < at);
+        self.changes.insert(position, (at, Change::Repair));
+    }
+
+    /// Returns the longest time from a repair to the next of some sorted `successes`, and whether it is open.
+    ///
+    /// A last repair without a success counts up to `last_attempt`, the last time at which a client tried in vain.
+    pub(super) fn longest_recovery(
+        &self,
+        successes: &[Micros],
+        last_attempt: Option<Micros>,
+    ) -> Option<(Micros, bool)> {
+        let mut longest = None;
+        for (index, &(at, _)) in self.changes.iter().enumerate().filter(|(_, (_, change))| *change == Change::Repair) {
+            let success = successes.get(successes.partition_point(|success| *success < at));
+            let next_change = self.changes.get(index + 1).map(|(at, _)| *at);
+            let recovery = match (success, next_change) {
+                (Some(success), _) if next_change.is_none_or(|next| *success < next) => Some((success - at, false)),
+                (None, None) => last_attempt.filter(|attempt| *attempt > at).map(|attempt| (attempt - at, true)),
+                _ => None,
+            };
+            longest = longest.max(recovery);
+        }
+        longest
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use Change::{Fault, Repair};
+
+    fn longest(
+        changes: &[(Micros, Change)],
+        successes: &[Micros],
+        last_attempt: Option<Micros>,
+    ) -> Option<(Micros, bool)> {
+        Repairs { changes: changes.to_vec(), ..Repairs::default() }.longest_recovery(successes, last_attempt)
+    }
+
+    #[test]
+    fn only_the_last_repair_before_a_success_counts() {
+        assert_eq!(longest(&[(10, Fault), (20, Repair)], &[5, 23, 30], None), Some((3, false)));
+        assert_eq!(longest(&[(20, Repair), (21, Fault), (40, Repair)], &[45], None), Some((5, false)));
+        assert_eq!(longest(&[(20, Repair), (21, Fault)], &[30], None), None);
+    }
+
+    #[test]
+    fn a_repair_without_a_success_is_open_only_if_a_client_still_tries() {
+        assert_eq!(longest(&[(20, Repair)], &[5], Some(90)), Some((70, true)));
+        assert_eq!(longest(&[(20, Repair)], &[5], Some(15)), None);
+    }
+}
