@@ -163,7 +163,7 @@ program_lints() {
     cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --workspace --all-targets -- -D warnings
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
-  for name in around reported stores replicas ready evidence looking assertions failpoints standard course linux; do
+  for name in around reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed; do
     go vet -C "tests/programs/$name" ./...
   done
   go vet -C tests/programs/modules -tags purego ./...

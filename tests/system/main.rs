@@ -9,6 +9,7 @@ mod c;
 mod captions;
 mod challenges;
 mod data;
+mod deployed;
 mod duties;
 mod endings;
 mod experiments;
