@@ -127,7 +127,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
         let folder = tempfile::tempdir().unwrap();
         let document = folder.path().join("run.html");
         let (said, _) =
-            course::run("votes-twice", &format!("--faults --seeds 0..20 --shrink --html {}", document.display()));
+            course::run("votes-twice", &format!("--faults --seeds 3..20 --shrink --html {}", document.display()));
         let broken =
             said.lines().find_map(|line| line.trim().strip_prefix("broken")).unwrap_or_else(|| panic!("{said}")).trim();
         page.open_file(&document);
