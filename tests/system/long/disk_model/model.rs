@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
 /// The errors of WASI.
-const EIO: u64 = 29;
-const ENOENT: u64 = 44;
+const EIO: u64 = 5;
+const ENOENT: u64 = 2;
 const ALL: Range<u64> = 0..u64::MAX;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
