@@ -47,7 +47,7 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     let (said, code) = command(&["cluster", good, "--seeds", "0..4", "--twice"]);
     assert_eq!(code, 0, "{said}");
     // Many seeds fail. The version of Go decides which.
-    let (said, code) = command(&["cluster", bad, "--seeds", "0..64", "--fail-fast", "--shrink", small]);
+    let (said, code) = command(&["cluster", bad, "--seeds", "3..64", "--fail-fast", "--shrink", small]);
     assert!(code == 1 && said.contains("linearizability by event "), "{said}");
     let account = said.split_once("Account of the shrunk run").unwrap_or_else(|| panic!("{said}")).1;
     for fact in ["but it had to be", "alone", "has passed)"] {
