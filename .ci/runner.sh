@@ -31,6 +31,15 @@ spare() {
   parts "$@"
 }
 
+# Prints the last lines of each failed part again, because a viewer of logs may keep only the end.
+repeat_failures() {
+  local name
+  awk '/FAILED/ { print $1 }' "$results/table" | while read -r name; do
+    printf '\n== the end of %s\n' "$name"
+    tail -n 60 "$results/$name.log"
+  done
+}
+
 # Runs the named parts after the first build. Without names, it calls `all_parts`, which each tier defines.
 run_tier() {
   # Background jobs ignore Ctrl-C.
@@ -42,6 +51,7 @@ run_tier() {
 
   if [ $# -gt 0 ]; then parts first_build "$@"; else all_parts; fi
 
+  repeat_failures
   printf '\n%-20s %8s %8s %8s\n' part "start s" "wall s" "CPU s"
   cat "$results/table"
   awk -v wall="$SECONDS" '{ cpu += $4 } END { printf "%-20s %8s %8d %8d\n", "all", "", wall, cpu }' "$results/table"
