@@ -2,18 +2,19 @@
 
 use crate::hooked::{HookedEngine, Hooks};
 use raftbox::check::{Checkers, Observed, Verdict};
+use raftbox::event::Cause;
 use raftbox::event::trace::{Keep, causes, difference};
 use raftbox::event::units::Span;
 use raftbox::scenario::plan::Header;
 use raftbox::scenario::step::{Act, Step, Target, When};
 use raftbox::sim::engine::Engine;
 
-use raftbox::sim::simulation::replay;
+use raftbox::sim::simulation::{Simulation, replay};
 use raftbox::sim::world::turn::Turn;
 use raftbox::tools::hunt::tally::Tally;
 use raftbox::tools::hunt::{Difference, Hunt, Outcome, judge, judge_and_observe, twice};
 use raftbox_abi::Imports;
-use raftbox_test_support::{header, run, wasmtime};
+use raftbox_test_support::{header, header_of, run, wasmtime};
 use std::marker::PhantomData;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -190,4 +191,26 @@ fn the_shortcuts_for_frequent_events_change_nothing() {
         assert!(outcome.events > 10_000);
         assert_eq!((outcome.tally.befell, outcome.tally.reached), (tally.befell, tally.reached));
     }
+}
+
+/// Counts the crashes and pauses of a run with this identity.
+fn count_crashes_and_pauses(header: &Header, identity: &[u8]) -> usize {
+    let mut simulation = Simulation::with_identity(wasmtime(), header, identity, Keep::All).unwrap();
+    simulation.run().unwrap();
+
+    let all_causes = causes(simulation.record().trace.iter());
+    all_causes.iter().filter(|(_, cause)| matches!(cause, Cause::Crash { .. } | Cause::Pause { .. })).count()
+}
+
+#[test]
+fn the_end_of_the_faults_crashes_no_node_if_crashes_are_off_except_in_an_old_link() {
+    let text = "for = '1s'\nnodes = 5\nfaults = { core = true, without = ['crash', 'pause'] }";
+    let headers = Vec::from_iter((0..12).map(|seed| header_of(text, seed)));
+
+    for header in &headers {
+        assert_eq!(count_crashes_and_pauses(header, &header.bytes()), 0);
+    }
+
+    let old_counts = headers.iter().map(|header| count_crashes_and_pauses(header, &header.load().identity(5)));
+    assert!(old_counts.sum::<usize>() > 0);
 }

@@ -33,7 +33,7 @@
 //! | `formats` | the identity of a run in each format of run files and links |
 //! | `schedules` | the variations that earlier versions of the schedule lack |
 
-mod formats;
+pub(crate) mod formats;
 pub mod kept_releases;
 pub mod lesson;
 pub mod released;

@@ -472,6 +472,15 @@ impl Faults {
         self.without.iter().any(|off| off == kind.key())
     }
 
+    /// Returns the keys in `without` that keep `core` from breaking a node in some way when the fault window ends.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn switches_of_core(&self) -> Vec<String> {
+        let kinds = [FaultKind::Crash, FaultKind::Deaf, FaultKind::Mute, FaultKind::Partition, FaultKind::Pause];
+        let switched_off = kinds.into_iter().filter(|kind| self.core && self.is_off(*kind));
+        switched_off.map(|kind| kind.key().to_owned()).collect()
+    }
+
     /// Removes the kinds that are switched off, and empties `without`. `rare` and `blackout` go with `crash`.
     pub fn leave_out_switched_off(&mut self) {
         if self.is_off(FaultKind::Crash) {

@@ -6,6 +6,7 @@
 mod identity;
 
 use crate::Scenario;
+use crate::compat::formats::{RULES_OF_FORMAT_4, RULES_OF_FORMAT_5};
 use crate::step::Step;
 use sha2::{Digest as _, Sha256};
 use std::fmt::Write as _;
@@ -32,10 +33,8 @@ pub struct Header {
     pub plan: Plan,
 }
 
-/// The start of an identity, with the number of the scheduler's rules.
-pub(crate) const RULES: &[u8] = b"{\"rules\":5,";
-/// The same for a cluster of programs.
-const RULES_OF_PROGRAMS: &[u8] = b"{\"rules\":4,";
+/// The start of an identity, with the number of the scheduler's latest rules.
+pub(crate) const RULES: &[u8] = b"{\"rules\":6,";
 
 /// The SHA-256 of a guest, in hex.
 #[must_use]
@@ -63,14 +62,21 @@ impl Header {
     /// that determines the run. It has no names, descriptions or expectations, so these do not change a digest.
     ///
     /// It also names the rules of the scheduler. When they change, the same plan makes another run, so `RULES` and the
-    /// formats of run files and links get a new number, and the older rules stay for the older formats. The rules for
-    /// programs are still those of format 4, so their digests are too.
+    /// formats of run files and links get a new number, and the older rules stay for the older formats. A plan that
+    /// the change does not affect keeps its number, and so its digest.
     ///
     /// # Panics
     /// Never: every field has a JSON form.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
-        let rules = if self.plan.scenario.has_programs() { RULES_OF_PROGRAMS } else { RULES };
+        let scenario = &self.plan.scenario;
+        let rules = if scenario.has_programs() {
+            RULES_OF_FORMAT_4
+        } else if scenario.faults.switches_of_core().is_empty() {
+            RULES_OF_FORMAT_5
+        } else {
+            RULES
+        };
         self.identity_with_rules(rules)
     }
 

@@ -27,7 +27,7 @@ use raftbox_scenario::{Library, Mistake, parted, step};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The version of the format that raftbox writes, which is the first byte of a link. It also reads older versions.
-pub const FORMAT: u8 = 5;
+pub const FORMAT: u8 = 6;
 
 /// The maximum number of characters in a link.
 pub const LETTERS_MAX: usize = 256 << 10;

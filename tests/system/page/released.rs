@@ -3,7 +3,7 @@
 use super::stage::{with_browser, with_page};
 use raftbox::scenario::plan::sha256;
 use raftbox::scenario::release::{RELEASES, Release};
-use raftbox::tools::run_file::{FORMAT, RunFile};
+use raftbox::tools::run_file::RunFile;
 use std::fs;
 use std::path::PathBuf;
 
@@ -21,12 +21,12 @@ fn run_files_of_each_release_open_with_their_node_and_their_digest() {
             // The page runs no clusters of programs.
             for name in names.filter(|name| name.ends_with(".run") && !name.ends_with("-cluster.run")) {
                 let bytes = fs::read(file(release, &name)).unwrap();
-                let head = RunFile::read(&bytes).unwrap().head;
-                let recorded = head.digest.unwrap().to_string();
+                let run = RunFile::read(&bytes).unwrap();
+                let recorded = run.head.digest.unwrap().to_string();
                 page.pick(&folder, "#open", &name, &bytes);
                 page.wait_for("#digest", &recorded);
-                // Nothing tells a run with today's format and node from a new one.
-                if head.raftbox_run == FORMAT && release.guest == sha256(raftbox_guest_bytes::BYTES) {
+                // Nothing tells a run with today's identity and node from a new one.
+                if run.identity() == run.head.header.bytes() && release.guest == sha256(raftbox_guest_bytes::BYTES) {
                     continue;
                 }
                 let told = format!("recorded by raftbox {}", release.version);

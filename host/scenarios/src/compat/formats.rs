@@ -12,14 +12,15 @@
 use super::stored;
 use crate::plan::{Header, RULES};
 
-const RULES_OF_FORMAT_4: &[u8] = b"{\"rules\":4,";
+pub(crate) const RULES_OF_FORMAT_5: &[u8] = b"{\"rules\":5,";
+pub(crate) const RULES_OF_FORMAT_4: &[u8] = b"{\"rules\":4,";
 const RULES_OF_FORMAT_3: &[u8] = b"{\"rules\":3,";
 
 impl Header {
     /// Parses an identity of any format. Returns `None` if the bytes are not an identity.
     pub fn from_identity(identity: &[u8]) -> Option<Self> {
         // The stored header has no field `rules`, and refuses unknown ones.
-        let prefixes = [RULES, RULES_OF_FORMAT_4, RULES_OF_FORMAT_3];
+        let prefixes = [RULES, RULES_OF_FORMAT_5, RULES_OF_FORMAT_4, RULES_OF_FORMAT_3];
         let stored: stored::Header = match prefixes.into_iter().find_map(|rules| identity.strip_prefix(rules)) {
             Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok()?,
             None => serde_json::from_slice(identity).ok()?,
@@ -31,7 +32,8 @@ impl Header {
     #[must_use]
     pub fn format_of(&self, identity: &[u8]) -> u8 {
         match identity {
-            _ if identity.starts_with(RULES) => 5,
+            _ if identity.starts_with(RULES) => 6,
+            _ if identity.starts_with(RULES_OF_FORMAT_5) => 5,
             _ if identity.starts_with(RULES_OF_FORMAT_4) => 4,
             _ if identity.starts_with(RULES_OF_FORMAT_3) => 3,
             _ if identity == self.bytes_of_format_1() => 1,
@@ -47,6 +49,7 @@ impl Header {
             2 => self.bytes_of_format_2(),
             3 => self.identity_with_rules(RULES_OF_FORMAT_3),
             4 => self.identity_with_rules(RULES_OF_FORMAT_4),
+            5 if !self.plan.scenario.has_programs() => self.identity_with_rules(RULES_OF_FORMAT_5),
             _ => self.bytes(),
         }
     }

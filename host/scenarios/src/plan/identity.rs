@@ -115,8 +115,12 @@ mod tests {
     #[test]
     fn an_identity_of_each_format_is_known_and_read_again() {
         let scenario = Scenario::read("mine", SCENARIO, None).unwrap();
-        let header = Header::new(Plan { scenario, seed: 7, interventions: Vec::new() }, "a".into());
-        let identities = [1, 2, 3, 4, 5].map(|format| header.identity(format));
+        let mut header = Header::new(Plan { scenario, seed: 7, interventions: Vec::new() }, "a".into());
+        assert_eq!(header.identity(6), header.identity(5), "a plan that format 6 does not affect keeps its digest");
+
+        header.plan.scenario.faults.core = true;
+        header.plan.scenario.faults.without = vec!["pause".into()];
+        let identities = [1, 2, 3, 4, 5, 6].map(|format| header.identity(format));
         for (format, identity) in (1..).zip(&identities) {
             assert_eq!(header.format_of(identity), format);
             assert_eq!(Header::from_identity(identity).unwrap().bytes(), header.bytes(), "format {format}");

@@ -13,6 +13,8 @@ use raftbox_scenario::plan::Header;
 /// The ways in which the scheduler of a run differs from the current one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Quirks {
+    /// The nodes outside the healed majority can get a kind of fault that is switched off.
+    pub(crate) core_ignores_switches: bool,
     /// A walk never interrupts a snapshot or a request on purpose.
     pub(crate) walks_never_interrupt: bool,
     /// The end of a run does not wait for a member that is still catching up.
@@ -36,6 +38,7 @@ pub(crate) struct Quirks {
 impl Quirks {
     /// The current behaviour.
     pub(crate) const NONE: Self = Self {
+        core_ignores_switches: false,
         walks_never_interrupt: false,
         ignores_lagging_members: false,
         split_vote_ignores_members: false,
@@ -48,11 +51,12 @@ impl Quirks {
     };
 
     // Each release also has the quirks of all later ones.
+    const V0_1_6: Self = Self { core_ignores_switches: true, ..Self::NONE };
     const V0_1_4: Self = Self {
         walks_never_interrupt: true,
         ignores_lagging_members: true,
         split_vote_ignores_members: true,
-        ..Self::NONE
+        ..Self::V0_1_6
     };
     const V0_1_3: Self = Self { has_no_operator: true, ..Self::V0_1_4 };
     pub(super) const V0_1_2: Self = Self { follows_redirects_at_once: true, ..Self::V0_1_3 };
@@ -71,6 +75,7 @@ impl Quirks {
             3 => Self::V0_1_2,
             _ if engine.is_as_0_1_3() => Self::V0_1_3,
             4 => Self::V0_1_4,
+            5 => Self::V0_1_6,
             _ => Self::NONE,
         }
     }

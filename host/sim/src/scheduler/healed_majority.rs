@@ -20,24 +20,40 @@ use super::network::Network;
 use super::nodes::Nodes;
 use super::swarm::mix;
 use super::timeline::Timeline;
+use crate::compat::quirks::Quirks;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Cause, Endpoint, NodeId};
-use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Large, Name, Question, Request, Step};
+use raftbox_scenario::{FaultKind, Faults, Scenario};
 
 /// The servers of a run that are healed when the fault window ends.
 #[derive(Clone, Debug)]
 pub(super) struct HealedMajority {
     nodes: Vec<NodeId>,
+    /// The fates that the other nodes do not get, because their kinds of faults are switched off.
+    forbidden_fates: Vec<Fate>,
+    /// Whether this is a run of an earlier release, which gives its nodes those fates too.
+    ignores_switches: bool,
 }
 
 impl HealedMajority {
     /// Draws the core of a plan. A cluster of programs is always healed as a whole.
-    pub(super) fn new(plan: &Plan) -> Self {
-        let nodes = if plan.scenario.has_programs() { (1..=plan.scenario.nodes).collect() } else { core(plan) };
-        Self { nodes }
+    pub(super) fn new(plan: &Plan, quirks: Quirks) -> Self {
+        if plan.scenario.has_programs() {
+            let nodes = (1..=plan.scenario.nodes).collect();
+            return Self { nodes, forbidden_fates: Vec::new(), ignores_switches: false };
+        }
+
+        let faults = &plan.scenario.faults;
+        let forbidden_fates = Vec::from_iter(FATES.into_iter().filter(|fate| fate.is_switched_off(faults)));
+        let ignores_switches = quirks.core_ignores_switches && faults.core && !forbidden_fates.is_empty();
+        Self { nodes: core(plan), forbidden_fates, ignores_switches }
+    }
+
+    pub(super) fn ignores_switches(&self) -> bool {
+        self.ignores_switches
     }
 
     pub(super) fn has(&self, node: NodeId) -> bool {
@@ -64,6 +80,7 @@ impl HealedMajority {
         let outsider = [Name(Endpoint::Node(node))];
         let core = Vec::from_iter(self.nodes.iter().map(|healed| Name(Endpoint::Node(*healed))));
         match fate(seed, node) {
+            fate if self.forbidden_fates.contains(&fate) && !self.ignores_switches => {}
             Fate::Down => nodes.crash_if_up(node, timeline),
             Fate::Paused if nodes[node].takes_turns() => timeline.apply(Cause::Pause { node }),
             Fate::Paused | Fate::Left => {}
@@ -165,12 +182,30 @@ pub enum Fate {
     Isolated,
 }
 
+const FATES: [Fate; 6] = [Fate::Left, Fate::Down, Fate::Paused, Fate::Deaf, Fate::Mute, Fate::Isolated];
+
+impl Fate {
+    /// Whether this fate needs a kind of fault that is switched off. The node then keeps its current faults instead.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_switched_off(self, faults: &Faults) -> bool {
+        let needed_kinds: &[FaultKind] = match self {
+            Self::Left => &[],
+            Self::Down => &[FaultKind::Crash],
+            Self::Paused => &[FaultKind::Pause],
+            Self::Deaf => &[FaultKind::Partition, FaultKind::Deaf],
+            Self::Mute => &[FaultKind::Partition, FaultKind::Mute],
+            Self::Isolated => &[FaultKind::Partition],
+        };
+        needed_kinds.iter().any(|kind| faults.is_off(*kind))
+    }
+}
+
 /// Draws the state of a node that is not healed.
 #[must_use]
 pub fn fate(seed: u64, node: NodeId) -> Fate {
-    let fates = [Fate::Left, Fate::Down, Fate::Paused, Fate::Deaf, Fate::Mute, Fate::Isolated];
-    let index = Draw::new(seed, Concern::Core, [u64::from(node), 2, 0]).below(fates.len() as u64);
-    fates[usize::try_from(index).expect("there are few fates")]
+    let index = Draw::new(seed, Concern::Core, [u64::from(node), 2, 0]).below(FATES.len() as u64);
+    FATES[usize::try_from(index).expect("there are few fates")]
 }
 
 #[cfg(test)]

@@ -8,9 +8,10 @@
 //! | 2 | 0.1.1 | the digest begins with an identity that does not name the rules of the scheduler |
 //! | 3 | 0.1.2 | clients follow every redirect at once |
 //! | 4 | 0.1.3 and 0.1.4 | walks interrupt no snapshots or requests |
-//! | 5 | since 0.1.5 | |
+//! | 5 | 0.1.5 and 0.1.6 | `core` can bring about a fault that is switched off |
+//! | 6 | since 0.1.7 | |
 //!
-//! The formats 2 to 5 have one layout. They differ only in the *identity*, the bytes with which a run's digest starts.
+//! The formats 2 to 6 have one layout. They differ only in the *identity*, the bytes with which a run's digest starts.
 //! `compat/formats.rs` in `raftbox-scenario` has the identity of each format.
 
 use raftbox_scenario::compat::kept_releases::{RELEASES, Release};

@@ -80,6 +80,8 @@ pub struct ScriptResults {
     pub met: FaultHits,
     /// The steps of a walk that had an effect, by kind.
     pub walked: Vec<(&'static str, u64)>,
+    /// Whether an earlier release made this run, with a fault that is switched off.
+    pub ignores_switches: bool,
 }
 
 impl ScriptResults {
@@ -90,6 +92,7 @@ impl ScriptResults {
             expectations: simulation.judge_expectations(),
             met: simulation.fault_hits(),
             walked: simulation.walk_counts().to_vec(),
+            ignores_switches: simulation.ignores_switches(),
         }
     }
 }
@@ -278,6 +281,10 @@ impl Tally {
             self.count_run(&[]);
             return;
         };
+
+        if !script.ignores_switches {
+            crate::scope::check_switches(plan, &self.counter);
+        }
 
         // Only a live run knows which of its steps and random faults had an effect.
         self.count_run(&ignored_step_remarks(&plan.scenario, &script.misses));

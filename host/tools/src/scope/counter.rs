@@ -134,10 +134,6 @@ pub struct Counter {
     pub(super) cuts: BTreeMap<(Endpoint, Endpoint), Micros>,
     /// The nodes that are paused or were paused for some time, each with the time of its first pause.
     pub(super) pauses: BTreeMap<NodeId, Micros>,
-    /// The times of the first crash between turns, the first pause and the first cut.
-    pub(super) first_crash_at: Option<Micros>,
-    pub(super) first_pause_at: Option<Micros>,
-    pub(super) first_cut_at: Option<Micros>,
     /// The kinds of faults for which a node has got a request, a lever, a signal or a new clock.
     pub(super) requested: BTreeSet<FaultKind>,
     /// The kinds of faults whose request a node has accepted.
@@ -254,18 +250,13 @@ impl Counter {
                 follow(&mut self.cuts, (from, to), !up, at);
                 if !up {
                     self.add(Happening::Cut);
-                    self.first_cut_at.get_or_insert(at);
                 }
             }
             Input::Boot { node, survivors } => self.boot(node, !survivors.is_empty()),
-            Input::Crash { .. } => {
-                self.add(Happening::Crash);
-                self.first_crash_at.get_or_insert(at);
-            }
+            Input::Crash { .. } => self.add(Happening::Crash),
             Input::Pause { node } => {
                 follow(&mut self.pauses, node, true, at);
                 self.add(Happening::Pause);
-                self.first_pause_at.get_or_insert(at);
             }
             Input::Resume { node } => follow(&mut self.pauses, node, false, at),
             Input::Signal { node, signal: Signal::Terminate } => {

@@ -175,7 +175,6 @@ impl Scope {
 
     /// Adds the random faults and the steps of a live run.
     pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], counter: &Counter) {
-        switched_off::check_run(plan, counter);
         self.add_faults(plan, misses, counter);
         self.add_steps(&plan.scenario, misses, counter);
         self.add_upgrades(&plan.scenario, counter);

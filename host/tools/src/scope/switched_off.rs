@@ -4,7 +4,6 @@
 
 use super::counter::{Counter, Happening};
 use super::faults::enabled_kinds;
-use raftbox_event::Micros;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::{FaultKind, FaultTrait, OwnFile, Scenario};
 
@@ -23,7 +22,7 @@ pub(super) fn check_scenario(scenario: &Scenario, file: OwnFile<'_>) {
 ///
 /// # Panics
 /// If they show a kind that is off, and no kind that is on has that event among its own steps.
-pub(super) fn check_run(plan: &Plan, counter: &Counter) {
+pub(crate) fn check_run(plan: &Plan, counter: &Counter) {
     let scenario = &plan.scenario;
     if scenario.faults.without.is_empty() || !scenario.step.is_empty() || !plan.interventions.is_empty() {
         return;
@@ -31,34 +30,34 @@ pub(super) fn check_run(plan: &Plan, counter: &Counter) {
 
     let faults = &scenario.faults;
     let is_in_walk = |kind| faults.walk && matches!(kind, FaultKind::Members | FaultKind::Replace);
-    let is_on = |kind: &FaultKind| (faults.has(*kind) || is_in_walk(*kind)) && !faults.is_off(*kind);
+    // With `core`, the end of the fault window can cut off the nodes outside the healed majority.
+    let is_in_core = |kind| faults.core && kind == FaultKind::Partition;
+    let is_on = |&kind: &FaultKind| (faults.has(kind) || is_in_walk(kind) || is_in_core(kind)) && !faults.is_off(kind);
 
     // Each step of a walk cuts links and sets clocks, to choose the nodes that talk.
     let is_means_of_walk =
         |kind: FaultKind| faults.walk && (kind.has_trait(FaultTrait::Cut) || kind == FaultKind::Clock);
 
     for kind in FaultKind::ALL.iter().copied().filter(|kind| faults.is_off(*kind) && !is_means_of_walk(*kind)) {
-        let (has_happened, other_causes) = trace_of(kind, scenario, counter);
+        let (has_happened, other_causes) = trace_of(kind, counter);
         assert!(!has_happened || other_causes.iter().any(is_on), "`{}` is switched off, and has happened", kind.key());
     }
 }
 
 /// Returns whether the events have the trace of a kind, and the other kinds that leave the same trace.
-fn trace_of(kind: FaultKind, scenario: &Scenario, counter: &Counter) -> (bool, &'static [FaultKind]) {
+fn trace_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) {
     use FaultKind as Kind;
 
-    // With `core`, the nodes outside the healed majority are down, paused or cut off after the fault window.
-    let is_random = |first: Option<Micros>| first.is_some_and(|at| at < scenario.duration.0 || !scenario.faults.core);
     let has = |happening| counter.get(happening) > 0;
     let was_requested = counter.requested.contains(&kind);
     match kind {
         Kind::Crash => (
-            is_random(counter.first_crash_at) || has(Happening::CrashInTurn),
+            has(Happening::Crash) || has(Happening::CrashInTurn),
             &[Kind::Misdirect, Kind::Lie, Kind::Wipe, Kind::Swap, Kind::Members, Kind::Replace, Kind::Upgrade],
         ),
         Kind::Kill => (was_requested, &[Kind::Terminate, Kind::Members, Kind::Replace, Kind::Upgrade]),
         Kind::Terminate => (was_requested, &[Kind::Members, Kind::Replace, Kind::Upgrade]),
-        Kind::Pause => (is_random(counter.first_pause_at), &[]),
+        Kind::Pause => (has(Happening::Pause), &[]),
         Kind::Clock | Kind::Compact | Kind::Lag | Kind::Transfer => (was_requested, &[]),
         Kind::Members => (was_requested, &[Kind::Replace]),
         Kind::Moves => (!counter.moves.is_empty(), &[]),
@@ -75,7 +74,7 @@ fn trace_of(kind: FaultKind, scenario: &Scenario, counter: &Counter) -> (bool, &
 
         // No event tells these cuts apart. Delays have no event, and the other kinds consist of those above.
         Kind::Partition | Kind::OneWay | Kind::Deaf | Kind::Mute | Kind::Flap | Kind::Bridge => (
-            is_random(counter.first_cut_at),
+            has(Happening::Cut),
             &[
                 Kind::Partition,
                 Kind::OneWay,

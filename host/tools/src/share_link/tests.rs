@@ -166,7 +166,7 @@ fn what_is_wrong_is_said() {
         URL_SAFE_NO_PAD.encode([&bytes[..], &check[..4]].concat())
     };
     let newer = other(|bytes| bytes[0] = 9);
-    assert_eq!(told(&newer), "this link has format 9, and this raftbox reads formats 1 to 5; use a newer raftbox");
+    assert_eq!(told(&newer), "this link has format 9, and this raftbox reads formats 1 to 6; use a newer raftbox");
     let unknown = "open the link with the raftbox that made it";
     assert!(told(&other(|bytes| bytes.push(0))).ends_with(unknown));
     let strange = ShareLink {

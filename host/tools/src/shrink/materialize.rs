@@ -59,6 +59,7 @@ fn materialize_with_delay(plan: &Plan, delay: Micros) -> Plan {
 
     remove_expectations(&mut scenario);
     scenario.faults = remaining_faults(&scenario, delay);
+    scenario.faults.without = plan.scenario.faults.switches_of_core();
     Plan { scenario, seed: plan.seed, interventions: Vec::new() }
 }
 

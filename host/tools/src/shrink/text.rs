@@ -86,6 +86,7 @@ fn healed(plan: &Plan) -> String {
     ));
     for node in (1..=plan.scenario.nodes).filter(|node| !core.contains(node)) {
         let becomes = match fate(plan.seed, node) {
+            fate if fate.is_switched_off(&plan.scenario.faults) => "stays as it is",
             Fate::Left => "stays as it is",
             Fate::Down => "crashes",
             Fate::Paused => "pauses",

@@ -19,7 +19,6 @@ use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Step};
 use raftbox_tools::branch::{BranchId, Tree};
 use raftbox_tools::run_file::RunFile;
-use raftbox_tools::share_link::FORMAT;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 
@@ -255,7 +254,7 @@ fn release(file: &RunFile) -> Option<&'static str> {
     // Two releases can have the same node, so the format decides which one is tried first.
     if let Some(release) = compat::release_of_format(format).into_iter().chain(RELEASES).find(has_its_node) {
         // A release may have had the node of today.
-        let is_current = format == FORMAT && release.guest == session::built_in_hash();
+        let is_current = file.identity() == file.header().bytes() && release.guest == session::built_in_hash();
         if !is_current {
             return Some(release.version);
         }
