@@ -31,6 +31,7 @@
 //! | `modules` | shows the changed files of modules to Go |
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
 //! | `adapter` | makes a program of the user's adapter |
+//! | `debugger` | builds with DWARF, by a compiler and a linker with edits |
 //! | `children` | finds the programs that a test starts |
 //! | `course` | puts the watcher into the Raft lab of a course |
 //! | `code`, `declarations`, `signature` | tell code from comments and strings, and find declarations and functions |
@@ -47,6 +48,7 @@ mod children;
 mod code;
 mod command;
 mod course;
+mod debugger;
 mod declarations;
 mod edits;
 mod failpoints;
@@ -71,6 +73,7 @@ mod signature;
 mod taps;
 mod version;
 
+pub use code::masked;
 pub use layout::{Layout, WORK_MAX};
 pub use linux_tests::{Tests, Uncompiled};
 pub(crate) use modules::misses_in_module;
@@ -290,7 +293,11 @@ pub(crate) fn misses_in_library(cache_folder: &Path) -> Result<(String, Vec<Miss
     let env = GoEnv::query(GoContext::default())?;
     let chooser = Chooser { env: &env, flags: &Flags::default(), cache_folder, gopath: None };
     let own = chooser.installation(&env.root, env.version.clone())?;
-    Ok((own.version.to_string(), chooser.edit(&own)?.misses))
+
+    let mut misses = chooser.edit(&own)?.misses;
+    let tools = overlay::EditedLibrary::of_tools(&own.root, debugger::EDITS, own.context(chooser.flags, None))?;
+    misses.extend(tools.misses);
+    Ok((own.version.to_string(), misses))
 }
 
 /// Returns the flags in `GOFLAGS` that are for the test, or that raftbox refuses. Go itself applies those for the build.

@@ -28,12 +28,14 @@
 //! | `build_folder` | compiles the wrapper and the missing part of the C library |
 //! | `artifacts` | collects the programs that cargo has built |
 //! | `adapter` | makes a program of the user's adapter |
+//! | `debugger` | builds with the DWARF of variables |
 //! | `command` | runs cargo and rustc, and selects the user's flags for them |
 
 mod adapter;
 mod artifacts;
 mod build_folder;
 mod command;
+mod debugger;
 pub mod harness;
 mod installation;
 mod limits;
@@ -50,6 +52,7 @@ pub use artifacts::Artifact;
 pub use limits::Limits;
 
 use crate::build_notes::BuildNote;
+use crate::debug::Variant;
 use crate::edit_list::Miss;
 use crate::patches::{Patch, TAPS};
 use crate::wrapper::{self, TARGET};
@@ -97,6 +100,8 @@ pub struct Cargo {
     /// The root folder of the workspace.
     workspace: PathBuf,
     build_folder: PathBuf,
+    /// The kind of build, if it is one with variables for the debugger.
+    debug_variant: Option<Variant>,
     /// Keeps other processes from removing the build folder from the cache.
     _cache_lock: Option<File>,
 }
@@ -114,7 +119,8 @@ impl Cargo {
         let zig = Zig::find().map_err(Failure)?;
 
         let build_folder = cache.join(build_folder::name(&workspace, &rust, zig.as_ref()));
-        let cargo = Self { rust, notes, zig, flags, workspace, build_folder, _cache_lock: cache_lock };
+        let cargo =
+            Self { rust, notes, zig, flags, workspace, build_folder, debug_variant: None, _cache_lock: cache_lock };
         cargo.prepare_wrapper()?;
         cache::mark_used(&cargo.build_folder);
         Ok(cargo)
@@ -163,7 +169,8 @@ impl Cargo {
         } else {
             // A server runs for long, and each call costs fuel, the simulator's measure of work. So it is optimised,
             // but keeps its debug assertions.
-            cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", "2"), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
+            let level = if self.debug_variant == Some(Variant::Unoptimised) { "0" } else { "2" };
+            cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", level), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
         }
         cargo.arg("--message-format=json-render-diagnostics").args(own_flags).args(&self.flags);
         if shows_progress {
@@ -241,11 +248,17 @@ impl Cargo {
         cargo.env("RUSTC_WRAPPER", self.wrapper_path()).env(wrapper::BUILD_FOLDER_VARIABLE, &self.build_folder);
 
         // The wrapper compiles a library differently for tests. Cargo does not know that, so they must share no output.
+        let mut target_folder = self.build_folder.join("target");
         if subcommand == "test" {
-            cargo.env("CARGO_TARGET_DIR", self.build_folder.join("target")).env(wrapper::TEST_BUILD_VARIABLE, "1");
+            cargo.env(wrapper::TEST_BUILD_VARIABLE, "1");
         } else {
-            cargo.env("CARGO_TARGET_DIR", self.build_folder.join("target/servers"));
+            target_folder.push("servers");
         }
+        if self.debug_variant.is_some() {
+            cargo.env(wrapper::DEBUG_BUILD_VARIABLE, "1");
+            target_folder.push("debugger");
+        }
+        cargo.env("CARGO_TARGET_DIR", target_folder);
 
         if let Some(zig) = &self.zig {
             cargo.env(c::LINKER, self.rust_lld_path());

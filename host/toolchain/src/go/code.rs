@@ -1,7 +1,8 @@
 //! Tells the code of a Go file from its comments and strings.
 
 /// Returns a file with spaces inside its comments and strings. Their delimiters and all line breaks stay, and so does each offset.
-pub(super) fn masked(source: &str) -> String {
+#[must_use]
+pub fn masked(source: &str) -> String {
     let (mut masked, mut rest) = (String::with_capacity(source.len()), source);
     while let Some(start) = rest.find(['/', '"', '\'', '`']) {
         let (opens, closes) = match rest.as_bytes()[start..] {

@@ -57,10 +57,24 @@ impl EditedLibrary {
         };
         let user_replaces_runtime = user_files.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
         let lists = edits::for_library(flags.quirks(), version.minor(), user_replaces_runtime);
+        Self::with_edits(root, lists, user_files, &flags.build_flags_without_vet(), context)
+    }
 
+    /// Edits Go's own tools, whose sources lie beside the library.
+    pub(super) fn of_tools(root: &Path, list: EditList<'static>, context: GoContext<'_>) -> Result<Self, Failure> {
+        Self::with_edits(root, vec![list], Map::new(), &[], context)
+    }
+
+    fn with_edits(
+        root: &Path,
+        lists: Vec<EditList<'static>>,
+        user_files: Map<String, Value>,
+        build_flags: &[String],
+        context: GoContext<'_>,
+    ) -> Result<Self, Failure> {
         let groups = lists.iter().flat_map(|list| list.groups());
         let packages = groups.flat_map(|group| group.edits).map(|edit| edit.target).collect();
-        let library = Library::read(root, &packages, &flags.build_flags_without_vet(), context)?;
+        let library = Library::read(root, &packages, build_flags, context)?;
 
         let root = root.to_owned();
         let mut edited =

@@ -50,8 +50,7 @@ pub struct Artifact {
 impl Cargo {
     /// Returns the programs or the tests in the messages of a build, sorted by their source files.
     pub(super) fn collect_artifacts(&self, messages: &[Value], for_tests: bool) -> Result<Vec<Artifact>, Failure> {
-        let packages = messages.iter().filter_map(local_package_name).collect();
-        let workspace = Workspace { folder: self.workspace.to_string_lossy().into(), packages };
+        let workspace = self.workspace_of(messages);
         let native_choices = native::choices(messages, self.zig.as_ref());
         let notes = [&self.notes[..], &self.lost_features_of_crates(messages)].concat();
         let host_cfg = if for_tests { Some(self.query_host_cfg()?) } else { None };
@@ -93,6 +92,12 @@ impl Cargo {
         Ok(artifacts)
     }
 
+    /// Returns the user's own packages in the messages of a build.
+    pub(super) fn workspace_of(&self, messages: &[Value]) -> Workspace {
+        let packages = messages.iter().filter_map(local_package_name).collect();
+        Workspace { folder: self.workspace.to_string_lossy().into(), packages }
+    }
+
     /// Returns a note for each feature that the wrapper has left out of a crate in the messages, and warns of it.
     fn lost_features_of_crates(&self, messages: &[Value]) -> Vec<BuildNote> {
         // The order of cargo's messages varies from build to build, and the module must not.
@@ -116,7 +121,7 @@ impl Cargo {
     }
 
     /// Returns the messages about the targets that become artifacts.
-    fn select_targets<'a>(&self, messages: &'a [Value], for_tests: bool) -> Vec<&'a Value> {
+    pub(super) fn select_targets<'a>(&self, messages: &'a [Value], for_tests: bool) -> Vec<&'a Value> {
         let is_program =
             |message: &&Value| message["executable"].is_string() && message["profile"]["test"] == for_tests;
         let mut targets: Vec<&Value> = messages.iter().filter(is_program).collect();
@@ -188,7 +193,7 @@ impl Cargo {
 }
 
 /// Returns the string at a JSON pointer, or an empty one.
-fn string_field<'a>(message: &'a Value, pointer: &str) -> &'a str {
+pub(super) fn string_field<'a>(message: &'a Value, pointer: &str) -> &'a str {
     message.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
 }
 

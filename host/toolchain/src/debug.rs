@@ -1,0 +1,38 @@
+//! Builds for the debugger. They have DWARF, the tables that describe the lines, the variables and the types of a program.
+
+use raftbox_programs::Workspace;
+use serde::{Deserialize, Serialize};
+use std::path::PathBuf;
+
+/// A kind of build. Each shows fewer values than the one before, and is more likely to give the run of the usual build.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Variant {
+    /// The user's code and the Raft library are not optimised, so all their variables have values.
+    Unoptimised,
+    /// All code is optimised as usual.
+    Optimised,
+    /// The usual build of Rust, which describes no variables.
+    LinesOnly,
+}
+
+/// A program with DWARF.
+#[derive(Debug)]
+pub struct DebugBuild {
+    /// The module, as its linker has written it.
+    pub module: Vec<u8>,
+    /// The argument of [`raftbox_programs::lower`]. Only a program in Rust has one.
+    pub workspace: Option<Workspace>,
+    /// Its packages, without the standard library.
+    pub packages: Vec<SourcePackage>,
+}
+
+/// A package of Go or of Rust.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourcePackage {
+    /// Its import path in Go, or `NAME-VERSION` in Rust.
+    pub name: String,
+    /// The folder of its sources.
+    pub folder: PathBuf,
+    /// Whether it is the user's own, and no download.
+    pub is_own: bool,
+}

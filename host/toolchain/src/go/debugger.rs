@@ -1,0 +1,103 @@
+//! Builds Go programs and tests with DWARF.
+//!
+//! Go emits none for WebAssembly. So raftbox builds a compiler and a linker of its own, once for each Go, from the
+//! sources that come with it and `debugger.edits`. If those edits miss, only the debugger is lost.
+
+use super::command::{BuildKind, GoContext, LINUX, NATIVE, run_go};
+use super::edits::edit_list;
+use super::flags::Flags;
+use super::listing::Listing;
+use super::overlay::EditedLibrary;
+use super::{Package, Toolchain};
+use crate::debug::{DebugBuild, SourcePackage, Variant};
+use crate::edit::write_if_changed;
+use crate::edit_list::EditList;
+use raftbox_programs::Failure;
+use raftbox_sim::cache;
+use std::env::consts::EXE_EXTENSION;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+pub(super) const EDITS: EditList<'_> = edit_list!("debugger.edits");
+const TOOLEXEC_SOURCE: &str = include_str!("../../go/toolexec.go");
+
+/// Switches the optimiser off for the named packages, for the user's modules, and for each package with `raft` in its path.
+const UNOPTIMISED_FLAGS: [&str; 3] = ["-gcflags=-N", "-gcflags=work=-N", "-gcflags=...raft...=-N"];
+
+impl Toolchain {
+    /// Builds the program of a package, or its tests, for the debugger.
+    ///
+    /// # Errors
+    /// If the edits of the compiler do not fit this Go, or the package does not compile.
+    pub fn build_for_debugger(
+        &self,
+        package: &Package,
+        user_flags: &Flags,
+        is_test: bool,
+        variant: Variant,
+    ) -> Result<DebugBuild, Failure> {
+        let mut flags = user_flags.clone();
+        flags.build.push(format!("-toolexec={}", quoted_for_go(&self.prepare_toolexec()?)));
+        if variant == Variant::Unoptimised {
+            flags.build.extend(UNOPTIMISED_FLAGS.map(str::to_owned));
+        }
+
+        let (kind, module) = if is_test {
+            (BuildKind::Tests, self.build_tests(package, &flags)?.module.unwrap_or_default())
+        } else {
+            (BuildKind::Program, self.build_program(package, &flags)?)
+        };
+
+        let mut listing = Listing::new();
+        self.list(&package.patterns(), kind, user_flags, LINUX, &mut listing)?;
+        let mut packages = Vec::new();
+        for listed in listing.into_values() {
+            // The modules of the workspace have no version.
+            let is_own = listed.module.version.is_empty();
+            packages.push(SourcePackage { name: listed.path, folder: listed.folder, is_own });
+        }
+        Ok(DebugBuild { module, workspace: None, packages })
+    }
+
+    /// Builds the compiler, the linker and the program that starts them, unless the cache has them. Returns that program.
+    fn prepare_toolexec(&self) -> Result<PathBuf, Failure> {
+        let go = &self.go.installation;
+        let key = format!("{} {} {} {TOOLEXEC_SOURCE}", go.version, go.root.display(), EDITS.text);
+        let name = format!("debugger-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
+        let folder = self.output_folder.with_file_name(name);
+
+        // Another process may be building them. Some file systems have no locks.
+        write_if_changed(&folder.join("toolexec.go"), TOOLEXEC_SOURCE).map_err(Failure)?;
+        let _lock = File::create(folder.join("lock")).inspect(|lock| drop(lock.lock()));
+        cache::mark_used(&folder);
+
+        // It is built last, so it also shows that the other two are complete.
+        let toolexec = folder.join("toolexec").with_extension(EXE_EXTENSION);
+        if toolexec.exists() {
+            return Ok(toolexec);
+        }
+
+        let context = GoContext { folder: Some(&folder), root: Some(&go.root), gopath: None };
+        let edited = EditedLibrary::of_tools(&go.root, EDITS, context)?;
+        if let Some(miss) = edited.misses.first() {
+            return Err(Failure(format!("the debugger does not fit {}: {miss}", go.version)));
+        }
+        let overlay = edited.write(&folder)?;
+
+        eprintln!("building Go's compiler and linker for the debugger; this happens once, and takes about a minute");
+        let build = |args: &[&str]| {
+            let all_args = ["build", "-mod=readonly", "-pgo=off", "-ldflags=-w", "-o", "."].iter().chain(args);
+            let result = run_go(&Vec::from_iter(all_args.map(|arg| (*arg).to_owned())), context, NATIVE);
+            result.map_err(|Failure(errors)| Failure(format!("the debugger does not fit {}:\n{errors}", go.version)))
+        };
+        build(&["-overlay", &overlay.to_string_lossy(), "cmd/compile", "cmd/link"])?;
+        build(&["toolexec.go"])?;
+        Ok(toolexec)
+    }
+}
+
+/// Quotes a path for a flag that Go splits at spaces. Go knows no escapes there.
+fn quoted_for_go(path: &Path) -> String {
+    let path = path.to_string_lossy();
+    if path.contains('\'') { format!("\"{path}\"") } else { format!("'{path}'") }
+}
