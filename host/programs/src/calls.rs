@@ -24,6 +24,7 @@
 //! | `children` | programs that a test starts |
 //! | `monitor` | reports to a monitor |
 //! | `taps` | the facts of Raft nodes |
+//! | `probes` | the calls that a debugger inserts |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
 //!
 //! All of them use `abi` for their arguments and results, and `yielding` to wait.
@@ -39,6 +40,7 @@ pub(crate) mod monitor;
 mod paths;
 mod points;
 mod poller;
+mod probes;
 mod read_write;
 pub(crate) mod rust;
 mod socket_calls;
@@ -112,6 +114,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     children::define(linker)?;
     monitor::define(linker)?;
     taps::define(linker)?;
+    probes::define(linker)?;
     sockets::define(linker)?;
     socket_calls::define(linker)?;
     define_for_go(linker)

@@ -21,6 +21,7 @@
 //! | `random`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
 //! | [`compat`] | all that only saved runs of earlier releases need; two of its parts have later rows |
 //! | `rewrite` | rewrites modules before they are compiled |
+//! | `probes` | lets a debugger look into a process |
 //! | `split` | splits a Go program, so that it can use the machine code of an earlier build |
 //! | `unwind` | turns the stack of a program or a guest into lines of its source |
 //! | `net` | TCP and UDP, as state machines over datagrams that can be lost |
@@ -48,6 +49,8 @@ mod memory;
 mod nanos;
 pub mod native;
 mod net;
+#[doc(hidden)]
+pub mod probes;
 mod process;
 mod program;
 mod random;

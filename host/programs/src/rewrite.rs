@@ -8,6 +8,7 @@
 //! | `line_tables` | reads the line tables of a Rust module |
 //! | `lower` | rewrites a Rust program, so that one of its threads can run at a time |
 //! | `origins` | tells the user's code from libraries, and names their functions |
+//! | `probes` | inserts the calls of a debugger |
 //! | `call_sites` | the call sites of a Rust program, and their lines |
 
 pub(crate) mod bundle;
@@ -17,6 +18,7 @@ pub(crate) mod jumps;
 pub(crate) mod line_tables;
 pub(crate) mod lower;
 pub(crate) mod origins;
+pub(crate) mod probes;
 
 use wasm_encoder::{BlockType, InstructionSink};
 

@@ -16,6 +16,7 @@ pub use super::origins::Workspace;
 
 use crate::ending::Failure;
 use crate::rewrite::call_sites::{self, CallSites};
+use std::collections::BTreeMap;
 use survey::{ATOMIC, FENCE, Mark, Survey};
 use unwinding::Blocks;
 use wasm_encoder::reencode::{Error, Reencode, utils};
@@ -65,6 +66,8 @@ struct Lowering<'a> {
     places: CallSites,
     /// The number of the function that is rewritten next.
     next: u32,
+    /// For some instructions, by their offsets in the old module: their offsets in the new bodies of their functions.
+    new_offsets: &'a mut BTreeMap<usize, usize>,
 }
 
 impl Lowering<'_> {
@@ -151,6 +154,9 @@ impl Reencode for Lowering<'_> {
         let (mut blocks, mut has_frame) = (Blocks::new(self.globals.exception, survey.results(self.next)), false);
         while !reader.eof() {
             let (operator, from) = reader.read_with_offset()?;
+            if let Some(new_offset) = self.new_offsets.get_mut(&from) {
+                *new_offset = function.byte_len();
+            }
             let same = &bytes[from - start..reader.original_position() - start];
             let copy = |function: &mut Function| _ = function.raw(same.iter().copied());
             match (&operator, same) {
@@ -194,13 +200,13 @@ impl Reencode for Lowering<'_> {
     }
 }
 
-fn rewrite(bytes: &[u8], workspace: &Workspace) -> Done<Vec<u8>> {
+fn rewrite(bytes: &[u8], workspace: &Workspace, new_offsets: &mut BTreeMap<usize, usize>) -> Done<Vec<u8>> {
     let (survey, mut places) = Survey::new(bytes, workspace)?;
     places.checks_fuel_after_copies = true;
     let [site, used, exception, stack_end] = [0, 1, 2, 3].map(|number| survey.globals + number);
     let globals = Globals { site, used, exception, stack_end };
     let (mut lowering, mut whole) =
-        (Lowering { survey: &survey, globals, places, next: survey.imports }, Module::new());
+        (Lowering { survey: &survey, globals, places, next: survey.imports, new_offsets }, Module::new());
     lowering.parse_core_module(&mut whole, Parser::new(0), bytes)?;
     let (whole, mut module) = (whole.finish(), Module::new());
     for (id, range) in Parser::new(0).parse_all(&whole).flatten().filter_map(|payload| payload.as_section()) {
@@ -218,5 +224,19 @@ fn rewrite(bytes: &[u8], workspace: &Workspace) -> Done<Vec<u8>> {
 /// If it has an instruction that Rust does not use.
 #[doc(hidden)]
 pub fn lower(bytes: &[u8], workspace: &Workspace) -> Result<Vec<u8>, Failure> {
-    rewrite(bytes, workspace).map_err(|error| Failure(format!("raftbox cannot adapt this program: {error}")))
+    lower_with_offsets(bytes, workspace, &mut BTreeMap::new())
+}
+
+/// Does the same. Each key of `new_offsets` is the offset of an instruction in `bytes`, and gets the offset of that
+/// instruction in the rewritten body of its function.
+///
+/// # Errors
+/// As for [`lower`].
+pub fn lower_with_offsets(
+    bytes: &[u8],
+    workspace: &Workspace,
+    new_offsets: &mut BTreeMap<usize, usize>,
+) -> Result<Vec<u8>, Failure> {
+    let lowered = rewrite(bytes, workspace, new_offsets);
+    lowered.map_err(|error| Failure(format!("raftbox cannot adapt this program: {error}")))
 }

@@ -121,7 +121,8 @@ pub(super) fn bare_name(name: &str) -> Cow<'_, str> {
 }
 
 /// Returns the path of the function with a symbol, without generics, traits and closures.
-pub(crate) fn path_of(symbol: &str) -> String {
+#[must_use]
+pub fn path_of(symbol: &str) -> String {
     let mut name = format!("{:#}", rustc_demangle::demangle(symbol));
     if let Some(rest) = name.strip_prefix('<') {
         let kind = without_generics(rest.trim_start_matches('&').trim_start_matches("mut ").trim_start_matches("dyn "));
