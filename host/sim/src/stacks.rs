@@ -1,10 +1,10 @@
 //! Finds the call stacks behind chosen events of a run. It repeats the run, and the engine records stacks in the steps of these events.
 
 use crate::engine::{Abort, Engine};
-use crate::simulation::recorded_world;
+use crate::simulation::{RecordedStep, world_for_events};
 use crate::world::turn::Turn;
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Cause, Effect, Event, EventNumber, Micros, trace};
+use raftbox_event::{Effect, Event, EventNumber, Micros};
 use raftbox_observe::source::{FileRead, Frame, Sources, Stack, Waiter};
 use raftbox_scenario::plan::Header;
 use std::collections::BTreeSet;
@@ -104,16 +104,10 @@ impl Stacks {
     /// If the engine failed.
     pub fn find<E: Engine<Turn>>(&self, engine: Rc<E>, wanted: &Wanted<'_>) -> Result<Found, Abort> {
         let Wanted { header, events, numbers: wanted } = wanted;
-        let decisions = events().filter(|(_, event)| matches!(event, Event::Cause(Cause::Decide { .. })));
-        let (mut world, mut found) = (recorded_world(engine, header, &trace::causes(decisions))?, Sources::default());
-        let (mut events, mut first, mut step) = (events().peekable(), EventNumber::FIRST, Vec::new());
-        while let Some((at, Event::Cause(cause))) = events.next().filter(|_| wanted.last() >= Some(&first)) {
-            step.clear();
-            while let Some((_, event)) =
-                events.next_if(|(_, event)| matches!(event, Event::Effect(_) | Event::Cause(Cause::Decide { .. })))
-            {
-                step.push(event);
-            }
+        let mut world = world_for_events(engine, header, events())?;
+        let mut found = Sources::default();
+        let steps = RecordedStep::all(events()).take_while(|step| wanted.last() >= Some(&step.first));
+        for RecordedStep { first, at, cause, effects: step } in steps {
             let own = Vec::from_iter(
                 (first.get() + 1..)
                     .map(EventNumber::new)
@@ -143,7 +137,6 @@ impl Stacks {
             if let Some(node) = Event::Cause(cause).node() {
                 found.reads.extend(self.reads().drain(..).map(|read| (first, node, read)));
             }
-            first = EventNumber::new(first.get() + step.len() as u64 + 1);
         }
         Ok(Some(found))
     }

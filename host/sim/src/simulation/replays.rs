@@ -10,8 +10,8 @@ use crate::engine::{Abort, Engine};
 use crate::world::World;
 use crate::world::injector::Injector;
 use crate::world::turn::{LogLine, Turn};
-use raftbox_event::trace::Keep;
-use raftbox_event::{Cause, Micros};
+use raftbox_event::trace::{self, Keep};
+use raftbox_event::{Cause, Event, EventNumber, Micros};
 use raftbox_observe::Observed;
 use raftbox_scenario::plan::Header;
 use std::rc::Rc;
@@ -57,8 +57,57 @@ pub fn world_after<E: Engine<Turn>>(
     Ok(world)
 }
 
+/// One step of a recorded run.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct RecordedStep<'a> {
+    /// The number of its first event, which is its cause.
+    pub first: EventNumber,
+    /// Its time.
+    pub at: Micros,
+    /// Its cause.
+    pub cause: Cause,
+    /// Its other events.
+    pub effects: Vec<Event<'a>>,
+}
+
+impl<'a> RecordedStep<'a> {
+    /// Divides the events of a run into its steps.
+    pub fn all(events: impl Iterator<Item = (Micros, Event<'a>)>) -> impl Iterator<Item = Self> {
+        let continues_step = |event: &Event<'_>| !matches!(event, Event::Cause(cause) if begins_step(cause));
+        let mut events = EventNumber::enumerate(events).peekable();
+        std::iter::from_fn(move || {
+            let (first, (at, Event::Cause(cause))) = events.next()? else { return None };
+            let mut effects = Vec::new();
+            while let Some((_, (_, event))) = events.next_if(|(_, (_, event))| continues_step(event)) {
+                effects.push(event);
+            }
+            Some(Self { first, at, cause, effects })
+        })
+    }
+
+    /// Returns its other events with their numbers.
+    pub fn numbered_effects(&self) -> impl Iterator<Item = (EventNumber, &Event<'a>)> {
+        (self.first.get() + 1..).map(EventNumber::new).zip(&self.effects)
+    }
+}
+
+/// Creates the world in which the steps of these events repeat.
+///
+/// # Errors
+/// If the engine failed.
+#[doc(hidden)]
+pub fn world_for_events<'a, E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    events: impl Iterator<Item = (Micros, Event<'a>)>,
+) -> Result<World<E>, Abort> {
+    let decisions = events.filter(|(_, event)| matches!(event, Event::Cause(Cause::Decide { .. })));
+    recorded_world(engine, header, &trace::causes(decisions))
+}
+
 /// Creates a world in its initial state, whose injector repeats the decisions among these recorded causes.
-pub(crate) fn recorded_world<E: Engine<Turn>>(
+fn recorded_world<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
     causes: &[(Micros, Cause)],
