@@ -1,0 +1,70 @@
+//! The messages of the protocol. Each is JSON, behind a header with its length.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::io::{self, BufRead, Read as _, Write};
+
+#[derive(Debug, Deserialize)]
+pub(super) struct Request {
+    seq: u64,
+    pub(super) command: String,
+    #[serde(default)]
+    pub(super) arguments: Value,
+}
+
+pub(super) struct Connection<'a> {
+    input: &'a mut dyn BufRead,
+    output: &'a mut dyn Write,
+    sent_count: u64,
+}
+
+impl<'a> Connection<'a> {
+    pub(super) fn new(input: &'a mut dyn BufRead, output: &'a mut dyn Write) -> Self {
+        Self { input, output, sent_count: 0 }
+    }
+
+    /// Returns the next request, or `None` at the end of the input.
+    pub(super) fn receive(&mut self) -> io::Result<Option<Request>> {
+        let mut length = None;
+        loop {
+            let mut line = String::new();
+            if self.input.read_line(&mut line)? == 0 {
+                return Ok(None);
+            }
+            match line.trim().split_once(':') {
+                Some((name, value)) if name.eq_ignore_ascii_case("Content-Length") => {
+                    length = value.trim().parse().ok()
+                }
+                Some(_) => {}
+                None => break,
+            }
+        }
+
+        let length = length.ok_or_else(|| io::Error::other("expected a message of the Debug Adapter Protocol"))?;
+        Ok(Some(serde_json::from_reader((&mut self.input).take(length))?))
+    }
+
+    pub(super) fn respond(&mut self, request: &Request, result: Result<Value, String>) -> io::Result<()> {
+        let mut message = json!({ "type": "response", "request_seq": request.seq, "command": request.command, "success": result.is_ok() });
+        match result {
+            Ok(Value::Null) => {}
+            Ok(body) => message["body"] = body,
+            Err(text) => message["message"] = text.into(),
+        }
+        self.send(message)
+    }
+
+    pub(super) fn send_event(&mut self, name: &str, body: &Value) -> io::Result<()> {
+        self.send(json!({ "type": "event", "event": name, "body": body }))
+    }
+
+    fn send(&mut self, mut message: Value) -> io::Result<()> {
+        self.sent_count += 1;
+        message["seq"] = self.sent_count.into();
+
+        // The command removes control characters from its output, and JSON escapes all but this one.
+        let text = message.to_string().replace('\x7f', "\\u007f");
+        write!(self.output, "Content-Length: {}\r\n\r\n{text}", text.len())?;
+        self.output.flush()
+    }
+}

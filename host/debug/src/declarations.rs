@@ -1,0 +1,64 @@
+//! Finds the last line of a declaration in Go.
+//!
+//! DWARF has only its first line. In the lines after that one, the variable is in scope and still has no value:
+//!
+//! ```text
+//! reply := call(      the declaration begins
+//!     peer,           `reply` has the bytes of an earlier frame
+//! )                   it ends
+//! ```
+
+use raftbox_toolchain::go::masked;
+
+/// The words that begin a statement whose body follows its declarations.
+const HEADERS: [&str; 5] = ["for", "if", "switch", "case", "else"];
+
+/// Returns the number of the line in which the declaration from `first_line` ends. Both count from 1.
+///
+/// It reads no line behind `line_max`, and returns that number if the declaration goes on.
+pub(crate) fn last_line(lines: &[String], first_line: u32, line_max: u32) -> u32 {
+    let Some(lines) = lines.get(first_line.saturating_sub(1) as usize..line_max as usize) else { return first_line };
+
+    // Brackets in strings and comments do not count.
+    let code = masked(&lines.join("\n")).replace("//", "").replace("/*", "").replace("*/", "");
+    let code = code.trim_start_matches([' ', '\t', '}']);
+    let first_word = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
+    let is_header = HEADERS.contains(&first_word);
+
+    let mut open_brackets = 0_usize;
+    for (number, line) in (first_line..).zip(code.lines()) {
+        open_brackets += line.matches(['(', '[', '{']).count();
+        open_brackets = open_brackets.saturating_sub(line.matches([')', ']', '}']).count());
+
+        let line = line.trim_end();
+        let opens_body = is_header && open_brackets == 1 && line.ends_with('{');
+        let has_open_operator = line.ends_with(['+', '-', '*', '/', '%', '&', '|', '^', '<', '>', '=', ',', '.']);
+        if opens_body || (open_brackets == 0 && !has_open_operator) {
+            return number;
+        }
+    }
+    line_max
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_declaration_ends_with_its_expression_or_its_header() {
+        for (code, expected) in [
+            ("a := 1 // one", 1),
+            ("a := f(\n  b,\n)", 3),
+            ("a := T{\n  b: \"}\", // }\n}", 3),
+            ("a := b +\n  c", 2),
+            ("a := b.\n  c()", 2),
+            ("format := T{\n}", 2),
+            ("for i := range all {\n  use(i)\n}", 1),
+            ("} else if a := f(T{\n}); a {\n  use(a)\n}", 2),
+            ("case a := <-in:\n  use(a)", 1),
+        ] {
+            let lines = Vec::from_iter(format!("before\n{code}\nafter\nafter").lines().map(String::from));
+            assert_eq!(last_line(&lines, 2, u32::try_from(lines.len()).unwrap()) - 1, expected, "{code}");
+        }
+    }
+}

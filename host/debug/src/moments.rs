@@ -1,0 +1,168 @@
+//! Finds the moment that a user names, and follows a message back to its sender.
+
+use crate::error::{Error, Result};
+use crate::replay::{ClusterRun, Subject};
+use crate::session::Session;
+use crate::tracker::Moment;
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_sim::simulation::RecordedStep;
+use std::str::FromStr;
+
+/// A moment in the words of a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MomentName {
+    /// `@4711`, from an earlier answer.
+    Position(Moment),
+    /// `e120`: the statement behind an event.
+    Event(u64),
+    /// `failure`: the statement behind the event that violates a property. A test, or a run that passes, has its last one.
+    Failure,
+}
+
+impl FromStr for MomentName {
+    type Err = String;
+
+    fn from_str(text: &str) -> std::result::Result<Self, String> {
+        let name = match text.split_at_checked(1) {
+            _ if text == "failure" => Some(Self::Failure),
+            Some(("@", digits)) => digits.parse().ok().map(|number| Self::Position(Moment(number))),
+            Some(("e", digits)) => digits.parse().ok().map(Self::Event),
+            _ => None,
+        };
+        name.ok_or_else(|| "expected an event such as e120, a position such as @4711, or `failure`".into())
+    }
+}
+
+impl Session {
+    /// Returns the moment with a name.
+    ///
+    /// # Errors
+    /// If the run has no such moment.
+    pub fn resolve(&self, name: MomentName) -> Result<Moment> {
+        let last = self.trace.last();
+        match (name, &*self.subject) {
+            (MomentName::Position(moment), _) if (Moment(1)..=last).contains(&moment) => Ok(moment),
+            (MomentName::Position(moment), _) => {
+                Err(Error::Question(format!("there is no {moment}; the run has @1 to {last}")))
+            }
+            (MomentName::Event(number), _) => self.moment_of_event(number),
+            (MomentName::Failure, Subject::Cluster(run)) => {
+                Ok(run.failure.and_then(|event| self.moment_of_event(event).ok()).unwrap_or(last))
+            }
+            (MomentName::Failure, _) => Ok(last),
+        }
+    }
+
+    fn run(&self) -> Result<&ClusterRun> {
+        match &*self.subject {
+            Subject::Cluster(run) => Ok(run),
+            Subject::Test(_) => {
+                Err(Error::Question("only a cluster has events and messages, and this is a test".into()))
+            }
+        }
+    }
+
+    /// Returns the step of the run that has an event.
+    fn step_with(&self, event: u64) -> Result<RecordedStep<'_>> {
+        let mut last_event = 0;
+        for step in self.run()?.steps() {
+            last_event = step.first.get() + step.effects.len() as u64;
+            if last_event >= event {
+                return Ok(step);
+            }
+        }
+        Err(Error::Question(format!("there is no e{event}; the debugger has the run up to e{last_event}")))
+    }
+
+    /// Returns the statement that has caused an effect, or the first one after a cause.
+    ///
+    /// A client without probes prints an answer when the reply arrives. Such an event leads to the server's write of that reply.
+    fn moment_of_event(&self, event: u64) -> Result<Moment> {
+        if let Some(moment) = self.trace.sends.get(&event) {
+            return Ok(*moment);
+        }
+        let step = self.step_with(event)?;
+        let node = Event::Cause(step.cause.clone()).node();
+        if !self.has_probes(node) {
+            let Cause::Deliver { message, .. } = step.cause else {
+                return Err(Error::Question(format!(
+                    "e{event} happens on no machine with probes, and follows no message from one"
+                )));
+            };
+            return self.moment_of_send(message);
+        }
+
+        let stretches = self.trace.stretches.iter().enumerate();
+        let mut of_node = stretches.filter(|(_, stretch)| self.trace.processes[&stretch.process].node == node);
+        if event == step.first.get()
+            && let Some((_, stretch)) = of_node.clone().find(|(_, stretch)| stretch.turn == event)
+        {
+            return Ok(stretch.first);
+        }
+        let (index, _) = of_node
+            .rfind(|(_, stretch)| stretch.event < Some(event))
+            .ok_or_else(|| Error::Question(format!("no line with probes has run on that machine before e{event}")))?;
+        Ok(Moment(*self.trace.numbers_of(index).end()))
+    }
+
+    fn has_probes(&self, node: Option<NodeId>) -> bool {
+        node.is_some() && self.trace.processes.values().any(|process| process.node == node)
+    }
+
+    /// Returns the moment in which the data of a message was written to its socket.
+    fn moment_of_send(&self, message: MessageName) -> Result<Moment> {
+        let is_its_send = |(_, event): (_, Event<'_>)| matches!(event, Event::Effect(Effect::Sent { message: own, .. }) if own == message);
+        let event = self.run()?.file.events().position(is_its_send).unwrap_or(usize::MAX) as u64;
+        self.trace.sends.get(&event).copied().ok_or_else(|| {
+            Error::Question(match message.from {
+                Endpoint::Client(_) if !self.has_probes(Some(message.from.program())) => {
+                    format!("the client {} has sent {message} in e{event}, and it has no probes", message.from)
+                }
+                _ => format!("{message} has no data from its program: the machine has sent it by itself, in e{event}"),
+            })
+        })
+    }
+
+    /// Returns the moment in which the message was written whose arrival has begun the turn of a moment.
+    ///
+    /// # Errors
+    /// If no message from a program with probes has begun that turn.
+    pub fn sender(&self, name: MomentName) -> Result<Moment> {
+        let event = match name {
+            MomentName::Event(event) => event,
+            _ => self.trace.stretch(self.resolve(name)?).turn,
+        };
+        let step = self.step_with(event)?;
+        if let Cause::Deliver { message, .. } = step.cause {
+            return self.moment_of_send(message);
+        }
+
+        // A server often stores a message, and goes on when its disk has answered.
+        let node = Event::Cause(step.cause.clone()).node();
+        let is_arrival = |earlier: &RecordedStep<'_>| {
+            let has_run_code =
+                || self.trace.stretches.binary_search_by_key(&earlier.first.get(), |stretch| stretch.turn).is_ok();
+            matches!(earlier.cause, Cause::Deliver { message, .. } if Some(message.to.program()) == node)
+                && has_run_code()
+        };
+        let earlier_steps = self.run()?.steps().take_while(|earlier| earlier.first < step.first);
+        let advice = earlier_steps
+            .filter(is_arrival)
+            .last()
+            .map(|arrival| format!("; the last one before it arrived in e{}", arrival.first));
+        Err(Error::Question(format!("no message has begun the turn of e{}{}", step.first, advice.unwrap_or_default())))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_an_event_a_position_or_the_failure() {
+        assert_eq!("e12".parse(), Ok(MomentName::Event(12)));
+        assert_eq!("@12".parse(), Ok(MomentName::Position(Moment(12))));
+        assert_eq!("failure".parse(), Ok(MomentName::Failure));
+        assert!(["", "12", "e", "@-1", "é1"].iter().all(|text| text.parse::<MomentName>().is_err()));
+    }
+}

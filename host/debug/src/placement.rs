@@ -1,0 +1,260 @@
+//! Chooses the places of the probes in a program.
+//!
+//! | [`Site`] | place | operands in Rust | last operand in Go |
+//! |---|---|---|---|
+//! | `Statement` | before the code of a line | the base of the frame | |
+//! | `Entry` | at the start of a function with such lines | the stack pointer | 0, or the point at which it resumes |
+//! | `Exit` | at its end | | 0, or 1 if its goroutine only pauses |
+//! | `Allocation` | at the end of the allocator | the address and the size | the same |
+//! | `TaskPoll`, `TaskPause`, `TaskDrop` | in tokio | the address of the task | |
+//!
+//! The first two operands in Go are always the stack pointer and the goroutine.
+
+use crate::code::{Code, Instruction, Language};
+use crate::dwarf::index::Index;
+use crate::dwarf::lines::Row;
+use crate::dwarf::scopes::Function;
+use crate::dwarf::{Dwarf, EntryId};
+use crate::error::Result;
+use crate::sources::{SourceFile, Sources};
+use raftbox_programs::probes::{FunctionProbes, Operand, Probe};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use wasmparser::Operator;
+
+const STACK_POINTER: Operand = Operand::Global(0);
+const GOROUTINE: Operand = Operand::Global(2);
+/// The first argument of each function in Go. It is 0 for a new call.
+const RESUME_POINT: u32 = 0;
+
+/// The meaning of a probe. Its number is its index in [`Sites::all`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Site {
+    Statement(Statement),
+    Entry,
+    Exit,
+    Allocation,
+    /// tokio polls a task, whose type is this entry.
+    TaskPoll(EntryId),
+    TaskPause,
+    TaskDrop,
+}
+
+/// The start of some code of one line.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Statement {
+    pub(crate) address: u64,
+    pub(crate) function: EntryId,
+    /// The function of the line, which can be inlined into `function`, and the number of inlined calls down to it.
+    pub(crate) instance: EntryId,
+    pub(crate) inline_depth: usize,
+    /// An index into [`Sites::files`].
+    pub(crate) file: usize,
+    pub(crate) line: u32,
+    /// The locals that hold variables there.
+    pub(crate) locals: Vec<u32>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Sites {
+    pub(crate) all: Vec<Site>,
+    /// The files with probes.
+    pub(crate) files: Vec<SourceFile>,
+}
+
+/// Collects the probes of a program. Their offsets count from the start of the linked module.
+pub(crate) struct Placement<'a> {
+    code: &'a Code,
+    dwarf: &'a Dwarf,
+    index: &'a Index,
+    sources: &'a Sources,
+    sites: Sites,
+    probes: BTreeMap<u32, FunctionProbes>,
+}
+
+impl<'a> Placement<'a> {
+    /// Returns the sites of a program, and the probes of each function.
+    pub(crate) fn of(
+        code: &'a Code,
+        dwarf: &'a Dwarf,
+        index: &'a Index,
+        sources: &'a Sources,
+    ) -> Result<(Sites, BTreeMap<u32, FunctionProbes>)> {
+        let mut placement = Self { code, dwarf, index, sources, sites: Sites::default(), probes: BTreeMap::new() };
+        let mut entries = BTreeMap::new();
+        for (start, id) in &index.functions {
+            let Some(number) = code.function_at(*start) else { continue };
+            entries.insert(number, *id);
+            placement.add_function(number, *start, *id)?;
+        }
+
+        for (number, symbol) in code.names() {
+            if !placement.probes.contains_key(&number) {
+                placement.add_hook(number, symbol, entries.get(&number).copied());
+            }
+        }
+        Ok((placement.sites, placement.probes))
+    }
+
+    fn probe(&mut self, site: Site, some_operands: &[Operand]) -> Probe {
+        let operands = std::array::from_fn(|index| some_operands.get(index).copied().unwrap_or_default());
+        let number = u32::try_from(self.sites.all.len()).expect("a module has fewer instructions");
+        let locals = if let Site::Statement(statement) = &site { statement.locals.clone() } else { Vec::new() };
+        self.sites.all.push(site);
+        Probe { number, operands, locals }
+    }
+
+    /// Adds the probes of a function of the runtime that the debugger follows, if this is one.
+    fn add_hook(&mut self, number: u32, symbol: &str, entry: Option<EntryId>) {
+        let name = format!("{:#}", rustc_demangle::demangle(symbol));
+        let name = name.split("::<").next().unwrap_or_default();
+        let task = &[Operand::Local(0)];
+
+        let mut probes = FunctionProbes::default();
+        match name.strip_prefix("__rustc::").unwrap_or(name) {
+            "runtime.mallocgc" => {
+                probes.at_exit = Some(self.probe(Site::Allocation, &[STACK_POINTER, GOROUTINE, Operand::Result]))
+            }
+            "__rust_alloc" | "__rust_alloc_zeroed" => {
+                probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(0)]));
+            }
+            "__rust_realloc" => {
+                probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(3)]))
+            }
+            "tokio::runtime::task::raw::dealloc" => probes.at_entry = Some(self.probe(Site::TaskDrop, task)),
+            "tokio::runtime::task::raw::poll" => {
+                let arguments = entry.and_then(|entry| self.dwarf.generic_arguments(entry));
+                let Some(cell) = arguments.and_then(|arguments| self.index.task_cells.get(arguments)) else { return };
+                probes.at_entry = Some(self.probe(Site::TaskPoll(*cell), task));
+                probes.at_exit = Some(self.probe(Site::TaskPause, &[]));
+            }
+            _ => return,
+        }
+        self.probes.insert(number, probes);
+    }
+
+    /// Adds the probes of a function, if it has lines in the chosen files.
+    fn add_function(&mut self, number: u32, start: u64, id: EntryId) -> Result<()> {
+        let rows = self.rows_of_body(self.dwarf.rows(id, start));
+        if !rows.iter().any(|row| self.sources.has_probes(&self.sources.file(&row.line.file))) {
+            return Ok(());
+        }
+        let Some(function) = self.dwarf.function(id) else { return Ok(()) };
+
+        let operands = match self.code.language {
+            Language::Go => [STACK_POINTER, GOROUTINE],
+            Language::Rust => {
+                let base = self.dwarf.locals_of(&function.frame_base, start).next();
+                [base.map_or(Operand::Zero, Operand::Local), Operand::Zero]
+            }
+        };
+        let mut inside = BTreeMap::new();
+        for (position, statement) in self.find_statements(&function, rows, &self.code.instructions(number)?) {
+            inside.insert(position, self.probe(Site::Statement(statement), &operands));
+        }
+        if inside.is_empty() {
+            return Ok(());
+        }
+
+        let [entry_operands, exit_operands]: [&[Operand]; 2] = match self.code.language {
+            Language::Go => [
+                &[STACK_POINTER, GOROUTINE, Operand::Local(RESUME_POINT)],
+                &[STACK_POINTER, GOROUTINE, Operand::Result],
+            ],
+            Language::Rust => [&[STACK_POINTER], &[]],
+        };
+        let at_entry = Some(self.probe(Site::Entry, entry_operands));
+        let at_exit = Some(self.probe(Site::Exit, exit_operands));
+        self.probes.insert(number, FunctionProbes { at_entry, inside, at_exit });
+        Ok(())
+    }
+
+    /// Skips the rows of the prologue, in which the frame is not ready.
+    fn rows_of_body<'r>(&self, rows: &'r [Row]) -> &'r [Row] {
+        let first = match self.code.language {
+            Language::Go => rows.iter().position(|row| row.is_statement),
+            Language::Rust => rows.iter().position(|row| row.ends_prologue),
+        };
+        &rows[first.unwrap_or(rows.len())..]
+    }
+
+    /// Returns the statements of a function, each with the offset of its instruction.
+    fn find_statements(
+        &mut self,
+        function: &Function,
+        rows: &[Row],
+        instructions: &[Instruction],
+    ) -> Vec<(usize, Statement)> {
+        let mut found = Vec::<(usize, Statement)>::new();
+        let mut rows = rows.iter().peekable();
+        // The row that still waits for an instruction before which a probe can stand.
+        let mut pending: Option<Row> = None;
+        // Whether a branch can lead here without passing the last probe.
+        let mut follows_label = false;
+
+        for (index, instruction) in instructions.iter().enumerate() {
+            while let Some(row) = rows.next_if(|row| row.address <= instruction.address) {
+                let continues_statement = pending.is_some_and(|last| last.is_statement && last.line == row.line);
+                pending = Some(Row { is_statement: row.is_statement || continues_statement, ..row.clone() });
+            }
+            follows_label |= matches!(instruction.operator, Operator::End | Operator::Else | Operator::Loop { .. });
+            let Some(row) = pending.take_if(|_| self.can_precede(&instructions[..=index])) else { continue };
+            let Some(statement) = self.statement_at(function, instruction.address) else { continue };
+
+            // The rest of a line after an inlined call is no statement, but it can store the result.
+            let last = found.last().map(|(_, last)| last);
+            let ends_inlined_call = last.is_some_and(|last| last.inline_depth > statement.inline_depth);
+            let repeats_line =
+                last.is_some_and(|last| (last.instance, last.line) == (statement.instance, statement.line));
+            if (row.is_statement || ends_inlined_call) && (follows_label || !repeats_line) {
+                found.push((instruction.position, statement));
+                follows_label = false;
+            }
+        }
+        found
+    }
+
+    /// Whether a probe can stand before the last of these instructions.
+    fn can_precede(&self, instructions: &[Instruction]) -> bool {
+        let mut operators = instructions.iter().rev().map(|instruction| &instruction.operator);
+        match (operators.next(), operators.next()) {
+            // A branch would skip the probe.
+            (Some(Operator::End | Operator::Else | Operator::Block { .. } | Operator::Loop { .. }), _) => false,
+            // raftbox shortens the jumps of Go, which saves fuel. It would not recognise one with a probe inside.
+            (Some(Operator::LocalSet { local_index: RESUME_POINT }), _)
+            | (Some(Operator::Br { .. }), Some(Operator::LocalSet { local_index: RESUME_POINT })) => {
+                self.code.language != Language::Go
+            }
+            _ => true,
+        }
+    }
+
+    /// Describes an instruction by its innermost call in a file with probes. Calls below that one count as its line.
+    fn statement_at(&mut self, function: &Function, address: u64) -> Option<Statement> {
+        let calls = self.dwarf.calls_at(function, address);
+        let inline_depth =
+            calls.iter().rposition(|call| self.sources.has_probes(&self.sources.file(&call.line.file)))?;
+        let call = Some(&calls[inline_depth]).filter(|call| call.line.number > 0)?;
+
+        let variables = calls[..=inline_depth].iter().flat_map(|call| &call.variables);
+        let locals: BTreeSet<u32> = variables.flat_map(|one| self.dwarf.locals_of(&one.locations, address)).collect();
+
+        let file = self.sources.file(&call.line.file);
+        let files = &mut self.sites.files;
+        let file = files.iter().rposition(|known| known.name == file.name).unwrap_or_else(|| {
+            files.push((*file).clone());
+            files.len() - 1
+        });
+
+        let locals = locals.into_iter().collect();
+        Some(Statement {
+            address,
+            function: function.id,
+            instance: call.instance,
+            inline_depth,
+            file,
+            line: call.line.number,
+            locals,
+        })
+    }
+}

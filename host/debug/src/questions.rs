@@ -1,0 +1,98 @@
+//! The questions. Each is a method of [`Session`](crate::Session) that returns an [answer](crate::answer).
+//!
+//! | file | question |
+//! |---|---|
+//! | `print` | each visit of a line |
+//! | `why` | the lines that have changed a value |
+//! | `watch` | follows such a value through a replay |
+//! | `at` | the stacks and the variables at a moment |
+//! | `turn` | the lines of a turn |
+
+mod at;
+mod print;
+mod turn;
+mod watch;
+mod why;
+
+pub use print::{SourceLine, VisitFilter};
+
+use crate::answer::NamedValue;
+use crate::error::{Error, Result};
+use crate::expression::Expression;
+use crate::expression::evaluate::Value;
+use crate::stack::{Frame, Waiting};
+use crate::tracker::Paused;
+use crate::value::text::without_paths;
+use crate::value::{Read, Reader};
+
+/// The frame in which expressions are evaluated, and the detail of their values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Focus {
+    /// The number of a goroutine, a thread or a task of tokio. By default it is the running one.
+    pub task: Option<u64>,
+    /// The index of the frame, from the innermost one. By default it is the innermost with probes.
+    pub frame: Option<usize>,
+    /// The number of levels of a value that its text has.
+    pub depth: u32,
+}
+
+impl Default for Focus {
+    fn default() -> Self {
+        Self { task: None, frame: None, depth: 2 }
+    }
+}
+
+impl Reader<'_> {
+    pub(crate) fn named_value(&self, name: &str, value: Read<Value>, depth: u32) -> NamedValue {
+        let type_name =
+            if let Ok(Value::Stored(place)) = &value { Some(without_paths(place.of_type.name)) } else { None };
+        let text = value.and_then(|value| self.value_text(&value, depth));
+        NamedValue {
+            name: name.into(),
+            type_name,
+            missing: text.as_ref().err().map(ToString::to_string),
+            value: text.ok(),
+        }
+    }
+}
+
+impl Paused<'_> {
+    /// Returns a task with its frames. Of the running one it may return only the first `least`.
+    pub(crate) fn task(&self, id: Option<u64>, least: usize) -> Result<Waiting> {
+        let running = self.state.task;
+        let Some(id) = id.filter(|id| *id != running) else {
+            return Ok(Waiting { id: running, is_async: false, reason: None, frames: self.frames(least) });
+        };
+        // The numbers of threads and of tokio's tasks can be the same. The latter come last, and have more to show.
+        let task = self.waiting_tasks().into_iter().rfind(|task| task.id == id);
+        task.ok_or_else(|| Error::Question(format!("this process has no task {id} with a stack; `at` lists the tasks")))
+    }
+
+    /// Returns the index of the chosen frame.
+    pub(crate) fn frame_index(&self, frames: &[Frame], chosen: Option<usize>) -> Result<usize> {
+        let sources = &self.image.tables.sources;
+        let has_probes = |frame: &Frame| sources.has_probes(&sources.file(&frame.line.file));
+        let index = chosen.or_else(|| frames.iter().position(has_probes)).unwrap_or(0);
+        if index < frames.len() {
+            Ok(index)
+        } else {
+            Err(Error::Question(format!("there is no frame {index}; `at` lists the frames")))
+        }
+    }
+
+    pub(crate) fn focused_frame(&self, focus: Focus) -> Result<Frame> {
+        let mut frames = self.task(focus.task, focus.frame.unwrap_or(0).saturating_add(1))?.frames;
+        Ok(frames.swap_remove(self.frame_index(&frames, focus.frame)?))
+    }
+
+    pub(crate) fn evaluate(&self, frame: &Frame, expression: &Expression) -> Read<Value> {
+        self.reader().evaluate(&expression.root, &|name| self.lookup(frame, name))
+    }
+
+    pub(crate) fn values(&self, frame: &Frame, expressions: &[Expression], depth: u32) -> Vec<NamedValue> {
+        let value_of = |expression: &Expression| {
+            self.reader().named_value(&expression.text, self.evaluate(frame, expression), depth)
+        };
+        expressions.iter().map(value_of).collect()
+    }
+}

@@ -1,0 +1,237 @@
+//! `why`: the lines that have changed a value.
+//!
+//! A first replay evaluates the expression at the moment of the question, and finds out where its value lives:
+//!
+//! | the value | the second replay |
+//! |---|---|
+//! | is a variable of the call, or a part of one | evaluates it at each statement of that call |
+//! | lies behind a pointer, or is global | [watches](super::watch) the memory of the whole process |
+
+use super::Focus;
+use super::watch::{Pinned, Sighting, Timeline, Watch};
+use crate::answer::{Change, History, NamedValue, Origin};
+use crate::code::Language;
+use crate::dwarf::EntryId;
+use crate::dwarf::location::Location;
+use crate::error::{Error, Result};
+use crate::expression::Expression;
+use crate::expression::evaluate::Value;
+use crate::session::Session;
+use crate::stack::Frame;
+use crate::tracker::{Activation, GO_STACK_TOP, Moment, Paused, read_word};
+use crate::value::{Missing, Place};
+use std::collections::BTreeMap;
+
+/// A call with probes, as the trace knows it.
+#[derive(Clone, Copy)]
+struct Call {
+    first: Moment,
+    depth: usize,
+}
+
+/// The place in which a value lives.
+enum Home {
+    /// A variable of this function, which is that call or is inlined into it.
+    Variable { call: Call, function: Option<EntryId> },
+    /// Memory, of which this address is read first. If it lies in a frame, it exists only during that call.
+    Memory { pinned: Pinned, anchor: u64, owner: Option<Call> },
+}
+
+impl Session {
+    /// Returns the last `most` changes of a value up to a moment.
+    ///
+    /// # Errors
+    /// If the expression is wrong, or has no value at that moment.
+    pub fn why(&self, moment: Moment, expression: &Expression, focus: Focus, most: usize) -> Result<History> {
+        let (value, Timeline { origin, sightings }) = self.timeline(moment, expression, focus, moment)?;
+        let Some((first, changes)) = sightings.split_first() else {
+            return Err(Error::Unable(format!("the debugger has seen no value of `{}`", expression.text)));
+        };
+        Ok(History {
+            position: self.position(moment),
+            value,
+            change_count: changes.len(),
+            changes: changes.iter().rev().take(most).map(|sighting| self.describe_change(sighting)).collect(),
+            origin,
+            first: self.describe_change(first),
+        })
+    }
+
+    /// Returns the statements that change a value, before and after a moment. A data breakpoint stops at them.
+    ///
+    /// # Errors
+    /// As for [`why`](Self::why).
+    pub fn change_moments(&self, moment: Moment, expression: &Expression, focus: Focus) -> Result<Vec<Moment>> {
+        let process = self.trace.stretch(moment).process;
+        let last = self
+            .trace
+            .moments_where(move |stretch| stretch.process == process)
+            .next_back()
+            .map_or(moment, |(last, _)| last);
+        let (_, timeline) = self.timeline(moment, expression, focus, last)?;
+
+        let writer = |sighting: &Sighting| sighting.writers.first().copied().unwrap_or(sighting.seen_after);
+        let mut moments = Vec::from_iter(timeline.sightings.iter().skip(1).map(writer));
+        moments.sort_unstable();
+        Ok(moments)
+    }
+
+    fn describe_change(&self, sighting: &Sighting) -> Change {
+        let mut writers = sighting.writers.iter().map(|moment| self.position(*moment));
+        Change {
+            value: sighting.value.clone(),
+            writer: writers.next(),
+            callers: writers.map(|caller| caller.location).collect(),
+            other_writer: sighting.other_writer.map(|moment| self.position(moment)),
+            seen_after: sighting.seen_after,
+        }
+    }
+
+    /// Returns the value of an expression at a moment, and all its values up to `end`.
+    fn timeline(
+        &self,
+        moment: Moment,
+        expression: &Expression,
+        focus: Focus,
+        end: Moment,
+    ) -> Result<(NamedValue, Timeline)> {
+        let own_expression = expression.clone();
+        let (value, home) = self.look_once(moment, move |paused| paused.find_home(&own_expression, focus))??;
+
+        let timeline = match home {
+            Home::Variable { call, function } => self.follow_variable(expression, call, function, focus.depth, end)?,
+            Home::Memory { pinned, anchor, owner } => {
+                let start = owner.map_or(Moment(0), |call| call.first);
+                let end = owner
+                    .and_then(|call| self.moments_within(call).last())
+                    .map_or(end, |last| last.max(moment).min(end));
+                let process = self.trace.stretch(moment).process;
+                self.observe(Watch::new(pinned, focus.depth, process, start..=end, moment, anchor))?.timeline
+            }
+        };
+        Ok((value, timeline))
+    }
+
+    /// Returns the moments of a call and of the calls below it.
+    fn moments_within(&self, call: Call) -> impl Iterator<Item = Moment> {
+        let later = self.trace.moments_of_task(call.first).filter(move |moment| *moment >= call.first);
+        later.take_while(move |moment| {
+            let point = self.trace.point(*moment);
+            let is_next_call = point.begins_call && usize::from(point.depth) == call.depth && *moment != call.first;
+            usize::from(point.depth) >= call.depth && !is_next_call
+        })
+    }
+
+    fn follow_variable(
+        &self,
+        expression: &Expression,
+        call: Call,
+        function: Option<EntryId>,
+        depth: u32,
+        end: Moment,
+    ) -> Result<Timeline> {
+        let is_own = |moment: &Moment| usize::from(self.trace.point(*moment).depth) == call.depth;
+        let moments = Vec::from_iter(self.moments_within(call).take_while(|moment| *moment <= end).filter(is_own));
+
+        let expression = expression.clone();
+        let values = self.look_at(&moments, move |paused| {
+            let callers = Vec::from_iter(paused.state.current_moments(paused.state.task).skip(1));
+            let frame = paused.frames(1).into_iter().find(|frame| frame.function == function)?;
+            let value = paused.reader().named_value(&expression.text, paused.evaluate(&frame, &expression), depth);
+            value.value.is_some().then_some((value, callers))
+        })?;
+
+        // A value is the work of the statement before the one that sees it. An argument is that of the caller.
+        let mut timeline = Timeline { origin: Origin::Call, sightings: Vec::new() };
+        for (index, seen) in values.into_iter().enumerate() {
+            let Some((value, callers)) = seen else { continue };
+            let writers = Vec::from_iter(moments[..index].last().copied().into_iter().chain(callers));
+            let seen_after = writers.first().copied().unwrap_or(call.first);
+            timeline.add(Sighting { value, writers, other_writer: None, seen_after });
+        }
+        Ok(timeline)
+    }
+}
+
+impl Paused<'_> {
+    /// Returns the value of an expression, and the place in which it lives.
+    fn find_home(&self, expression: &Expression, focus: Focus) -> Result<(NamedValue, Home)> {
+        let task = self.task(focus.task, usize::MAX)?;
+        let index = self.frame_index(&task.frames, focus.frame)?;
+        let frame = &task.frames[index];
+
+        let result = self.evaluate(frame, expression);
+        let refusal =
+            |missing: &Missing| Error::Question(format!("`{}` has no history here: {missing}", expression.text));
+        if let Err(missing @ (Missing::Mistake(_) | Missing::OptimisedOut | Missing::NotYetSet)) = &result {
+            return Err(refusal(missing));
+        }
+        let value = self.reader().named_value(&expression.text, result, focus.depth);
+
+        // With pinned variables, the expression reads memory only if its value lies outside them.
+        let mut pinned = self.pin(expression, frame).map_err(|missing| refusal(&missing))?;
+        let reader = self.reader();
+        let own_address = if let Ok(Value::Stored(place)) = pinned.evaluate(&reader) { place.address() } else { None };
+        let Some(anchor) = reader.reads.borrow().first().map(|first| first.start).or(own_address) else {
+            let call = self.call_of(task.id, &task.frames[..=index]).filter(|_| !task.is_async);
+            let call = call.ok_or_else(|| {
+                Error::Question(format!("`{}` is a variable of a call without probes", expression.text))
+            })?;
+            return Ok((value, Home::Variable { call, function: frame.function }));
+        };
+
+        let owner = match self.image.language() {
+            Language::Go => {
+                pinned.go_stack = self.go_stack(task.id).filter(|(_, stack)| stack.contains(&anchor));
+                let distance = pinned.go_stack.as_ref().map(|(_, stack)| stack.end - anchor);
+                distance.and_then(|distance| self.find_call(task.id, |call| call.frame.end >= distance))
+            }
+            Language::Rust => {
+                self.state.calls.keys().find_map(|thread| self.find_call(*thread, |call| call.frame.contains(&anchor)))
+            }
+        };
+        Ok((value, Home::Memory { pinned, anchor, owner }))
+    }
+
+    /// Copies the variables of an expression. One on the heap, and a global one, keep their addresses instead.
+    fn pin(&self, expression: &Expression, frame: &Frame) -> std::result::Result<Pinned, Missing> {
+        let mut variables = BTreeMap::new();
+        for name in expression.root.names() {
+            let Some(place) = self.lookup(frame, name).transpose()? else { continue };
+            let location = match frame.variable(name) {
+                Some(variable) if !variable.is_on_heap && place.address().is_some() => Location::Bytes(
+                    self.reader().bytes(&place, place.of_type.size)?.iter().copied().map(Some).collect(),
+                ),
+                _ => place.location,
+            };
+            variables.insert(name.to_owned(), Place { location, of_type: place.of_type });
+        }
+        Ok(Pinned { expression: expression.clone(), variables, go_stack: None })
+    }
+
+    /// Returns the address of the running goroutine and the addresses of its stack, if it is this task.
+    fn go_stack(&self, task: u64) -> Option<(u64, std::ops::Range<u64>)> {
+        let [_, goroutine, _] = self.state.operands;
+        let stack = read_word(self.memory, goroutine)..read_word(self.memory, goroutine + GO_STACK_TOP);
+        Some((goroutine, stack)).filter(|_| task == self.state.task)
+    }
+
+    /// Returns the outermost call of a task that `is_wanted` accepts.
+    fn find_call(&self, task: u64, is_wanted: impl Fn(&Activation) -> bool) -> Option<Call> {
+        let (index, call) = self.state.calls.get(&task)?.iter().enumerate().find(|(_, call)| is_wanted(call))?;
+        Some(Call { first: call.first?, depth: index + 1 })
+    }
+
+    /// Returns the call that has the last of these frames. A recursive function has several.
+    fn call_of(&self, task: u64, frames: &[Frame]) -> Option<Call> {
+        let (frame, inner_frames) = frames.split_last()?;
+        let inner_call_count = inner_frames.iter().filter(|inner| inner.function == frame.outer_function).count();
+
+        let runs_function = |(_, call): &(usize, &Activation)| {
+            call.latest.is_some_and(|(_, site)| Some(self.image.statement(site).function) == frame.outer_function)
+        };
+        let (index, call) =
+            self.state.calls.get(&task)?.iter().enumerate().rev().filter(runs_function).nth(inner_call_count)?;
+        Some(Call { first: call.first?, depth: index + 1 })
+    }
+}

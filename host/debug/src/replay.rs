@@ -1,0 +1,223 @@
+//! Runs the subject again with its probes, and checks that the run stays the same.
+
+use crate::error::{Error, Result};
+use crate::image::Image;
+use crate::tracker::{Observer, Tracker};
+use raftbox_event::{Effect, Endpoint, Event};
+use raftbox_programs::Program;
+use raftbox_programs::engine::{Kind, Programs};
+use raftbox_programs::probes::{Inspector, ProbeCall, Reply};
+use raftbox_sim::simulation::{RecordedStep, world_for_events};
+use raftbox_tools::run_file::RunFile;
+use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// The run that the debugger looks at.
+pub enum Subject {
+    /// A run of a cluster of programs.
+    Cluster(Box<ClusterRun>),
+    /// A run of a test. The function repeats it with another program, and returns the run with and without probes.
+    Test(Box<RunTest>),
+}
+
+/// A run of a cluster of programs.
+pub struct ClusterRun {
+    /// Its events.
+    pub file: RunFile,
+    /// Its programs without probes.
+    pub kinds: Vec<Kind>,
+    /// For each build of the debugger, the index of the kind whose program it replaces.
+    pub replaced_kinds: Vec<usize>,
+    /// The event that violates a property, if one does. The debugger ends with its step.
+    pub failure: Option<u64>,
+}
+
+impl ClusterRun {
+    pub(crate) fn steps(&self) -> impl Iterator<Item = RecordedStep<'_>> {
+        RecordedStep::all(self.file.events())
+            .take_while(|step| self.failure.is_none_or(|last| step.first.get() <= last))
+    }
+}
+
+/// Runs a test with a program.
+pub type RunTest = dyn Fn(Program) -> std::result::Result<TestRuns, raftbox_sim::engine::Abort>;
+
+/// The run of a test that the user has seen, and its replay.
+pub struct TestRuns {
+    /// The former.
+    pub original: raftbox_programs::Outcome,
+    /// The latter.
+    pub replayed: raftbox_programs::Outcome,
+}
+
+/// The tracker of a replay, which all its programs share.
+struct Shared<O>(Arc<Mutex<Option<Tracker<O>>>>);
+
+impl<O> Shared<O> {
+    fn lock(&self) -> MutexGuard<'_, Option<Tracker<O>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn with<T>(&self, work: impl FnOnce(&mut Tracker<O>) -> T) -> T {
+        work(self.lock().as_mut().expect("no program runs after its replay"))
+    }
+}
+
+struct ProgramInspector<O> {
+    image: usize,
+    tracker: Shared<O>,
+}
+
+impl<O: Observer> Inspector for ProgramInspector<O> {
+    fn start_process(&self) -> u32 {
+        self.tracker.with(|tracker| tracker.start_process(self.image))
+    }
+
+    fn probe(&self, call: &ProbeCall<'_>) -> Reply {
+        self.tracker.with(|tracker| tracker.take_probe(call))
+    }
+
+    fn note_send(&self, process: u32, bytes: &[u8]) {
+        self.tracker.with(|tracker| tracker.note_send(process, bytes));
+    }
+}
+
+impl Subject {
+    /// Replays the run with the `programs` of these images, until the observer is done. Returns the tracker.
+    pub(crate) fn replay<O: Observer>(
+        &self,
+        images: &Arc<Vec<Image>>,
+        programs: &[Program],
+        observer: O,
+    ) -> Result<Tracker<O>> {
+        let tracker = Shared(Arc::new(Mutex::new(Some(Tracker::new(Arc::clone(images), observer)))));
+        let mut inspected = Vec::new();
+        for (image, program) in programs.iter().enumerate() {
+            let inspector = ProgramInspector { image, tracker: Shared(Arc::clone(&tracker.0)) };
+            inspected.push(program.with_inspector(Arc::new(inspector)));
+        }
+
+        let is_done = || tracker.with(|tracker| tracker.observer.is_done());
+        let result = match self {
+            Self::Cluster(run) => {
+                let mut kinds = run.kinds.clone();
+                for (kind, program) in run.replaced_kinds.iter().zip(inspected) {
+                    kinds[*kind].program = program;
+                }
+                let begin = |step: &RecordedStep<'_>| tracker.with(|tracker| tracker.observer.begin_step(step));
+                let end = |step: &RecordedStep<'_>| tracker.with(|tracker| tracker.observer.end_step(step));
+                replay_cluster(run, kinds, &StepHooks { begin: &begin, end: &end, is_done: &is_done })
+            }
+            Self::Test(run_test) => {
+                run_test(inspected.remove(0)).map_err(Error::from).and_then(|runs| compare_tests(&runs))
+            }
+        };
+
+        // An observer that is done ends its process in the middle of a turn, so that turn has other events.
+        if !is_done() {
+            result?;
+        }
+        Ok(tracker.lock().take().expect("only this line takes it"))
+    }
+}
+
+struct StepHooks<'a> {
+    begin: &'a dyn Fn(&RecordedStep<'_>),
+    end: &'a dyn Fn(&RecordedStep<'_>),
+    is_done: &'a dyn Fn() -> bool,
+}
+
+fn replay_cluster(run: &ClusterRun, kinds: Vec<Kind>, hooks: &StepHooks<'_>) -> Result<()> {
+    let mut world = world_for_events(Rc::new(Programs::new(kinds)), &run.file.header(), run.file.events())?;
+    for step in run.steps() {
+        if (hooks.is_done)() {
+            break;
+        }
+        (hooks.begin)(&step);
+        let replayed = world.apply(step.at, &step.cause)?;
+
+        let replayed_count = replayed.ends().len() - 1;
+        let is_same = |index: &usize| {
+            *index < replayed_count
+                && step.effects.get(*index).is_some_and(|event| agree(event, &replayed.event(index + 1)))
+        };
+        if let Some(index) = (0..replayed_count.max(step.effects.len())).find(|index| !is_same(index)) {
+            return Err(Error::OtherRun(format!("it differs from event {} on", step.first.get() + 1 + index as u64)));
+        }
+        (hooks.end)(&step);
+    }
+    Ok(())
+}
+
+/// Whether two events are the same, apart from the addresses that a server prints, as in a panic.
+fn agree(original: &Event<'_>, replayed: &Event<'_>) -> bool {
+    match (original, replayed) {
+        _ if original == replayed => true,
+        (
+            Event::Effect(Effect::Printed { node, line }),
+            Event::Effect(Effect::Printed { node: other_node, line: other_line }),
+        ) => {
+            // The lines of clients are the history.
+            let is_server = matches!(Endpoint::of_node(*node), Endpoint::Node(_));
+            node == other_node && is_server && without_addresses(line) == without_addresses(other_line)
+        }
+        _ => false,
+    }
+}
+
+fn compare_tests(TestRuns { original, replayed }: &TestRuns) -> Result<()> {
+    let difference = if original.ending != replayed.ending {
+        "it ends in another way"
+    } else if (original.time, original.clock_reads) != (replayed.time, replayed.clock_reads) {
+        "it takes another time"
+    } else if without_addresses(&original.output) != without_addresses(&replayed.output) {
+        "it prints other lines"
+    } else {
+        return Ok(());
+    };
+    Err(Error::OtherRun(difference.into()))
+}
+
+/// Returns a text without the hexadecimal digits behind each `0x`. In a stack of Go, it also drops the arguments of calls:
+/// they are raw words, and an optimised call has lost some.
+fn without_addresses(text: &[u8]) -> Vec<u8> {
+    let mut kept = Vec::new();
+    for mut line in text.split_inclusive(|byte| *byte == b'\n') {
+        if let Some(start) = line.iter().rposition(|byte| *byte == b'(')
+            && let Some(arguments) = line[start + 1..].trim_ascii_end().strip_suffix(b")")
+            && arguments.iter().all(|byte| byte.is_ascii_hexdigit() || b"x?_{}., ".contains(byte))
+            && (arguments.is_empty() || arguments.iter().any(|byte| b"x_.".contains(byte)))
+        {
+            line = &line[..start];
+        }
+
+        let mut is_in_address = false;
+        for byte in line {
+            is_in_address &= byte.is_ascii_hexdigit();
+            if !is_in_address {
+                kept.push(*byte);
+                is_in_address = kept.ends_with(b"0x");
+            }
+        }
+    }
+    kept
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_addresses_may_differ_in_a_printed_line() {
+        let agree_on = |node, one: &str, other: &str| {
+            let printed = |line| Event::Effect(Effect::Printed { node, line });
+            agree(&printed(one.as_bytes()), &printed(other.as_bytes()))
+        };
+        assert!(agree_on(1, "\tmain.go:12 +0x1f", "\tmain.go:12 +0x2"));
+        assert!(agree_on(1, "main.(*store).get(0x1c0, {0x2?, 0x3})", "main.(*store).get(0x4d00, {0x2, 0x3})"));
+
+        assert!(!agree_on(1, "\tmain.go:12 +0x1f", "\tmain.go:13 +0x1f"));
+        assert!(!agree_on(1, "applied (12)", "applied (13)"));
+        assert!(!agree_on(Endpoint::Client(1).program(), "read 0x1", "read 0x2"));
+    }
+}

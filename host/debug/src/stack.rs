@@ -1,0 +1,297 @@
+//! The stacks of a paused process, with the variables of each call.
+//!
+//! Go keeps its stacks in memory, so all its calls are known. Rust keeps them in the engine, and the tracker knows
+//! only those with probes. A call destroys the locals in Go, and hides them in Rust. So a caller has only the
+//! variables in its frame.
+
+use crate::code::Language;
+use crate::declarations;
+use crate::dwarf::EntryId;
+use crate::dwarf::lines::Line;
+use crate::dwarf::location::{Location, Registers};
+use crate::dwarf::scopes::Variable;
+use crate::dwarf::types::Layout;
+use crate::tracker::{Activation, Paused, read_word};
+use crate::value::{Missing, Place, Read, Reader, Shape, is_added_by_raftbox};
+
+/// The most frames of a stack, and the most futures that wait for each other.
+const FRAMES_MAX: usize = 100;
+const GO_WORD_BYTES: u64 = 8;
+
+/// A call as the source has it.
+#[derive(Clone, Debug)]
+pub(crate) struct Frame {
+    /// Its function. A task of tokio has none in DWARF.
+    pub(crate) function: Option<EntryId>,
+    /// The function whose frame it has. That is another one if it is inlined.
+    pub(crate) outer_function: Option<EntryId>,
+    pub(crate) line: Line,
+    /// Its variables, those of the innermost block last.
+    pub(crate) variables: Vec<FrameVariable>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct FrameVariable {
+    pub(crate) name: String,
+    pub(crate) place: Read<Place>,
+    /// Whether it lies on the heap, and so can outlive the call.
+    pub(crate) is_on_heap: bool,
+}
+
+/// A goroutine, a thread or a task of tokio that does not run.
+pub(crate) struct Waiting {
+    pub(crate) id: u64,
+    pub(crate) is_async: bool,
+    /// The thing that it waits for, if its runtime says so.
+    pub(crate) reason: Option<String>,
+    pub(crate) frames: Vec<Frame>,
+}
+
+impl Frame {
+    /// Returns the variable that a name means. In `a := a + 1`, the new one hides the old one only afterwards.
+    pub(crate) fn variable(&self, name: &str) -> Option<&FrameVariable> {
+        let mut named = self.variables.iter().rev().filter(|variable| variable.name == name);
+        named.clone().find(|variable| !matches!(variable.place, Err(Missing::NotYetSet))).or_else(|| named.next())
+    }
+
+    /// Returns the variables that no other one hides.
+    pub(crate) fn visible_variables(&self) -> impl Iterator<Item = &FrameVariable> {
+        self.variables
+            .iter()
+            .filter(|variable| self.variable(&variable.name).is_some_and(|meant| std::ptr::eq(meant, *variable)))
+    }
+}
+
+impl<'a> Paused<'a> {
+    pub(crate) fn reader(&self) -> Reader<'a> {
+        Reader::new(self.image, self.memory)
+    }
+
+    /// Returns a variable of a frame, or else a global one.
+    pub(crate) fn lookup(&self, frame: &Frame, name: &str) -> Option<Read<Place>> {
+        frame.variable(name).map(|variable| variable.place.clone()).or_else(|| self.global(frame, name).map(Ok))
+    }
+
+    /// Returns a global of Rust, or one in the package of a frame in Go.
+    pub(crate) fn global(&self, frame: &Frame, name: &str) -> Option<Place> {
+        if self.image.language() == Language::Rust {
+            return self.reader().global(name);
+        }
+        let function = self.image.dwarf.function_name(frame.function?);
+        let path = function.split(['(', '[']).next()?;
+        let last_part = path.rfind('/').unwrap_or(0);
+        let package = &path[..last_part + path[last_part..].find('.')?];
+        self.reader().global(&format!("{package}.{name}"))
+    }
+
+    /// Returns the calls of the running task, the innermost first. There are at least `least`, if the stack has so many.
+    pub(crate) fn frames(&self, least: usize) -> Vec<Frame> {
+        let calls = self.state.calls.get(&self.state.task).map_or(&[][..], Vec::as_slice);
+        let Some((innermost, callers)) = calls.split_last() else { return Vec::new() };
+        let Some((_, site)) = innermost.latest else { return Vec::new() };
+        let statement = self.image.statement(site);
+
+        let [stack_pointer, ..] = self.state.operands;
+        let frame_base = match self.image.language() {
+            Language::Go => self.go_frame_base(statement.function, stack_pointer),
+            Language::Rust => Some(stack_pointer).filter(|base| *base != 0),
+        };
+        let locals = statement.locals.iter().copied().zip(self.state.locals.iter().copied()).collect();
+        let mut frames = self.frames_at(statement.function, statement.address, &Registers { frame_base, locals });
+
+        // The calls that are inlined into the statement count as its line.
+        frames.drain(..frames.len().saturating_sub(statement.inline_depth + 1));
+        match (self.image.language(), frame_base) {
+            _ if frames.len() >= least => {}
+            (Language::Go, Some(base)) => {
+                self.add_go_frames(read_word(self.memory, base - GO_WORD_BYTES), base, &mut frames)
+            }
+            _ => frames.extend(self.rust_frames(callers)),
+        }
+        frames
+    }
+
+    /// Returns the calls in one frame of the machine, the innermost first.
+    fn frames_at(&self, function: EntryId, address: u64, registers: &Registers) -> Vec<Frame> {
+        let Some(function) = self.image.dwarf.function(function) else { return Vec::new() };
+        let mut frames = Vec::new();
+        for call in self.image.dwarf.calls_at(&function, address).into_iter().rev() {
+            let variables =
+                call.variables.iter().filter_map(|variable| self.variable(variable, &call.line, address, registers));
+            frames.push(Frame {
+                function: Some(call.instance),
+                outer_function: Some(function.id),
+                variables: variables.collect(),
+                line: call.line.clone(),
+            });
+        }
+        frames
+    }
+
+    /// Finds a variable at a line. Returns `None` if it is declared later, or is one of the compiler's own.
+    fn variable(&self, variable: &Variable, line: &Line, address: u64, registers: &Registers) -> Option<FrameVariable> {
+        // Go has moved a variable `&a` to the heap, and keeps its address.
+        let name = variable.name.trim_start_matches('&');
+        let is_on_heap = name != variable.name;
+        if is_internal(name) {
+            return None;
+        }
+
+        // The blocks of Go's variables begin before their declarations, and those of Rust's after them.
+        let mut is_set = true;
+        if let Some(first_line) = variable.declared_in.filter(|_| self.image.language() == Language::Go) {
+            if first_line > line.number {
+                return None;
+            }
+            let sources = &self.image.tables.sources;
+            is_set = declarations::last_line(&sources.lines(&sources.file(&line.file)), first_line, line.number)
+                < line.number;
+        }
+
+        let reader = self.reader();
+        let location = self.image.dwarf.locate(&variable.locations, address, registers, self.memory);
+        let place = match &location {
+            _ if !is_set => Err(Missing::NotYetSet),
+            Location::Bytes(bytes) if bytes.iter().all(Option::is_none) => Err(Missing::OptimisedOut),
+            _ => reader.type_of(variable.type_id).map(|of_type| Place { of_type, location }),
+        };
+        let place = if is_on_heap { place.and_then(|pointer| reader.target(&pointer)) } else { place };
+        Some(FrameVariable { name: name.into(), place, is_on_heap })
+    }
+
+    /// Returns the address behind the return address of a frame in Go, from which its variables count.
+    fn go_frame_base(&self, function: EntryId, stack_pointer: u64) -> Option<u64> {
+        let number = self.image.code.function_at(self.image.dwarf.function(function)?.start)?;
+        stack_pointer.checked_add(self.image.code.frame_size(number) + GO_WORD_BYTES)
+    }
+
+    /// Adds the frame that continues at a pc with this stack pointer, and its callers.
+    fn add_go_frames(&self, mut pc: u64, mut stack_pointer: u64, frames: &mut Vec<Frame>) {
+        while frames.len() < FRAMES_MAX
+            && let Some(function) = self.image.go_function(pc)
+            && self.image.dwarf.function_name(function) != "runtime.goexit"
+        {
+            let Some(address) = self.image.call_address(pc) else {
+                // A goroutine that has not started has no frame.
+                let start = self.frames_at(function, pc, &Registers::default());
+                frames.extend(start.into_iter().map(|frame| Frame { variables: Vec::new(), ..frame }));
+                return;
+            };
+            let Some(base) = self.go_frame_base(function, stack_pointer) else { return };
+            frames.extend(self.frames_at(function, address, &Registers { frame_base: Some(base), locals: Vec::new() }));
+            pc = read_word(self.memory, base - GO_WORD_BYTES);
+            stack_pointer = base;
+        }
+    }
+
+    fn rust_frames(&self, calls: &[Activation]) -> Vec<Frame> {
+        let mut frames = Vec::new();
+        for call in calls.iter().rev().take(FRAMES_MAX) {
+            let Some((_, site)) = call.latest else { continue };
+            let statement = self.image.statement(site);
+            let registers =
+                Registers { frame_base: Some(call.frame.start).filter(|_| !call.frame.is_empty()), locals: Vec::new() };
+            let own_frames = self.frames_at(statement.function, statement.address, &registers);
+            let inlined_into_line = own_frames.len().saturating_sub(statement.inline_depth + 1);
+            frames.extend(own_frames.into_iter().skip(inlined_into_line));
+        }
+        frames
+    }
+
+    /// Returns the other tasks of the process.
+    pub(crate) fn waiting_tasks(&self) -> Vec<Waiting> {
+        if self.image.language() == Language::Go {
+            return self.goroutines().unwrap_or_default();
+        }
+
+        let mut waiting = Vec::new();
+        for (thread, calls) in self.state.calls.iter().filter(|(thread, _)| **thread != self.state.task) {
+            waiting.push(Waiting { id: *thread, is_async: false, reason: None, frames: self.rust_frames(calls) });
+        }
+        // A task that a thread polls is on the stack of that thread.
+        let is_polled = |address: &u64| self.state.polled.values().any(|polled| polled == address);
+        for (address, cell) in self.state.async_tasks.iter().filter(|(address, _)| !is_polled(address)) {
+            waiting.extend(self.async_task(*address, *cell).ok());
+        }
+        waiting
+    }
+
+    fn goroutines(&self) -> Read<Vec<Waiting>> {
+        /// The values of `atomicstatus` for a goroutine that is ready to run, and for one that waits.
+        const RUNNABLE: u64 = 1;
+        const WAITING: u64 = 4;
+
+        let reader = self.reader();
+        let list_of = |name: &str| match reader.shape(&reader.global(name).ok_or(Missing::Unreadable)?)? {
+            Shape::List(list) => Ok(list),
+            _ => Err(Missing::Unreadable),
+        };
+        let all = list_of("runtime.allgs")?;
+        let reasons = list_of("runtime.waitReasonStrings")?;
+
+        let mut waiting = Vec::new();
+        for index in 0..all.len {
+            let goroutine = reader.target(&all.get(index)?)?;
+            let reason = match reader.raw_word(&goroutine, "atomicstatus")? {
+                RUNNABLE => "ready to run".into(),
+                WAITING => reader.text(&reasons.get(reader.raw_word(&goroutine, "waitreason")?)?, 0)?.replace('"', ""),
+                _ => continue,
+            };
+            let mut frames = Vec::new();
+            self.add_go_frames(
+                reader.raw_word(&goroutine, "sched.pc")?,
+                reader.raw_word(&goroutine, "sched.sp")?,
+                &mut frames,
+            );
+            waiting.push(Waiting {
+                id: reader.raw_word(&goroutine, "goid")?,
+                is_async: false,
+                reason: Some(reason),
+                frames,
+            });
+        }
+        Ok(waiting)
+    }
+
+    /// Follows the future of a task through the futures that it awaits. Each `async` function is a frame.
+    fn async_task(&self, address: u64, cell: EntryId) -> Read<Waiting> {
+        let reader = self.reader();
+        let core = reader.raw_field(&reader.at(address, cell)?, "core")?;
+        let mut future = match reader.content(&reader.raw_field(&core, "stage.stage")?)?.1 {
+            Shape::Record { variant: Some("Running"), mut fields } => fields.pop().ok_or(Missing::Unreadable)?.1,
+            _ => return Err(Missing::Nil),
+        };
+
+        let mut frames = Vec::new();
+        let mut reason = None;
+        while frames.len() < FRAMES_MAX {
+            let (state, shape) = reader.content(&future)?;
+            let is_async_function =
+                state.of_type.name.starts_with("{async_") && matches!(state.of_type.layout, Layout::Variants { .. });
+            let (true, Shape::Record { fields, .. }) = (is_async_function, shape) else {
+                reason = state.of_type.name.split('<').next().map(str::to_owned);
+                break;
+            };
+
+            // The arguments come last. After the start, they have moved into variables of the same names.
+            let variables = fields.iter().rev().filter(|(name, _)| !is_internal(name));
+            let variables = variables.map(|(name, place)| FrameVariable {
+                name: name.clone(),
+                place: Ok(place.clone()),
+                is_on_heap: true,
+            });
+            let line = reader.active_variant(&state)?.line.ok_or(Missing::Unreadable)?;
+            frames.insert(0, Frame { function: None, outer_function: None, line, variables: variables.collect() });
+
+            let Some((_, awaited)) = fields.into_iter().find(|(name, _)| name == "__awaitee") else { break };
+            future = awaited;
+        }
+        Ok(Waiting { id: reader.raw_word(&core, "task_id")?, is_async: true, reason, frames })
+    }
+}
+
+/// Whether the compiler or raftbox has made a variable.
+fn is_internal(name: &str) -> bool {
+    let is_name = name.starts_with(|letter: char| letter.is_alphabetic() || letter == '_');
+    !is_name || name.starts_with("__") || ["_", "_task_context"].contains(&name) || is_added_by_raftbox(name)
+}

@@ -1,0 +1,58 @@
+//! Steps through the lines of one task, in both directions. That needs only the trace.
+
+use crate::session::Session;
+use crate::tracker::Moment;
+
+/// The direction of a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Direction {
+    /// To a later moment.
+    Forward,
+    /// To an earlier one.
+    Backward,
+}
+
+/// The lines at which a step can end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Motion {
+    /// Any line, also one in a function that the current line calls.
+    Into,
+    /// A line of this call or of a caller.
+    Over,
+    /// A line of a caller.
+    Out,
+}
+
+impl Direction {
+    /// Returns the first of some moments that lies in this direction from another. They must be in the order of the run.
+    pub fn nearest(self, from: Moment, mut moments: impl DoubleEndedIterator<Item = Moment>) -> Option<Moment> {
+        match self {
+            Self::Forward => moments.find(|moment| *moment > from),
+            Self::Backward => moments.rfind(|moment| *moment < from),
+        }
+    }
+}
+
+impl Session {
+    /// Returns the depth of a moment's call: the number of frames with probes, and then that of inlined calls.
+    pub(crate) fn level(&self, moment: Moment) -> (u16, usize) {
+        (self.trace.point(moment).depth, self.statement(moment).1.inline_depth)
+    }
+
+    /// Returns the line of the same task to which a step leads. There is none at the start or at the end of that task.
+    #[must_use]
+    pub fn step(&self, from: Moment, motion: Motion, direction: Direction) -> Option<Moment> {
+        let level = self.level(from);
+        let is_stop = |moment: &Moment| {
+            let is_ahead = (*moment > from) == (direction == Direction::Forward);
+            is_ahead
+                && self.trace.point(*moment).begins_line
+                && match motion {
+                    Motion::Into => true,
+                    Motion::Over => self.level(*moment) <= level,
+                    Motion::Out => self.level(*moment) < level,
+                }
+        };
+        direction.nearest(from, self.trace.moments_of_task(from).filter(is_stop))
+    }
+}
