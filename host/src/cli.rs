@@ -59,6 +59,7 @@ mod completions;
 mod conclusion;
 mod conformance;
 mod course;
+mod debug;
 mod deferred;
 mod diff;
 mod difference;
@@ -230,6 +231,8 @@ enum Command {
     Test(programs::Args),
     /// Open the picture of the last failure
     Show(show::Args),
+    /// Look inside the last failure: lines, values, and who changed them
+    Debug(Box<debug::Args>),
     /// Reduce the last failure, or a run file, to a few steps
     Shrink(shrink::Args),
     /// Repeat the last failure, or a run file

@@ -29,7 +29,7 @@ mod pitfalls;
 mod recipe;
 pub(crate) mod scripts;
 mod servers;
-mod source;
+pub(crate) mod source;
 mod stacks;
 
 pub(crate) use built::{Built, Engine, Nodes, with_engine};

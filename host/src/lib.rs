@@ -62,6 +62,8 @@ mod checked_lesson;
 mod cluster;
 #[cfg(feature = "run")]
 mod compat;
+#[cfg(feature = "cli")]
+mod debug;
 #[cfg(feature = "run")]
 mod environment;
 #[cfg(feature = "run")]

@@ -29,6 +29,8 @@
 pub(crate) mod build;
 pub(crate) mod count;
 mod course;
+#[cfg(feature = "cli")]
+mod debug;
 mod go;
 mod go_output;
 pub(crate) mod judge;

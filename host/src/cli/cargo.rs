@@ -45,7 +45,7 @@ pub(super) struct Test {
     #[arg(long, help_heading = "Run options")]
     no_run: bool,
     #[command(flatten)]
-    options: Options,
+    pub(super) options: Options,
     #[command(flatten)]
     shrink: Shrink,
 }

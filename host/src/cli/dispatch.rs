@@ -6,7 +6,8 @@ use super::paint::FAINT;
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs, project};
 use super::{
-    cache, cargo, check, cluster, completions, conformance, diff, edits, go, help, hunt, lesson, lint, merge, new,
+    cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, lesson, lint, merge,
+    new,
 };
 use super::{programs, replay, run, scenarios, serve, show, shrink, site, workshop};
 use clap::error::ErrorKind;
@@ -95,6 +96,7 @@ fn run_command(
             None => project::test(None, flags, environment, out, err),
         },
         Command::Show(args) => show::run(&args, environment, out, err),
+        Command::Debug(args) => debug::run(&args, environment, out, err),
         Command::Help(args) => help::run(&args, environment, out),
         Command::Cargo(args) => cargo::run(&args, environment, out, err),
         Command::Go(args) => go::run(&args, environment, out, err),

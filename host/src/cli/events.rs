@@ -30,7 +30,7 @@ pub(super) struct Filter {
     event: Option<Range<u64>>,
 }
 
-fn name(text: &str) -> Result<Endpoint, String> {
+pub(super) fn name(text: &str) -> Result<Endpoint, String> {
     let name = text.parse::<Name>().map(|name| name.0);
     name.map_err(|_| "expected a node or a client, for example S3 or C1; --nodes sets the number of nodes".into())
 }

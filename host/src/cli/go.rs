@@ -55,7 +55,7 @@ pub(super) struct Test {
     #[allow(dead_code, reason = "only the help shows it")]
     packages: Vec<String>,
     #[command(flatten)]
-    options: Options,
+    pub(super) options: Options,
     /// Version of the schedule: 6 is that of raftbox 0.1.6, and so on down to 1
     #[arg(long, value_name = "VERSION", default_value_t = SCHEDULE, help_heading = "Schedule")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=i64::from(SCHEDULE)))]
@@ -66,7 +66,19 @@ pub(super) struct Test {
     #[command(flatten)]
     shrink: Shrink,
     #[command(flatten)]
-    course: Course,
+    pub(super) course: Course,
+}
+
+impl Test {
+    /// Returns the flags of the build and of the tests. `go_words` are the words that are no flags of raftbox.
+    pub(super) fn go_flags(&self, go_words: Vec<String>) -> Result<Flags, Error> {
+        let default_words = default_flags().map_err(|failure| wrong(failure.to_string()))?;
+        let mut flags = Flags::split(&[default_words, go_words].concat()).map_err(wrong)?;
+        flags.is_unwatched = self.course.no_watch;
+        flags.schedule = Some(self.schedule);
+        flags.tap = if self.no_tap { Some(false) } else { None };
+        Ok(flags)
+    }
 }
 
 /// Runs the command, and returns its exit code.
@@ -76,19 +88,14 @@ pub(super) fn run(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let Some((own_flags, go_words)) = tool_flags::parse(&args.words, out)? else {
+    let Some((own_flags, go_words)) = tool_flags::parse::<Test>(&args.words, out)? else {
         // The parser has printed the help.
         return Ok(code::SUCCESS);
     };
-    let Test { mut options, schedule, no_tap, shrink, course, .. } = own_flags;
+    let flags = own_flags.go_flags(go_words)?;
+    let Test { mut options, schedule, shrink, course, .. } = own_flags;
     options.execution.reports.verbose |= args.verbose;
     let is_text = options.is_text();
-
-    let default_words = default_flags().map_err(|failure| wrong(failure.to_string()))?;
-    let mut flags = Flags::split(&[default_words, go_words].concat()).map_err(wrong)?;
-    flags.is_unwatched = course.no_watch;
-    flags.schedule = Some(schedule);
-    flags.tap = if no_tap { Some(false) } else { None };
 
     // The same seed always gives the same run, so `-count N` stands for N seeds.
     if options.seeds.is_none()

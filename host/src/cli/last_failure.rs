@@ -46,6 +46,9 @@ pub(super) struct LastFailure {
     pub(super) command: String,
     /// Its property or its test.
     pub(super) property: String,
+    /// The SHA-256 of the program, for a test. The events of a cluster have those of its programs.
+    #[serde(default)]
+    pub(super) program: Option<String>,
 }
 
 /// Returns a name for the current folder, for files in the cache.
@@ -67,7 +70,7 @@ pub(super) fn example(summary: &Summary, chosen: Option<u64>) -> Option<(u64, &F
 }
 
 /// Builds the cluster of a command that runs one seed, and returns it with its plan. Returns `None` for other commands.
-fn build_cluster(
+pub(super) fn build_cluster(
     words: &Words,
     environment: &Environment,
     err: &mut dyn Write,
@@ -91,7 +94,7 @@ impl LastFailure {
     pub(super) fn of_cluster(failure: &Failure, command: String) -> Option<Self> {
         failure.event?;
         let kind = if failure.breach.is_some() { FailureKind::Violation } else { FailureKind::Unexplained };
-        Some(Self { kind, command, property: failure.property.clone() })
+        Some(Self { kind, command, property: failure.property.clone(), program: None })
     }
 
     /// Returns the record of the [`example`] of a search.

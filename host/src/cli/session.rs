@@ -25,6 +25,7 @@ use crate::{Summary, pack};
 use raftbox_course::Report as LabReport;
 use raftbox_event::printable;
 use raftbox_programs::{Ending, Outcome as Run};
+use raftbox_scenario::plan::sha256;
 use raftbox_toolchain::census::{Census, LeftOut};
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
@@ -205,7 +206,8 @@ impl<'a> Session<'a> {
 
         if self.first_failure.is_none() {
             let kind = if runner.is_lab() { FailureKind::Lab } else { FailureKind::Test };
-            self.first_failure = LastFailure::of_search(&summary, None).map(|failure| LastFailure { kind, ..failure });
+            let complete = |failure| LastFailure { kind, program: Some(sha256(&runner.binary.module)), ..failure };
+            self.first_failure = LastFailure::of_search(&summary, None).map(complete);
         }
         self.deferred_results.extend(results);
         self.summaries.push(summary);

@@ -27,7 +27,7 @@ const SAVED_BYTES_MAX: usize = 1 << 30;
 pub(crate) struct Servers {
     kinds: Vec<Kind>,
     pub(crate) modules: Vec<Vec<u8>>,
-    pub(super) sha256: Vec<String>,
+    pub(crate) sha256: Vec<String>,
     /// The modules, compressed.
     packed: OnceLock<Vec<PackedGuest>>,
     /// The files of the host that the programs can read.
@@ -149,6 +149,11 @@ impl Servers {
 
     /// Returns an engine. It reads the files of the machine from `disk`.
     pub(super) fn engine(&self, disk: &Disk) -> Rc<Programs> {
+        Rc::new(Programs::new(self.kinds(disk)))
+    }
+
+    /// Returns the programs with the settings of a run, which reads the files of the machine from `disk`.
+    pub(crate) fn kinds(&self, disk: &Disk) -> Vec<Kind> {
         let kind = |kind: &Kind| {
             let settings = Settings {
                 disk: disk.clone(),
@@ -158,7 +163,7 @@ impl Servers {
             };
             Kind { program: kind.program.clone(), settings }
         };
-        Rc::new(Programs::new(self.kinds.iter().map(kind).collect()))
+        self.kinds.iter().map(kind).collect()
     }
 
     /// Returns the variables of all programs as a text. They determine a run as the modules do.
@@ -167,7 +172,7 @@ impl Servers {
     }
 
     /// Returns a cache key: the hashes and the settings of the programs. The plan and the host's files also determine a run.
-    pub(super) fn key(&self) -> String {
+    pub(crate) fn key(&self) -> String {
         serde_json::json!((&self.sha256, Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings)))).to_string()
     }
 

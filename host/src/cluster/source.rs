@@ -106,6 +106,30 @@ pub(super) fn build(
     Ok((module, settings))
 }
 
+/// Builds a program again, for the debugger. `name` is its first argument, which in Rust names its target.
+#[cfg(feature = "cli")]
+pub(crate) fn build_for_debugger(
+    source: &scenario::Program,
+    name: &str,
+    variant: raftbox_toolchain::debug::Variant,
+    environment: &Environment,
+) -> Result<raftbox_toolchain::debug::DebugBuild, Error> {
+    let (kind, path) = source.sources().next().expect("the caller has checked that");
+
+    // The usual build has printed the warnings.
+    let no_warnings = &mut std::io::sink();
+    let build = if kind == Source::Rust {
+        let cargo = find_cargo_workspace(path, source.flags.clone(), false, environment, no_warnings)?;
+        cargo.build_for_debugger(false, variant, &|target, _| target == name)
+    } else {
+        let is_test = kind == Source::GoTest;
+        let flags = go_flags(path, source, is_test)?;
+        let go = find_go(&flags, environment, no_warnings)?;
+        go.packages(&flags).and_then(|packages| go.build_for_debugger(&packages[0], &flags, is_test, variant))
+    };
+    build.map_err(|failure| Error::Build(failure.0))
+}
+
 /// Reads a ready module, which sees its own folder as `/`.
 fn read_module(path: &Path) -> Result<Compiled, Error> {
     let module = files::read(path, WASI_COMMAND_DESCRIPTION)?;

@@ -291,6 +291,21 @@ pub(crate) fn build_cargo_tests(
     Ok(binaries)
 }
 
+/// Builds the test program with this name again, for the debugger.
+#[cfg(feature = "cli")]
+pub(crate) fn build_cargo_test_for_debugger(
+    words: &[String],
+    name: &str,
+    variant: raftbox_toolchain::debug::Variant,
+    environment: &Environment,
+) -> Result<raftbox_toolchain::debug::DebugBuild, Error> {
+    let for_tests = true;
+    let flags = split_cargo_args(words).cargo_flags;
+    let workspace = find_cargo_workspace(Path::new("."), flags, for_tests, environment, &mut std::io::sink())?;
+    let build = workspace.build_for_debugger(for_tests, variant, &|_, source| source == Path::new(name));
+    build.map_err(|failure| Error::Build(failure.0))
+}
+
 /// The arguments of `cargo test`, by their receiver. Cargo only builds the programs, and raftbox starts them.
 struct CargoArgs {
     cargo_flags: Vec<String>,

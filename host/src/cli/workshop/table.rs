@@ -120,7 +120,12 @@ impl<'a> Table<'a> {
             && ![EXPECTATION, FLOOD].contains(&finding.property.as_str())
         {
             let command = format!("raftbox run --link {}", quoted(link));
-            let failure = LastFailure { kind: FailureKind::Violation, command, property: finding.property.clone() };
+            let failure = LastFailure {
+                kind: FailureKind::Violation,
+                command,
+                property: finding.property.clone(),
+                program: None,
+            };
             return failure.remember(self.environment, out);
         }
         if self.args.site.is_some() {

@@ -1,0 +1,168 @@
+//! The prompt of `debug`. It takes the same questions, and has a current moment that steps move in both directions.
+
+use super::question::{Asker, Question, VisitFlags, When, parse_expression};
+use super::text::Printer;
+use crate::cli::words::Words;
+use crate::cli::{Error, wrong};
+use crate::debug::convert;
+use clap::Parser as _;
+use raftbox_debug::{Direction, Expression, Focus, Moment, Motion};
+use std::collections::BTreeSet;
+use std::io::{BufRead, Write};
+
+/// `.` is the current moment, and the default of each question. Put an expression with spaces into single quotes.
+#[derive(clap::Parser, Debug)]
+#[command(name = "", no_binary_name = true, max_term_width = 100, help_template = "{subcommands}\n\n{about}")]
+enum Line {
+    #[command(flatten)]
+    Question(Question),
+    /// Print values at the current moment
+    #[command(alias = "p")]
+    Show {
+        #[arg(value_name = "EXPR", required = true, value_parser = parse_expression)]
+        expressions: Vec<Expression>,
+    },
+    /// Go to a moment
+    Go { moment: When },
+    /// Go to the next line of this call (n)
+    #[command(alias = "n")]
+    Next,
+    /// Go to the next line, also in a function that this one calls (s)
+    #[command(alias = "s")]
+    Step,
+    /// Go to the next line of the caller (f)
+    #[command(alias = "f")]
+    Finish,
+    /// Go to the next breakpoint (c)
+    #[command(alias = "c")]
+    Continue,
+    /// Do one of those four backwards, such as `back step` (b); by default `next`
+    #[command(alias = "b")]
+    Back { step: Option<Step> },
+    /// Add a breakpoint at a line
+    Break(VisitFlags),
+    /// Add a breakpoint at each line that changes a value
+    Watch {
+        #[arg(value_name = "EXPR", value_parser = parse_expression)]
+        expression: Expression,
+    },
+    /// Remove all breakpoints
+    Clear,
+    /// End the debugger (q)
+    #[command(aliases = ["q", "exit"])]
+    Quit,
+}
+
+#[derive(clap::ValueEnum, Clone, Copy, Debug)]
+enum Step {
+    #[value(alias = "n")]
+    Next,
+    #[value(alias = "s")]
+    Step,
+    #[value(alias = "f")]
+    Finish,
+    #[value(alias = "c")]
+    Continue,
+}
+
+struct Prompt<'a> {
+    asker: Asker<'a>,
+    /// The moments at which a breakpoint stops.
+    stops: BTreeSet<Moment>,
+}
+
+/// Takes lines up to `quit` or to the end of the input. A wrong one only prints its error.
+pub(super) fn run(
+    mut asker: Asker<'_>,
+    input: &mut dyn BufRead,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<(), Error> {
+    writeln!(err, "`help` lists the commands, and an empty line repeats the last one")?;
+    asker.printer.command = String::new();
+    let mut prompt = Prompt { asker, stops: BTreeSet::new() };
+    prompt.go_to(prompt.asker.current, out)?;
+
+    let mut last_text = String::new();
+    loop {
+        out.flush()?;
+        write!(err, "({}) ", prompt.asker.current)?;
+        let mut text = String::new();
+        if input.read_line(&mut text)? == 0 {
+            return Ok(writeln!(err)?);
+        }
+        if !text.trim().is_empty() {
+            last_text = text;
+        }
+
+        let Words(mut words) = Words::of_printed(&format!("raftbox {}", last_text.trim()));
+        words.retain(|word| !word.is_empty());
+        match Line::try_parse_from(words) {
+            Ok(Line::Quit) => return Ok(()),
+            Ok(line) => match prompt.take(line, out) {
+                Err(error @ (Error::Input(_) | Error::File(_))) => writeln!(err, "error: {error}")?,
+                other => other?,
+            },
+            Err(error) => write!(err, "{}", error.render().ansi())?,
+        }
+    }
+}
+
+impl Prompt<'_> {
+    fn take(&mut self, line: Line, out: &mut dyn Write) -> Result<(), Error> {
+        let Asker { session, current, .. } = self.asker;
+        match line {
+            Line::Question(question) => self.asker.ask(&question, out),
+            Line::Show { expressions } => {
+                let state = session.at(current, &expressions, Focus::default()).map_err(convert)?;
+                self.asker.print(&state.values, |printer, values, out| printer.values(values, 0, out), out)
+            }
+            Line::Go { moment } => self.go_to(self.asker.resolve(moment)?, out),
+            Line::Next => self.step(Step::Next, Direction::Forward, out),
+            Line::Step => self.step(Step::Step, Direction::Forward, out),
+            Line::Finish => self.step(Step::Finish, Direction::Forward, out),
+            Line::Continue => self.step(Step::Continue, Direction::Forward, out),
+            Line::Back { step } => self.step(step.unwrap_or(Step::Next), Direction::Backward, out),
+            Line::Break(visits) => self
+                .add_stops(session.breakpoint_moments(&visits.line, &visits.filter(usize::MAX)).map_err(convert)?, out),
+            Line::Watch { expression } => {
+                self.add_stops(session.change_moments(current, &expression, Focus::default()).map_err(convert)?, out)
+            }
+            Line::Clear | Line::Quit => {
+                self.stops.clear();
+                Ok(())
+            }
+        }
+    }
+
+    fn add_stops(&mut self, stops: Vec<Moment>, out: &mut dyn Write) -> Result<(), Error> {
+        let earlier_count = stops.iter().filter(|stop| **stop < self.asker.current).count();
+        if !self.asker.is_json {
+            writeln!(out, "stops in the run: {}, and {earlier_count} of them are earlier", stops.len())?;
+        }
+        self.stops.extend(stops);
+        Ok(())
+    }
+
+    fn step(&mut self, step: Step, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
+        let Asker { session, current, .. } = self.asker;
+        let side = if direction == Direction::Forward { "later" } else { "earlier" };
+        let motion = match step {
+            Step::Next => Motion::Over,
+            Step::Step => Motion::Into,
+            Step::Finish => Motion::Out,
+            Step::Continue => {
+                let stop = direction.nearest(current, self.stops.iter().copied());
+                return self.go_to(stop.ok_or_else(|| wrong(format!("no breakpoint stops {side}")))?, out);
+            }
+        };
+        let task_word = session.position(current).language.task_word();
+        let moment = session.step(current, motion, direction);
+        self.go_to(moment.ok_or_else(|| wrong(format!("this {task_word} has no such line {side}")))?, out)
+    }
+
+    fn go_to(&mut self, moment: Moment, out: &mut dyn Write) -> Result<(), Error> {
+        self.asker.current = moment;
+        self.asker.print(&self.asker.session.position(moment), Printer::position, out)
+    }
+}

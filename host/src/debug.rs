@@ -1,0 +1,204 @@
+//! Opens a run in the debugger: builds its programs with DWARF, and records its trace.
+//!
+//! The builds with the most variables are the least likely to give the same run. So they are tried in turn, and the
+//! first one counts whose events are those of the run. The cache keeps the result for further questions.
+
+use crate::Error;
+use crate::cluster::{Nodes, Servers, source};
+use crate::environment::Environment;
+use raftbox_debug::{ClusterRun, Session, Subject};
+use raftbox_event::trace::Keep;
+use raftbox_scenario::judgement::Known;
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::{Program, Source};
+use raftbox_toolchain::debug::{DebugBuild, Variant};
+use raftbox_toolchain::memo::Memo;
+use raftbox_tools::error::wrong;
+use raftbox_tools::run_file::RunFile;
+use serde::{Deserialize, Serialize};
+use std::rc::Rc;
+use xxhash_rust::xxh3::Xxh3;
+
+/// Builds the programs of a run for the debugger.
+pub(crate) type Build<'a> = Box<dyn Fn(Variant) -> Result<Vec<DebugBuild>, Error> + 'a>;
+
+/// A run, and the way to build its programs again.
+pub(crate) struct Target<'a> {
+    pub(crate) subject: Subject,
+    /// Identifies the run and its code in the cache.
+    pub(crate) key: String,
+    /// The builds to try, the best first.
+    pub(crate) variants: Vec<Variant>,
+    pub(crate) build: Build<'a>,
+}
+
+/// The build that a session has.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Choice {
+    pub(crate) variant: Variant,
+    /// The reason why the build before it in the list was refused.
+    pub(crate) refusal: Option<String>,
+    /// A variable with a new name can leave a module as it was. So the sources count too.
+    sources_hash: u64,
+}
+
+/// The first violation in a run of a cluster.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Violation {
+    pub(crate) property: String,
+    pub(crate) event: u64,
+}
+
+impl<'a> Target<'a> {
+    /// Returns a run of a cluster with its violation of `property`, or else with its first one.
+    ///
+    /// The run is that of a `file`, or else that of the plan in `header`.
+    pub(crate) fn of_cluster(
+        nodes: &Nodes,
+        header: Header,
+        file: Option<&RunFile>,
+        property: Option<&str>,
+        environment: &'a Environment,
+    ) -> Result<(Self, Option<Violation>), Error> {
+        let Nodes::Programs(servers) = nodes else {
+            return Err(wrong(
+                "the debugger looks into servers and tests, and this run has guests; `raftbox replay --node S1` prints their state",
+            ));
+        };
+        let sources = Vec::from_iter(header.plan.scenario.programs().map(|(_, program)| program.clone()));
+        let replaced_kinds = Vec::from_iter((0..sources.len()).filter(|index| is_built_from_source(&sources[*index])));
+        if replaced_kinds.is_empty() {
+            return Err(wrong("the debugger builds programs again, and this run names no Go or Rust sources"));
+        }
+
+        let digest = file.map(|file| file.head.digest);
+        let key = format!("{} {} {digest:?} {property:?}", String::from_utf8_lossy(&header.bytes()), servers.key());
+        let (events, violation) =
+            record_events(nodes, &header, file, property, Memo::new(&environment.builds(), &key))?;
+
+        let mut variants = vec![Variant::Unoptimised, Variant::Optimised];
+        if replaced_kinds.iter().any(|index| sources[*index].rust.is_some()) {
+            variants.push(Variant::LinesOnly);
+        }
+        let build = cluster_build(servers, &sources, &replaced_kinds, environment);
+        let failure = violation.as_ref().map(|violation| violation.event);
+        let run = ClusterRun { file: events, kinds: servers.kinds(&servers.disk), replaced_kinds, failure };
+        Ok((Self { subject: Subject::Cluster(run.into()), key, variants, build }, violation))
+    }
+
+    /// Returns the session, from the cache if it has one. `included` has parts of the names of further files with probes.
+    pub(crate) fn open(self, included: &[String], environment: &Environment) -> Result<(Session, Choice), Error> {
+        let compile = |module: &[u8]| {
+            environment
+                .compile("the program with probes", module)
+                .map_err(|error| raftbox_debug::Error::Unable(error.to_string()))
+        };
+        let subject = Rc::new(self.subject);
+        let memo = Memo::new(&environment.builds(), &format!("debugger {} {:?} {included:?}", self.key, self.variants));
+        if let Some((choice, saved)) = memo.as_ref().and_then(Memo::read::<Choice>)
+            && let Ok(session) = Session::restore(Rc::clone(&subject), saved, &compile)
+            && hash_sources(&session) == choice.sources_hash
+        {
+            return Ok((session, choice));
+        }
+
+        let mut refusal = None;
+        for variant in self.variants {
+            let progress = environment.show_progress(&format!("compiling {}", describe(variant)));
+            let builds = (self.build)(variant)?;
+            drop(progress);
+
+            match Session::record(Rc::clone(&subject), builds, included, &compile) {
+                Ok(session) => {
+                    let choice = Choice { variant, refusal, sources_hash: hash_sources(&session) };
+                    memo.inspect(|memo| memo.write(&choice, &session.save()));
+                    return Ok((session, choice));
+                }
+                Err(raftbox_debug::Error::OtherRun(reason)) => {
+                    refusal = Some(format!("{} gives another run: {reason}", describe(variant)))
+                }
+                Err(error) => return Err(convert(error)),
+            }
+        }
+        Err(Error::File(format!("the debugger cannot show this run, because even {}", refusal.unwrap_or_default())))
+    }
+}
+
+/// Returns the error of the command for one of the debugger. Only a wrong question is an invalid input.
+pub(crate) fn convert(error: raftbox_debug::Error) -> Error {
+    match error {
+        raftbox_debug::Error::Question(text) => wrong(text),
+        raftbox_debug::Error::Unable(text) => Error::File(text),
+        raftbox_debug::Error::OtherRun(reason) => Error::File(format!(
+            "the replay gives another run: {reason}. If a file that the programs read has changed, run `raftbox cache --clear`"
+        )),
+    }
+}
+
+fn describe(variant: Variant) -> &'static str {
+    match variant {
+        Variant::Unoptimised => "the unoptimised build",
+        Variant::Optimised => "the optimised build with variables",
+        Variant::LinesOnly => "the build without variables",
+    }
+}
+
+/// An adapter is a part of the built-in client, which has no probes.
+fn is_built_from_source(program: &Program) -> bool {
+    !program.is_adapter() && program.sources().next().is_some_and(|(kind, _)| kind != Source::Wasm)
+}
+
+fn cluster_build<'a>(
+    servers: &Servers,
+    sources: &[Program],
+    indexes: &[usize],
+    environment: &'a Environment,
+) -> Build<'a> {
+    let kinds = servers.kinds(&servers.disk);
+    let name_of = |index: usize| kinds[index].settings.args.first().cloned().unwrap_or_default();
+    let programs = Vec::from_iter(indexes.iter().map(|index| (sources[*index].clone(), name_of(*index))));
+    Box::new(move |variant| {
+        programs.iter().map(|(program, name)| source::build_for_debugger(program, name, variant, environment)).collect()
+    })
+}
+
+/// Returns all events of a run with its violation, from the cache if it has them.
+fn record_events(
+    nodes: &Nodes,
+    header: &Header,
+    file: Option<&RunFile>,
+    property: Option<&str>,
+    memo: Option<Memo>,
+) -> Result<(RunFile, Option<Violation>), Error> {
+    if let Some((violation, bytes)) = memo.as_ref().and_then(Memo::read)
+        && let Ok(events) = RunFile::read(&bytes)
+    {
+        return Ok((events, violation));
+    }
+
+    let record = match file {
+        Some(file) => nodes.replay(file, Keep::All)?,
+        None => nodes.run(header, &header.bytes(), &nodes.disk(), Keep::All)?,
+    };
+    if file.and_then(|file| file.head.digest).is_some_and(|digest| digest != record.trace.digest()) {
+        return Err(Error::File("this run file does not repeat; `raftbox replay` shows where it differs".into()));
+    }
+
+    let mut rulings = record.rulings();
+    rulings.retain(|ruling| !Known::accept(&header.plan.scenario.known, ruling));
+    let breaches = rulings.iter().filter_map(|ruling| ruling.breach());
+    let breach = breaches.min_by_key(|breach| (property != Some(&*breach.property), breach.event));
+    let violation = breach.map(|breach| Violation { property: breach.property.to_string(), event: breach.event.get() });
+
+    let events = RunFile::of(header.store(), &record.trace);
+    memo.inspect(|memo| memo.write(&violation, &events.write()));
+    Ok((events, violation))
+}
+
+fn hash_sources(session: &Session) -> u64 {
+    let mut hasher = Xxh3::new();
+    for path in session.source_paths() {
+        hasher.update(&std::fs::read(path).unwrap_or_default());
+    }
+    hasher.digest()
+}
