@@ -169,7 +169,7 @@ pub struct Turn {
     pub cause: Option<u64>,
     /// The lines that ran, in the order of their first visits.
     pub lines: Vec<TurnLine>,
-    /// The number of further lines, which are in deep calls of libraries.
+    /// The number of further lines, which are in deeper calls.
     pub hidden_count: usize,
 }
 

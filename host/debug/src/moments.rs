@@ -4,7 +4,7 @@ use crate::error::{Error, Result};
 use crate::replay::{ClusterRun, Subject};
 use crate::session::Session;
 use crate::tracker::Moment;
-use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, EventNumber, MessageName, NodeId};
 use raftbox_sim::simulation::RecordedStep;
 use std::str::FromStr;
 
@@ -15,7 +15,8 @@ pub enum MomentName {
     Position(Moment),
     /// `e120`: the statement behind an event.
     Event(u64),
-    /// `failure`: the statement behind the event that violates a property. A test, or a run that passes, has its last one.
+    /// `failure`: the statement behind the event that violates a property. In a test, it is the first that fails or
+    /// panics. A run without such a statement has its last one.
     Failure,
 }
 
@@ -49,7 +50,7 @@ impl Session {
             (MomentName::Failure, Subject::Cluster(run)) => {
                 Ok(run.failure.and_then(|event| self.moment_of_event(event).ok()).unwrap_or(last))
             }
-            (MomentName::Failure, _) => Ok(last),
+            (MomentName::Failure, Subject::Test(_)) => Ok(self.trace.failures.first().copied().unwrap_or(last)),
         }
     }
 
@@ -90,6 +91,17 @@ impl Session {
                 )));
             };
             return self.moment_of_send(message);
+        }
+
+        // A program in Rust drops its variables between a panic and its exit.
+        let is_exit = |(number, effect): (EventNumber, &Event<'_>)| {
+            number.get() == event && matches!(effect, Event::Effect(Effect::Exited { .. }))
+        };
+        let is_in_step = |moment: &&Moment| self.trace.stretch(**moment).turn == step.first.get();
+        if let Some(panic) =
+            self.trace.failures.iter().find(is_in_step).filter(|_| step.numbered_effects().any(is_exit))
+        {
+            return Ok(*panic);
         }
 
         let stretches = self.trace.stretches.iter().enumerate();

@@ -6,6 +6,7 @@
 //! | `Entry` | at the start of a function with such lines | the stack pointer | 0, or the point at which it resumes |
 //! | `Exit` | at its end | | 0, or 1 if its goroutine only pauses |
 //! | `Allocation` | at the end of the allocator | the address and the size | the same |
+//! | `Failure` | in `testing`, and in the handler of panics | | |
 //! | `TaskPoll`, `TaskPause`, `TaskDrop` | in tokio | the address of the task | |
 //!
 //! The first two operands in Go are always the stack pointer and the goroutine.
@@ -34,6 +35,8 @@ pub(crate) enum Site {
     Entry,
     Exit,
     Allocation,
+    /// A test of Go fails, or a thread of Rust panics.
+    Failure,
     /// tokio polls a task, whose type is this entry.
     TaskPoll(EntryId),
     TaskPause,
@@ -121,6 +124,7 @@ impl<'a> Placement<'a> {
             "__rust_realloc" => {
                 probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(3)]))
             }
+            "testing.__common_.Fail" | "rust_begin_unwind" => probes.at_entry = Some(self.probe(Site::Failure, &[])),
             "tokio::runtime::task::raw::dealloc" => probes.at_entry = Some(self.probe(Site::TaskDrop, task)),
             "tokio::runtime::task::raw::poll" => {
                 let arguments = entry.and_then(|entry| self.dwarf.generic_arguments(entry));

@@ -63,7 +63,7 @@ impl Sources {
     }
 
     fn resolve(&self, recorded_path: &str) -> SourceFile {
-        let without_version = without_go_version(recorded_path);
+        let without_version = without_go_version(self.without_outer_crates(recorded_path));
         let mut candidates = Vec::new();
         for package in &self.packages {
             let below_name = Path::new(&without_version).strip_prefix(&package.name);
@@ -81,6 +81,22 @@ impl Sources {
         let path = Some(PathBuf::from(recorded_path)).filter(|path| path.is_absolute() && path.exists());
         let file = SourceFile { name: recorded_path.into(), path, is_own: false };
         SourceFile { name: file.name_ending(3).into(), ..file }
+    }
+
+    /// Rust joins a path to the folder of the crate that it compiles, as in `kv-0.1.0/raft-0.7.0/src/log.rs`.
+    fn without_outer_crates<'a>(&self, mut path: &'a str) -> &'a str {
+        let begins_with_crate =
+            |path: &str| self.packages.iter().any(|package| Path::new(path).starts_with(&package.name));
+        let mut rest = path;
+        while path.ends_with(".rs")
+            && let Some((_, inner)) = rest.split_once('/')
+        {
+            rest = inner;
+            if begins_with_crate(inner) {
+                path = inner;
+            }
+        }
+        path
     }
 
     /// Whether a file gets probes: the user's own files do, those with `raft` in their names, and the included ones.
@@ -132,6 +148,7 @@ mod tests {
             ("/work/raftbox-demo/main.go", "a.org/kv/main.go", "/work/raftbox-demo/main.go"),
             ("a.org/raft@v1/wal/log.go", "a.org/raft/wal/log.go", "/mod/raft@v1/wal/log.go"),
             ("bolt-1.2.0/src/db.rs", "bolt-1.2.0/src/db.rs", "/registry/bolt-1.2.0/src/db.rs"),
+            ("kv-0.1.0/bolt-1.2.0/src/db.rs", "bolt-1.2.0/src/db.rs", "/registry/bolt-1.2.0/src/db.rs"),
         ] {
             let file = sources.file(recorded);
             assert_eq!((file.name.as_str(), file.path.as_deref()), (name, Some(Path::new(path))));

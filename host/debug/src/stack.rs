@@ -115,7 +115,11 @@ impl<'a> Paused<'a> {
     fn frames_at(&self, function: EntryId, address: u64, registers: &Registers) -> Vec<Frame> {
         let Some(function) = self.image.dwarf.function(function) else { return Vec::new() };
         let mut frames = Vec::new();
-        for call in self.image.dwarf.calls_at(&function, address).into_iter().rev() {
+        for mut call in self.image.dwarf.calls_at(&function, address).into_iter().rev() {
+            // Go sorts its variables by their places in the frame.
+            if self.image.language() == Language::Go {
+                call.variables.sort_by_key(|variable| variable.declared_in);
+            }
             let variables =
                 call.variables.iter().filter_map(|variable| self.variable(variable, &call.line, address, registers));
             frames.push(Frame {

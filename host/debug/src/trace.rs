@@ -53,6 +53,8 @@ pub(crate) struct Trace {
     pub(crate) processes: BTreeMap<u32, Process>,
     /// For each event that sends data, the moment in which its program wrote that data.
     pub(crate) sends: BTreeMap<u64, Moment>,
+    /// The statements in which a test of Go fails, or a thread of Rust panics.
+    pub(crate) failures: Vec<Moment>,
     /// Whether the run goes on beyond [`MOMENTS_MAX`].
     pub(crate) is_cut_short: bool,
 }
@@ -148,6 +150,10 @@ impl Observer for Recorder {
             self.trace.stretches.push(stretch);
         }
         false
+    }
+
+    fn failed(&mut self, moment: Moment) {
+        self.trace.failures.push(moment);
     }
 
     fn sent(&mut self, process: u32, bytes: &[u8]) {

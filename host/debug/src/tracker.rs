@@ -102,6 +102,9 @@ pub(crate) trait Observer: Send + 'static {
     /// Notes that a process has got these bytes from its allocator.
     fn allocated(&mut self, _process: u32, _bytes: Range<u64>) {}
 
+    /// Notes that a test fails or a thread panics in the statement of this moment.
+    fn failed(&mut self, _moment: Moment) {}
+
     /// Notes that a process writes to a socket.
     fn sent(&mut self, _process: u32, _bytes: &[u8]) {}
 
@@ -190,6 +193,10 @@ fn follow(
             observer.allocated(call.process, address..address.saturating_add(read_word(call.memory, first)));
         }
         Site::Allocation => {}
+        Site::Failure => {
+            let task = if is_go { state.task } else { thread };
+            state.current_moments(task).take(1).for_each(|moment| observer.failed(moment));
+        }
         Site::TaskPoll(cell) => {
             state.async_tasks.insert(first, *cell);
             state.polled.insert(thread, first);

@@ -1,6 +1,7 @@
 //! `turn`: the lines that a server has run between one input and its next wait.
 
 use crate::answer::{Turn, TurnLine};
+use crate::dwarf::EntryId;
 use crate::session::Session;
 use crate::tracker::Moment;
 use std::collections::BTreeMap;
@@ -13,10 +14,18 @@ struct FirstVisit {
     is_own: bool,
 }
 
+/// A call that has had a line in the turn, and has not returned.
+struct OpenCall {
+    level: (u16, usize),
+    function: EntryId,
+    /// The index of the first visit of its current line.
+    visit: usize,
+}
+
 impl Session {
     /// Returns the lines of the turn with a moment. `only` is a part of the names of the files that count.
     ///
-    /// To stay within `most` lines, it leaves out the deepest calls of libraries, but never the user's own lines.
+    /// To stay within `most` lines, it leaves out the deepest calls: first those of libraries, and then the user's own.
     #[must_use]
     pub fn turn(&self, moment: Moment, only: &str, most: usize) -> Turn {
         let stretch = *self.trace.stretch(moment);
@@ -25,10 +34,12 @@ impl Session {
             self.trace.moments_where(|other| other.turn == stretch.turn).next().map_or(moment, |(first, _)| first);
 
         let total = visits.len();
-        let mut depth_max = visits.iter().map(|visit| visit.depth).max().unwrap_or(0);
-        while visits.len() > most && depth_max > 0 {
-            depth_max -= 1;
-            visits.retain(|visit| visit.is_own || visit.depth <= depth_max);
+        for spares_own_lines in [true, false] {
+            let mut depth_max = visits.iter().map(|visit| visit.depth).max().unwrap_or(0);
+            while visits.len() > most && depth_max > 0 {
+                depth_max -= 1;
+                visits.retain(|visit| visit.depth <= depth_max || (visit.is_own && spares_own_lines));
+            }
         }
 
         let hidden_count = total - visits.len();
@@ -44,8 +55,7 @@ impl Session {
     fn first_visits(&self, turn: u64, only: &str) -> Vec<FirstVisit> {
         let mut visits = Vec::<FirstVisit>::new();
         let mut indexes = BTreeMap::new();
-        // For each task, its calls that have had a line in this turn: the level of each, and the index of that line.
-        let mut open_calls = BTreeMap::<_, Vec<(_, usize)>>::new();
+        let mut open_calls = BTreeMap::<u64, Vec<OpenCall>>::new();
 
         for (moment, stretch) in self.trace.moments_where(move |stretch| stretch.turn == turn) {
             let (image, statement) = self.statement(moment);
@@ -62,17 +72,19 @@ impl Session {
 
             let level = self.level(moment);
             let callers = open_calls.entry(stretch.task).or_default();
-            callers.retain(|(outer_level, _)| *outer_level < level);
-            let depth = callers.len();
+            callers.retain(|caller| caller.level < level);
 
-            // A helper that two lines call appears below each of them, and the lines of a loop appear once.
-            let key = (stretch.task, statement.file, statement.line, callers.last().map(|(_, caller)| *caller));
+            // A helper that two lines call appears below each of them. The lines of a loop or a recursion appear once.
+            let outer_call = callers.iter().position(|caller| caller.function == statement.instance);
+            let caller = callers[..outer_call.unwrap_or(callers.len())].last().map(|caller| caller.visit);
+            let depth = caller.map_or(0, |caller| visits[caller].depth + 1);
+            let key = (stretch.task, statement.file, statement.line, caller);
             let index = *indexes.entry(key).or_insert_with(|| {
                 visits.push(FirstVisit { moment, depth, count: 0, is_own: file.is_own });
                 visits.len() - 1
             });
             visits[index].count += 1;
-            callers.push((level, index));
+            callers.push(OpenCall { level, function: statement.instance, visit: index });
         }
         visits
     }

@@ -9,7 +9,7 @@ use raftbox_event::units::Span;
 use serde::Serialize;
 use std::io::Write;
 
-/// The most lines of a turn without `--verbose`, unless they are the user's own.
+/// The most lines of a turn without `--verbose`.
 const TURN_LINES_MAX: usize = 60;
 const MOMENT: &str = "An event such as e120, a position such as @4711, or `failure`";
 

@@ -134,8 +134,9 @@ impl Printer {
         let mut elsewhere_count = 0;
         for task in tasks {
             let locations = || task.frames.iter().map(|frame| &frame.location);
-            let Some(location) =
-                locations().find(|location| location.has_probes).or(locations().next().filter(|_| self.is_verbose))
+            let Some(location) = locations()
+                .find(|location| location.has_probes)
+                .or(locations().next_back().filter(|_| self.is_verbose))
             else {
                 elsewhere_count += 1;
                 continue;
@@ -186,11 +187,7 @@ impl Printer {
         }
 
         if answer.hidden_count > 0 {
-            writeln!(
-                out,
-                "{FAINT}lines in deeper calls of libraries: {} (--verbose prints them){FAINT:#}",
-                answer.hidden_count
-            )?;
+            writeln!(out, "{FAINT}lines in deeper calls: {} (--verbose prints them){FAINT:#}", answer.hidden_count)?;
         }
         Ok(())
     }
