@@ -3,24 +3,25 @@
 //! The builds with the most variables are the least likely to give the same run. So they are tried in turn, and the
 //! first one counts whose events are those of the run. The cache keeps the result for further questions.
 
+mod rebuild;
+
+pub(crate) use rebuild::{Build, can_open, compile_programs};
+
 use crate::Error;
-use crate::cluster::{Nodes, Servers, source};
+use crate::cluster::Nodes;
 use crate::environment::Environment;
 use raftbox_debug::{ClusterRun, Session, Subject};
 use raftbox_event::trace::Keep;
 use raftbox_scenario::judgement::Known;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::{Program, Source};
-use raftbox_toolchain::debug::{DebugBuild, Variant};
+use raftbox_toolchain::debug::Variant;
 use raftbox_toolchain::memo::Memo;
 use raftbox_tools::error::wrong;
 use raftbox_tools::run_file::RunFile;
+use rebuild::{Compile, Rebuild};
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
 use xxhash_rust::xxh3::Xxh3;
-
-/// Builds the programs of a run for the debugger.
-pub(crate) type Build<'a> = Box<dyn Fn(Variant) -> Result<Vec<DebugBuild>, Error> + 'a>;
 
 /// A run, and the way to build its programs again.
 pub(crate) struct Target<'a> {
@@ -30,6 +31,7 @@ pub(crate) struct Target<'a> {
     /// The builds to try, the best first.
     pub(crate) variants: Vec<Variant>,
     pub(crate) build: Build<'a>,
+    pub(crate) compile: Compile<'a>,
 }
 
 /// The build that a session has.
@@ -60,38 +62,27 @@ impl<'a> Target<'a> {
         property: Option<&str>,
         environment: &'a Environment,
     ) -> Result<(Self, Option<Violation>), Error> {
-        let Nodes::Programs(servers) = nodes else {
-            return Err(wrong(
-                "the debugger looks into servers and tests, and this run has guests; `raftbox replay --node S1` prints their state",
-            ));
+        let scenario = &header.plan.scenario;
+        let rebuild = match nodes {
+            Nodes::Programs(servers) => Rebuild::of_programs(servers, scenario, environment)?,
+            Nodes::Guests(guests, _) => Rebuild::of_guests(guests, scenario, environment)?,
         };
-        let sources = Vec::from_iter(header.plan.scenario.programs().map(|(_, program)| program.clone()));
-        let replaced_kinds = Vec::from_iter((0..sources.len()).filter(|index| is_built_from_source(&sources[*index])));
-        if replaced_kinds.is_empty() {
-            return Err(wrong("the debugger builds programs again, and this run names no Go or Rust sources"));
-        }
+        let Rebuild { kinds, replaced_kinds, files_key, variants, build, compile } = rebuild;
 
         let digest = file.map(|file| file.head.digest);
-        let key = format!("{} {} {digest:?} {property:?}", String::from_utf8_lossy(&header.bytes()), servers.key());
+        let key = format!("{} {files_key} {digest:?} {property:?}", String::from_utf8_lossy(&header.bytes()));
         let (events, violation) =
             record_events(nodes, &header, file, property, Memo::new(&environment.builds(), &key))?;
 
-        let mut variants = vec![Variant::Unoptimised, Variant::Optimised];
-        if replaced_kinds.iter().any(|index| sources[*index].rust.is_some()) {
-            variants.push(Variant::LinesOnly);
-        }
-        let build = cluster_build(servers, &sources, &replaced_kinds, environment);
         let failure = violation.as_ref().map(|violation| violation.event);
-        let run = ClusterRun { file: events, kinds: servers.kinds(&servers.disk), replaced_kinds, failure };
-        Ok((Self { subject: Subject::Cluster(run.into()), key, variants, build }, violation))
+        let run = ClusterRun { file: events, kinds, replaced_kinds, failure };
+        Ok((Self { subject: Subject::Cluster(run.into()), key, variants, build, compile }, violation))
     }
 
     /// Returns the session, from the cache if it has one. `included` has parts of the names of further files with probes.
     pub(crate) fn open(self, included: &[String], environment: &Environment) -> Result<(Session, Choice), Error> {
-        let compile = |module: &[u8]| {
-            environment
-                .compile("the program with probes", module)
-                .map_err(|error| raftbox_debug::Error::Unable(error.to_string()))
+        let compile = |modules: &[&[u8]]| {
+            (self.compile)(modules).map_err(|error| raftbox_debug::Error::Unable(error.to_string()))
         };
         let subject = Rc::new(self.subject);
         let memo = Memo::new(&environment.builds(), &format!("debugger {} {:?} {included:?}", self.key, self.variants));
@@ -103,7 +94,7 @@ impl<'a> Target<'a> {
         }
 
         let mut refusal = None;
-        for variant in self.variants {
+        for variant in self.variants.iter().copied() {
             let progress = environment.show_progress(&format!("compiling {}", describe(variant)));
             let builds = (self.build)(variant)?;
             drop(progress);
@@ -141,25 +132,6 @@ fn describe(variant: Variant) -> &'static str {
         Variant::Optimised => "the optimised build with variables",
         Variant::LinesOnly => "the build without variables",
     }
-}
-
-/// An adapter is a part of the built-in client, which has no probes.
-fn is_built_from_source(program: &Program) -> bool {
-    !program.is_adapter() && program.sources().next().is_some_and(|(kind, _)| kind != Source::Wasm)
-}
-
-fn cluster_build<'a>(
-    servers: &Servers,
-    sources: &[Program],
-    indexes: &[usize],
-    environment: &'a Environment,
-) -> Build<'a> {
-    let kinds = servers.kinds(&servers.disk);
-    let name_of = |index: usize| kinds[index].settings.args.first().cloned().unwrap_or_default();
-    let programs = Vec::from_iter(indexes.iter().map(|index| (sources[*index].clone(), name_of(*index))));
-    Box::new(move |variant| {
-        programs.iter().map(|(program, name)| source::build_for_debugger(program, name, variant, environment)).collect()
-    })
 }
 
 /// Returns all events of a run with its violation, from the cache if it has them.

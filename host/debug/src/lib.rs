@@ -50,7 +50,7 @@ pub use error::Error;
 pub use expression::Expression;
 pub use moments::MomentName;
 pub use questions::{Focus, SourceLine, VisitFilter};
-pub use replay::{ClusterRun, RunTest, Subject, TestRuns};
+pub use replay::{ClusterRun, MachineCode, RunTest, Subject, TestRuns};
 pub use session::{Compile, Session};
 pub use stepping::{Direction, Motion};
 pub use tracker::Moment;

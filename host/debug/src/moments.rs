@@ -125,6 +125,11 @@ impl Session {
     fn moment_of_send(&self, message: MessageName) -> Result<Moment> {
         let is_its_send = |(_, event): (_, Event<'_>)| matches!(event, Event::Effect(Effect::Sent { message: own, .. }) if own == message);
         let event = self.run()?.file.events().position(is_its_send).unwrap_or(usize::MAX) as u64;
+
+        // A guest's message is an event at once, and a program's packet only when the turn ends.
+        if self.run()?.has_guests() && self.has_probes(Some(message.from.program())) {
+            return self.moment_of_event(event);
+        }
         self.trace.sends.get(&event).copied().ok_or_else(|| {
             Error::Question(match message.from {
                 Endpoint::Client(_) if !self.has_probes(Some(message.from.program())) => {

@@ -56,6 +56,8 @@ pub(crate) struct Statement {
     pub(crate) line: u32,
     /// The locals that hold variables there.
     pub(crate) locals: Vec<u32>,
+    /// Whether it only precedes a write that the optimiser has moved behind the start of another line.
+    pub(crate) is_late_store: bool,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -73,6 +75,14 @@ pub(crate) struct Placement<'a> {
     sources: &'a Sources,
     sites: Sites,
     probes: BTreeMap<u32, FunctionProbes>,
+}
+
+/// Whether an instruction writes to memory.
+fn is_store(operator: &Operator<'_>) -> bool {
+    use Operator::{F32Store, F64Store, I32Store, I32Store8, I32Store16, I64Store, I64Store8, I64Store16, I64Store32};
+    matches!(operator, I32Store { .. } | I32Store8 { .. } | I32Store16 { .. } | F32Store { .. } | F64Store { .. })
+        || matches!(operator, I64Store { .. } | I64Store8 { .. } | I64Store16 { .. } | I64Store32 { .. })
+        || matches!(operator, Operator::MemoryCopy { .. } | Operator::MemoryFill { .. })
 }
 
 impl<'a> Placement<'a> {
@@ -195,14 +205,22 @@ impl<'a> Placement<'a> {
         let mut pending: Option<Row> = None;
         // Whether a branch can lead here without passing the last probe.
         let mut follows_label = false;
+        // The line of the current instruction, and that of the last probe.
+        let mut current_line = None;
+        let mut probed_line = None;
 
         for (index, instruction) in instructions.iter().enumerate() {
             while let Some(row) = rows.next_if(|row| row.address <= instruction.address) {
                 let continues_statement = pending.is_some_and(|last| last.is_statement && last.line == row.line);
                 pending = Some(Row { is_statement: row.is_statement || continues_statement, ..row.clone() });
+                current_line = Some(&row.line);
             }
             follows_label |= matches!(instruction.operator, Operator::End | Operator::Else | Operator::Loop { .. });
-            let Some(row) = pending.take_if(|_| self.can_precede(&instructions[..=index])) else { continue };
+            let row = pending.take_if(|_| self.can_precede(&instructions[..=index]));
+            let may_be_late_store = is_store(&instruction.operator) && current_line != probed_line;
+            if row.is_none() && !may_be_late_store {
+                continue;
+            }
             let Some(statement) = self.statement_at(function, instruction.address) else { continue };
 
             // The rest of a line after an inlined call is no statement, but it can store the result.
@@ -210,9 +228,16 @@ impl<'a> Placement<'a> {
             let ends_inlined_call = last.is_some_and(|last| last.inline_depth > statement.inline_depth);
             let repeats_line =
                 last.is_some_and(|last| (last.instance, last.line) == (statement.instance, statement.line));
-            if (row.is_statement || ends_inlined_call) && (follows_label || !repeats_line) {
+            let begins_statement = row.is_some_and(|row| row.is_statement || ends_inlined_call);
+            let follows_late_store = last.is_some_and(|last| last.is_late_store);
+            if begins_statement && (follows_label || follows_late_store || !repeats_line) {
                 found.push((instruction.position, statement));
                 follows_label = false;
+                probed_line = current_line;
+            } else if may_be_late_store && !repeats_line {
+                // Without this probe, `why` would name the other line as the writer.
+                found.push((instruction.position, Statement { is_late_store: true, ..statement }));
+                probed_line = current_line;
             }
         }
         found
@@ -259,6 +284,7 @@ impl<'a> Placement<'a> {
             file,
             line: call.line.number,
             locals,
+            is_late_store: false,
         })
     }
 }

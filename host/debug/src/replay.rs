@@ -7,32 +7,47 @@ use raftbox_event::{Effect, Endpoint, Event};
 use raftbox_programs::Program;
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::probes::{Inspector, ProbeCall, Reply};
+use raftbox_sim::engine::Engine;
+use raftbox_sim::engine::wasmtime::{Compiled, GuestProbe, TakeProbe, Wasmtime};
 use raftbox_sim::simulation::{RecordedStep, world_for_events};
+use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::RunFile;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The run that the debugger looks at.
 pub enum Subject {
-    /// A run of a cluster of programs.
+    /// A run of a cluster.
     Cluster(Box<ClusterRun>),
     /// A run of a test. The function repeats it with another program, and returns the run with and without probes.
     Test(Box<RunTest>),
 }
 
-/// A run of a cluster of programs.
+/// A run of a cluster.
 pub struct ClusterRun {
     /// Its events.
     pub file: RunFile,
-    /// Its programs without probes.
+    /// Its programs without probes. A cluster of guests has none.
     pub kinds: Vec<Kind>,
-    /// For each build of the debugger, the index of the kind whose program it replaces.
+    /// For each build of the debugger, the index of the kind or of the guest that it replaces.
     pub replaced_kinds: Vec<usize>,
     /// The event that violates a property, if one does. The debugger ends with its step.
     pub failure: Option<u64>,
 }
 
+/// The machine code of the modules with probes.
+pub enum MachineCode {
+    /// One program for each build of the debugger.
+    Programs(Vec<Program>),
+    /// All guests of the run, also those without probes.
+    Guests(Compiled),
+}
+
 impl ClusterRun {
+    pub(crate) fn has_guests(&self) -> bool {
+        self.kinds.is_empty()
+    }
+
     pub(crate) fn steps(&self) -> impl Iterator<Item = RecordedStep<'_>> {
         RecordedStep::all(self.file.events())
             .take_while(|step| self.failure.is_none_or(|last| step.first.get() <= last))
@@ -54,6 +69,10 @@ pub struct TestRuns {
 struct Shared<O>(Arc<Mutex<Option<Tracker<O>>>>);
 
 impl<O> Shared<O> {
+    fn share(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+
     fn lock(&self) -> MutexGuard<'_, Option<Tracker<O>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -83,57 +102,66 @@ impl<O: Observer> Inspector for ProgramInspector<O> {
 }
 
 impl Subject {
-    /// Replays the run with the `programs` of these images, until the observer is done. Returns the tracker.
+    /// Replays the run with the code of these images, until the observer is done. Returns the tracker.
     pub(crate) fn replay<O: Observer>(
         &self,
         images: &Arc<Vec<Image>>,
-        programs: &[Program],
+        code: &MachineCode,
         observer: O,
     ) -> Result<Tracker<O>> {
         let tracker = Shared(Arc::new(Mutex::new(Some(Tracker::new(Arc::clone(images), observer)))));
-        let mut inspected = Vec::new();
-        for (image, program) in programs.iter().enumerate() {
-            let inspector = ProgramInspector { image, tracker: Shared(Arc::clone(&tracker.0)) };
-            inspected.push(program.with_inspector(Arc::new(inspector)));
-        }
+        let inspected = |image: usize, program: &Program| {
+            program.with_inspector(Arc::new(ProgramInspector { image, tracker: tracker.share() }))
+        };
 
-        let is_done = || tracker.with(|tracker| tracker.observer.is_done());
-        let result = match self {
-            Self::Cluster(run) => {
+        let result = match (self, code) {
+            (Self::Cluster(run), MachineCode::Programs(programs)) => {
                 let mut kinds = run.kinds.clone();
-                for (kind, program) in run.replaced_kinds.iter().zip(inspected) {
-                    kinds[*kind].program = program;
+                for (image, (kind, program)) in run.replaced_kinds.iter().zip(programs).enumerate() {
+                    kinds[*kind].program = inspected(image, program);
                 }
-                let begin = |step: &RecordedStep<'_>| tracker.with(|tracker| tracker.observer.begin_step(step));
-                let end = |step: &RecordedStep<'_>| tracker.with(|tracker| tracker.observer.end_step(step));
-                replay_cluster(run, kinds, &StepHooks { begin: &begin, end: &end, is_done: &is_done })
+                replay_cluster(run, Programs::new(kinds), &tracker)
             }
-            Self::Test(run_test) => {
-                run_test(inspected.remove(0)).map_err(Error::from).and_then(|runs| compare_tests(&runs))
+            (Self::Cluster(run), MachineCode::Guests(compiled)) => {
+                replay_cluster(run, guest_engine(run, compiled, tracker.share())?, &tracker)
             }
+            (Self::Test(run_test), MachineCode::Programs(programs)) => {
+                run_test(inspected(0, &programs[0])).map_err(Error::from).and_then(|runs| compare_tests(&runs))
+            }
+            (Self::Test(_), MachineCode::Guests(_)) => unreachable!("a test is a program"),
         };
 
         // An observer that is done ends its process in the middle of a turn, so that turn has other events.
-        if !is_done() {
+        if !tracker.with(|tracker| tracker.observer.is_done()) {
             result?;
         }
         Ok(tracker.lock().take().expect("only this line takes it"))
     }
 }
 
-struct StepHooks<'a> {
-    begin: &'a dyn Fn(&RecordedStep<'_>),
-    end: &'a dyn Fn(&RecordedStep<'_>),
-    is_done: &'a dyn Fn() -> bool,
+/// Returns an engine whose guests report to a tracker. Each boot of a node counts as a process with one thread.
+fn guest_engine<O: Observer>(run: &ClusterRun, compiled: &Compiled, tracker: Shared<O>) -> Result<Wasmtime<Turn>> {
+    let replaced_guests = run.replaced_kinds.clone();
+    let take_probe: TakeProbe = Arc::new(move |probe| {
+        let image = replaced_guests.iter().position(|guest| *guest == probe.guest)?;
+        let reply = tracker.with(|tracker| {
+            let GuestProbe { number, operands, event_count, memory, .. } = *probe;
+            let process = tracker.process_of_guest(image);
+            let elapsed = Default::default();
+            tracker.take_probe(&ProbeCall { number, operands, process, thread: 1, elapsed, event_count, memory })
+        });
+        (reply != Reply::End).then_some(reply == Reply::PassLocals)
+    });
+    Ok(Wasmtime::with_probes(compiled, &take_probe)?)
 }
 
-fn replay_cluster(run: &ClusterRun, kinds: Vec<Kind>, hooks: &StepHooks<'_>) -> Result<()> {
-    let mut world = world_for_events(Rc::new(Programs::new(kinds)), &run.file.header(), run.file.events())?;
+fn replay_cluster<O: Observer>(run: &ClusterRun, engine: impl Engine<Turn>, tracker: &Shared<O>) -> Result<()> {
+    let mut world = world_for_events(Rc::new(engine), &run.file.header(), run.file.events())?;
     for step in run.steps() {
-        if (hooks.is_done)() {
+        if tracker.with(|tracker| tracker.observer.is_done()) {
             break;
         }
-        (hooks.begin)(&step);
+        tracker.with(|tracker| tracker.begin_step(&step));
         let replayed = world.apply(step.at, &step.cause)?;
 
         let replayed_count = replayed.ends().len() - 1;
@@ -144,7 +172,7 @@ fn replay_cluster(run: &ClusterRun, kinds: Vec<Kind>, hooks: &StepHooks<'_>) -> 
         if let Some(index) = (0..replayed_count.max(step.effects.len())).find(|index| !is_same(index)) {
             return Err(Error::OtherRun(format!("it differs from event {} on", step.first.get() + 1 + index as u64)));
         }
-        (hooks.end)(&step);
+        tracker.with(|tracker| tracker.observer.end_step(&step));
     }
     Ok(())
 }

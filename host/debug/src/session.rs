@@ -6,28 +6,26 @@ use crate::dwarf::lines::Line;
 use crate::error::{Error, Result};
 use crate::image::{Image, Tables, keep_forever};
 use crate::placement::Statement;
-use crate::replay::Subject;
+use crate::replay::{MachineCode, Subject};
 use crate::sources::SourceFile;
 use crate::trace::{MOMENTS_MAX, Recorder, Trace};
 use crate::tracker::{Moment, Observer, Paused, ProcessState, Visit};
 use crate::value::text::short_function_name;
 use raftbox_event::Endpoint;
-use raftbox_programs::Program;
 use raftbox_programs::probes::ProbeCall;
 use raftbox_toolchain::debug::DebugBuild;
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Compiles a module to machine code.
-pub type Compile<'a> = &'a dyn Fn(&[u8]) -> std::result::Result<Program, Error>;
+/// Compiles the modules with probes, one for each build.
+pub type Compile<'a> = &'a dyn Fn(&[&[u8]]) -> std::result::Result<MachineCode, Error>;
 
 /// A run that is ready for questions.
 pub struct Session {
     pub(crate) subject: Rc<Subject>,
     pub(crate) images: Arc<Vec<Image>>,
-    /// The machine code of each image.
-    programs: Vec<Program>,
+    code: MachineCode,
     pub(crate) trace: Trace,
 }
 
@@ -47,7 +45,7 @@ impl Session {
         let images = builds.into_iter().map(|build| Image::prepare(build, included)).collect::<Result<_>>()?;
         let mut session = Self::new(subject, images, Trace::default(), compile)?;
 
-        session.trace = session.subject.replay(&session.images, &session.programs, Recorder::default())?.observer.trace;
+        session.trace = session.subject.replay(&session.images, &session.code, Recorder::default())?.observer.trace;
         if session.trace.is_cut_short {
             let advice = "shrink the run, shorten its `for`, or include fewer files";
             return Err(Error::Unable(format!(
@@ -61,8 +59,8 @@ impl Session {
     }
 
     fn new(subject: Rc<Subject>, images: Vec<Image>, trace: Trace, compile: Compile<'_>) -> Result<Self> {
-        let programs = images.iter().map(|image| compile(&image.probed)).collect::<Result<_>>()?;
-        Ok(Self { subject, images: Arc::new(images), programs, trace })
+        let code = compile(&Vec::from_iter(images.iter().map(|image| &image.probed[..])))?;
+        Ok(Self { subject, images: Arc::new(images), code, trace })
     }
 
     /// Returns the results of [`record`](Self::record), for a cache of this build of raftbox.
@@ -99,7 +97,7 @@ impl Session {
 
     /// Replays the run until an observer is done, and returns that.
     pub(crate) fn observe<O: Observer>(&self, observer: O) -> Result<O> {
-        Ok(self.subject.replay(&self.images, &self.programs, observer)?.observer)
+        Ok(self.subject.replay(&self.images, &self.code, observer)?.observer)
     }
 
     /// Replays the run, and calls `look` at each of some moments. They must be in the order of the run.

@@ -53,6 +53,13 @@ impl Session {
                     Motion::Out => self.level(*moment) < level,
                 }
         };
-        direction.nearest(from, self.trace.moments_of_task(from).filter(is_stop))
+        let stop = direction.nearest(from, self.trace.moments_of_task(from).filter(is_stop))?;
+
+        // From the middle of a line, the nearest stop backwards is the start of that same line.
+        let is_own_line = direction == Direction::Backward
+            && !self.trace.point(from).begins_line
+            && self.level(stop) == level
+            && self.statement(stop).1.line == self.statement(from).1.line;
+        if is_own_line { self.step(stop, motion, direction) } else { Some(stop) }
     }
 }

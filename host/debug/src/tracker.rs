@@ -8,6 +8,7 @@ use crate::dwarf::EntryId;
 use crate::dwarf::location::little_endian;
 use crate::image::Image;
 use crate::placement::Site;
+use raftbox_event::{Cause, Event, NodeId};
 use raftbox_programs::probes::{MORE_LOCALS, ProbeCall, Reply};
 use raftbox_sim::simulation::RecordedStep;
 use serde::{Deserialize, Serialize};
@@ -121,12 +122,23 @@ pub(crate) struct Tracker<O> {
     latest: Moment,
     /// The number of locals that the latest probe has still to pass.
     missing_locals: usize,
+    /// The node of the current step, and the process of each guest since its last boot.
+    running_node: Option<NodeId>,
+    guest_processes: BTreeMap<Option<NodeId>, u32>,
     pub(crate) observer: O,
 }
 
 impl<O: Observer> Tracker<O> {
     pub(crate) fn new(images: Arc<Vec<Image>>, observer: O) -> Self {
-        Self { images, processes: Vec::new(), latest: Moment(0), missing_locals: 0, observer }
+        Self {
+            images,
+            processes: Vec::new(),
+            latest: Moment(0),
+            missing_locals: 0,
+            running_node: None,
+            guest_processes: BTreeMap::new(),
+            observer,
+        }
     }
 
     /// Returns the number of a new process of a program.
@@ -135,12 +147,30 @@ impl<O: Observer> Tracker<O> {
         u32::try_from(self.processes.len() - 1).expect("each process takes memory")
     }
 
+    pub(crate) fn begin_step(&mut self, step: &RecordedStep<'_>) {
+        self.running_node = Event::Cause(step.cause.clone()).node();
+        if matches!(step.cause, Cause::Boot { .. }) {
+            self.guest_processes.remove(&self.running_node);
+        }
+        self.observer.begin_step(step);
+    }
+
+    /// Returns the process of the guest that has the current turn. A program announces its processes instead.
+    pub(crate) fn process_of_guest(&mut self, image: usize) -> u32 {
+        if let Some(process) = self.guest_processes.get(&self.running_node) {
+            return *process;
+        }
+        let process = self.start_process(image);
+        self.guest_processes.insert(self.running_node, process);
+        process
+    }
+
     pub(crate) fn note_send(&mut self, process: u32, bytes: &[u8]) {
         self.observer.sent(process, bytes);
     }
 
     pub(crate) fn take_probe(&mut self, call: &ProbeCall<'_>) -> Reply {
-        let Self { images, processes, latest, missing_locals, observer } = self;
+        let Self { images, processes, latest, missing_locals, observer, .. } = self;
         let state = &mut processes[call.process as usize];
         let image = &images[state.image];
         if observer.is_done() {
@@ -275,8 +305,12 @@ impl Activation {
             Language::Rust => {}
         }
 
-        // Sites are numbered in the order of their instructions. So a jump back to the same line is a new visit.
         let statement = image.statement(site);
+        if statement.is_late_store {
+            return false;
+        }
+
+        // Sites are numbered in the order of their instructions. So a jump back to the same line is a new visit.
         self.sites_by_depth.resize(statement.inline_depth + 1, None);
         let previous_site = self.sites_by_depth[statement.inline_depth].replace(site);
         previous_site.is_none_or(|previous_site| {

@@ -8,8 +8,8 @@ use strsim::osa_distance;
 use wasmparser::{Export, ExternalKind, FuncType, Import, TypeRef, ValType};
 
 /// Checks the imports, and returns their names in the order of the guest interface.
-pub(super) fn imports(module: &Module<'_>, findings: &mut Findings) -> Vec<&'static str> {
-    for import in &module.imports {
+pub(super) fn imports(module: &Module<'_>, added: Option<&str>, findings: &mut Findings) -> Vec<&'static str> {
+    for import in module.imports.iter().filter(|import| added != Some(import.name)) {
         one_import(module, import, findings);
     }
     let used = |name: &str| module.imports.iter().any(|import| import.module == MODULE && import.name == name);

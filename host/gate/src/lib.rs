@@ -134,12 +134,21 @@ pub struct Global {
 pub fn admit(bytes: &[u8], arena: Option<u64>) -> Result<Admitted, Refusal> {
     // The rewrite drops custom sections, but the engines need that of a script.
     let (module, _) = script::split(bytes);
-    let mut admitted = admit_module(module, arena)?;
+    let mut admitted = admit_module(module, arena, None)?;
     admitted.bytes.extend_from_slice(&bytes[module.len()..]);
     Ok(admitted)
 }
 
-fn admit_module(bytes: &[u8], arena: Option<u64>) -> Result<Admitted, Refusal> {
+/// Does the same as [`admit`] for a module to which the debugger has added an import with this name.
+///
+/// # Errors
+/// As for [`admit`].
+#[doc(hidden)]
+pub fn admit_with_import(bytes: &[u8], arena: u64, name: &str) -> Result<Admitted, Refusal> {
+    admit_module(bytes, Some(arena), Some(name))
+}
+
+fn admit_module(bytes: &[u8], arena: Option<u64>, added_import: Option<&str>) -> Result<Admitted, Refusal> {
     let mut findings = Findings::default();
     if let Some(finding) = not_a_module(bytes) {
         findings.add(finding);
@@ -157,7 +166,7 @@ fn admit_module(bytes: &[u8], arena: Option<u64>) -> Result<Admitted, Refusal> {
         findings.damaged(&error, bytes);
         return Err(findings.refusal());
     }
-    let admitted = read(bytes, features, arena, &mut findings).unwrap_or_else(|error| {
+    let admitted = read(bytes, features, arena, added_import, &mut findings).unwrap_or_else(|error| {
         findings.damaged(&error, bytes);
         None
     });
@@ -184,11 +193,12 @@ fn read(
     bytes: &[u8],
     features: WasmFeatures,
     arena: Option<u64>,
+    added_import: Option<&str>,
     findings: &mut Findings,
 ) -> wasmparser::Result<Option<Admitted>> {
     let module = Module::read(bytes, features)?;
     let needs = Needs::of(&module)?;
-    let imports = boundary::imports(&module, findings);
+    let imports = boundary::imports(&module, added_import, findings);
     let optional = boundary::exports(&module, findings);
     let memory_bytes = state::memory(&module, arena, &needs, findings);
     let globals = state::globals(&module, findings);

@@ -53,9 +53,8 @@ pub(super) fn build_with_lines(folder: &Path) -> Result<Vec<u8>, String> {
         cargo.args(BUILD).arg("--quiet");
         cargo
     };
-    // The module lies in TARGET-FOLDER/TARGET/release.
     let built = run_cargo(&mut cargo(), folder).and_then(|ordinary| {
-        let own = ordinary.ancestors().nth(3).unwrap_or(folder).join("raftbox-lines");
+        let own = target_folder(&ordinary).join("raftbox-lines");
         let profile = [("CARGO_PROFILE_RELEASE_DEBUG", "line-tables-only"), ("CARGO_PROFILE_RELEASE_STRIP", "none")];
         run_cargo(cargo().arg("--target-dir").arg(own).envs(profile), folder)
     });
@@ -63,28 +62,65 @@ pub(super) fn build_with_lines(folder: &Path) -> Result<Vec<u8>, String> {
     module.ok_or_else(|| format!("{} does not build with line tables", folder.display()))
 }
 
+/// Builds the crate in a folder with the DWARF of its variables. The ordinary build stays as it is.
+#[cfg(feature = "cli")]
+pub(crate) fn build_for_debugger(
+    folder: &Path,
+    variant: raftbox_toolchain::debug::Variant,
+) -> Result<raftbox_toolchain::debug::DebugBuild, Error> {
+    use raftbox_toolchain::debug::{DebugBuild, Variant};
+
+    let as_error = |what| Error::Build(format!("{}: {what}", folder.display()));
+    let ordinary = build(folder).map_err(as_error)?;
+
+    let mut cargo = Command::new("cargo");
+    cargo.args(BUILD).arg("--quiet").arg("--target-dir").arg(target_folder(&ordinary).join("raftbox-debugger"));
+    cargo.envs([("CARGO_PROFILE_RELEASE_DEBUG", "full"), ("CARGO_PROFILE_RELEASE_STRIP", "none")]);
+    if variant == Variant::Unoptimised {
+        cargo.envs([("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"), ("CARGO_PROFILE_RELEASE_LTO", "off")]);
+    }
+    let (file, messages) = run_cargo_with_messages(&mut cargo, folder).map_err(as_error)?;
+
+    // The crate of the boundary lies in the user's folder, but is raftbox's code.
+    let mut packages = raftbox_toolchain::rust::debugger::source_packages(&messages);
+    for package in &mut packages {
+        package.is_own &= !package.name.starts_with("raftbox-abi-");
+    }
+    Ok(DebugBuild { module: files::read(&file, "guest")?, workspace: None, packages })
+}
+
+/// Returns cargo's target folder. A module lies in TARGET-FOLDER/TARGET/release.
+fn target_folder(module: &Path) -> &Path {
+    module.ancestors().nth(3).unwrap_or(module)
+}
+
 /// Runs a build, and returns the path of its module.
 fn run_cargo(cargo: &mut Command, folder: &Path) -> Result<PathBuf, String> {
+    run_cargo_with_messages(cargo, folder).map(|(module, _)| module)
+}
+
+fn run_cargo_with_messages(cargo: &mut Command, folder: &Path) -> Result<(PathBuf, Vec<Value>), String> {
     let built = cargo.current_dir(folder).output().map_err(|error| format!("cargo does not start: {error}"))?;
     if !built.status.success() {
         return Err("this crate does not build; the errors are above".into());
     }
     let manifest = std::fs::canonicalize(folder.join("Cargo.toml")).map_err(|error| error.to_string())?;
-    let messages = String::from_utf8_lossy(&built.stdout);
-    module(&messages, &manifest).ok_or_else(|| {
+    let output = String::from_utf8_lossy(&built.stdout);
+    let messages = Vec::from_iter(output.lines().filter_map(|line| serde_json::from_str(line).ok()));
+    module(&messages, &manifest).map(|module| (module, messages)).ok_or_else(|| {
         "this crate makes no WebAssembly module; add these lines to its Cargo.toml:\n  [lib]\n  crate-type = [\"cdylib\"]"
             .into()
     })
 }
 
 /// Returns the module of the crate with this manifest, from the messages of cargo.
-fn module(messages: &str, manifest: &Path) -> Option<PathBuf> {
-    let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    let is_ours = |message: &Value| {
+fn module(messages: &[Value], manifest: &Path) -> Option<PathBuf> {
+    let is_ours = |message: &&Value| {
         let path = message["manifest_path"].as_str();
         path.is_some_and(|path| std::fs::canonicalize(path).is_ok_and(|path| path == manifest))
     };
-    let files = messages.filter(is_ours).filter_map(|message| message["filenames"].as_array().cloned()).flatten();
+    let files =
+        messages.iter().filter(is_ours).filter_map(|message| message["filenames"].as_array().cloned()).flatten();
     let mut files = files.filter_map(|file| file.as_str().map(PathBuf::from));
     files.find(|file| file.extension().is_some_and(|extension| extension == "wasm"))
 }

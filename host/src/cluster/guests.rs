@@ -262,6 +262,13 @@ impl Guests {
         scripts.next().filter(|first| scripts.all(|other| other == *first))
     }
 
+    /// Returns the index and the folder of each guest that was built from a crate.
+    #[cfg(feature = "cli")]
+    pub(crate) fn crate_folders(&self) -> Vec<(usize, PathBuf)> {
+        let paths = self.all.iter().enumerate().filter_map(|(index, guest)| Some((index, guest.path.clone()?)));
+        paths.filter(|(_, path)| path.is_dir()).collect()
+    }
+
     /// Returns the module of each guest.
     pub(crate) fn modules(&self) -> Vec<&[u8]> {
         self.all.iter().map(|guest| guest.bytes.as_slice()).collect()
@@ -363,8 +370,12 @@ impl Guests {
 
     /// Compiles the guests, with `arena` bytes of memory for each node.
     pub(crate) fn compiled(&self, arena: u64, environment: &Environment) -> Result<Compiled, Error> {
-        let admitted = self.all.iter().map(|guest| guest.admit(&guest.bytes, arena, environment));
-        compile(admitted.collect::<Result<_, _>>()?, environment)
+        compile(self.admitted(arena, environment)?, environment)
+    }
+
+    /// Passes each guest through the gate.
+    pub(crate) fn admitted(&self, arena: u64, environment: &Environment) -> Result<Vec<gate::Admitted>, Error> {
+        self.all.iter().map(|guest| guest.admit(&guest.bytes, arena, environment)).collect()
     }
 }
 
@@ -374,7 +385,7 @@ pub(crate) fn read_guest(path: &Path, environment: &Environment) -> Result<Vec<u
 }
 
 /// Compiles admitted modules to machine code, or loads that from the cache.
-pub(super) fn compile(admitted: Vec<gate::Admitted>, environment: &Environment) -> Result<Compiled, Error> {
+pub(crate) fn compile(admitted: Vec<gate::Admitted>, environment: &Environment) -> Result<Compiled, Error> {
     Ok(Compiled::new(admitted, &Options { cache: environment.cache.clone(), watchdog: None })?)
 }
 

@@ -35,7 +35,7 @@ mod adapter;
 mod artifacts;
 mod build_folder;
 mod command;
-mod debugger;
+pub mod debugger;
 pub mod harness;
 mod installation;
 mod limits;

@@ -1,6 +1,7 @@
 //! The meaning of expressions.
 
 use super::{Node, Operator};
+use crate::code::Language;
 use crate::dwarf::types::Layout;
 use crate::value::text::{scalar_text, without_paths};
 use crate::value::{Missing, Place, Read, Reader, Scalar, Shape};
@@ -113,6 +114,14 @@ impl Reader<'_> {
             match self.select(inner, name) {
                 Err(Missing::Mistake(_) | Missing::Nil) => {}
                 found => return found,
+            }
+        }
+
+        // DWARF does not show `Deref`. A field that only one of the direct fields has is what the source means.
+        if self.image.language() == Language::Rust {
+            let has_field = |(_, inner): &&(String, Place)| inner.of_type.field(name).is_some();
+            if let [(_, inner)] = Vec::from_iter(fields.iter().filter(has_field))[..] {
+                return self.select(inner, name);
             }
         }
 

@@ -106,7 +106,17 @@ impl Session {
                     .and_then(|call| self.moments_within(call).last())
                     .map_or(end, |last| last.max(moment).min(end));
                 let process = self.trace.stretch(moment).process;
-                self.observe(Watch::new(pinned, focus.depth, process, start..=end, moment, anchor))?.timeline
+                let watch = Watch::new(pinned, focus.depth, process, start..=end, moment, anchor);
+                let mut timeline = self.observe(watch)?.timeline;
+
+                // A new frame still has the bytes of earlier calls.
+                if owner.is_some()
+                    && let [first, _, ..] = &mut timeline.sightings[..]
+                {
+                    first.value.value = None;
+                    first.value.missing = Some(Missing::NotYetSet.to_string());
+                }
+                timeline
             }
         };
         Ok((value, timeline))

@@ -5,13 +5,13 @@ use crate::clock::START;
 use crate::ending::Ending;
 use crate::probes::{ProbeCall, Reply};
 use crate::process::Process;
-use crate::rewrite::probes::IMPORT;
+use raftbox_sim::engine::wasmtime::PROBE_IMPORT;
 use wasmtime::{Error, Linker};
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(
         RAFTBOX,
-        IMPORT,
+        PROBE_IMPORT,
         |mut caller: Caller<'_>, number: u32, fuel: u32, first: u64, second: u64, third: u64| {
             let process = caller.data();
             let (Some(attached), Some(memory)) = (&process.inspector, process.memory) else {

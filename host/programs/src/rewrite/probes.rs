@@ -13,16 +13,13 @@
 //! `drop` and `end`, which are free.
 
 use super::call_sites::{self, CallSites};
-use crate::calls::abi::RAFTBOX;
 use crate::ending::Failure;
+use raftbox_sim::engine::wasmtime::PROBE_IMPORT;
 use std::collections::BTreeMap;
 use wasm_encoder::reencode::{Error, Reencode, utils};
 use wasm_encoder::{BlockType, CodeSection, CustomSection, Encode as _, EntityType, ImportSection, Instruction};
 use wasm_encoder::{InstructionSink, Module, TypeSection, ValType};
 use wasmparser::{FuncType, FunctionBody, Operator, Parser, Payload, TypeRef};
-
-/// The name of the import that probes call.
-pub(crate) const IMPORT: &str = "probe";
 
 /// The number of a call that passes three locals of the probe before it.
 pub const MORE_LOCALS: u32 = u32::MAX;
@@ -163,7 +160,7 @@ impl Reencode for Inserter<'_> {
     ) -> Result<(), Error> {
         utils::parse_import_section(self, imports, old)?;
         let type_index = u32::try_from(self.types.len()).expect("a module counts its types in 32 bits");
-        imports.import(RAFTBOX, IMPORT, EntityType::Function(type_index));
+        imports.import("raftbox", PROBE_IMPORT, EntityType::Function(type_index));
         Ok(())
     }
 

@@ -11,6 +11,7 @@
 
 mod compile;
 mod counters;
+mod probes;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
@@ -19,7 +20,10 @@ mod witness;
 
 pub use compile::{Compiled, Options};
 #[doc(hidden)]
-pub use witness::{GO_REGISTERS, Paused, Unwinder, Witness};
+pub use {
+    probes::{GuestProbe, PROBE_IMPORT, TakeProbe},
+    witness::{GO_REGISTERS, Paused, Unwinder, Witness},
+};
 
 use super::{Abort, Call, Ended, Engine, Host, Node, Stop};
 use crate::stacks::{CallKind, Found, Stacks, Wanted};
@@ -171,15 +175,22 @@ impl<H: Host> Wasmtime<H> {
     /// If a module does not match the boundary. The gate rejects such modules.
     #[inline(never)]
     pub fn new(compiled: &Compiled) -> Result<Self, Abort> {
-        Self::link(compiled, &[], |_: &mut Serve<'_, H>| ())
+        Self::link(compiled, &[], |_: &mut Serve<'_, H>| (), &|_, _| Ok(()))
     }
 
-    fn link(compiled: &Compiled, witnesses: &[Option<Witness>], see: impl See<H>) -> Result<Self, Abort> {
+    /// `extend` can define further imports for the guest with an index.
+    fn link(
+        compiled: &Compiled,
+        witnesses: &[Option<Witness>],
+        see: impl See<H>,
+        extend: &dyn Fn(usize, &mut Linker<State<H>>) -> wasmtime::Result<()>,
+    ) -> Result<Self, Abort> {
         let abort = |error: wasmtime::Error| Abort(format!("wasmtime: {error:#}"));
         let mut linker = Linker::new(&compiled.engine);
         link(&mut linker, see).map_err(abort)?;
         let mut guests = Vec::new();
         for (module, admitted) in &compiled.guests {
+            extend(guests.len(), &mut linker).map_err(abort)?;
             guests.push(Rc::new(Guest {
                 pre: linker.instantiate_pre(module).map_err(abort)?,
                 admitted: admitted.clone(),
@@ -203,14 +214,14 @@ impl Wasmtime<Turn> {
         let stacks = Stacks::default();
         let witness =
             |unwinder: &Option<Unwinder>| Some(Witness { stacks: stacks.clone(), unwinder: unwinder.clone()? });
-        let engine =
-            Self::link(compiled, &Vec::from_iter(unwinders.iter().map(witness)), |caller: &mut Serve<'_, Turn>| {
-                let State { witness: Some(witness), host: Some(turn), .. } = caller.data() else { return };
-                if witness.stacks.are_wanted() {
-                    let (witness, before) = (witness.clone(), turn.step.ends().len());
-                    witness.record(caller, before, CallKind::Direct);
-                }
-            });
+        let record_stack = |caller: &mut Serve<'_, Turn>| {
+            let State { witness: Some(witness), host: Some(turn), .. } = caller.data() else { return };
+            if witness.stacks.are_wanted() {
+                let (witness, before) = (witness.clone(), turn.step.ends().len());
+                witness.record(caller, before, CallKind::Direct);
+            }
+        };
+        let engine = Self::link(compiled, &Vec::from_iter(unwinders.iter().map(witness)), record_stack, &|_, _| Ok(()));
         stacks.find(Rc::new(engine?), wanted)
     }
 }

@@ -5,7 +5,7 @@ use crate::cli::paint::FAINT;
 use crate::cli::words::Words;
 use crate::cli::{Environment, Error, cargo, files, go, last_events, tool_flags, wrong};
 use crate::cluster::{Nodes, Servers};
-use crate::debug::{Build, Choice, Target, Violation};
+use crate::debug::{Build, Choice, Target, Violation, compile_programs};
 use crate::environment::quoted;
 use crate::test::build::{build_cargo_test_for_debugger, build_cargo_tests, build_go_package, find_go};
 use crate::test::{Binary, Compiled, Scheduling};
@@ -30,6 +30,9 @@ pub(super) struct RunChoice {
     /// Look at this seed of the cluster file, or of the command of the last failure
     #[arg(long, global = true, value_name = "N")]
     seed: Option<u64>,
+    /// Look at the run up to the violation of this property [default: that of the last failure, or the first one]
+    #[arg(long, global = true, value_name = "NAME")]
+    property: Option<String>,
     /// Also follow the lines of each file with this text in its name, such as bbolt; can be repeated
     #[arg(long = "in", global = true, value_name = "TEXT")]
     included: Vec<String>,
@@ -60,6 +63,7 @@ impl RunChoice {
             ("run", self.run.as_ref().map(path)),
             ("cluster", self.cluster.as_ref().map(path)),
             ("seed", self.seed.map(|seed| seed.to_string())),
+            ("property", self.property.clone()),
         ];
         let included = self.included.iter().map(|text| ("in", Some(text.clone())));
 
@@ -95,7 +99,7 @@ impl RunChoice {
 
     fn find<'a>(&self, environment: &'a Environment, err: &mut dyn Write) -> Result<Found<'a>, Error> {
         if let Some(file) = &self.run {
-            return find_in_file(file, environment);
+            return find_in_file(file, self.property.as_deref(), environment);
         }
         if let Some(file) = &self.cluster {
             return self.find_in_cluster(&Words(vec!["cluster".into(), file.into()]), None, environment, err);
@@ -122,15 +126,15 @@ impl RunChoice {
         let warnings: &mut dyn Write = if failure.is_some() { &mut io::sink() } else { err };
         let (built, mut header) = build_cluster(words, environment, warnings)?
             .ok_or_else(|| wrong(format!("the debugger cannot repeat `{words}`")))?;
+        let failure = failure.filter(|_| self.seed.is_none_or(|seed| seed == header.plan.seed));
         header.plan.seed = self.seed.unwrap_or(header.plan.seed);
 
-        let failure = failure.filter(|_| self.seed.is_none());
         let earlier_events = failure.and_then(|_| last_events::recall(environment));
         let change =
             earlier_events.filter(|events| events.head.header.guests != header.guests).map(|_| CHANGED_SINCE_FAILURE);
 
         let name = format!("seed {} of {}", header.plan.seed, built.name);
-        let property = failure.map(|failure| failure.property.as_str());
+        let property = self.property.as_deref().or(failure.map(|failure| failure.property.as_str()));
         let (target, violation) = Target::of_cluster(&built.nodes, header, None, property, environment)?;
         Ok(Found { target, title: title_of_cluster(&name, violation), change })
     }
@@ -173,17 +177,17 @@ impl RunChoice {
         let subject = runner.into_subject(seed, test.as_deref())?;
         let build: Build<'a> = Box::new(move |variant| Ok(vec![(tests.build)(&name, variant)?]));
         Ok(Found {
-            target: Target { subject, key, variants: tests.variants, build },
+            target: Target { subject, key, variants: tests.variants, build, compile: compile_programs(environment) },
             title,
             change: has_changed.then_some(CHANGED_SINCE_FAILURE),
         })
     }
 }
 
-fn find_in_file<'a>(path: &Path, environment: &'a Environment) -> Result<Found<'a>, Error> {
+fn find_in_file<'a>(path: &Path, property: Option<&str>, environment: &'a Environment) -> Result<Found<'a>, Error> {
     let file = files::read_run(path)?;
     let nodes = Nodes::from_run_file(path, &file, None, environment)?;
-    let (mut target, violation) = Target::of_cluster(&nodes, file.header(), Some(&file), None, environment)?;
+    let (mut target, violation) = Target::of_cluster(&nodes, file.header(), Some(&file), property, environment)?;
 
     let current = Servers::build(&file.header().plan.scenario, environment, &mut io::sink())?;
     target.key += &current.sha256.concat();

@@ -44,8 +44,9 @@ impl Cargo {
     }
 }
 
-/// Returns the packages in the messages of a build, sorted by name.
-fn source_packages(messages: &[Value]) -> Vec<SourcePackage> {
+/// Returns the packages in cargo's messages about a build, sorted by name.
+#[must_use]
+pub fn source_packages(messages: &[Value]) -> Vec<SourcePackage> {
     let mut packages = BTreeMap::new();
     for message in messages {
         let id = string_field(message, "/package_id");
