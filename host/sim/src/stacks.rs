@@ -23,6 +23,8 @@ pub enum CallKind {
     Exit,
     /// No event. It is a call into a library, which can send or write later, in another goroutine or thread.
     Library,
+    /// No event. It starts or wakes these threads, which can do the work for it.
+    Wake(Vec<u32>),
 }
 
 struct Call {
@@ -31,6 +33,8 @@ struct Call {
     kind: CallKind,
     /// The address of its goroutine, in Go.
     goroutine: Option<u64>,
+    /// The number of its thread, in Rust.
+    thread: u32,
     frames: Vec<Frame>,
 }
 
@@ -78,7 +82,12 @@ impl Stacks {
 
     /// Adds a call. `before` is the number of events that its step has had so far.
     pub fn add(&self, before: usize, kind: CallKind, goroutine: Option<u64>, frames: Vec<Frame>) {
-        self.calls().push(Call { before, kind, goroutine, frames });
+        self.calls().push(Call { before, kind, goroutine, thread: 0, frames });
+    }
+
+    /// Notes the thread of the last call.
+    pub fn note_thread(&self, thread: u32) {
+        self.calls().last_mut().into_iter().for_each(|call| call.thread = thread);
     }
 
     /// Notes that the last call writes these bytes to a socket.
@@ -163,14 +172,50 @@ fn stack(calls: &[Call]) -> Option<Stack> {
     if !call.frames.is_empty() {
         return Some(Stack { frames: call.frames.clone(), is_earlier: false });
     }
+    if let Some(request) = request_for_worker(call, earlier) {
+        return Some(Stack { frames: request.frames.clone(), is_earlier: true });
+    }
+
     // Another goroutine can run between the end of a handler and its answer.
     let own = earlier.iter().filter(|one| one.goroutine == call.goroutine);
     let last = last_of_library(own).or_else(|| last_of_library(earlier.iter()));
     Some(Stack { frames: last.filter(|_| call.kind != CallKind::Exit)?.frames.clone(), is_earlier: true })
 }
 
+/// Returns the call that has woken the thread of a call, if that thread has run none of the user's code since.
+///
+/// That is how `tokio::fs` writes. The task that asks goes on, so the last line before the write is another one.
+fn request_for_worker<'a>(call: &Call, earlier: &'a [Call]) -> Option<&'a Call> {
+    let wakes_thread = |other: &Call| matches!(&other.kind, CallKind::Wake(threads) if threads.contains(&call.thread));
+    let with_source = earlier.iter().filter(|other| !other.frames.is_empty());
+    let last = with_source.rev().find(|other| other.thread == call.thread || wakes_thread(other))?;
+    Some(last).filter(|last| call.kind == CallKind::Direct && wakes_thread(last))
+}
+
 /// Returns the last library call that has source locations. It stops at an earlier send, because the calls before it led to that send.
 fn last_of_library<'a>(calls: impl DoubleEndedIterator<Item = &'a Call>) -> Option<&'a Call> {
     let mut unsent = calls.rev().take_while(|one| !matches!(one.kind, CallKind::Send(_)));
     unsent.find(|one| one.kind == CallKind::Library && !one.frames.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a call of a thread at a line of the user. With 0, its stack has no such line.
+    fn call(thread: u32, kind: CallKind, line: u32) -> Call {
+        let frame = Frame { function: "f".into(), file: "main.rs".into(), line, in_dependency: false };
+        Call { before: 0, kind, goroutine: None, thread, frames: Vec::from_iter((line > 0).then_some(frame)) }
+    }
+
+    #[test]
+    fn a_write_of_a_worker_names_the_line_that_has_woken_it() {
+        let line_of_write = |woken_thread| {
+            let request = call(1, CallKind::Wake(vec![woken_thread]), 12);
+            let calls = [request, call(1, CallKind::Library, 26), call(2, CallKind::Direct, 0)];
+            stack(&calls).unwrap().frames[0].line
+        };
+        assert_eq!(line_of_write(2), 12);
+        assert_eq!(line_of_write(3), 26, "the request for another thread says nothing");
+    }
 }

@@ -59,10 +59,17 @@ pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
         let Process { witness: Some(witness), kernel, .. } = caller.data() else { return };
         let (witness, before) = (witness.clone(), kernel.machine.as_ref().map_or(0, |machine| machine.event_count()));
         witness.record(caller, before, kind);
+        witness.stacks.note_thread(caller.data().threads.running());
     }
-    if caller.data().witness.as_ref().is_some_and(|witness| witness.stacks.are_wanted()) {
+    if wants_stacks(caller) {
         record(caller, kind);
     }
+}
+
+/// Whether this turn repeats one with an event that an account shows.
+#[inline]
+pub(super) fn wants_stacks(caller: &Caller<'_>) -> bool {
+    caller.data().witness.as_ref().is_some_and(|witness| witness.stacks.are_wanted())
 }
 
 /// Returns the memory and the process of a call.

@@ -15,7 +15,7 @@
 //! In a `Result<SyscallResult>`, the outer error is one of wasmtime. `to_errno` turns an ending in the inner one into a
 //! trap, which stops the program.
 
-use super::abi::{Caller, RAFTBOX, WASI, memory_and_process, record_stack, to_errno};
+use super::abi::{Caller, RAFTBOX, WASI, memory_and_process, record_stack, to_errno, wants_stacks};
 use super::loops;
 use super::yielding::wait_until;
 use crate::clock::{MONOTONIC, NEVER};
@@ -240,6 +240,30 @@ async fn futex_wait(caller: &mut Caller<'_>, futex_ptr: GuestPtr, timeout_nanos:
     Ok(u32::from(is_timed_out))
 }
 
+/// Wakes some of the threads that wait for a futex, and returns their number.
+fn futex_wake(mut caller: Caller<'_>, futex_address: u32, max_count: u32) -> u32 {
+    let futex_ptr = GuestPtr::new(futex_address);
+    let waiters = wants_stacks(&caller).then(|| caller.data().threads.futex_waiters(futex_ptr));
+
+    let Process { threads, choices, .. } = caller.data_mut();
+    let woken_count = threads.wake_futex(futex_ptr, max_count, choices);
+
+    if let Some(mut woken) = waiters {
+        let still_waiting = threads.futex_waiters(futex_ptr);
+        woken.retain(|thread| !still_waiting.contains(thread));
+        record_stack(&mut caller, CallKind::Wake(woken));
+    }
+    woken_count
+}
+
+/// Creates a thread, and returns its ID.
+fn spawn_thread(mut caller: Caller<'_>, argument: u32) -> u32 {
+    let Process { threads, choices, .. } = caller.data_mut();
+    let thread = threads.spawn(argument, choices);
+    record_stack(&mut caller, CallKind::Wake(vec![thread]));
+    thread
+}
+
 /// Removes the running thread, and chooses its successor. `fibers` does the switch after this call has returned.
 async fn exit_thread(caller: &mut Caller<'_>) -> Result<()> {
     caller.data_mut().threads.remove_running();
@@ -296,10 +320,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
     define_suspending_calls(linker)?;
 
     // A thread starts, and describes itself for the reports on overflows and deadlocks.
-    linker.func_wrap("wasi", "thread-spawn", |mut caller: Caller<'_>, argument: u32| {
-        let Process { threads, choices, .. } = caller.data_mut();
-        threads.spawn(argument, choices)
-    })?;
+    linker.func_wrap("wasi", "thread-spawn", spawn_thread)?;
     linker.func_wrap(RAFTBOX, "next_stack", |mut caller: Caller<'_>, size: u32| {
         caller.data_mut().threads.next_stack = size;
     })?;
@@ -313,10 +334,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
     })?;
     linker.func_wrap(RAFTBOX, "overflow", trap_on_stack_overflow)?;
 
-    linker.func_wrap(RAFTBOX, "futex_wake", |mut caller: Caller<'_>, futex_ptr: u32, max_count: u32| {
-        let Process { threads, choices, .. } = caller.data_mut();
-        threads.wake_futex(GuestPtr::new(futex_ptr), max_count, choices)
-    })?;
+    linker.func_wrap(RAFTBOX, "futex_wake", futex_wake)?;
 
     // This call only decides. If it returns 1, the thread calls `interrupted`.
     linker.func_wrap(RAFTBOX, "thread_point", |mut caller: Caller<'_>, object: u32, site: u32| {

@@ -319,6 +319,11 @@ impl Threads {
         max_count
     }
 
+    /// Returns the threads that wait for a futex.
+    pub(crate) fn futex_waiters(&self, address: GuestPtr) -> Vec<ThreadId> {
+        self.futexes.get(&address).into_iter().flatten().copied().collect()
+    }
+
     /// Wakes the threads whose descriptor or sync `is_ready`, or whose time is over.
     pub(crate) fn wake_due(&mut self, now: Nanos, choices: &mut Choices, mut is_ready: impl FnMut(&WaitFor) -> bool) {
         if std::mem::take(&mut self.needs_poll) {
