@@ -5,11 +5,14 @@ use super::shrink::write_cluster;
 use super::waiting::Waiting;
 use super::{Error, files, interrupts};
 use crate::Summary;
-use crate::cluster::Built;
+use crate::cluster::{Built, Nodes, with_engine};
 use crate::environment::quoted;
+use raftbox_check::Breach;
 use raftbox_event::printable;
 use raftbox_scenario::SHRUNK_MARK;
+use raftbox_scenario::plan::Header;
 use raftbox_tools::harm::Harm;
+use raftbox_tools::hunt::judge;
 use std::io::Write;
 use std::path::Path;
 
@@ -35,10 +38,10 @@ pub(super) fn write(
             why = "only a client can see harm, and the cluster has none";
             break;
         }
+        let (header, wrong) = without_idle_failpoints(built, seed, wrong)?;
         let mut waiting = Waiting::new(explainer.environment, explainer.err);
         let progress = &mut |runs| waiting.update(|| format!("aiming faults in seed {seed}: {runs} tries"));
-        let harm =
-            built.nodes.find_harm((&built.header(seed), wrong), explainer.threads, progress, interrupts::stop_flag());
+        let harm = built.nodes.find_harm((&header, &wrong), explainer.threads, progress, interrupts::stop_flag());
         drop(waiting);
         let Some(Harm { found, runs, completed }) = harm? else {
             why = "interrupted";
@@ -55,4 +58,22 @@ pub(super) fn write(
         return Ok(writeln!(out, "to see it: raftbox cluster {}", quoted(&name))?);
     }
     Ok(writeln!(out, "{why}, so {name} was not written")?)
+}
+
+/// Returns the plan of a seed with its wrong step. If the programs have no failpoints, the plan asks for none.
+///
+/// A cluster file that asks for them has no result after a fix. Leaving them out renumbers the events.
+fn without_idle_failpoints(built: &Built, seed: u64, wrong: &Breach) -> Result<(Header, Breach), Error> {
+    let original = built.header(seed);
+    if matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints()) {
+        let mut changed = original.clone();
+        changed.plan.scenario.faults.sites = None;
+
+        let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &changed))?.failures;
+        let mut breaches = failures.into_iter().filter_map(|failure| failure.breach);
+        if let Some(same) = breaches.find(|breach| breach.property == wrong.property) {
+            return Ok((changed, same));
+        }
+    }
+    Ok((original, wrong.clone()))
 }
