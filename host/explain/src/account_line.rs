@@ -26,6 +26,12 @@ pub struct Line {
     pub mark: char,
     /// The sentence.
     pub text: String,
+    /// The name of its moment inside a server, such as `e4711`, if `raftbox debug` can look there.
+    #[serde(default, rename = "moment", skip_serializing_if = "Option::is_none")]
+    pub(crate) moment_name: Option<String>,
+    /// The event in which a server has sent its reply, if the line is about the end of a client's operation.
+    #[serde(skip)]
+    pub(crate) reply: Option<EventNumber>,
     /// The main clause of the sentence, if that has further ones. It is for the picture, and can change in any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) label: Option<String>,
@@ -64,6 +70,8 @@ impl Line {
             at,
             mark,
             text: printable(text).into_owned(),
+            moment_name: None,
+            reply: None,
             label: None,
             lane: None,
             drawn_at: None,
@@ -118,6 +126,14 @@ impl Line {
 
     pub(crate) fn label(&self) -> &str {
         self.label.as_ref().unwrap_or(&self.text)
+    }
+
+    /// Returns one of its texts, followed by the name of its moment.
+    pub(crate) fn with_moment_name(&self, text: &str) -> String {
+        match &self.moment_name {
+            Some(name) => format!("{text} [{name}]"),
+            None => text.into(),
+        }
     }
 
     pub(crate) fn lane(&self) -> Lane {

@@ -20,6 +20,7 @@
 //! | `exchange` | the messages of one operation |
 //! | `disk_writes` | the writes of programs, and their syncs |
 //! | `faults` | the faults that are in force at an event |
+//! | `progress` | the indexes that programs have committed and applied |
 //! | `timed` | an operation with its events |
 //! | `operations` | sentences about operations: who answered, and after what |
 
@@ -28,6 +29,7 @@ mod exchange;
 mod faults;
 mod message;
 mod operations;
+mod progress;
 mod timed;
 mod traffic;
 
@@ -42,6 +44,7 @@ use crate::incident::Incident;
 use crate::timeline::{Timeline, Topic};
 use crate::view;
 use faults::LastingFaults;
+use progress::Progress;
 use raftbox_check::duties::{Duties, MissedDuty};
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
@@ -137,6 +140,7 @@ pub struct Evidence {
     pub(crate) clue_facts: Vec<Output>,
     /// The facts up to the failure in which a node starts, takes a snapshot or installs one.
     pub(crate) state_facts: Vec<Output>,
+    pub(crate) progress: Progress,
     /// The reads of files, if the caller has [added](Self::add_reads) them.
     pub(crate) reads: Vec<(EventNumber, NodeId, FileRead)>,
     /// The machine behind each ID by which the facts up to the failure name a Raft node.
@@ -358,6 +362,7 @@ impl Evidence {
             return;
         }
         let Some((machine, fact)) = RaftFact::of(observed.event) else { return };
+        self.progress.observe(moment.number(), machine, &fact);
         if matches!(fact.change, Change::Start(_) | Change::Snapshot { .. } | Change::Install { .. })
             && let Some((node, text)) = facts::text(observed.event)
         {

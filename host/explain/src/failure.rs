@@ -26,11 +26,13 @@
 //! | `facts` | those for a rule of Raft that the facts of a program show |
 //! | `server_output` | those for servers that report a wrong state |
 //! | `standstill` | those for programs that make no progress |
+//! | `repeated_errors` | the errors that servers print again and again during a standstill |
 //! | `waits` | the goroutines and threads that wait during a standstill |
 //! | `members` | the last changes of the members, and the versions of the servers |
 //! | `levers` | the steps that raftbox has asked for |
 //! | `quotation` | the part of a program's line that is quoted |
 //! | `source` | the places in the source |
+//! | `debugger` | the moments of the lines, and the first question for the debugger |
 //! | `lanes` | the spans and the messages around the lines |
 //! | `brief` | its rows for one screen |
 //! | `text`, `markdown`, `picture` | an account for the terminal, as a report, and as SVG |
@@ -39,6 +41,7 @@ mod account;
 mod answers;
 mod brief;
 mod chain;
+mod debugger;
 mod exits;
 mod facts;
 mod lanes;
@@ -49,6 +52,7 @@ mod members;
 mod picture;
 mod quotation;
 mod reads;
+mod repeated_errors;
 mod server_output;
 mod snapshots;
 mod source;

@@ -108,7 +108,8 @@ impl Evidence {
         }
         let (mark, text) = self.result_clause(op, &exchange, &name);
 
-        Line::new(op.last_event(), mark, &text)
+        let reply = exchange.deciding_hop().map(|hop| hop.reply.sent.number());
+        Line { reply, ..Line::new(op.last_event(), mark, &text) }
             .labelled(&label)
             .with_clauses(self.single_server_clause(op, &exchange))
             .with_clauses(self.peers_clause(&exchange))
@@ -308,7 +309,7 @@ impl Evidence {
         } else {
             format!("from S{}", input.from)
         };
-        let text = format!("S{} gets a message {origin}, and answers at once: {}", reply.from, input.description);
+        let text = format!("S{} gets a message {origin}, and answers at once{}", reply.from, input.content_suffix());
         Some(Line::new(arrived, '●', &text))
     }
 

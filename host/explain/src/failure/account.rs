@@ -54,6 +54,10 @@ pub struct FailureAccount {
     /// The command that repeats the run, if it is known.
     #[doc(hidden)]
     pub command: Option<String>,
+    /// The command that opens the run in the debugger, if that can look inside these nodes.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub debugger: Option<String>,
     /// The version of raftbox, and the hash and the compiler of each module.
     #[doc(hidden)]
     pub versions: Vec<String>,
@@ -195,6 +199,9 @@ pub(super) struct Wait {
     pub(super) call: Option<String>,
     pub(super) stack: Vec<Frame>,
     pub(super) text: String,
+    /// Whether it looks like the wait of a healthy server for work. The short text leaves those out.
+    #[serde(skip)]
+    pub(super) is_idle: bool,
 }
 
 /// The last turn of each running server before a time, and before the violation.

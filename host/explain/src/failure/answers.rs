@@ -18,7 +18,7 @@
 use super::chain::Chain;
 use super::{losses, snapshots};
 use crate::evidence::{Evidence, TimedOperation};
-use crate::incident::Category;
+use crate::incident::{Category, Incident};
 use crate::phrases::node_names;
 use raftbox_check::Contradiction;
 use raftbox_check::history::{Call, shown};
@@ -100,7 +100,9 @@ pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     let answered = culprit.last_event().number();
 
     // Show the contradiction itself.
-    chain.add([evidence.operation_line(culprit, None).marked_as_harm()]);
+    let backlog =
+        server.and_then(|server| evidence.progress.describe_backlog(server, evidence.events_at_server(culprit).end));
+    chain.add([evidence.operation_line(culprit, None).with_clauses(backlog).marked_as_harm()]);
     chain.add_span(culprit);
     for op in &missed {
         chain.add_operation(op, server);
@@ -193,8 +195,15 @@ fn add_lost_write(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventN
 /// `events` reach from the source to the wrong answer.
 fn add_server_state(chain: &mut Chain<'_>, server: NodeId, events: &Range<EventNumber>, missed: &[&TimedOperation]) {
     snapshots::add_reported_origin(chain, server, events);
-    chain.add_incident(chain.last_role(server, events.end));
+    let role = chain.last_role(server, events.end);
+    chain.add_incident(role);
     chain.add_incident(chain.last_election(events.end));
+
+    // A leader's lease can depend on its clock, from its election on. The turns of a guest show that by themselves.
+    if chain.evidence.has_programs {
+        let role_began = role.map_or(events.start, Incident::event_number);
+        chain.add_clock_jumps(server, &(role_began..events.end));
+    }
     snapshots::add_state_origin(chain, server, events);
 
     // The server can have been down, paused, stalled or cut off when an operation ended.

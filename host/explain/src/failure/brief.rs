@@ -1,6 +1,7 @@
 //! The rows of an account for one screen. They follow the message of the violation, so they do not repeat it.
 
 use super::account::FailureAccount;
+use super::text::Length;
 use crate::account_line::{Excerpt, Line};
 use crate::timeline::{FAULT, seconds};
 use raftbox_check::BreachKind;
@@ -46,11 +47,11 @@ impl BriefRow {
     fn of_step(step: &Line) -> Vec<Self> {
         let (kind, source_kind) = match step.tag() {
             Some(_) => (RowKind::MarkedStep, RowKind::MarkedSource),
-            None => (RowKind::Step(step.label().to_owned()), RowKind::Source),
+            None => (RowKind::Step(step.with_moment_name(step.label())), RowKind::Source),
         };
         let mark = if step.is_fault && step.tag().is_none() { FAULT } else { step.mark };
 
-        let mut rows = vec![Self { label: seconds(step.at), mark, text: step.text.clone(), kind }];
+        let mut rows = vec![Self { label: seconds(step.at), mark, text: step.with_moment_name(&step.text), kind }];
         rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.brief())));
         if let (Some(_), Some(excerpt)) = (step.tag(), &step.excerpt) {
             rows.push(Self::unmarked(RowKind::Code, "", code(excerpt)));
@@ -92,7 +93,7 @@ impl FailureAccount {
         for (label, text) in self.findings_of_duty() {
             rows.push(BriefRow::unmarked(RowKind::Duty, label, text));
         }
-        for (label, text) in self.findings_of_run(&[]) {
+        for (label, text) in self.findings_of_run(Length::Short) {
             rows.push(BriefRow::unmarked(RowKind::Finding, label, text));
         }
         rows
@@ -104,5 +105,12 @@ impl FailureAccount {
     pub fn brief_rows_of_trials(&self) -> Vec<BriefRow> {
         let findings = self.findings_of_trials().into_iter();
         findings.map(|(label, text)| BriefRow::unmarked(RowKind::Finding, label, text)).collect()
+    }
+
+    /// Returns the row with the first question for the debugger, if that can look inside the run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn brief_row_of_debugger(&self) -> Option<BriefRow> {
+        Some(BriefRow::unmarked(RowKind::Finding, "debug", self.first_question()?))
     }
 }

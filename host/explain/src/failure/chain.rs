@@ -12,7 +12,7 @@ use super::quotation::gist;
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Output, TimedOperation, within};
 use crate::incident::{Category, Incident};
-use crate::phrases::shortened;
+use crate::phrases::{clock, shortened};
 use crate::timeline::{Topic, seconds};
 use raftbox_check::programs::entry_in;
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId};
@@ -23,6 +23,8 @@ use std::ops::Range;
 const LINES_MAX: usize = 9;
 /// The most characters of a call in the label of its span.
 const SPAN_CALL_MAX: usize = 15;
+/// The most jumps of a server's clock in an account.
+const JUMPS_MAX: usize = 2;
 /// The words of lines that report a problem, in lower case.
 const PROBLEM_WORDS: [&str; 9] = ["warn", "[wrn]", "error", "[err]", "fatal", "panic", "corrupt", "torn", "repair"];
 
@@ -51,6 +53,11 @@ pub(super) struct Chain<'a> {
 pub(super) fn contains_any(line: &Output, words: &[&str]) -> bool {
     let text = line.text.to_ascii_lowercase();
     words.iter().any(|word| text.contains(word))
+}
+
+/// Whether a line has one of the words of a warning or an error.
+pub(super) fn reports_problem(line: &Output) -> bool {
+    contains_any(line, &PROBLEM_WORDS)
 }
 
 /// Turns a line that a machine has printed or logged into a line of an account.
@@ -148,6 +155,15 @@ impl<'a> Chain<'a> {
         }
     }
 
+    /// Adds the last jumps of a server's clock in some events.
+    pub(super) fn add_clock_jumps(&mut self, node: NodeId, events: &Range<EventNumber>) {
+        let jumps = within(&self.evidence.clock_jumps, events, |jump| jump.moment.number());
+        for jump in jumps.iter().rev().filter(|jump| jump.node == node).take(JUMPS_MAX) {
+            let text = format!("S{node}'s clock {}", clock(jump.micros, jump.drift_ppm));
+            self.add([Line { is_fault: true, ..Line::new(jump.moment, '✗', &text) }]);
+        }
+    }
+
     /// Extends the line about a program's action by the input that it reacted to, such as a message or a timer.
     pub(super) fn with_turn_input(&self, line: Line) -> Line {
         let input = self.evidence.traffic.describe_input(line.event_number());
@@ -209,7 +225,7 @@ impl<'a> Chain<'a> {
 
     /// Returns the last line of a machine in some events that reports a problem.
     pub(super) fn last_problem_line(&self, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
-        self.output(node, events).rfind(|line| contains_any(line, &PROBLEM_WORDS)).map(quote_output)
+        self.output(node, events).rfind(|line| reports_problem(line)).map(quote_output)
     }
 
     /// Returns the stop before a restart, a signal that led to it, and the last output of a program that exited.

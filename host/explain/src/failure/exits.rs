@@ -12,7 +12,7 @@ use super::{levers, reads, snapshots};
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::{Exit, Output};
 use crate::incident::Category;
-use crate::phrases::{clock, ordinal};
+use crate::phrases::ordinal;
 use raftbox_check::reasons::{begins_crash, crash_reason, returned_error};
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
@@ -20,8 +20,6 @@ use std::ops::Range;
 
 /// The number of a program's last lines that are quoted, and searched for the name of a file.
 const LAST_LINES: usize = 3;
-/// The most jumps of its clock in an account.
-const JUMPS_MAX: usize = 2;
 
 /// Adds the lines for a server that has ended in the event `chain.end`.
 pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
@@ -70,7 +68,7 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
     chain.add(snapshots::last_mention(chain, node, &life));
 
     // Show its earlier faults.
-    add_clock_jumps(chain, node, exit);
+    chain.add_clock_jumps(node, &(EventNumber::FIRST..exit));
     if named_loss.is_none() {
         chain.add(chain.last_disk_damage(node, exit));
     }
@@ -147,14 +145,6 @@ impl ExitReason {
     fn is_same(&self, other: &Self) -> bool {
         let has_same_end = self.lines.ends_with(&other.lines) || other.lines.ends_with(&self.lines);
         self.code == other.code && has_same_end && self.lines.is_empty() == other.lines.is_empty()
-    }
-}
-
-fn add_clock_jumps(chain: &mut Chain<'_>, node: NodeId, before: EventNumber) {
-    let jumps = chain.evidence.clock_jumps.iter().filter(|jump| jump.node == node && jump.moment.number() < before);
-    for jump in jumps.rev().take(JUMPS_MAX) {
-        let text = format!("S{node}'s clock {}", clock(jump.micros, jump.drift_ppm));
-        chain.add([Line { is_fault: true, ..Line::new(jump.moment, '✗', &text) }]);
     }
 }
 

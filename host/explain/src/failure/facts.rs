@@ -66,6 +66,7 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
     chain.add_restarts(node, &(earliest_clue..breach.event));
     chain.add(chain.last_disk_damage(node, breach.event).filter(|line| line.event_number() > earliest_clue));
     snapshots::add_reported_origin(chain, node, &(breach.event..breach.event.next()));
+    snapshots::add_own_snapshot(chain, node, &(earliest_clue..breach.event));
     chain.add_incident(chain.last_election(breach.event));
 }
 

@@ -5,6 +5,7 @@
 use super::account::{Arrow, FailureAccount, Phase, Span};
 use crate::account_line::{Lane, Line};
 use crate::phrases::{Describe, cut_links, describe_members, shortened};
+use crate::reply_labels::ReplyLabels;
 use crate::view;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::datagram::Packet;
@@ -216,6 +217,8 @@ impl FailureAccount {
         // The message that began the current turn, and the step in that turn, from which its own messages start.
         let (mut input, mut step_of_turn) = (None, None);
         let mut early_reply = EarlyReply::of(self);
+        let mut replies = ReplyLabels::default();
+        let mut labels = BTreeMap::new();
         for (index, (at, event)) in EventNumber::enumerate(events) {
             if index > last && matches!(event, Event::Cause(_)) {
                 break;
@@ -228,6 +231,7 @@ impl FailureAccount {
             }
 
             phases.observe(&Observed { index: index.get(), at, event: &event, note: view::note(&event).as_ref() });
+            labels.extend(replies.observe(&event));
             match event {
                 Event::Cause(Cause::Deliver { message, .. }) => (input, step_of_turn) = (Some(message), None),
                 Event::Cause(_) => (input, step_of_turn) = (None, None),
@@ -245,6 +249,7 @@ impl FailureAccount {
                     && let Some(&(sent, bytes)) = sent.get(&name)
                     && let Some(text) = words(scenario, name, bytes, describe)
                 {
+                    let text = labels.remove(&name).unwrap_or(text);
                     self.messages.push(Arrow { from: name.from.into(), to, sent, arrived: index, text });
                 }
             }

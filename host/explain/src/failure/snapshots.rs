@@ -71,6 +71,21 @@ pub(super) fn add_reported_origin(chain: &mut Chain<'_>, node: NodeId, events: &
     chain.add(lines);
 }
 
+/// Adds the last snapshot that a server has taken itself, if that was in some events.
+///
+/// An own snapshot that ends after the install of a newer one can hide that. So these two count at any time.
+pub(super) fn add_own_snapshot(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
+    let mut facts = facts_before(chain, events.end).filter(|(output, _)| output.node == node);
+    let Some(last) = facts.next() else { return };
+    let (output, RaftFact { change: Change::Snapshot { index: own_index, .. }, .. }) = last else { return };
+
+    let newer_install =
+        facts.next().filter(|(_, fact)| matches!(fact.change, Change::Install { index, .. } if index > own_index));
+    if newer_install.is_some() || events.contains(&output.moment.number()) {
+        chain.add([last].into_iter().chain(newer_install).filter_map(line));
+    }
+}
+
 /// Adds all that has given a server its state in some events: a snapshot with its origin, and a restart with its stop.
 pub(super) fn add_state_origin(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
     add_reported_origin(chain, node, events);

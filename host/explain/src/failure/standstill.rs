@@ -2,7 +2,7 @@
 
 use super::account::Samples;
 use super::chain::{Chain, quote_output};
-use super::snapshots;
+use super::{repeated_errors, snapshots};
 use crate::account_line::{ActionKind, Line};
 use crate::incident::{Category, Incident};
 use crate::phrases::node_names;
@@ -51,12 +51,14 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach, behind: Option<Nod
     }
     add_samples(chain, since);
     let since = since.number();
+    let servers_with_errors = repeated_errors::add(chain, &servers, &(since..end.number()));
     for node in &servers {
         add_panic(chain, *node);
         chain.add(last_state(chain, *node));
     }
-    for node in &servers {
-        chain.add(chain.last_problem_line(*node, &(since.max(chain.life_start(*node, end.number()))..end.number())));
+    for node in servers.iter().filter(|node| !servers_with_errors.contains(node)) {
+        let events = since.max(chain.life_start(*node, end.number()))..end.number();
+        chain.add(chain.last_problem_line(*node, &events).map(|line| line.with_action(ActionKind::Log)));
     }
     let is_fault = |incident: &&Incident| {
         incident.category != Category::State && (incident.node == 0 || servers.contains(&incident.node))

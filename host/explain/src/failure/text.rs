@@ -17,6 +17,13 @@ const WAITS_MAX: usize = 8;
 /// A label, and the text after it.
 type Finding = (&'static str, String);
 
+/// The length of a text. The short one has to fit one screen.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Length {
+    Short,
+    Long,
+}
+
 fn unmarked_row(label: &str, text: &str) -> (String, char, String) {
     (label.to_owned(), ' ', text.to_owned())
 }
@@ -48,7 +55,7 @@ impl FailureAccount {
 
     /// Returns all findings. They follow the steps in each form of an account.
     pub(super) fn findings(&self) -> Vec<Finding> {
-        [self.findings_of_duty(), self.findings_of_run(&self.later), self.findings_of_trials()].concat()
+        [self.findings_of_duty(), self.findings_of_run(Length::Long), self.findings_of_trials()].concat()
     }
 
     /// Returns the faults that the failure needs, and when it became certain, as far as trials have shown that.
@@ -65,14 +72,18 @@ impl FailureAccount {
     }
 
     /// Returns the findings that follow from the failing run alone.
-    pub(super) fn findings_of_run(&self, later_violations: &[String]) -> Vec<Finding> {
+    pub(super) fn findings_of_run(&self, length: Length) -> Vec<Finding> {
         let mut findings = Vec::from_iter(self.moves.iter().map(|quote| ("move", quote.clone())));
         findings.extend(self.asked.iter().map(|sentence| ("asked", sentence.clone())));
-        findings.extend(self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())));
-        if self.waits.len() > WAITS_MAX {
+
+        let waits = Vec::from_iter(self.waits.iter().filter(|wait| length == Length::Long || !wait.is_idle));
+        findings.extend(waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())));
+        if waits.len() > WAITS_MAX {
             findings.push(("waits", format!("`--format json` has {} more", self.waits.len() - WAITS_MAX)));
         }
 
+        // The heading above a short account names the later violations.
+        let later_violations = if length == Length::Long { &self.later[..] } else { &[] };
         let lab = self.lab.clone().unwrap_or_default();
         findings.extend([
             ("seen at", lab.place),
@@ -108,7 +119,7 @@ impl FailureAccount {
 
         // Each step has its stacks below it. A last row explains the mark `!`, or says why no step has it.
         for step in &self.chain {
-            rows.push((seconds(step.at), step.mark, step.text.clone()));
+            rows.push((seconds(step.at), step.mark, step.with_moment_name(&step.text)));
             rows.extend(step.source.iter().map(|source| unmarked_row("", &source.text)));
         }
         rows.extend(match &self.unknown {
@@ -119,7 +130,7 @@ impl FailureAccount {
         });
 
         rows.extend(self.findings_of_duty().iter().map(|(label, text)| unmarked_row(label, text)));
-        rows.extend(self.findings_of_run(&self.later).iter().map(|(label, text)| unmarked_row(label, text)));
+        rows.extend(self.findings_of_run(Length::Long).iter().map(|(label, text)| unmarked_row(label, text)));
         if let Some(LabHints { lesson, .. }) = &self.lab {
             rows.push(unmarked_row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
             if !lesson.is_empty() {
@@ -142,6 +153,7 @@ impl FailureAccount {
                 &format!("not tried; `{command}` finds the faults that this failure needs"),
             ));
         }
+        rows.extend(self.first_question().map(|command| unmarked_row("debug", &command)));
         rows
     }
 }

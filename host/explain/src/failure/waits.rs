@@ -15,11 +15,12 @@ const WITHOUT_TIMEOUT: [&str; 4] = ["time.Sleep", "runtime.chan", "sync.", "net.
 /// The starts of its calls that open a connection.
 const DIALS: [&str; 2] = ["net.Dial", "net.(*Dialer)"];
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// The most unusual one comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Motion {
-    Blocked,
     /// It is still without a connection.
     Redials,
+    Blocked,
     /// It times out, or does its ordinary work.
     Repeats,
 }
@@ -53,12 +54,13 @@ impl Samples {
                     known.servers.insert(*node);
                 } else {
                     let call = waiter.call.clone();
-                    all.push((motion, Wait { servers: [*node].into(), call, stack, text: String::new() }));
+                    let wait = Wait { servers: [*node].into(), call, stack, text: String::new(), is_idle: false };
+                    all.push((motion, wait));
                 }
             }
         }
 
-        for (motion, Wait { servers, call, stack, text }) in &mut all {
+        for (motion, Wait { servers, call, stack, text, .. }) in &mut all {
             let call = call.as_ref().map(|call| format!("{call} ← ")).unwrap_or_default();
             let when = match motion {
                 Motion::Blocked => format!("since before {}", seconds(self.since)),
@@ -67,17 +69,19 @@ impl Samples {
             *text = printable(&format!("{}, {when}, in {call}{}", node_names(&*servers), calls(stack))).into();
         }
 
-        all.sort_by_key(|(motion, wait)| {
-            // A stack in which all of several servers are blocked is probably idle.
-            let rank = match motion {
-                Motion::Redials => 0,
-                Motion::Blocked if wait.servers.len() < self.turns.len().max(2) => 1,
-                // Each event loop repeats its `select`.
-                Motion::Repeats if wait.call.as_deref() == Some("runtime.selectgo") => 4,
-                Motion::Repeats => 2,
-                Motion::Blocked => 3,
+        for (motion, wait) in &mut all {
+            wait.is_idle = match motion {
+                Motion::Redials => false,
+                // A stack in which all of several servers are blocked is probably idle.
+                Motion::Blocked => wait.servers.len() >= self.turns.len().max(2),
+                // Each event loop repeats its `select`, and each server accepts and reads its connections.
+                Motion::Repeats => wait.call.as_deref() == Some("runtime.selectgo") || wait.servers.len() > 1,
             };
-            (rank, wait.servers.len(), suspect.is_none_or(|node| !wait.servers.contains(&node)))
+        }
+
+        all.sort_by_key(|(motion, wait)| {
+            let lacks_suspect = suspect.is_none_or(|node| !wait.servers.contains(&node));
+            (wait.is_idle, *motion, wait.servers.len(), lacks_suspect)
         });
         all.into_iter().map(|(_, wait)| wait).collect()
     }

@@ -8,13 +8,15 @@
 //! Released guests write that form, so it must stay. Only [`Message`] parses it.
 //! raftbox itself decodes the replies to clients and the packets of programs, and takes their shapes from their bytes.
 
+mod decoded;
+
 use super::node::Node;
 use super::{EventRef, Seen};
 use crate::phrases::{describe_request, reply};
-use raftbox_abi::client::Reply;
+use crate::reply_labels::ReplyLabels;
+use decoded::Decoded;
 use raftbox_abi::note::Role;
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
-use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, DATAGRAM, Effect, Endpoint, Event, MessageName, Micros, Moot, NodeId};
 use std::sync::Arc;
@@ -256,44 +258,7 @@ pub struct Messages {
     ballots: Map<u64, Rpc>,
     /// The last note about a vote, with its event. It describes the message of the next event.
     ballot_note: Option<(u64, Rpc)>,
-}
-
-/// The picture of a message whose bytes raftbox reads itself: a datagram of a program, or a reply to a client.
-#[derive(Clone, Debug)]
-struct Decoded {
-    shape: Shape,
-    grants: Option<bool>,
-    label: Box<str>,
-}
-
-impl Decoded {
-    /// `words` is the description of the datagram, which labels one that is no packet.
-    fn of_datagram(bytes: &[u8], words: Option<&str>) -> Self {
-        let Some(packet) = Packet::read(bytes) else {
-            let label = words.map_or_else(|| format!("{} B", bytes.len()).into(), Into::into);
-            return Self { shape: Shape::Data, grants: None, label };
-        };
-        // Connections begin and end all the time, so only data and problems have labels.
-        let (shape, grants, label) = match packet.purpose() {
-            Purpose::Data => (Shape::Data, None, &*packet.size("B")),
-            Purpose::Refuse => (Shape::Connection, Some(false), "refuse"),
-            Purpose::Reset => (Shape::Connection, Some(false), "reset"),
-            Purpose::Connect | Purpose::Accept | Purpose::End => (Shape::Connection, None, ""),
-            Purpose::Acknowledge | Purpose::Probe => (Shape::Quiet, None, ""),
-        };
-        Self { shape, grants, label: label.into() }
-    }
-
-    fn of_reply(bytes: &[u8]) -> Self {
-        let reply = Reply::decode(bytes);
-        let label = match reply {
-            Some(Reply::Redirect(0)) => "not me",
-            Some(Reply::Redirect(leader)) => &format!("ask {}", Endpoint::Node(leader)),
-            Some(Reply::Refused(_)) => "no",
-            _ => "done",
-        };
-        Self { shape: Shape::Reply, grants: Some(matches!(reply, Some(Reply::Ok(_)))), label: label.into() }
-    }
+    replies: ReplyLabels,
 }
 
 /// The messages from one endpoint to another.
@@ -430,9 +395,25 @@ impl Messages {
         &self.all[start..end.max(start)]
     }
 
+    /// Replaces the bytes in the words for a datagram by its meaning.
+    fn relabel(&mut self, name: MessageName, label: &str) {
+        let Some(place) = self.place(name) else { return };
+        let message = &mut self.all[place];
+        message.words = label.into();
+        if let Some(decoded) = self.decoded.get_mut(&message.sent.event) {
+            decoded.label = label.into();
+        }
+    }
+
     /// Takes the next event into account; `describe` describes messages between nodes.
     pub(super) fn observe(&mut self, seen: &Seen<'_>, describe: &mut dyn FnMut(&[u8]) -> Option<String>) {
         let event = seen.observed.index;
+        if self.are_datagrams
+            && let Some((name, label)) = self.replies.observe(seen.observed.event)
+        {
+            self.relabel(name, &label);
+        }
+
         match seen.observed.event {
             Event::Effect(Effect::Note { kind, body, .. }) => {
                 let is_ballot = |note: &RpcNote| note.is_sent && !matches!(note.rpc, Rpc::Acknowledge { .. });
