@@ -24,6 +24,7 @@
 //! | `dispatch`, `words` | run a command line, also one that another command stands for |
 //! | `project` | finds the code that a bare `test` runs |
 //! | `last_failure` | remembers the failure that a bare `show`, `shrink` or `replay` takes |
+//! | `kept_accounts` | keeps its account for `show` |
 //! | `last_events` | keeps its events, and compares them with those after an edit |
 //! | `brief` | prints a run or a search without `--verbose` |
 //! | `watch`, `events`, `state` | print the timeline, the events and the states of nodes of one run |
@@ -75,6 +76,7 @@ mod interrupts;
 mod json;
 mod junit;
 mod kept;
+mod kept_accounts;
 mod lanes;
 mod last_events;
 mod last_failure;

@@ -11,13 +11,14 @@
 
 use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::waiting::Waiting;
-use super::{Environment, Error, interrupts};
-use crate::Summary;
+use super::{Environment, Error, interrupts, kept_accounts};
 use crate::cluster::{Built, Nodes};
+use crate::environment::quoted;
+use crate::{Summary, debug};
 use raftbox_check::Breach;
 use raftbox_event::EventNumber;
 use raftbox_explain::failure::{FailureAccount, WRONG};
-use raftbox_scenario::judgement::Failure;
+use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_scenario::plan::Header;
 use raftbox_tools::hunt::causes::Cause;
 use raftbox_tools::likelihood::Likelihood;
@@ -44,7 +45,7 @@ pub(super) struct SeedAccount {
     pub(super) account: FailureAccount,
     /// With `--likelihood`: `samples`, `runs`, and the `points` of the curve, with `rare` and `certain` among them. A point has
     /// `events`, `at_us` and `failed`.
-    likelihood: Option<Likelihood>,
+    pub(super) likelihood: Option<Likelihood>,
 }
 
 /// Builds the accounts of failures, by running their plans again.
@@ -137,7 +138,13 @@ impl Explainer<'_> {
         let Case { header, breach, failures, .. } = case;
         let _progress = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
         let account = self.nodes.account(header, breach, failures, self.environment, interrupts::stop_flag())?;
-        Ok(account.map(|account| SeedAccount::new(header, account)))
+        let mut seed_account = account.map(|account| SeedAccount::new(header, account));
+        if let Some(SeedAccount { seed, account, .. }) = &mut seed_account
+            && debug::can_open(self.nodes, &header.plan.scenario)
+        {
+            account.offer_debugger(debugger_command(&format!("--seed {seed}"), breach, failures));
+        }
+        Ok(seed_account)
     }
 
     /// Prints all accounts, and then the results of their trials. An interrupt leaves out the remaining accounts.
@@ -190,6 +197,10 @@ impl Explainer<'_> {
             seed_account.likelihood = self.nodes.measure_likelihood(header, breach, self.threads, progress, stop)?;
             seed_account.account.certain = seed_account.likelihood.as_ref().map(Likelihood::words);
         }
+
+        if interrupts::received().is_none() {
+            kept_accounts::keep(self.nodes, header, seed_account, self.environment);
+        }
         Ok(())
     }
 }
@@ -209,6 +220,14 @@ impl SeedAccount {
         writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
         print_rows(self.account.rows(), environment, out)
     }
+}
+
+/// Returns the command that opens a violation in the debugger. `run_flag` chooses its run, which has these failures.
+pub(super) fn debugger_command(run_flag: &str, breach: &Breach, failures: &[Failure]) -> String {
+    // By default, the debugger ends with the first violation.
+    let is_later = first_breach(failures).is_some_and(|first| first.event < breach.event);
+    let property_flag = if is_later { format!(" --property {}", quoted(&breach.property)) } else { String::new() };
+    format!("raftbox debug {run_flag}{property_flag}")
 }
 
 /// Returns the title of the account of a seed.

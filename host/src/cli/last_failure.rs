@@ -125,6 +125,10 @@ impl LastFailure {
             next.extend(help::knows(&self.property).then_some((help.as_str(), "explains the rule")));
         } else {
             next.push(("raftbox shrink", "prints the few steps that it needs"));
+            // Only these two commands build their tests from sources.
+            if ["raftbox go ", "raftbox cargo "].iter().any(|start| self.command.contains(start)) {
+                next.push(("raftbox debug at failure", "prints its stack with the variables"));
+            }
         }
         print_next(&next, out)
     }

@@ -109,7 +109,7 @@ fn replay_run_file(
     report.check_settings_accepted()?;
 
     let wants_accounts = output.has_account() || args.bug_report.report.is_some();
-    let accounts = match wants_accounts.then(|| explain(file, &mode, &report, &nodes, environment)) {
+    let accounts = match wants_accounts.then(|| explain(path, file, &mode, &report, &nodes, environment)) {
         // A signal can abort a program in the middle of its turn. That costs the accounts, but not the verdict.
         Some(result) if !ENDS_SEEDS.load(Ordering::Relaxed) => result?,
         _ => Vec::new(),
@@ -262,6 +262,7 @@ fn write_bug_report(path: &Path, args: &Replay, accounts: &[SeedAccount], out: &
 
 /// Returns the accounts of the violations in the printed run.
 fn explain(
+    path: &Path,
     file: &RunFile,
     mode: &Mode,
     report: &Report<'_>,
@@ -286,7 +287,11 @@ fn explain(
     let header = &file.header();
     let mut accounts = Vec::new();
     for breach in examples::to_explain_in_run(&header.plan.scenario, failures) {
-        let account = nodes.account_from_events(header, &events, breach, failures, [], environment)?;
+        let mut account = nodes.account_from_events(header, &events, breach, failures, [], environment)?;
+        if !uses_file_events && crate::debug::can_open(nodes, &header.plan.scenario) {
+            let run_flag = format!("--run {}", quoted(&path.to_string_lossy()));
+            account.offer_debugger(account::debugger_command(&run_flag, breach, failures));
+        }
         accounts.push(SeedAccount::new(header, account));
     }
     Ok(accounts)

@@ -450,7 +450,12 @@ fn measure_likelihood(
 ) -> Result<Vec<u8>, Error> {
     let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
-    let accounts = explainer.explain_run(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
+    let mut accounts = explainer.explain_run(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
+
+    // This run is not the last failure of its folder, so the debugger would open another one.
+    for seed_account in &mut accounts {
+        seed_account.account.debugger = None;
+    }
 
     // From here on, Ctrl-C ends the server.
     super::interrupts::reset();

@@ -9,7 +9,7 @@ use super::last_failure::{FailureKind, LastFailure, PASSES_NOW, folder_hash};
 use super::run_files::{OutputFiles, OutputPaths};
 use super::shrink::{FailingWalk, ShrunkExample, ShrunkRun};
 use super::words::Words;
-use super::{Environment, Error, code, execute, files, wrong};
+use super::{Environment, Error, code, execute, files, kept_accounts, wrong};
 use crate::cluster::{Built, with_engine};
 use crate::site;
 use raftbox_explain::failure::PICTURE_WIDTH;
@@ -122,6 +122,13 @@ fn explain(
     property: &str,
     explainer: &mut Explainer<'_>,
 ) -> Result<(Header, SeedAccount), Error> {
+    // A new account would take most of the time of this command.
+    if !built.scenario.faults.walk
+        && let Some(seed_account) = kept_accounts::recall(&built.nodes, &header, property, explainer.environment)
+    {
+        return Ok((header, seed_account));
+    }
+
     let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &header))?.failures;
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let breach = breaches.find(|breach| breach.property == property).ok_or_else(|| wrong(PASSES_NOW))?;

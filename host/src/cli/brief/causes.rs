@@ -98,7 +98,14 @@ pub(super) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccoun
 }
 
 /// Returns an account in this height, if leaving out its details suffices.
-pub(super) fn account(seed_account: &SeedAccount, height: usize, environment: &Environment) -> Screen {
+///
+/// It ends with the question for the debugger, unless its trials will follow right below it.
+pub(super) fn account(
+    seed_account: &SeedAccount,
+    height: usize,
+    trials_follow: bool,
+    environment: &Environment,
+) -> Screen {
     let legend = match seed_account.account.chain.iter().any(Line::is_wrong) {
         true => "! marks the wrong step",
         false if seed_account.account.duty.is_some() => "a step is missing",
@@ -111,6 +118,8 @@ pub(super) fn account(seed_account: &SeedAccount, height: usize, environment: &E
     // The hint comes after the trials, and needs its room too.
     let mut hint = Screen::new(environment.width);
     add_rows(&mut hint, seed_account.account.brief_rows_of_trials());
+    let question = Vec::from_iter(seed_account.account.brief_row_of_debugger());
+    add_rows(if trials_follow { &mut hint } else { &mut screen }, question);
     screen.fit(height.saturating_sub(hint.height()));
     screen
 }
@@ -122,7 +131,9 @@ pub(super) fn print_trials(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let rows = seed_account.account.brief_rows_of_trials();
+    let mut rows = seed_account.account.brief_rows_of_trials();
+    rows.extend(seed_account.account.brief_row_of_debugger().filter(|_| is_only_cause));
+
     let mut screen = Screen::new(environment.width);
     if !is_only_cause && !rows.is_empty() {
         screen

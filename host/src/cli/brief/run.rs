@@ -39,9 +39,9 @@ pub(in crate::cli) fn explain(
         accounts.push(seed_account);
     }
     let with_code = Vec::from_iter(accounts.iter().map(|seed_account| causes::with_code(seed_account, built)));
-    print_body(report, &with_code, environment, out)?;
-
     let is_only_cause = causes_of(report).len() == 1;
+    print_body(report, &with_code, is_only_cause, environment, out)?;
+
     for (seed_account, case) in accounts.iter_mut().zip(&cases) {
         explainer.run_trials(seed_account, case)?;
         causes::print_trials(seed_account, is_only_cause, environment, out)?;
@@ -58,7 +58,7 @@ pub(in crate::cli) fn print_replay(
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     if !report.failures().is_empty() {
-        print_body(report, accounts, environment, out)?;
+        print_body(report, accounts, false, environment, out)?;
     }
     Ok(limits(report, environment)?.print(out)?)
 }
@@ -77,6 +77,7 @@ fn causes_of(report: &Report<'_>) -> Vec<Cause> {
 fn print_body(
     report: &Report<'_>,
     accounts: &[SeedAccount],
+    trials_follow: bool,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
@@ -94,7 +95,8 @@ fn print_body(
         let heading = causes::heading(&cause, &message, environment);
         let height = room.saturating_sub(heading.height());
         screens.push(heading);
-        screens.extend(seed_account.map(|seed_account| causes::account(seed_account, height, environment)));
+        screens
+            .extend(seed_account.map(|seed_account| causes::account(seed_account, height, trials_follow, environment)));
     }
 
     let outline = &report.summary.outline;

@@ -70,7 +70,8 @@ pub(in crate::cli) fn explain_causes(
             && let Some(seed_account) = explainer.build_account(case)?
         {
             let height = room_for_cause(printer, summary).saturating_sub(heading.height() + TRIAL_LINES);
-            causes::account(&causes::with_code(&seed_account, built), height, environment).print(out)?;
+            causes::account(&causes::with_code(&seed_account, built), height, all_causes.len() == 1, environment)
+                .print(out)?;
             accounts.push((seed_account, case));
         }
     }

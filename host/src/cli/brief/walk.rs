@@ -25,7 +25,8 @@ pub(super) fn print(
     if let (true, Some(seed_account)) = (rows.is_empty(), seed_account) {
         let message = Screen::new(environment.width).marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
         write!(out, "{message}")?;
-        return causes::account(seed_account, height.saturating_sub(message.lines().count()), environment).print(out);
+        return causes::account(seed_account, height.saturating_sub(message.lines().count()), false, environment)
+            .print(out);
     }
 
     let width = environment.width;
