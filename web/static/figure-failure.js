@@ -10,14 +10,18 @@ import { download } from "./studio-svg.js";
  * @typedef {{ function: string, file: string, line: number }} Frame
  * @typedef {{ frame: Frame, lines: [number, string][] }} Excerpt
  * @typedef {{ action: string, earlier: boolean, stack: Frame[], excerpts?: (Excerpt | null)[] }} Source
- * @typedef {Omit<import("./inspector-lines.js").Line, "source"> & { is_harm?: boolean, source?: Source[], excerpt?: Excerpt, figure: import("./figure-layout.js").Figure }} Beat
- * @typedef {{ picture(width?: number): string, markdown(): string }} Account
+ * @typedef {Omit<import("./inspector-lines.js").Line, "source"> & { is_harm?: boolean, moment?: string, lane?: { server?: number } | string, source?: Source[], excerpt?: Excerpt, figure: import("./figure-layout.js").Figure }} Beat
+ * @typedef {{ event: number, at_us: number, mark: string, text: string }} Printed a line, with its machine as `mark`
+ * @typedef {{ picture(width?: number): string, markdown(): string, account(): string, output(): string }} Account
  */
 
 /** The most width that a picture uses. */
 const WIDTH_MAX = 1800;
 /** The height of the bar below the picture, with two lines of text. */
 const BAR_HEIGHT = 52;
+/** The number of a server's lines beside a step: up to that step, and after it. */
+const LINES_BEFORE = 7;
+const LINES_AFTER = 2;
 
 // The first load of the page has a budget, so these rules come with this module.
 const rules = new CSSStyleSheet();
@@ -41,6 +45,10 @@ rules.replaceSync(`
 #failure .call[aria-pressed="true"] { background: var(--mark); color: var(--ink); text-decoration: none; }
 #failure pre { display: grid; font: 13px/1.5 var(--mono); border: 1px solid var(--line); border-radius: 8px; background: var(--paper); overflow-x: auto; }
 #failure pre mark { background: var(--mark); color: inherit; font-weight: 700; }
+#failure .later { color: var(--faint); }
+#failure .debug { display: flex; flex-wrap: wrap; align-items: center; gap: 0 8px; }
+#failure .debug code { color: var(--ink); font: 13px/1.5 var(--mono); user-select: all; }
+#failure .debug .quiet { min-height: 28px; padding: 0 8px; font-size: 13px; }
 #failure .figure > g { transition: transform .3s, opacity .2s; }
 main:has(#failure:not([hidden]) section:not([hidden])) { &:not(.taught *, :has(.side.open)) .stage { grid-column: 1 / -1; } .side .drawer { display: inline-flex; } .own { visibility: hidden; } .say:not(:has(.decide)) { padding: 0; } .side:not(.open), .caption, .event, .offers { display: none; } }
 main:has(#failure:not([hidden]) section:not([hidden])) .say:has(.decide) { padding-block: 4px; border-top: 1px solid var(--line); .decide { gap: 4px 12px; padding: 0; font-size: 14px; } .decide p { flex-basis: auto; } .act { min-height: 36px; } }
@@ -85,12 +93,49 @@ function code({ source = [], excerpt }) {
   return buttons.length ? [...stacks, listing] : stacks;
 }
 
+/**
+ * Returns the lines that the server of a step has printed around it. There are none for a step of the network.
+ * @param {Beat} beat
+ * @param {Printed[]} printed the lines of all machines
+ */
+function serverOutput({ event, moment, lane }, printed) {
+  const server = typeof lane === "object" ? `S${lane.server}` : undefined;
+  const own = printed.filter((line) => line.mark === server);
+  if (!own.length) return [];
+
+  const stepEvent = moment ? Number(moment.slice(1)) : event;
+  const count = own.findLastIndex((line) => line.event <= stepEvent) + 1;
+  const rows = own.slice(Math.max(0, count - LINES_BEFORE), count + LINES_AFTER).map((line) => {
+    const className = line.event > stepEvent ? "later" : "";
+    return make(line.event === stepEvent ? "mark" : "span", { className }, ` ${seconds(line.at_us)}  ${line.text}`);
+  });
+  return [make("p", {}, `Output of ${server} around this step`), make("pre", { tabIndex: "0" }, ...rows)];
+}
+
+/**
+ * Returns the command that shows a step in the debugger, if it has a moment.
+ * @param {Beat} beat
+ * @param {string | undefined} debuggerCommand the words before the question
+ */
+function debugOffer({ moment }, debuggerCommand) {
+  if (!moment || !debuggerCommand) return [];
+
+  const command = `${debuggerCommand} at ${moment}`;
+  const copier = make("button", { type: "button", className: "quiet" }, "Copy");
+  copier.addEventListener("click", () => copy(command, copier));
+  return [make("p", { className: "debug" }, "See its variables:", make("code", {}, command), copier)];
+}
+
+/** Copies a text, and shows the result on its button. @type {(text: string, copier: HTMLElement) => Promise<void>} */
+async function copy(text, copier) {
+  const copied = navigator.clipboard?.writeText(text).then(() => "Copied", () => undefined);
+  copier.textContent = (await copied) ?? "Could not copy";
+}
+
 /** Returns the buttons that save an account. @param {Account} account */
 function savers(account) {
-  const copier = button("copy-report", "Copy as Markdown", "quiet", async () => {
-    const copied = navigator.clipboard?.writeText(account.markdown()).then(() => "Copied", () => undefined);
-    copier.textContent = (await copied) ?? "Could not copy";
-  });
+  /** @type {HTMLElement} */
+  const copier = button("copy-report", "Copy as Markdown", "quiet", () => copy(account.markdown(), copier));
   return [copier, button("save-figure", "Save as SVG", "quiet", () => download(account.picture(), "failure"))];
 }
 
@@ -111,7 +156,12 @@ export function failureView(element, violation, beats, account) {
   const first = wrong < 0 ? beats.findIndex((beat) => beat.is_harm) : wrong;
   let [events, chosen, width, isWanted, wasDue] = [0, first, 0, true, false];
   let windowHeight = 0;
-  const codes = beats.map(code);
+  const debuggerCommand = JSON.parse(account.account())?.debugger;
+  const codes = beats.map((beat) => [...debugOffer(beat, debuggerCommand), ...code(beat)]);
+  /** @type {Printed[]} */
+  const printed = JSON.parse(account.output());
+  const outputs = beats.map((beat) => serverOutput(beat, printed));
+  const output = make("div", { id: "step-output" });
   const isDue = () => events > violation || beats[chosen].event === events - 1;
   const go = (/** @type {number} */ place) => {
     if (!beats[place]) return;
@@ -137,6 +187,7 @@ export function failureView(element, violation, beats, account) {
     line.replaceChildren(tag, make("time", {}, seconds(at_us)), text);
     steps().forEach((step, own) => (step.ariaCurrent = own === chosen ? "step" : null));
     if (source.firstChild !== codes[chosen][0]) source.replaceChildren(...codes[chosen]);
+    if (output.firstChild !== outputs[chosen][0]) output.replaceChildren(...outputs[chosen]);
     view.svg.style.height = `${(width < WIDE ? 70 : 44) * (figure.rows.length + figure.requests.length + 1)}px`;
     view.show(figure, figures, 11.5);
   };
@@ -156,7 +207,7 @@ export function failureView(element, violation, beats, account) {
   const [opener, closer] = [button("show-failure", "Show the failure", "act", () => want(true)), button("show-cluster", "Show the cluster", "quiet", () => want(false))];
   const [back, next] = [button("step-back", "←", "quiet", () => go(chosen - 1)), button("step-on", "→", "quiet", () => go(chosen + 1))];
   [back.ariaLabel, next.ariaLabel] = ["Previous step", "Next step"];
-  const panes = make("div", { className: "panes" }, ...(figures.some(({ columns }) => columns.length) ? [view.svg] : []), source);
+  const panes = make("div", { className: "panes" }, ...(figures.some(({ columns }) => columns.length) ? [view.svg] : []), source, output);
   const section = make("section", { ariaLabel: "The failure" }, picture, make("nav", { ariaLabel: "Steps of the failure" }, line, back, next, closer, ...savers(account)), panes);
   element.replaceChildren(section, opener);
   new ResizeObserver(draw).observe(section);
