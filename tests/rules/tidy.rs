@@ -161,6 +161,7 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         "toolchain",
         "explain",
         "tools",
+        "debug",
     ]
     .map(|layer| format!("host/{layer}"));
     for below in layers.iter().map(String::as_str).chain(["host", "node-guest", "node-guest/abi", "node-guest/bytes"]) {
@@ -178,13 +179,15 @@ fn nothing_that_makes_a_run_reads_the_machine() {
     // These files build programs, keep them, or choose seeds. None of them is part of a run.
     let outside = ["host/src", "host/toolchain", "host/sim/src/cache.rs", "host/tools/src/search"];
     let outside = [&outside[..], &["host/sim/src/engine/wasmtime", "host/programs/src/program/tiers.rs"]].concat();
-    absent("host", &words[..4], &outside, "time is the plan's");
-    absent("host", &words[4..7], &[], "chance and order are the plan's");
+    // The debugger only prints the durations, maps and floats of a program.
+    let values = ["host/debug/src/value", "host/debug/src/expression"];
+    absent("host", &words[..4], &[&outside[..], &values].concat(), "time is the plan's");
+    absent("host", &words[4..7], &values, "chance and order are the plan's");
     // The gate and the rewrite of Rust name floats, to rewrite them. Programs with floats test this.
     let gate =
         ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli", "host/programs/src/rewrite/lower"];
     // serde demands methods for floats of each reader. This one refuses all floats. `unix.rs` declares the integer `off64_t`.
-    let allowed = [&gate[..], &["host/scenarios/src/reader.rs", "host/toolchain/rust/unix.rs"]].concat();
+    let allowed = [&gate[..], &values, &["host/scenarios/src/reader.rs", "host/toolchain/rust/unix.rs"]].concat();
     absent("host", &words[7..], &allowed, "a float differs between engines");
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
     // Places on a screen are floats, and a browser's timers take a duration; neither reaches a run.
