@@ -69,6 +69,8 @@ costly=(
   # Slurm, real servers, and further versions of Go and of libraries.
   schedulers:: servers::the_example go::versions:: go::assertions::versions_of go::assertions::the_sdk_for_rust guests::the_raft_of_tikv
   go::modules::modules_in_the_cache go::gob::it_passes portable::a_rust_program
+  # Delve and gdb.
+  debugger::judges::
   # Changed copies of Go and Rust, and builds with full debug information.
   anchors:: steady::names_and_debug
   # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.
@@ -99,6 +101,8 @@ costly_tests() {
   done
 
   have slurmd || install_packages slurm-wlm munge
+  have gdb || install_packages gdb
+  have dlv || GOBIN=$PWD/target/tools/bin go install github.com/go-delve/delve/cmd/dlv@v1.28.0
   with_page cargo test-system --no-fail-fast -- "${costly[@]}" "${ignored[@]}"
 }
 
@@ -116,7 +120,7 @@ one_wasmtime() {
 format_and_licences() {
   cargo fmt --all --check
   rustfmt --check --edition 2024 host/toolchain/rust/{adapter,libc,roots,unix}.rs host/toolchain/rust/*/*.rs host/servers/*/src/main.rs \
-    tests/programs/{newest,tokio}/{src,tests}/*.rs tests/programs/{c,rust-assertions,races}/src/lib.rs tests/programs/c/build.rs \
+    tests/programs/{newest,tokio}/{src,tests}/*.rs tests/programs/{c,rust-assertions,races,debugger/rust}/src/lib.rs tests/programs/c/build.rs \
     tests/programs/tokio/*adapter/src/lib.rs tests/programs/grpc/rust/build.rs \
     tests/programs/engines/rust/src/main.rs tests/programs/openraft-tls/*.rs tests/programs/taps/*/src/*.rs benches/bare/src/*.rs
   gofmt -l host/toolchain/go host/servers tests/findings tests/programs tests/released | (! grep .)
@@ -159,13 +163,15 @@ program_lints() {
   RUSTC_BOOTSTRAP=1 clippy-driver --edition 2024 --crate-type lib --target wasm32-wasip2 --emit metadata \
     --out-dir target/tools -D warnings host/toolchain/rust/libc.rs
   local lints=(--locked --target-dir target/tmp/plain/lints) name
-  for name in tokio races c; do
+  for name in tokio races c debugger/rust; do
     cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --workspace --all-targets -- -D warnings
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
-  for name in around reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed; do
+  for name in around reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed \
+    debugger/go debugger/cluster; do
     go vet -C "tests/programs/$name" ./...
   done
+  go vet host/toolchain/go/toolexec.go
   go vet -C tests/programs/modules -tags purego ./...
   # This compiles five databases that no other part needs, so it does so without the optimiser and without C.
   CGO_ENABLED=0 GOGC=400 go vet -C tests/programs/engines -gcflags={github.com/,modernc.org/,go}'...=-N -l' ./...

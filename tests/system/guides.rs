@@ -206,6 +206,11 @@ fn your_tests() {
 }
 
 #[test]
+fn debugger() {
+    Session::new().follow_page("debugger.md");
+}
+
+#[test]
 fn lab() {
     needs_go();
     let mut session = Session::new();

@@ -9,6 +9,7 @@ mod c;
 mod captions;
 mod challenges;
 mod data;
+mod debugger;
 mod deployed;
 mod duties;
 mod endings;

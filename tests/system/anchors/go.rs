@@ -92,7 +92,8 @@ fn the_table_has_each_group() {
     for entry in fs::read_dir(in_checkout("host/toolchain/go")).unwrap() {
         files.extend(entry.unwrap().file_name().to_str().unwrap().strip_suffix(".edits").map(str::to_owned));
     }
-    files.retain(|name| !WITHOUT_ANCHOR.contains(&name.as_str()));
+    // The edits of the compiler have a test of their own.
+    files.retain(|name| !WITHOUT_ANCHOR.contains(&name.as_str()) && name != "debugger");
     files.sort();
     assert_eq!(files, ANCHORS.map(|(name, ..)| name));
 }
@@ -118,6 +119,20 @@ fn each_group_costs_only_its_feature_or_brings_a_tested_go() {
         assert!(code == 0 && said.contains("warning: "), "{name}: {said}");
         assert!(notes.len() == 1 && notes[0].contains(&expected), "{name}: {said}");
     }
+}
+
+#[test]
+fn a_miss_in_the_compiler_costs_only_the_debugger() {
+    let go = OwnGo::new("go-without-debugger");
+    let _change = go.change("cmd/internal/obj/wasm", "updateLocalSP", "updateStackPointer");
+    fs::write(go.project.path().join("a_test.go"), TEST.replace("group.Wait()", "t.Fatal()")).unwrap();
+
+    let (said, code) = output(&mut go.raftbox("edits go"));
+    assert!(code == 1 && said.contains("  debugger.edits:"), "{said}");
+    let (said, code) = output(&mut go.raftbox("go test --seeds 0"));
+    assert!(code == 1 && !said.contains("warning") && !said.contains("built with"), "{said}");
+    let (said, code) = output(&mut go.raftbox("debug at failure"));
+    assert!(code == 2 && said.contains("the debugger does not fit") && said.contains("updateLocalSP"), "{said}");
 }
 
 #[test]

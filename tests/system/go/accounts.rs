@@ -130,6 +130,19 @@ fn a_wrong_state_is_followed_to_the_server_that_took_its_snapshot() {
     }
 }
 
+#[test]
+fn an_own_snapshot_that_hides_a_newer_one_is_a_step() {
+    for own_index in [3, 5] {
+        let facts = format!(
+            "install index=5 term=1; snapshot index={own_index} term=1; append index=6 term=1; commit index=6; truncate from=6"
+        );
+        let lines = String::from_iter(facts.split("; ").map(|fact| format!("say @raft g 1 {fact};")));
+        let server = playing(&(node("g", "1,2", "follower") + &lines));
+        let found = account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {server} }}"));
+        assert_eq!(step(&found, "S1 takes a snapshot").is_some(), own_index == 3, "{found}");
+    }
+}
+
 fn of_client(script: &str) -> Value {
     account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {} }}\nclient = {{ {} }}", playing(""), playing(script)))
 }
@@ -162,6 +175,41 @@ fn a_standstill_has_a_goroutine_that_times_out_again_and_again() {
     let found = account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {server} }}\nclient = {{ {client} }}"));
     let wait = found["waits"][0]["text"].to_string();
     assert!(wait.contains("again and again") && wait.contains("main.dialForever"), "{found}");
+}
+
+#[test]
+fn a_standstill_has_the_error_that_lasts_with_its_count_and_its_source() {
+    let early = "say error: early 1; say error: early 2; say error: early 3; say error: early 4;";
+    let lasting =
+        "sleep 2s; say error: no address of 1; sleep 12s; say error: no address of 2; say error: no address of 3";
+    let server = playing(&format!("{}{early}{lasting}", node("g", "1", "candidate")));
+    let client = playing("sleep 20s; exit");
+    let found = account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {server} }}\nclient = {{ {client} }}"));
+
+    let error = step(&found, "error: no address of 1; printed 3 times by S1").unwrap_or_else(|| panic!("{found}"));
+    assert!(error["source"].to_string().contains("main.play"), "{found}");
+    assert_eq!(error["moment"], format!("e{}", error["event"]));
+    assert!(step(&found, "error: early").is_none(), "{found}");
+}
+
+#[test]
+fn a_stale_read_has_the_applied_index_and_the_jump_of_its_server() {
+    let facts = "say @raft g 1 append index=1 term=1; say @raft g 1 append index=2 term=1; save x;
+        say @raft g 1 commit index=2; say @raft g 1 apply index=1;";
+    let server = playing(&format!("{}{facts} answer-after-peer 7", node("g", "1", "leader")));
+    let peer = playing("sleep 100ms; confirm-after 2500ms");
+    let client = playing("sleep 1s; operation write 7 ok; operation write 8 ok; sleep 1s; ask; exit");
+    let program = format!("program = {{ {server}, other = [{{ {peer}, nodes = ['S2'] }}] }}");
+
+    for jumping_server in ["S1", "S2"] {
+        let steps = format!("step = [{{ at = '1500ms', do = 'clock', node = '{jumping_server}', jump = '-3s' }}]");
+        let found = account(&format!("nodes = 2\nfor = '4s'\n{steps}\n{program}\nclient = {{ {client} }}"));
+        assert_eq!(step(&found, "'s clock jumps back").is_some(), jumping_server == "S1", "{found}");
+
+        let answer = step(&found, "S1 had applied up to index 1, and 2 was committed");
+        let answer = answer.unwrap_or_else(|| panic!("{found}"));
+        assert!(answer["moment"].is_string() && answer["moment"] != format!("e{}", answer["event"]), "{found}");
+    }
 }
 
 #[test]

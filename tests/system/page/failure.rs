@@ -23,6 +23,8 @@ fn a_quiet_run_saves_its_picture_and_the_source_of_each_call() {
         let picture = page.text("#failure .account");
         assert!(picture.contains("Wrong step · main.go:81") && picture.contains("early reply"), "{picture}");
         assert!(page.text("#failure mark").contains("s.send(ready.Messages)"));
+        assert!(page.text("#failure .debug").contains("raftbox debug --seed 0 at e"));
+        assert!(page.text("#step-output").contains("cast MsgVote"), "{}", page.text("#step-output"));
         page.click("#failure .call");
         assert!(page.text("#failure mark").contains("socket.WriteTo"));
 

@@ -1,0 +1,55 @@
+//! Tests in Rust. They share one folder, because each folder would build tokio again.
+
+use super::{Project, has_task_at, line_of};
+
+pub(super) fn fail_test(project: &Project, test: &str) {
+    project.fail(&["cargo", "test", "--seeds=0", test]);
+}
+
+fn check_values(project: &Project) {
+    fail_test(project, "values");
+    project.check_values(
+        "values",
+        &[
+            ("text", r#""hé x""#),
+            ("vote", "Vote { term: 3, granted: true }"),
+            ("some", "Some(8)"),
+            ("none == None && role == Leader", "true"),
+            ("log[1]", r#"Entry { term: 2, data: "y" }"#),
+            ("ring", "[21, 22, 23]"),
+            ("hashed", r#"{"s1": 11, "s2": 12}"#),
+            ("tall[1999]", "5997"),
+            ("shared", "[16, 17]"),
+            ("name", r#""shared""#),
+            ("object", r#"Entry { term: 10, data: "w" }"#),
+            ("timeout", "1.5s"),
+            ("EPOCH", "77"),
+        ],
+    );
+}
+
+fn check_changes(project: &Project) {
+    fail_test(project, "changes");
+    let advance = project.line("advance");
+    assert_eq!(project.changes("failure", "node.role")[0], ("Leader".into(), project.line("promote")));
+    assert_eq!(project.changes("failure", r#"node.next["s1"]"#)[..2], [("7".into(), advance), ("3".into(), advance)]);
+    assert_eq!(project.changes("failure", "total"), [("12".into(), project.line("double"))]);
+
+    let state = project.ask(&["at", "failure"]);
+    assert_eq!(line_of(&state["position"]), project.line("end"));
+    assert!(has_task_at(&state, project.line("blocked")), "{state}");
+}
+
+fn check_tasks(project: &Project) {
+    fail_test(project, "tasks");
+    let state = project.ask(&["at", "failure"]);
+    assert!(has_task_at(&state, project.line("await")) && has_task_at(&state, project.line("spawned")), "{state}");
+}
+
+#[test]
+fn values_their_changes_and_waiting_tasks_read_as_in_the_source() {
+    let project = Project::copy("rust", "src/lib.rs", "rust");
+    check_values(&project);
+    check_changes(&project);
+    check_tasks(&project);
+}
