@@ -71,6 +71,7 @@ pages! {
     concepts "concepts.md" [
         "glossary"
     ]
+    debugger "debugger.md" []
     experiments "experiments.md" []
     failures "failures.md" [
         "a-librarys-bug"
@@ -93,6 +94,7 @@ pages! {
         "raft-guests"
         "storage-engines"
         "taps"
+        "the-debugger"
         "the-lab"
         "the-page"
     ]
