@@ -163,11 +163,11 @@ impl Session {
                 && has_run_code()
         };
         let earlier_steps = self.run()?.steps().take_while(|earlier| earlier.first < step.first);
-        let advice = earlier_steps
-            .filter(is_arrival)
-            .last()
-            .map(|arrival| format!("; the last one before it arrived in e{}", arrival.first));
-        Err(Error::Question(format!("no message has begun the turn of e{}{}", step.first, advice.unwrap_or_default())))
+        let advice = earlier_steps.filter(is_arrival).last().map(|arrival| {
+            format!(". The last one before it arrived in e{}, but need not be its cause", arrival.first)
+        });
+        let reason = "a timer, the disk or a start has begun this turn, and no message";
+        Err(Error::Question(format!("{reason}{}", advice.unwrap_or_default())))
     }
 }
 

@@ -23,7 +23,7 @@ use crate::expression::evaluate::Value;
 use crate::stack::{Frame, Waiting};
 use crate::tracker::Paused;
 use crate::value::text::without_paths;
-use crate::value::{Read, Reader};
+use crate::value::{Missing, Read, Reader};
 
 /// The frame in which expressions are evaluated, and the detail of their values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,6 +87,18 @@ impl Paused<'_> {
 
     pub(crate) fn evaluate(&self, frame: &Frame, expression: &Expression) -> Read<Value> {
         self.reader().evaluate(&expression.root, &|name| self.lookup(frame, name))
+    }
+
+    /// Does the same in one of several frames. If the expression fits only another one, the mistake names that.
+    pub(crate) fn evaluate_in_stack(&self, frames: &[Frame], index: usize, expression: &Expression) -> Read<Value> {
+        let result = self.evaluate(&frames[index], expression);
+        let fits = |frame: &Frame| !matches!(self.evaluate(frame, expression), Err(Missing::Mistake(_)));
+        match result {
+            Err(Missing::Mistake(text)) if let Some(other) = frames.iter().position(fits) => {
+                Err(Missing::Mistake(format!("{text}; it exists in another call, so add --frame {other}")))
+            }
+            _ => result,
+        }
     }
 
     pub(crate) fn values(&self, frame: &Frame, expressions: &[Expression], depth: u32) -> Vec<NamedValue> {

@@ -155,6 +155,16 @@ impl Image {
         self.location_in(self.file_of(statement), statement.line, Some(statement.instance))
     }
 
+    /// Returns the line of a statement, followed by those of the calls through which it is inlined.
+    pub(crate) fn inlined_calls(&self, statement: &Statement) -> Vec<Location> {
+        let mut locations = vec![self.statement_location(statement)];
+        if let Some(function) = self.dwarf.function(statement.function) {
+            let callers = self.dwarf.calls_at(&function, statement.address).into_iter().take(statement.inline_depth);
+            locations.extend(callers.rev().map(|call| self.location(&call.line, Some(call.instance))));
+        }
+        locations
+    }
+
     pub(crate) fn location(&self, line: &Line, function: Option<EntryId>) -> Location {
         self.location_in(&self.tables.sources.file(&line.file), line.number, function)
     }

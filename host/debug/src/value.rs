@@ -53,7 +53,7 @@ impl fmt::Display for Missing {
         match self {
             Self::OptimisedOut => f.write_str("optimised out"),
             Self::NotYetSet => f.write_str("not yet set"),
-            Self::Nil => f.write_str("behind nil or None"),
+            Self::Nil => f.write_str("unreachable, because a pointer on the way is nil or None"),
             Self::Unreadable => f.write_str("unreadable"),
             Self::NoSuchKey => f.write_str("no such key"),
             Self::OutOfRange => f.write_str("out of range"),

@@ -35,6 +35,8 @@ fn a_value_that_does_not_exist_says_why() {
 
     let (said, code) = project.ask_for_text(&["why", "failure", "node.rol"]);
     assert!(code == 2 && said.contains("has no field `rol`") && said.contains("role"), "{said}");
+    let (said, code) = project.ask_for_text(&["why", &project.moment_of("inspect"), "total"]);
+    assert!(code == 2 && said.contains("add --frame 1"), "{said}");
     let (said, code) = project.ask_for_text(&["print", "values_test.go:2", "node"]);
     assert!(code == 2 && said.contains("error: "), "{said}");
     let (said, code) = project.ask_for_text(&["at", "@99999999"]);
@@ -50,6 +52,12 @@ fn why_follows_a_value_through_goroutines_a_growing_map_and_a_moving_stack() {
     assert_eq!(project.changes("failure", r#"node.next["s1"]"#)[..2], [("7".into(), advance), ("3".into(), advance)]);
     assert_eq!(project.changes("failure", "total"), [("12".into(), project.line("double"))]);
     assert_eq!(project.changes(&project.moment_of("inspect"), "entry.Term")[0], ("8".into(), project.line("deep")));
+
+    // The optimiser inlines `promote` into its caller.
+    for build in [&[][..], &["--optimised"]] {
+        let history = project.ask(&[&["why", "failure", "node.role"], build].concat());
+        assert_eq!(history["changes"][0]["callers"][0]["source"], "node.promote()", "{history}");
+    }
 
     let state = project.ask(&["at", "failure"]);
     assert_eq!(line_of(&state["position"]), project.line("end"));

@@ -24,6 +24,11 @@ fn mistake<T>(text: String) -> Read<T> {
     Err(Missing::Mistake(text))
 }
 
+/// The optimiser of Rust also removes the names of variables, so DWARF cannot tell those from a typo.
+fn unknown_variable<T>(name: &str) -> Read<T> {
+    mistake(format!("there is no variable `{name}` here, or it is optimised out"))
+}
+
 impl Reader<'_> {
     pub(crate) fn value_text(&self, value: &Value, depth: u32) -> Read<String> {
         match value {
@@ -39,9 +44,7 @@ impl Reader<'_> {
         };
         Ok(match node {
             Node::Literal(scalar) => Value::Computed(scalar.clone()),
-            Node::Name(name) => {
-                Value::Stored(lookup(name).unwrap_or_else(|| mistake(format!("there is no variable `{name}` here")))?)
-            }
+            Node::Name(name) => Value::Stored(lookup(name).unwrap_or_else(|| unknown_variable(name))?),
             Node::Field(owner, name) => Value::Stored(self.select(&place_of(owner)?, name)?),
             Node::Index(owner, key) => Value::Stored(self.index(&place_of(owner)?, &self.evaluate(key, lookup)?)?),
             Node::Len(owner) => Value::Computed(Scalar::Integer(self.len(&place_of(owner)?)?.into())),
@@ -240,7 +243,7 @@ impl Reader<'_> {
 
         match shape {
             Shape::Scalar(Scalar::Nil) => Ok(false),
-            _ if names.is_empty() => mistake(format!("there is no variable `{name}` here")),
+            _ if names.is_empty() => unknown_variable(name),
             _ if !names.contains(&name) => mistake(format!(
                 "{} has no value `{name}`; it has {}",
                 without_paths(place.of_type.name),

@@ -19,8 +19,12 @@ impl Session {
         let expressions = expressions.to_vec();
         self.look_once(moment, move |paused| {
             let chosen = paused.task(focus.task, usize::MAX)?;
-            let frame = &chosen.frames[paused.frame_index(&chosen.frames, focus.frame)?];
-            let values = paused.values(frame, &expressions, focus.depth);
+            let index = paused.frame_index(&chosen.frames, focus.frame)?;
+            let mut values = Vec::new();
+            for expression in &expressions {
+                let value = paused.evaluate_in_stack(&chosen.frames, index, expression);
+                values.push(paused.reader().named_value(&expression.text, value, focus.depth));
+            }
 
             let mut others = paused.waiting_tasks();
             if chosen.id != paused.state.task {

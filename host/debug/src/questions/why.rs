@@ -77,11 +77,15 @@ impl Session {
     }
 
     fn describe_change(&self, sighting: &Sighting) -> Change {
-        let mut writers = sighting.writers.iter().map(|moment| self.position(*moment));
+        // One moment stands for several calls if the compiler has inlined them.
+        let calls = sighting.writers.iter().flat_map(|moment| {
+            let (image, statement) = self.statement(*moment);
+            image.inlined_calls(statement)
+        });
         Change {
             value: sighting.value.clone(),
-            writer: writers.next(),
-            callers: writers.map(|caller| caller.location).collect(),
+            writer: sighting.writers.first().map(|moment| self.position(*moment)),
+            callers: calls.skip(1).collect(),
             other_writer: sighting.other_writer.map(|moment| self.position(moment)),
             seen_after: sighting.seen_after,
         }
@@ -170,7 +174,7 @@ impl Paused<'_> {
         let index = self.frame_index(&task.frames, focus.frame)?;
         let frame = &task.frames[index];
 
-        let result = self.evaluate(frame, expression);
+        let result = self.evaluate_in_stack(&task.frames, index, expression);
         let refusal =
             |missing: &Missing| Error::Question(format!("`{}` has no history here: {missing}", expression.text));
         if let Err(missing @ (Missing::Mistake(_) | Missing::OptimisedOut | Missing::NotYetSet)) = &result {

@@ -92,7 +92,10 @@ impl RunChoice {
             Variant::Optimised => {
                 writeln!(err, "note: {reason}This build is optimised: it lacks some values, and can reorder lines")?
             }
-            Variant::LinesOnly => writeln!(err, "note: {reason}This build has lines and stacks, but no variables")?,
+            Variant::LinesOnly => writeln!(
+                err,
+                "note: {reason}This build has no variables; it shows stacks, turns and the visits of lines"
+            )?,
         }
         Ok(session)
     }

@@ -117,6 +117,10 @@ impl Printer {
             }
         }
 
+        if !self.is_verbose && detailed_count > DETAILED_FRAMES_MAX {
+            writeln!(out, "{FAINT}--verbose prints the variables of the outer calls too{FAINT:#}")?;
+        }
+
         self.other_tasks(other_tasks, position, out)?;
         let command = |question: &str| format!("{}{question} {}", self.command, position.moment);
         print_next(

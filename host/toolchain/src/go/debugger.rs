@@ -22,7 +22,9 @@ pub(super) const EDITS: EditList<'_> = edit_list!("debugger.edits");
 const TOOLEXEC_SOURCE: &str = include_str!("../../go/toolexec.go");
 
 /// Switches the optimiser off for the named packages, for the user's modules, and for each package with `raft` in its path.
-const UNOPTIMISED_FLAGS: [&str; 3] = ["-gcflags=-N", "-gcflags=work=-N", "-gcflags=...raft...=-N"];
+///
+/// Inlining goes too. Otherwise an inlined call lacks some variables, and that of an inlined closure is never written.
+const UNOPTIMISED_FLAGS: [&str; 3] = ["-gcflags=-N -l", "-gcflags=work=-N -l", "-gcflags=...raft...=-N -l"];
 
 impl Toolchain {
     /// Builds the program of a package, or its tests, for the debugger.
