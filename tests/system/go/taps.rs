@@ -43,9 +43,9 @@ fn an_account_shows_the_line_that_sends_too_early() {
     });
     let account = "\
         ... broken    S2 sent S1 its vote in term 2 before it had saved that vote (figure 2, persistent state); ...\n\
-        ... 0.250 s  ! S2 has sent that reply by now\n\
+        ... 0.250 s  ! S2 has sent that reply by now [e...]\n\
         ... send in ... ← main.(*server).send (main.go:66) ← main.(*server).run (main.go:81) ← ...\n\
-        ... 0.250 s  · S2 begins its next sync, which the reply does not wait for\n\
+        ... 0.250 s  · S2 begins its next sync, which the reply does not wait for [e...]\n\
         ... sync in main.(*server).save (main.go:60) ← main.(*server).run (main.go:82) ← ...";
     assert_eq!((code, missing_line(account, &said)), (1, None), "{said}");
 }
@@ -62,7 +62,8 @@ fn durability_is_judged_unless_the_result_says_why_not() {
         let said = Vec::from_iter(said.split_whitespace()).join(" ");
         assert!(code == expected && said.contains(text), "{way} {keys}: {said}");
         assert_eq!(
-            said.contains("but no sync saves that before the reply write in main.(*server).save"),
+            missing_line("... but no sync saves that before the reply [e...] write in main.(*server).save ...", &said)
+                .is_none(),
             code == 1,
             "{said}"
         );

@@ -1,6 +1,7 @@
 //! Tests that fail on purpose, for the debugger. A comment such as `stop: NAME` marks a line for the questions.
 #![cfg(test)]
 #![allow(dead_code, reason = "only debuggers read the fields")]
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "users have threads and hash maps")]
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::fmt::Debug;
