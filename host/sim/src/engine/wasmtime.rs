@@ -70,6 +70,9 @@ impl<H> State<H> {
 
 type Serve<'a, H> = Caller<'a, State<H>>;
 
+/// Defines further imports for the guest with an index.
+type Extend<'a, H> = &'a dyn Fn(usize, &mut Linker<State<H>>) -> wasmtime::Result<()>;
+
 /// A hook that runs at the start of an import. `Wasmtime::stacks` uses it to record the guest's call stack.
 trait See<H: 'static>: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static {}
 impl<H: 'static, F: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static> See<H> for F {}
@@ -178,12 +181,11 @@ impl<H: Host> Wasmtime<H> {
         Self::link(compiled, &[], |_: &mut Serve<'_, H>| (), &|_, _| Ok(()))
     }
 
-    /// `extend` can define further imports for the guest with an index.
     fn link(
         compiled: &Compiled,
         witnesses: &[Option<Witness>],
         see: impl See<H>,
-        extend: &dyn Fn(usize, &mut Linker<State<H>>) -> wasmtime::Result<()>,
+        extend: Extend<'_, H>,
     ) -> Result<Self, Abort> {
         let abort = |error: wasmtime::Error| Abort(format!("wasmtime: {error:#}"));
         let mut linker = Linker::new(&compiled.engine);
