@@ -57,7 +57,7 @@ impl<'a> Target<'a> {
     /// The run is that of a `file`, or else that of the plan in `header`.
     pub(crate) fn of_cluster(
         nodes: &Nodes,
-        header: Header,
+        header: &Header,
         file: Option<&RunFile>,
         property: Option<&str>,
         environment: &'a Environment,
@@ -71,8 +71,7 @@ impl<'a> Target<'a> {
 
         let digest = file.map(|file| file.head.digest);
         let key = format!("{} {files_key} {digest:?} {property:?}", String::from_utf8_lossy(&header.bytes()));
-        let (events, violation) =
-            record_events(nodes, &header, file, property, Memo::new(&environment.builds(), &key))?;
+        let (events, violation) = record_events(nodes, header, file, property, Memo::new(&environment.builds(), &key))?;
 
         let failure = violation.as_ref().map(|violation| violation.event);
         let run = ClusterRun { file: events, kinds, replaced_kinds, failure };
@@ -106,7 +105,7 @@ impl<'a> Target<'a> {
                     return Ok((session, choice));
                 }
                 Err(raftbox_debug::Error::OtherRun(reason)) => {
-                    refusal = Some(format!("{} gives another run: {reason}", describe(variant)))
+                    refusal = Some(format!("{} gives another run: {reason}", describe(variant)));
                 }
                 Err(error) => return Err(convert(error)),
             }

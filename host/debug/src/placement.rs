@@ -126,13 +126,13 @@ impl<'a> Placement<'a> {
         let mut probes = FunctionProbes::default();
         match name.strip_prefix("__rustc::").unwrap_or(name) {
             "runtime.mallocgc" => {
-                probes.at_exit = Some(self.probe(Site::Allocation, &[STACK_POINTER, GOROUTINE, Operand::Result]))
+                probes.at_exit = Some(self.probe(Site::Allocation, &[STACK_POINTER, GOROUTINE, Operand::Result]));
             }
             "__rust_alloc" | "__rust_alloc_zeroed" => {
                 probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(0)]));
             }
             "__rust_realloc" => {
-                probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(3)]))
+                probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(3)]));
             }
             "testing.__common_.Fail" | "rust_begin_unwind" => probes.at_entry = Some(self.probe(Site::Failure, &[])),
             "tokio::runtime::task::raw::dealloc" => probes.at_entry = Some(self.probe(Site::TaskDrop, task)),

@@ -104,7 +104,7 @@ impl<'a> Paused<'a> {
         match (self.image.language(), frame_base) {
             _ if frames.len() >= least => {}
             (Language::Go, Some(base)) => {
-                self.add_go_frames(read_word(self.memory, base - GO_WORD_BYTES), base, &mut frames)
+                self.add_go_frames(read_word(self.memory, base - GO_WORD_BYTES), base, &mut frames);
             }
             _ => frames.extend(self.rust_frames(callers)),
         }

@@ -236,7 +236,7 @@ fn follow(
 
         // A goroutine that pauses leaves its functions with the registers of the scheduler.
         Site::Exit if third != 0 => {
-            observer.before_probe(call.process, None, Paused { image, state, memory: call.memory })
+            observer.before_probe(call.process, None, Paused { image, state, memory: call.memory });
         }
         Site::Entry | Site::Exit | Site::Statement(_) => {
             let task = if is_go { read_word(call.memory, second + image.goid_offset) } else { thread };

@@ -48,6 +48,7 @@ pub(super) struct Args {
 }
 
 #[derive(clap::Subcommand, Debug)]
+#[allow(clippy::large_enum_variant, reason = "a process has one")]
 enum Command {
     #[command(flatten)]
     Question(Question),

@@ -42,6 +42,7 @@ mod words;
 pub use brief::Limit;
 pub use counter::{Counter, List, Numbers};
 pub use evidence::Examined;
+#[cfg(not(target_family = "wasm"))]
 pub(crate) use switched_off::check_run as check_switches;
 
 use serde::{Deserialize, Serialize};

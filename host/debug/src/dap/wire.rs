@@ -33,7 +33,7 @@ impl<'a> Connection<'a> {
             }
             match line.trim().split_once(':') {
                 Some((name, value)) if name.eq_ignore_ascii_case("Content-Length") => {
-                    length = value.trim().parse().ok()
+                    length = value.trim().parse().ok();
                 }
                 Some(_) => {}
                 None => break,

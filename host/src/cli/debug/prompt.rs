@@ -38,7 +38,7 @@ enum Line {
     Continue,
     /// Do one of those four backwards, such as `back step` (b); by default `next`
     #[command(alias = "b")]
-    Back { step: Option<Step> },
+    Back { step: Option<Movement> },
     /// Add a breakpoint at a line
     Break(VisitFlags),
     /// Add a breakpoint at each line that changes a value
@@ -54,7 +54,7 @@ enum Line {
 }
 
 #[derive(clap::ValueEnum, Clone, Copy, Debug)]
-enum Step {
+enum Movement {
     #[value(alias = "n")]
     Next,
     #[value(alias = "s")]
@@ -118,11 +118,11 @@ impl Prompt<'_> {
                 self.asker.print(&state.values, |printer, values, out| printer.values(values, 0, out), out)
             }
             Line::Go { moment } => self.go_to(self.asker.resolve(moment)?, out),
-            Line::Next => self.step(Step::Next, Direction::Forward, out),
-            Line::Step => self.step(Step::Step, Direction::Forward, out),
-            Line::Finish => self.step(Step::Finish, Direction::Forward, out),
-            Line::Continue => self.step(Step::Continue, Direction::Forward, out),
-            Line::Back { step } => self.step(step.unwrap_or(Step::Next), Direction::Backward, out),
+            Line::Next => self.step(Movement::Next, Direction::Forward, out),
+            Line::Step => self.step(Movement::Step, Direction::Forward, out),
+            Line::Finish => self.step(Movement::Finish, Direction::Forward, out),
+            Line::Continue => self.step(Movement::Continue, Direction::Forward, out),
+            Line::Back { step } => self.step(step.unwrap_or(Movement::Next), Direction::Backward, out),
             Line::Break(visits) => self
                 .add_stops(session.breakpoint_moments(&visits.line, &visits.filter(usize::MAX)).map_err(convert)?, out),
             Line::Watch { expression } => {
@@ -144,14 +144,14 @@ impl Prompt<'_> {
         Ok(())
     }
 
-    fn step(&mut self, step: Step, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
+    fn step(&mut self, step: Movement, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
         let Asker { session, current, .. } = self.asker;
         let side = if direction == Direction::Forward { "later" } else { "earlier" };
         let motion = match step {
-            Step::Next => Motion::Over,
-            Step::Step => Motion::Into,
-            Step::Finish => Motion::Out,
-            Step::Continue => {
+            Movement::Next => Motion::Over,
+            Movement::Step => Motion::Into,
+            Movement::Finish => Motion::Out,
+            Movement::Continue => {
                 let stop = direction.nearest(current, self.stops.iter().copied());
                 return self.go_to(stop.ok_or_else(|| wrong(format!("no breakpoint stops {side}")))?, out);
             }

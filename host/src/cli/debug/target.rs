@@ -90,7 +90,7 @@ impl RunChoice {
         match variant {
             Variant::Unoptimised => {}
             Variant::Optimised => {
-                writeln!(err, "note: {reason}This build is optimised: it lacks some values, and can reorder lines")?
+                writeln!(err, "note: {reason}This build is optimised: it lacks some values, and can reorder lines")?;
             }
             Variant::LinesOnly => writeln!(
                 err,
@@ -138,7 +138,7 @@ impl RunChoice {
 
         let name = format!("seed {} of {}", header.plan.seed, built.name);
         let property = self.property.as_deref().or(failure.map(|failure| failure.property.as_str()));
-        let (target, violation) = Target::of_cluster(&built.nodes, header, None, property, environment)?;
+        let (target, violation) = Target::of_cluster(&built.nodes, &header, None, property, environment)?;
         Ok(Found { target, title: title_of_cluster(&name, violation), change })
     }
 
@@ -190,7 +190,7 @@ impl RunChoice {
 fn find_in_file<'a>(path: &Path, property: Option<&str>, environment: &'a Environment) -> Result<Found<'a>, Error> {
     let file = files::read_run(path)?;
     let nodes = Nodes::from_run_file(path, &file, None, environment)?;
-    let (mut target, violation) = Target::of_cluster(&nodes, file.header(), Some(&file), property, environment)?;
+    let (mut target, violation) = Target::of_cluster(&nodes, &file.header(), Some(&file), property, environment)?;
 
     let current = Servers::build(&file.header().plan.scenario, environment, &mut io::sink())?;
     target.key += &current.sha256.concat();

@@ -22,6 +22,7 @@ pub(super) fn check_scenario(scenario: &Scenario, file: OwnFile<'_>) {
 ///
 /// # Panics
 /// If they show a kind that is off, and no kind that is on has that event among its own steps.
+#[cfg_attr(target_family = "wasm", allow(dead_code, reason = "the page has no searches"))]
 pub(crate) fn check_run(plan: &Plan, counter: &Counter) {
     let scenario = &plan.scenario;
     if scenario.faults.without.is_empty() || !scenario.step.is_empty() || !plan.interventions.is_empty() {
