@@ -45,6 +45,7 @@ rules.replaceSync(`
 #failure .call[aria-pressed="true"] { background: var(--mark); color: var(--ink); text-decoration: none; }
 #failure pre { display: grid; font: 13px/1.5 var(--mono); border: 1px solid var(--line); border-radius: 8px; background: var(--paper); overflow-x: auto; }
 #failure pre mark { background: var(--mark); color: inherit; font-weight: 700; }
+#step-output pre > * { padding-left: 3ch; text-indent: -3ch; white-space: pre-wrap; overflow-wrap: anywhere; }
 #failure .later { color: var(--faint); }
 #failure .debug { display: flex; flex-wrap: wrap; align-items: center; gap: 0 8px; }
 #failure .debug code { color: var(--ink); font: 13px/1.5 var(--mono); user-select: all; }
@@ -89,7 +90,9 @@ function code({ source = [], excerpt }) {
     return make("p", {}, `${action} ${earlier ? "after" : "in"}`, ...calls);
   });
 
-  if (excerpt) show(excerpt);
+  // If the deciding call and its callers are in a library, the user's code is further in.
+  const shown = excerpt ?? source.flatMap(({ excerpts = [] }) => excerpts).find(Boolean);
+  if (shown) show(shown);
   return buttons.length ? [...stacks, listing] : stacks;
 }
 
