@@ -84,7 +84,7 @@ impl<'a> Paused<'a> {
         self.reader().global(&format!("{package}.{name}"))
     }
 
-    /// Returns the calls of the running task, the innermost first. There are at least `least`, if the stack has so many.
+    /// Returns the calls of the running task, the innermost first. It can stop after the first `least` of them.
     pub(crate) fn frames(&self, least: usize) -> Vec<Frame> {
         let calls = self.state.calls.get(&self.state.task).map_or(&[][..], Vec::as_slice);
         let Some((innermost, callers)) = calls.split_last() else { return Vec::new() };

@@ -45,7 +45,7 @@ pub(super) struct SeedAccount {
     pub(super) account: FailureAccount,
     /// With `--likelihood`: `samples`, `runs`, and the `points` of the curve, with `rare` and `certain` among them. A point has
     /// `events`, `at_us` and `failed`.
-    pub(super) likelihood: Option<Likelihood>,
+    likelihood: Option<Likelihood>,
 }
 
 /// Builds the accounts of failures, by running their plans again.

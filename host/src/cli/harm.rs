@@ -5,7 +5,7 @@ use super::shrink::write_cluster;
 use super::waiting::Waiting;
 use super::{Error, files, interrupts};
 use crate::Summary;
-use crate::cluster::{Built, Nodes, with_engine};
+use crate::cluster::{Built, with_engine};
 use crate::environment::quoted;
 use raftbox_check::Breach;
 use raftbox_event::printable;
@@ -65,7 +65,7 @@ pub(super) fn write(
 /// A cluster file that asks for them has no result after a fix. Leaving them out renumbers the events.
 fn without_idle_failpoints(built: &Built, seed: u64, wrong: &Breach) -> Result<(Header, Breach), Error> {
     let original = built.header(seed);
-    if matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints()) {
+    if built.nodes.lacks_failpoints() {
         let mut changed = original.clone();
         changed.plan.scenario.faults.sites = None;
 

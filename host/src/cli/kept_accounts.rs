@@ -23,5 +23,9 @@ pub(super) fn keep(nodes: &Nodes, header: &Header, seed_account: &SeedAccount, e
 /// Returns the account of a violation, if this raftbox has built it for the same plan and the same code.
 pub(super) fn recall(nodes: &Nodes, header: &Header, property: &str, environment: &Environment) -> Option<SeedAccount> {
     let ((event, account), _) = memo(nodes, header, property, environment)?.read::<(_, FailureAccount)>()?;
-    Some(SeedAccount { event, ..SeedAccount::new(header, account) })
+
+    // The stored account lacks its violation, which has the event.
+    let mut seed_account = SeedAccount::new(header, account);
+    seed_account.event = event;
+    Some(seed_account)
 }

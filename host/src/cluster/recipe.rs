@@ -403,7 +403,7 @@ impl Recipe {
         }
 
         // The search must really test the faults and rates that the user's file asks for.
-        let lacks_failpoints = matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints());
+        let lacks_failpoints = built.nodes.lacks_failpoints();
         built.scope.demand_faults(&built.scenario, file.explicit_keys(), lacks_failpoints);
         built.scope.demand_rates(&built.scenario, file.explicit_keys());
         Ok(built)

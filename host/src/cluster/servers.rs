@@ -115,7 +115,7 @@ impl Servers {
     }
 
     /// Whether a program has failpoints of gofail.
-    pub(crate) fn has_failpoints(&self) -> bool {
+    pub(super) fn has_failpoints(&self) -> bool {
         self.modules.iter().any(|module| raftbox_programs::has_failpoints(module))
     }
 

@@ -22,7 +22,7 @@ pub(super) enum Question {
         /// Values to print, before the line runs
         #[arg(value_name = "EXPR", value_parser = parse_expression)]
         expressions: Vec<Expression>,
-        /// Print at most so many visits, the last ones
+        /// Print only the last N visits
         #[arg(long, value_name = "N", default_value_t = 20)]
         last: usize,
         #[command(flatten)]
@@ -35,7 +35,7 @@ pub(super) enum Question {
         /// The value, in the words of the function at that moment
         #[arg(value_name = "EXPR", value_parser = parse_expression)]
         expression: Expression,
-        /// Print at most so many changes
+        /// Print only the last N changes
         #[arg(long, value_name = "N", default_value_t = 8)]
         last: usize,
         #[command(flatten)]
@@ -111,7 +111,7 @@ pub(super) struct FocusFlags {
     /// Look at this goroutine, thread or task of tokio [default: the running one]
     #[arg(long, value_name = "N", aliases = ["goroutine", "thread"])]
     task: Option<u64>,
-    /// Print so many levels of each value, up to 8 [default: 2]
+    /// Print N levels of each value, at most 8 [default: 2]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=8))]
     depth: Option<u32>,
 }
