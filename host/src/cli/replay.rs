@@ -288,7 +288,9 @@ fn explain(
     let mut accounts = Vec::new();
     for breach in examples::to_explain_in_run(&header.plan.scenario, failures) {
         let mut account = nodes.account_from_events(header, &events, breach, failures, [], environment)?;
-        if !uses_file_events && crate::debug::can_open(nodes, &header.plan.scenario) {
+
+        // The debugger opens no run file of guests, because that file does not name their crates.
+        if !uses_file_events && nodes.guests().is_none() && crate::debug::can_open(nodes, &header.plan.scenario) {
             let run_flag = format!("--run {}", quoted(&path.to_string_lossy()));
             account.offer_debugger(account::debugger_command(&run_flag, breach, failures));
         }
