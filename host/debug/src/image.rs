@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::placement::{Placement, Site, Sites, Statement};
 use crate::sources::{SourceFile, Sources};
 use raftbox_programs::Workspace;
-use raftbox_programs::probes::{self, FunctionProbes};
+use raftbox_programs::probes::{self, FunctionProbes, Role};
 use raftbox_toolchain::debug::DebugBuild;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -38,7 +38,9 @@ pub(crate) struct Image {
 
 impl Image {
     /// Reads a build, and inserts its probes. `included` chooses further files for them.
-    pub(crate) fn prepare(build: DebugBuild, included: &[String]) -> Result<Self> {
+    ///
+    /// A program in Rust has this `role` for a guide.
+    pub(crate) fn prepare(build: DebugBuild, included: &[String], role: Option<Role>) -> Result<Self> {
         let linked = keep_forever(build.module);
         let code = Code::read(linked)?;
         let dwarf = Dwarf::new(&code)?;
@@ -46,7 +48,7 @@ impl Image {
         let sources = Sources::new(build.packages, included);
         let (sites, probes) = Placement::of(&code, &dwarf, &index, &sources)?;
 
-        let probed = insert_probes(linked, &code, build.workspace.as_ref(), probes)?;
+        let probed = insert_probes(linked, &code, build.workspace.as_ref(), role, probes)?;
         Self::from_parts(linked, probed, Tables { index, sources, sites })
     }
 
@@ -116,6 +118,7 @@ fn insert_probes(
     linked: &[u8],
     code: &Code,
     workspace: Option<&Workspace>,
+    role: Option<Role>,
     mut probes: BTreeMap<u32, FunctionProbes>,
 ) -> Result<Vec<u8>> {
     let mut offsets_in_bodies = BTreeMap::new();
@@ -125,7 +128,8 @@ fn insert_probes(
     }
 
     // A program in Rust is rewritten before it runs, which moves its instructions.
-    let lowered = workspace.map(|workspace| probes::lower_with_offsets(linked, workspace, &mut offsets_in_bodies));
+    let lowered =
+        workspace.map(|workspace| probes::lower_for_debugger(linked, workspace, role, &mut offsets_in_bodies));
     let lowered = lowered.transpose()?;
 
     for own_probes in probes.values_mut() {

@@ -6,10 +6,11 @@ use crate::tracker::{Observer, Tracker};
 use raftbox_event::{Effect, Endpoint, Event};
 use raftbox_programs::Program;
 use raftbox_programs::engine::{Kind, Programs};
-use raftbox_programs::probes::{Inspector, ProbeCall, Reply};
+use raftbox_programs::probes::{Guide, Inspector, Preemptions, ProbeCall, Reply};
 use raftbox_sim::engine::Engine;
 use raftbox_sim::engine::wasmtime::{Compiled, GuestProbe, TakeProbe, Wasmtime};
 use raftbox_sim::simulation::{RecordedStep, world_for_events};
+use raftbox_sim::world::World;
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::RunFile;
 use std::rc::Rc;
@@ -51,6 +52,21 @@ impl ClusterRun {
     pub(crate) fn steps(&self) -> impl Iterator<Item = RecordedStep<'_>> {
         RecordedStep::all(self.file.events())
             .take_while(|step| self.failure.is_none_or(|last| step.first.get() <= last))
+    }
+
+    /// Replays the run, and records where its threads can switch. Each program replaces the kind with that index.
+    pub(crate) fn record_preemptions(&self, leaders: impl Iterator<Item = (usize, Program)>) -> Result<Preemptions> {
+        let guide = Guide::new(None);
+        let mut kinds = self.kinds.clone();
+        for (kind, program) in leaders {
+            kinds[kind].program = program.with_guide(&guide);
+        }
+
+        let mut world = world_for_events(Rc::new(Programs::new(kinds)), &self.file.header(), self.file.events())?;
+        for step in self.steps() {
+            repeat_step(&mut world, &step)?;
+        }
+        Ok(guide.take_record())
     }
 }
 
@@ -103,14 +119,19 @@ impl<O: Observer> Inspector for ProgramInspector<O> {
 
 impl Subject {
     /// Replays the run with the code of these images, until the observer is done. Returns the tracker.
+    ///
+    /// The programs in Rust follow the `preemptions`, if there are some.
     pub(crate) fn replay<O: Observer>(
         &self,
         images: &Arc<Vec<Image>>,
         code: &MachineCode,
+        preemptions: Option<&Arc<Preemptions>>,
         observer: O,
     ) -> Result<Tracker<O>> {
         let tracker = Shared(Arc::new(Mutex::new(Some(Tracker::new(Arc::clone(images), observer)))));
+        let guide = preemptions.map(|preemptions| Guide::new(Some(Arc::clone(preemptions))));
         let inspected = |image: usize, program: &Program| {
+            let program = guide.as_ref().map_or_else(|| program.clone(), |guide| program.with_guide(guide));
             program.with_inspector(Arc::new(ProgramInspector { image, tracker: tracker.share() }))
         };
 
@@ -162,19 +183,27 @@ fn replay_cluster<O: Observer>(run: &ClusterRun, engine: impl Engine<Turn>, trac
             break;
         }
         tracker.with(|tracker| tracker.begin_step(&step));
-        let replayed = world.apply(step.at, &step.cause)?;
-
-        let replayed_count = replayed.ends().len() - 1;
-        let is_same = |index: &usize| {
-            *index < replayed_count
-                && step.effects.get(*index).is_some_and(|event| agree(event, &replayed.event(index + 1)))
-        };
-        if let Some(index) = (0..replayed_count.max(step.effects.len())).find(|index| !is_same(index)) {
-            return Err(Error::OtherRun(format!("it differs from event {} on", step.first.get() + 1 + index as u64)));
-        }
+        repeat_step(&mut world, &step)?;
         tracker.with(|tracker| tracker.observer.end_step(&step));
     }
     Ok(())
+}
+
+/// Applies the cause of a step, and checks that it has the recorded effects.
+fn repeat_step(world: &mut World<impl Engine<Turn>>, step: &RecordedStep<'_>) -> Result<()> {
+    let replayed = world.apply(step.at, &step.cause)?;
+
+    let replayed_count = replayed.ends().len() - 1;
+    let is_same = |index: &usize| {
+        *index < replayed_count
+            && step.effects.get(*index).is_some_and(|event| agree(event, &replayed.event(index + 1)))
+    };
+    match (0..replayed_count.max(step.effects.len())).find(|index| !is_same(index)) {
+        Some(index) => {
+            Err(Error::OtherRun(format!("it differs from event {} on", step.first.get() + 1 + index as u64)))
+        }
+        None => Ok(()),
+    }
 }
 
 /// Whether two events are the same, apart from the addresses that a server prints, as in a panic.

@@ -12,8 +12,9 @@ use crate::trace::{MOMENTS_MAX, Recorder, Trace};
 use crate::tracker::{Moment, Observer, Paused, ProcessState, Visit};
 use crate::value::text::short_function_name;
 use raftbox_event::Endpoint;
-use raftbox_programs::probes::ProbeCall;
+use raftbox_programs::probes::{Preemptions, ProbeCall, Role, lower_for_debugger};
 use raftbox_toolchain::debug::DebugBuild;
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -26,6 +27,8 @@ pub struct Session {
     pub(crate) subject: Rc<Subject>,
     pub(crate) images: Arc<Vec<Image>>,
     code: MachineCode,
+    /// The places at which the threads of Rust can switch, if its builds cannot find those themselves.
+    preemptions: Option<Arc<Preemptions>>,
     pub(crate) trace: Trace,
 }
 
@@ -42,10 +45,12 @@ impl Session {
         included: &[String],
         compile: Compile<'_>,
     ) -> Result<Self> {
-        let images = builds.into_iter().map(|build| Image::prepare(build, included)).collect::<Result<_>>()?;
-        let mut session = Self::new(subject, images, Trace::default(), compile)?;
+        let preemptions = record_preemptions(&subject, &builds, compile)?;
+        let role = preemptions.as_ref().map(|_| Role::Follows);
+        let images = builds.into_iter().map(|build| Image::prepare(build, included, role)).collect::<Result<_>>()?;
+        let mut session = Self::new(subject, images, preemptions, Trace::default(), compile)?;
 
-        session.trace = session.subject.replay(&session.images, &session.code, Recorder::default())?.observer.trace;
+        session.trace = session.observe(Recorder::default())?.trace;
         if session.trace.is_cut_short {
             let advice = "shrink the run, shorten its `for`, or include fewer files";
             return Err(Error::Unable(format!(
@@ -58,16 +63,22 @@ impl Session {
         Ok(session)
     }
 
-    fn new(subject: Rc<Subject>, images: Vec<Image>, trace: Trace, compile: Compile<'_>) -> Result<Self> {
+    fn new(
+        subject: Rc<Subject>,
+        images: Vec<Image>,
+        preemptions: Option<Preemptions>,
+        trace: Trace,
+        compile: Compile<'_>,
+    ) -> Result<Self> {
         let code = compile(&Vec::from_iter(images.iter().map(|image| &image.probed[..])))?;
-        Ok(Self { subject, images: Arc::new(images), code, trace })
+        Ok(Self { subject, images: Arc::new(images), code, preemptions: preemptions.map(Arc::new), trace })
     }
 
     /// Returns the results of [`record`](Self::record), for a cache of this build of raftbox.
     #[must_use]
     pub fn save(&self) -> Vec<u8> {
         let images = Vec::from_iter(self.images.iter().map(|image| (image.linked, &image.probed, &image.tables)));
-        postcard::to_stdvec(&(images, &self.trace)).unwrap_or_default()
+        postcard::to_stdvec(&(images, self.preemptions.as_deref(), &self.trace)).unwrap_or_default()
     }
 
     /// Opens a session that was saved for the same subject.
@@ -76,12 +87,13 @@ impl Session {
     /// If the bytes are none, or a module does not compile.
     pub fn restore(subject: Rc<Subject>, saved: Vec<u8>, compile: Compile<'_>) -> Result<Self> {
         type SavedImage = (&'static [u8], &'static [u8], Tables);
-        let (images, trace): (Vec<SavedImage>, Trace) = postcard::from_bytes(keep_forever(saved))
-            .map_err(|error| Error::Unable(format!("the debugger cannot read its file in the cache: {error}")))?;
+        let (images, preemptions, trace): (Vec<SavedImage>, Option<Preemptions>, Trace) =
+            postcard::from_bytes(keep_forever(saved))
+                .map_err(|error| Error::Unable(format!("the debugger cannot read its file in the cache: {error}")))?;
 
         let images =
             images.into_iter().map(|(linked, probed, tables)| Image::from_parts(linked, probed.into(), tables));
-        Self::new(subject, images.collect::<Result<_>>()?, trace, compile)
+        Self::new(subject, images.collect::<Result<_>>()?, preemptions, trace, compile)
     }
 
     /// Returns the paths of the files with probes. A saved session is valid until one of them changes.
@@ -97,7 +109,7 @@ impl Session {
 
     /// Replays the run until an observer is done, and returns that.
     pub(crate) fn observe<O: Observer>(&self, observer: O) -> Result<O> {
-        Ok(self.subject.replay(&self.images, &self.code, observer)?.observer)
+        Ok(self.subject.replay(&self.images, &self.code, self.preemptions.as_ref(), observer)?.observer)
     }
 
     /// Replays the run, and calls `look` at each of some moments. They must be in the order of the run.
@@ -148,6 +160,27 @@ impl Session {
             location: image.statement_location(statement),
         }
     }
+}
+
+/// Replays a cluster with the usual builds of its programs in Rust, if the debugger's builds need them as their guide.
+fn record_preemptions(subject: &Subject, builds: &[DebugBuild], compile: Compile<'_>) -> Result<Option<Preemptions>> {
+    let Subject::Cluster(run) = subject else { return Ok(None) };
+    let mut kinds = Vec::new();
+    let mut modules = Vec::new();
+    for (kind, build) in run.replaced_kinds.iter().zip(builds) {
+        if let (Some(usual_module), Some(workspace)) = (&build.usual_module, &build.workspace) {
+            kinds.push(*kind);
+            modules.push(lower_for_debugger(usual_module, workspace, Some(Role::Leads), &mut BTreeMap::new())?);
+        }
+    }
+    if modules.is_empty() {
+        return Ok(None);
+    }
+
+    let MachineCode::Programs(programs) = compile(&Vec::from_iter(modules.iter().map(Vec::as_slice)))? else {
+        unreachable!("a guest has no threads")
+    };
+    run.record_preemptions(kinds.into_iter().zip(programs)).map(Some)
 }
 
 impl Image {

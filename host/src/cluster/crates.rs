@@ -86,7 +86,7 @@ pub(crate) fn build_for_debugger(
     for package in &mut packages {
         package.is_own &= !package.name.starts_with("raftbox-abi-");
     }
-    Ok(DebugBuild { module: files::read(&file, "guest")?, workspace: None, packages })
+    Ok(DebugBuild { module: files::read(&file, "guest")?, usual_module: None, workspace: None, packages })
 }
 
 /// Returns cargo's target folder. A module lies in TARGET-FOLDER/TARGET/release.

@@ -20,6 +20,8 @@ pub enum Variant {
 pub struct DebugBuild {
     /// The module, as its linker has written it.
     pub module: Vec<u8>,
+    /// The module of the usual build, if the threads of this one would switch at other places without its guidance.
+    pub usual_module: Option<Vec<u8>>,
     /// The argument of [`raftbox_programs::lower`]. Only a program in Rust has one.
     pub workspace: Option<Workspace>,
     /// Its packages, without the standard library.

@@ -169,8 +169,7 @@ impl Cargo {
         } else {
             // A server runs for long, and each call costs fuel, the simulator's measure of work. So it is optimised,
             // but keeps its debug assertions.
-            let level = if self.debug_variant == Some(Variant::Unoptimised) { "0" } else { "2" };
-            cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", level), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
+            cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", "2"), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
         }
         cargo.arg("--message-format=json-render-diagnostics").args(own_flags).args(&self.flags);
         if shows_progress {
@@ -253,6 +252,10 @@ impl Cargo {
             cargo.env(wrapper::TEST_BUILD_VARIABLE, "1");
         } else {
             target_folder.push("servers");
+        }
+        if self.debug_variant == Some(Variant::Unoptimised) && subcommand != "test" {
+            // Cargo keeps the dependencies there, and puts only the finished programs into the target folder.
+            cargo.env("CARGO_BUILD_BUILD_DIR", &target_folder);
         }
         if self.debug_variant.is_some() {
             cargo.env(wrapper::DEBUG_BUILD_VARIABLE, "1");

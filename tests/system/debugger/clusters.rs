@@ -1,9 +1,10 @@
-//! A cluster in Go. The lines that its servers print are the judge of the answers.
+//! Clusters in Go and Rust. The lines that their servers print are the judge of the answers.
 
 use super::{Project, items, line_of, value_text};
 use crate::tools::{needs_go, output};
 use raftbox_test_support::in_checkout;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -63,12 +64,22 @@ fn show_draws_the_account_that_was_printed() {
     assert!(!before.is_empty() && memos() == before);
 }
 
-/// Returns each total that a server prints in a seed, with the name of that server.
-fn printed_totals(project: &Project, seed: &str) -> Vec<(String, String)> {
-    let (said, code) = output(&mut project.command(&["run", "faults.toml", seed, "--events"]));
-    assert_eq!(code, 0, "{said}");
-    assert!(said.contains("rounds ") && said.contains("crash"), "the run needs a loop and a crash: {said}");
+/// Returns the events of a seed that passes.
+fn events(project: &Project, file: &str, seed: &str) -> String {
+    let (said, code) = output(&mut project.command(&["run", file, seed, "--events"]));
+    assert!(code == 0 && said.contains("crash"), "the run needs a crash: {said}");
+    said
+}
 
+/// Returns the first value of each visit, with the name of its server.
+fn visited_totals(visits: &[Value]) -> Vec<(String, String)> {
+    let with_server =
+        |visit: &Value| (visit["position"]["node"].as_str().unwrap().to_owned(), value_text(&visit["values"][0]));
+    visits.iter().map(with_server).collect()
+}
+
+/// Returns each total that a server prints in some events, with the name of that server.
+fn printed_totals(said: &str) -> Vec<(String, String)> {
     let mut totals = Vec::new();
     for (before, after) in said.lines().filter_map(|line| line.split_once("total ")) {
         let server = if before.contains("S1") { "S1" } else { "S2" };
@@ -92,9 +103,9 @@ fn random_questions_leave_runs_with_crashes_and_paused_loops_as_they_are() {
 
         let reports = ask(&["print", &project.place("report"), "state.total", "--last=9999"]);
         let visits = items(&reports["visits"]);
-        let with_server =
-            |visit: &Value| (visit["position"]["node"].as_str().unwrap().to_owned(), value_text(&visit["values"][0]));
-        assert_eq!(Vec::from_iter(visits.iter().map(with_server)), printed_totals(&project, &seed));
+        let said = events(&project, "faults.toml", &seed);
+        assert!(said.contains("rounds "), "the run needs a loop: {said}");
+        assert_eq!(visited_totals(visits), printed_totals(&said));
 
         let last_moment = visits.last().unwrap()["position"]["moment"].as_u64().unwrap();
         for round in 0..5_u64 {
@@ -113,4 +124,21 @@ fn random_questions_leave_runs_with_crashes_and_paused_loops_as_they_are() {
     // The control: the unoptimised build pauses its loop at other times, and the comparison notices that.
     let (said, _) = project.ask_for_text(&["at", "@1", "--cluster=faults.toml", "--seed=0"]);
     assert!(said.contains("the unoptimised build gives another run"), "{said}");
+}
+
+/// The optimiser changes the points and the slices of Rust. So this build needs the usual one as its guide.
+#[test]
+fn the_unoptimised_build_of_rust_switches_its_threads_as_the_usual_one_does() {
+    let project = Project::copy("threads", "src/main.rs", "threads");
+    let mut first_totals = BTreeSet::new();
+    for seed in ["--seed=1", "--seed=2", "--seed=3", "--seed=4"] {
+        let question = ["print", &project.place("report"), "total", "--last=9999", "--cluster=cluster.toml", seed];
+        let (said, _) = project.ask_for_text(&question);
+        assert!(!said.contains("another run"), "{said}");
+
+        let totals = printed_totals(&events(&project, "cluster.toml", seed));
+        assert_eq!(visited_totals(items(&project.ask(&question)["visits"])), totals);
+        first_totals.insert(totals[0].1.clone());
+    }
+    assert!(first_totals.len() > 1, "the totals must depend on the schedule");
 }

@@ -24,6 +24,7 @@ use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::memory::GuestPtr;
 use crate::nanos::Nanos;
+use crate::probes::guide::{PointVisit, Preemption, ProcessGuide, STEP_SITE};
 use crate::process::Process;
 use crate::process::fibers;
 use crate::rewrite::call_sites::AFTER;
@@ -182,47 +183,99 @@ pub(super) async fn interrupt(caller: &mut Caller<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Decides whether the running thread is interrupted at a point.
+/// Decides whether the running thread is interrupted at a point of its own code.
 ///
 /// `object` is the address of the first atomic value that the call uses. `site_number` identifies the call site. It has
 /// the bit [`AFTER`] if the point is the first one after that call has returned.
-fn should_interrupt(caller: &mut Caller<'_>, object: u32, site_number: u32) -> bool {
-    let process = caller.data_mut();
+fn reach_own_point(caller: &mut Caller<'_>, object: u32, site_number: u32) -> bool {
+    let process = caller.data();
     let interrupter = &process.kernel.interrupter;
-    if !interrupter.is_active() || interrupter.is_muted || !process.threads.current_mut().pass_point() {
+    if !interrupter.is_active() || interrupter.is_muted {
+        return false;
+    }
+
+    let Some(call_sites) = process.threads.call_sites.clone() else { return false };
+    let Some(site) = call_sites.site(site_number & !AFTER) else { return false };
+    let is_after = site_number & AFTER != 0;
+    let action = if is_after { RETURN } else { call_sites.text(site.action) };
+    let visit = PointVisit { object, site: site.id ^ u64::from(is_after), file: site.file as u64 };
+    record_preemption(process, Preemption::Point(visit));
+
+    // For a point in a library, a story shows the user's line that led there.
+    should_interrupt(caller, visit, action, |caller| {
+        let user_site =
+            if site.is_own { Some(site) } else { call_sites.own_call(&WasmBacktrace::force_capture(caller)) };
+        call_sites.line(user_site.unwrap_or(site))
+    })
+}
+
+/// Decides whether the running thread is interrupted at a point. `action` and `locate` describe it for a story.
+fn should_interrupt(
+    caller: &mut Caller<'_>,
+    visit: PointVisit,
+    action: &str,
+    locate: impl FnOnce(&Caller<'_>) -> String,
+) -> bool {
+    let process = caller.data_mut();
+    if !process.threads.current_mut().pass_point() {
         return false;
     }
 
     // The decision depends on which other threads could run.
     process.wake_threads();
-    let Some(call_sites) = process.threads.call_sites.clone() else { return false };
-    let Some(site) = call_sites.site(site_number & !AFTER) else { return false };
-    let is_after = site_number & AFTER != 0;
-    let action = if is_after { RETURN } else { call_sites.text(site.action) };
 
     // A delay, during which time passes, is useless until a second thread has reached a point.
     let may_be_delayed = process.threads.reach_point();
     let point = Point {
         task: process.threads.running().into(),
-        site: site.id ^ u64::from(is_after),
-        object: object.into(),
+        site: visit.site,
+        object: visit.object.into(),
         action: action.as_bytes(),
         others_are_ready: process.threads.has_ready(),
         is_contended: process.threads.is_contended(),
         now: may_be_delayed.then_some(process.kernel.clock.now),
     };
-    process.kernel.interrupter.sites.locate(point.site, site.file as u64);
+    process.kernel.interrupter.sites.locate(visit.site, visit.file);
 
-    // A story lists the points for the user. For a point in a library, it shows the user's line that led there.
+    // A story lists the points for the user.
     let mut location = String::new();
     if process.kernel.interrupter.records_story() {
         let name = process.threads.current_mut().name.clone();
         process.kernel.interrupter.set_task_name(point.task, name);
-        let user_site =
-            if site.is_own { Some(site) } else { call_sites.own_call(&WasmBacktrace::force_capture(&*caller)) };
-        location = call_sites.line(user_site.unwrap_or(site));
+        location = locate(caller);
     }
     caller.data_mut().kernel.interrupter.decide(point, location) == Decision::Interrupt
+}
+
+/// Ends a slice of the running thread.
+async fn end_slice(caller: &mut Caller<'_>) -> Result<()> {
+    record_preemption(caller.data(), Preemption::SliceEnd);
+    let was_busy = caller.data_mut().threads.current_mut().end_slice();
+    if was_busy {
+        end_round(caller, RoundKind::Slice).await?;
+    }
+    Ok(())
+}
+
+fn record_preemption(process: &Process, preemption: Preemption) {
+    if let Some(guide) = &process.guide {
+        guide.record(process.threads.running(), preemption);
+    }
+}
+
+/// Repeats the preemptions that the [guide](crate::probes::guide) has at the running thread's latest step.
+async fn follow_guide(caller: &mut Caller<'_>) -> Result<()> {
+    let thread = caller.data().threads.running();
+    while let Some(preemption) = caller.data().guide.as_ref().and_then(|guide| guide.take_due_preemption(thread)) {
+        match preemption {
+            Preemption::Point(visit) if should_interrupt(caller, visit, "", |_| String::new()) => {
+                interrupt(caller).await?;
+            }
+            Preemption::Point(_) => {}
+            Preemption::SliceEnd => end_slice(caller).await?,
+        }
+    }
+    Ok(())
 }
 
 /// Waits for a futex, for ever if the timeout is negative. Returns 1 after a timeout, and 0 otherwise.
@@ -291,16 +344,13 @@ fn define_suspending_calls(linker: &mut Linker<Process>) -> Result<()> {
         Box::new(async move { futex_wait(&mut caller, GuestPtr::new(futex_ptr), timeout).await })
     })?;
     linker.func_wrap_async(RAFTBOX, "interrupted", |mut caller: Caller<'_>, (): ()| {
-        Box::new(async move { interrupt(&mut caller).await })
+        Box::new(async move {
+            let is_guided = caller.data().guide.as_ref().is_some_and(ProcessGuide::is_followed);
+            if is_guided { follow_guide(&mut caller).await } else { interrupt(&mut caller).await }
+        })
     })?;
     linker.func_wrap_async(RAFTBOX, "slice", |mut caller: Caller<'_>, (): ()| {
-        Box::new(async move {
-            let was_busy = caller.data_mut().threads.current_mut().end_slice();
-            if was_busy {
-                end_round(&mut caller, RoundKind::Slice).await?;
-            }
-            Ok(())
-        })
+        Box::new(async move { end_slice(&mut caller).await })
     })?;
     linker.func_wrap_async(WASI, "sched_yield", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
@@ -338,8 +388,12 @@ pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
 
     // This call only decides. If it returns 1, the thread calls `interrupted`.
     linker.func_wrap(RAFTBOX, "thread_point", |mut caller: Caller<'_>, object: u32, site: u32| {
+        if site == STEP_SITE {
+            let process = caller.data();
+            return u32::from(process.guide.as_ref().is_some_and(|guide| guide.count_step(process.threads.running())));
+        }
         record_stack(&mut caller, CallKind::Library);
-        u32::from(should_interrupt(&mut caller, object, site))
+        u32::from(reach_own_point(&mut caller, object, site))
     })?;
 
     // A library asks whether to show a legal but rare behaviour now.

@@ -15,9 +15,10 @@ mod unwinding;
 pub use super::origins::Workspace;
 
 use crate::ending::Failure;
+use crate::probes::guide::{Role, STEP_SITE};
 use crate::rewrite::call_sites::{self, CallSites};
 use std::collections::BTreeMap;
-use survey::{ATOMIC, FENCE, Mark, Survey};
+use survey::{ATOMIC, FENCE, Mark, Survey, Weight};
 use unwinding::Blocks;
 use wasm_encoder::reencode::{Error, Reencode, utils};
 use wasm_encoder::{
@@ -68,6 +69,8 @@ struct Lowering<'a> {
     next: u32,
     /// For some instructions, by their offsets in the old module: their offsets in the new bodies of their functions.
     new_offsets: &'a mut BTreeMap<usize, usize>,
+    /// The role of a debugger's build, if it has a [guide](crate::probes::guide).
+    role: Option<Role>,
 }
 
 impl Lowering<'_> {
@@ -86,6 +89,20 @@ impl Lowering<'_> {
         // If the user's function returns to a library next, the library's next step is a point too.
         let after = |mark: &Mark| if own.is_some() { mark.site | call_sites::AFTER } else { 0 };
         mark.iter().filter(|mark| mark.is_point).for_each(|mark| pass(function, after(mark)));
+    }
+
+    /// Writes the call that reports a step to the guide, if the build has one.
+    fn report_step(&self, function: &mut Function) -> Done {
+        if self.role.is_some() {
+            let point = self.survey.export("raftbox_point")?;
+            function.instructions().i32_const(0).i32_const(STEP_SITE.cast_signed()).call(point);
+        }
+        Ok(())
+    }
+
+    /// Whether the program decides itself where its points are, and when its slices end.
+    fn has_own_preemptions(&self) -> bool {
+        self.role != Some(Role::Follows)
     }
 
     fn check_stack(&self, function: &mut Function) -> Done {
@@ -162,12 +179,19 @@ impl Reencode for Lowering<'_> {
             match (&operator, same) {
                 (_, [ATOMIC, FENCE, ..]) => {}
                 (_, [ATOMIC, which, _align, offset @ ..]) => {
-                    let helper = atomics::call(&mut function, *which, offset, survey.weight(from))?;
+                    // The allocator takes a lock in C, and an optimiser removes some allocations.
+                    if survey.is_rust(self.next) || survey.weight(from) != Weight::Quiet {
+                        self.report_step(&mut function)?;
+                    }
+                    let weight = if self.has_own_preemptions() { survey.weight(from) } else { Weight::Quiet };
+                    let helper = atomics::call(&mut function, *which, offset, weight)?;
                     self.call(&mut function, from, |to| _ = to.instruction(&I::Call(survey.functions() + helper)));
                 }
                 (Operator::Call { .. } | Operator::CallIndirect { .. }, _) => {
                     if matches!(operator, Operator::Call { function_index } if survey.polls.contains(&function_index)) {
-                        atomics::spend(function.instructions().i32_const(1), self.globals.used, survey)?;
+                        self.report_step(&mut function)?;
+                        let cost = i32::from(self.has_own_preemptions());
+                        atomics::spend(function.instructions().i32_const(cost), self.globals.used, survey)?;
                     }
                     self.call(&mut function, from, copy);
                     if !matches!(operator, Operator::Call { function_index } if !survey.can_throw(function_index)) {
@@ -200,13 +224,18 @@ impl Reencode for Lowering<'_> {
     }
 }
 
-fn rewrite(bytes: &[u8], workspace: &Workspace, new_offsets: &mut BTreeMap<usize, usize>) -> Done<Vec<u8>> {
+fn rewrite(
+    bytes: &[u8],
+    workspace: &Workspace,
+    role: Option<Role>,
+    new_offsets: &mut BTreeMap<usize, usize>,
+) -> Done<Vec<u8>> {
     let (survey, mut places) = Survey::new(bytes, workspace)?;
     places.checks_fuel_after_copies = true;
     let [site, used, exception, stack_end] = [0, 1, 2, 3].map(|number| survey.globals + number);
     let globals = Globals { site, used, exception, stack_end };
     let (mut lowering, mut whole) =
-        (Lowering { survey: &survey, globals, places, next: survey.imports, new_offsets }, Module::new());
+        (Lowering { survey: &survey, globals, places, next: survey.imports, new_offsets, role }, Module::new());
     lowering.parse_core_module(&mut whole, Parser::new(0), bytes)?;
     let (whole, mut module) = (whole.finish(), Module::new());
     for (id, range) in Parser::new(0).parse_all(&whole).flatten().filter_map(|payload| payload.as_section()) {
@@ -224,19 +253,20 @@ fn rewrite(bytes: &[u8], workspace: &Workspace, new_offsets: &mut BTreeMap<usize
 /// If it has an instruction that Rust does not use.
 #[doc(hidden)]
 pub fn lower(bytes: &[u8], workspace: &Workspace) -> Result<Vec<u8>, Failure> {
-    lower_with_offsets(bytes, workspace, &mut BTreeMap::new())
+    lower_for_debugger(bytes, workspace, None, &mut BTreeMap::new())
 }
 
-/// Does the same. Each key of `new_offsets` is the offset of an instruction in `bytes`, and gets the offset of that
-/// instruction in the rewritten body of its function.
+/// Does the same, for a build with this `role`. Each key of `new_offsets` is the offset of an instruction in `bytes`,
+/// and gets the offset of that instruction in the rewritten body of its function.
 ///
 /// # Errors
 /// As for [`lower`].
-pub fn lower_with_offsets(
+pub fn lower_for_debugger(
     bytes: &[u8],
     workspace: &Workspace,
+    role: Option<Role>,
     new_offsets: &mut BTreeMap<usize, usize>,
 ) -> Result<Vec<u8>, Failure> {
-    let lowered = rewrite(bytes, workspace, new_offsets);
+    let lowered = rewrite(bytes, workspace, role, new_offsets);
     lowered.map_err(|error| Failure(format!("raftbox cannot adapt this program: {error}")))
 }

@@ -58,7 +58,7 @@ impl Toolchain {
             let is_own = listed.module.version.is_empty();
             packages.push(SourcePackage { name: listed.path, folder: listed.folder, is_own });
         }
-        Ok(DebugBuild { module, workspace: None, packages })
+        Ok(DebugBuild { module, usual_module: None, workspace: None, packages })
     }
 
     /// Builds the compiler, the linker and the program that starts them, unless the cache has them. Returns that program.

@@ -2,17 +2,17 @@
 //!
 //! Only the user's packages and those with `raft` in their names get it. It can change the optimiser's decisions, and
 //! so the run. The build has a target folder of its own, because cargo cannot see what the wrapper adds.
+//!
+//! The unoptimised build of a server gives those packages another profile. So cargo can tell their files from the usual
+//! ones, and both builds share the other dependencies.
 
 use super::artifacts::string_field;
 use super::{Cargo, native};
 use crate::debug::{DebugBuild, SourcePackage, Variant};
 use raftbox_programs::Failure;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-
-/// Optimises only the dependencies. Tests need no such flag, because they are not optimised anyway.
-const UNOPTIMISED_FLAG: &str = "--config=profile.dev.package.'*'.opt-level=2";
 
 impl Cargo {
     /// Builds the programs or the tests for the debugger, and returns the one that `is_wanted` accepts.
@@ -27,21 +27,55 @@ impl Cargo {
         variant: Variant,
         is_wanted: &dyn Fn(&str, &Path) -> bool,
     ) -> Result<DebugBuild, Failure> {
-        self.debug_variant = Some(variant).filter(|variant| *variant != Variant::LinesOnly);
-        let own_flags: &[&str] = if variant == Variant::Unoptimised && !for_tests { &[UNOPTIMISED_FLAG] } else { &[] };
-        let messages = self.compile(for_tests, own_flags, false)?;
+        let mut usual_module = None;
+        let mut own_flags = Vec::new();
+        if variant == Variant::Unoptimised && !for_tests {
+            let usual_messages = self.compile(false, &[], false)?;
+            usual_module = Some(self.read_wanted_module(&usual_messages, false, is_wanted)?);
+            own_flags = unoptimised_flags(&usual_messages);
+        }
 
+        self.debug_variant = Some(variant).filter(|variant| *variant != Variant::LinesOnly);
+        let messages = self.compile(for_tests, &Vec::from_iter(own_flags.iter().map(String::as_str)), false)?;
+        let module = self.read_wanted_module(&messages, for_tests, is_wanted)?;
+
+        let workspace = Some(self.workspace_of(&messages));
+        Ok(DebugBuild { module, usual_module, workspace, packages: source_packages(&messages) })
+    }
+
+    fn read_wanted_module(
+        &self,
+        messages: &[Value],
+        for_tests: bool,
+        is_wanted: &dyn Fn(&str, &Path) -> bool,
+    ) -> Result<Vec<u8>, Failure> {
         let is_wanted_target = |message: &&Value| {
             let source = Path::new(string_field(message, "/target/src_path"));
             is_wanted(string_field(message, "/target/name"), source.strip_prefix(&self.workspace).unwrap_or(source))
         };
-        let target = self.select_targets(&messages, for_tests).into_iter().find(is_wanted_target);
+        let target = self.select_targets(messages, for_tests).into_iter().find(is_wanted_target);
         let file =
             string_field(target.ok_or_else(|| Failure("cargo has not built this program".into()))?, "/executable");
-        let module = std::fs::read(file).map_err(|error| Failure(format!("{file}: {error}")))?;
-
-        Ok(DebugBuild { module, workspace: Some(self.workspace_of(&messages)), packages: source_packages(&messages) })
+        std::fs::read(file).map_err(|error| Failure(format!("{file}: {error}")))
     }
+}
+
+/// Returns the flags of cargo that switch the optimiser off for the packages with variables, given the usual build.
+fn unoptimised_flags(messages: &[Value]) -> Vec<String> {
+    let has_variables =
+        |id: &&str| id.starts_with("path+") || native::package(id).is_some_and(|(name, _)| name.contains("raft"));
+    let ids: BTreeSet<&str> =
+        messages.iter().map(|message| string_field(message, "/package_id")).filter(has_variables).collect();
+
+    let mut flags = Vec::new();
+    for quoted_id in ids.into_iter().map(Value::from) {
+        // Each other profile inherits from one of these.
+        for profile in ["dev", "release"] {
+            flags.push(format!("--config=profile.{profile}.package.{quoted_id}.opt-level=0"));
+            flags.push(format!("--config=profile.{profile}.package.{quoted_id}.debug=2"));
+        }
+    }
+    flags
 }
 
 /// Returns the packages in cargo's messages about a build, sorted by name.

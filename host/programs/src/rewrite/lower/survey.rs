@@ -287,6 +287,11 @@ impl<'a> Survey<'a> {
         self.types[self.kinds[function as usize] as usize].results()
     }
 
+    /// Whether a function has a symbol of Rust. One with `extern "C"` counts as C, in each build.
+    pub(super) fn is_rust(&self, function: u32) -> bool {
+        self.symbols.get(&function).is_some_and(|symbol| rustc_demangle::try_demangle(symbol).is_ok())
+    }
+
     pub(super) fn can_throw(&self, function: u32) -> bool {
         self.throws.has[function as usize]
     }
