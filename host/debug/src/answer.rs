@@ -1,7 +1,7 @@
 //! The answers of the debugger. Their fields are those of its JSON.
 
 use crate::code::Language;
-use crate::tracker::Moment;
+use crate::moment::Moment;
 use raftbox_event::Micros;
 use serde::Serialize;
 use std::path::PathBuf;

@@ -13,11 +13,11 @@ mod wire;
 
 use crate::error::{Error, Result};
 use crate::expression::Expression;
+use crate::moment::Moment;
 use crate::moments::MomentName;
 use crate::questions::{Focus, SourceLine, VisitFilter};
 use crate::session::Session;
 use crate::stepping::{Direction, Motion};
-use crate::tracker::Moment;
 use raftbox_event::units::seconds;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

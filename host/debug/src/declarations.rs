@@ -1,6 +1,6 @@
-//! Finds the last line of a declaration in Go.
+//! Reads the facts about a declaration that DWARF lacks: whether a variable of Rust can change, and where one of Go is set.
 //!
-//! DWARF has only its first line. In the lines after that one, the variable is in scope and still has no value:
+//! DWARF has only the first line. In the lines after that one, a variable of Go is in scope and still has no value:
 //!
 //! ```text
 //! reply := call(      the declaration begins
@@ -40,9 +40,26 @@ pub(crate) fn last_line(lines: &[String], first_line: u32, line_max: u32) -> u32
     line_max
 }
 
+/// Whether this line of Rust declares a variable that keeps its first value. In doubt, it does not.
+pub(crate) fn is_immutable(line: &str, name: &str) -> bool {
+    let words = Vec::from_iter(line.split(|letter: char| !letter.is_alphanumeric() && letter != '_'));
+    let is_set_later = words.contains(&"let") && !line.contains('=');
+    words.contains(&name) && !is_set_later && !words.windows(2).any(|pair| pair == ["mut", name])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_plain_binding_with_a_value_is_immutable() {
+        for line in ["let log = f(&mut other);", "fn f(&mut self, log: Vec<u8>) {", "Some(log) => {"] {
+            assert!(is_immutable(line, "log"), "{line}");
+        }
+        for line in ["let mut log = f();", "let log: Vec<u8>;", "fn f(mut log: Vec<u8>) {", "let logs = f();"] {
+            assert!(!is_immutable(line, "log"), "{line}");
+        }
+    }
 
     #[test]
     fn a_declaration_ends_with_its_expression_or_its_header() {

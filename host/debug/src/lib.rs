@@ -18,8 +18,8 @@
 //! | `code`, `dwarf` | the functions of a module, and the tables that describe them |
 //! | `sources`, `declarations` | the source files |
 //! | `placement`, `image` | choose and insert the probes |
-//! | `tracker`, `replay`, `trace` | follow the probes of a replay |
-//! | `value`, `expression`, `stack` | read a paused process |
+//! | `moment`, `heap`, `tracker`, `replay`, `trace` | follow the probes of a replay |
+//! | `value`, `expression`, `lifetime`, `stack` | read a paused process |
 //! | [`answer`] | the results of questions |
 //! | `session`, `moments`, `stepping` | a run that is ready for questions, and ways to name its moments |
 //! | `questions` | `print`, `why`, `at` and `turn` |
@@ -32,7 +32,10 @@ mod declarations;
 mod dwarf;
 mod error;
 mod expression;
+mod heap;
 mod image;
+mod lifetime;
+mod moment;
 mod moments;
 mod placement;
 mod questions;
@@ -48,9 +51,9 @@ mod value;
 pub use code::Language;
 pub use error::Error;
 pub use expression::Expression;
+pub use moment::Moment;
 pub use moments::MomentName;
 pub use questions::{Focus, SourceLine, VisitFilter};
 pub use replay::{ClusterRun, MachineCode, RunTest, Subject, TestRuns};
 pub use session::{Compile, Session};
 pub use stepping::{Direction, Motion};
-pub use tracker::Moment;

@@ -1,9 +1,9 @@
 //! Finds the moment that a user names, and follows a message back to its sender.
 
 use crate::error::{Error, Result};
+use crate::moment::Moment;
 use crate::replay::{ClusterRun, Subject};
 use crate::session::Session;
-use crate::tracker::Moment;
 use raftbox_event::{Cause, Effect, Endpoint, Event, EventNumber, MessageName, NodeId};
 use raftbox_sim::simulation::RecordedStep;
 use std::str::FromStr;

@@ -6,6 +6,7 @@
 //! | `Entry` | at the start of a function with such lines | the stack pointer | 0, or the point at which it resumes |
 //! | `Exit` | at its end | | 0, or 1 if its goroutine only pauses |
 //! | `Allocation` | at the end of the allocator | the address and the size | the same |
+//! | `Deallocation` | at the start of the function that frees a block | the address | |
 //! | `Failure` | in `testing`, and in the handler of panics | | |
 //! | `TaskPoll`, `TaskPause`, `TaskDrop` | in tokio | the address of the task | |
 //!
@@ -35,6 +36,7 @@ pub(crate) enum Site {
     Entry,
     Exit,
     Allocation,
+    Deallocation,
     /// A test of Go fails, or a thread of Rust panics.
     Failure,
     /// tokio polls a task, whose type is this entry.
@@ -128,10 +130,13 @@ impl<'a> Placement<'a> {
             "runtime.mallocgc" => {
                 probes.at_exit = Some(self.probe(Site::Allocation, &[STACK_POINTER, GOROUTINE, Operand::Result]));
             }
-            "__rust_alloc" | "__rust_alloc_zeroed" => {
+            // The stack of a thread comes straight from the allocator of C.
+            "__rust_alloc" | "__rust_alloc_zeroed" | "malloc" => {
                 probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(0)]));
             }
+            "__rust_dealloc" => probes.at_entry = Some(self.probe(Site::Deallocation, &[Operand::Local(0)])),
             "__rust_realloc" => {
+                probes.at_entry = Some(self.probe(Site::Deallocation, &[Operand::Local(0)]));
                 probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(3)]));
             }
             "testing.__common_.Fail" | "rust_begin_unwind" => probes.at_entry = Some(self.probe(Site::Failure, &[])),

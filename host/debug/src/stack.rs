@@ -11,6 +11,7 @@ use crate::dwarf::lines::Line;
 use crate::dwarf::location::{Location, Registers};
 use crate::dwarf::scopes::Variable;
 use crate::dwarf::types::Layout;
+use crate::lifetime::Lifetime;
 use crate::tracker::{Activation, Paused, read_word};
 use crate::value::{Missing, Place, Read, Reader, Shape, is_added_by_raftbox};
 
@@ -64,7 +65,7 @@ impl Frame {
 
 impl<'a> Paused<'a> {
     pub(crate) fn reader(&self) -> Reader<'a> {
-        Reader::new(self.image, self.memory)
+        Reader::new(self.image, self.memory, &self.state.heap)
     }
 
     /// Returns a variable of a frame, or else a global one.
@@ -97,7 +98,8 @@ impl<'a> Paused<'a> {
             Language::Rust => Some(stack_pointer).filter(|base| *base != 0),
         };
         let locals = statement.locals.iter().copied().zip(self.state.locals.iter().copied()).collect();
-        let mut frames = self.frames_at(statement.function, statement.address, &Registers { frame_base, locals });
+        let mut frames =
+            self.frames_at(statement.function, statement.address, &Registers { frame_base, locals }, Some(innermost));
 
         // The calls that are inlined into the statement count as its line.
         frames.drain(..frames.len().saturating_sub(statement.inline_depth + 1));
@@ -111,17 +113,29 @@ impl<'a> Paused<'a> {
         frames
     }
 
-    /// Returns the calls in one frame of the machine, the innermost first.
-    fn frames_at(&self, function: EntryId, address: u64, registers: &Registers) -> Vec<Frame> {
+    /// Returns the calls in one frame of the machine, the innermost first. The tracker may have its `activation`.
+    fn frames_at(
+        &self,
+        function: EntryId,
+        address: u64,
+        registers: &Registers,
+        activation: Option<&Activation>,
+    ) -> Vec<Frame> {
         let Some(function) = self.image.dwarf.function(function) else { return Vec::new() };
         let mut frames = Vec::new();
         for mut call in self.image.dwarf.calls_at(&function, address).into_iter().rev() {
             // Go sorts its variables by their places in the frame.
             if self.image.language() == Language::Go {
-                call.variables.sort_by_key(|variable| variable.declared_in);
+                call.variables.sort_by_key(|variable| variable.declared_in.filter(|_| !variable.is_argument));
             }
-            let variables =
-                call.variables.iter().filter_map(|variable| self.variable(variable, &call.line, address, registers));
+            let variables = call.variables.iter().filter_map(|variable| {
+                let mut found = self.variable(variable, &call.line, address, registers)?;
+                if let (Language::Rust, Some(activation)) = (self.image.language(), activation) {
+                    let lifetime = Lifetime { image: self.image, function: &function, activation, variable };
+                    found.place = found.place.and_then(|place| lifetime.check(place, &call.line));
+                }
+                Some(found)
+            });
             frames.push(Frame {
                 function: Some(call.instance),
                 outer_function: Some(function.id),
@@ -143,7 +157,9 @@ impl<'a> Paused<'a> {
 
         // The blocks of Go's variables begin before their declarations, and those of Rust's after them.
         let mut is_set = true;
-        if let Some(first_line) = variable.declared_in.filter(|_| self.image.language() == Language::Go) {
+        if let Some(first_line) =
+            variable.declared_in.filter(|_| self.image.language() == Language::Go && !variable.is_argument)
+        {
             if first_line > line.number {
                 return None;
             }
@@ -157,7 +173,7 @@ impl<'a> Paused<'a> {
         let place = match &location {
             _ if !is_set => Err(Missing::NotYetSet),
             Location::Bytes(bytes) if bytes.iter().all(Option::is_none) => Err(Missing::OptimisedOut),
-            _ => reader.type_of(variable.type_id).map(|of_type| Place { of_type, location }),
+            _ => reader.type_of(variable.type_id).map(|of_type| Place::new(of_type, location)),
         };
         let place = if is_on_heap { place.and_then(|pointer| reader.target(&pointer)) } else { place };
         Some(FrameVariable { name: name.into(), place, is_on_heap })
@@ -177,12 +193,17 @@ impl<'a> Paused<'a> {
         {
             let Some(address) = self.image.call_address(pc) else {
                 // A goroutine that has not started has no frame.
-                let start = self.frames_at(function, pc, &Registers::default());
+                let start = self.frames_at(function, pc, &Registers::default(), None);
                 frames.extend(start.into_iter().map(|frame| Frame { variables: Vec::new(), ..frame }));
                 return;
             };
             let Some(base) = self.go_frame_base(function, stack_pointer) else { return };
-            frames.extend(self.frames_at(function, address, &Registers { frame_base: Some(base), locals: Vec::new() }));
+            frames.extend(self.frames_at(
+                function,
+                address,
+                &Registers { frame_base: Some(base), locals: Vec::new() },
+                None,
+            ));
             pc = read_word(self.memory, base - GO_WORD_BYTES);
             stack_pointer = base;
         }
@@ -195,7 +216,7 @@ impl<'a> Paused<'a> {
             let statement = self.image.statement(site);
             let registers =
                 Registers { frame_base: Some(call.frame.start).filter(|_| !call.frame.is_empty()), locals: Vec::new() };
-            let own_frames = self.frames_at(statement.function, statement.address, &registers);
+            let own_frames = self.frames_at(statement.function, statement.address, &registers, Some(call));
             let inlined_into_line = own_frames.len().saturating_sub(statement.inline_depth + 1);
             frames.extend(own_frames.into_iter().skip(inlined_into_line));
         }

@@ -1,7 +1,7 @@
 //! Steps through the lines of one task, in both directions. That needs only the trace.
 
+use crate::moment::Moment;
 use crate::session::Session;
-use crate::tracker::Moment;
 
 /// The direction of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,8 @@
 //!
 //! One replay records it. Stepping and breakpoints only search it, and so work in both directions.
 
-use crate::tracker::{Moment, Observer, ProcessState, Visit};
+use crate::moment::Moment;
+use crate::tracker::{Observer, ProcessState, Visit};
 use raftbox_event::datagram::Packet;
 use raftbox_event::{Effect, Event, Micros, NodeId};
 use raftbox_programs::probes::ProbeCall;

@@ -6,14 +6,14 @@
 use crate::code::Language;
 use crate::dwarf::EntryId;
 use crate::dwarf::location::little_endian;
+use crate::heap::Heap;
 use crate::image::Image;
+use crate::moment::Moment;
 use crate::placement::Site;
 use raftbox_event::{Cause, Event, NodeId};
 use raftbox_programs::probes::{MORE_LOCALS, ProbeCall, Reply};
 use raftbox_sim::simulation::RecordedStep;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -22,18 +22,8 @@ pub(crate) const GO_STACK_TOP: u64 = 8;
 /// The offset of the result behind the arguments of `runtime.mallocgc`. The first one is the size.
 const GO_MALLOC_RESULT: u64 = 24;
 
-/// A point of a run, just before a statement. The first one is `@1`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Moment(pub u32);
-
-impl fmt::Display for Moment {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&format!("@{}", self.0))
-    }
-}
-
 /// A call of a function with probes that has not returned.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Activation {
     /// In Rust, its frame. In Go, whose stacks move, the distances of that frame from the top of the stack.
     pub(crate) frame: Range<u64>,
@@ -42,6 +32,8 @@ pub(crate) struct Activation {
     pub(crate) latest: Option<(Moment, u32)>,
     /// The latest site at each depth of inlining.
     sites_by_depth: Vec<Option<u32>>,
+    /// In Rust, the latest moment of each site that it has reached.
+    pub(crate) visits: BTreeMap<u32, Moment>,
 }
 
 /// The state of a process at its latest probe.
@@ -60,6 +52,8 @@ pub(crate) struct ProcessState {
     pub(crate) async_tasks: BTreeMap<u64, EntryId>,
     /// The task of tokio that each thread polls.
     pub(crate) polled: BTreeMap<u64, u64>,
+    /// It stays empty in Go, whose pointers never outlive their targets.
+    pub(crate) heap: Heap,
 }
 
 impl ProcessState {
@@ -217,12 +211,16 @@ fn follow(
     let [first, second, third] = call.operands;
     let thread = u64::from(call.thread);
     match site {
-        Site::Allocation if !is_go => observer.allocated(call.process, first..first + second),
+        Site::Allocation if !is_go => {
+            state.heap.allocate(first..first + second, *latest);
+            observer.allocated(call.process, first..first + second);
+        }
         Site::Allocation if third == 0 => {
             let address = read_word(call.memory, first + GO_MALLOC_RESULT);
             observer.allocated(call.process, address..address.saturating_add(read_word(call.memory, first)));
         }
         Site::Allocation => {}
+        Site::Deallocation => state.heap.free(first),
         Site::Failure => {
             let task = if is_go { state.task } else { thread };
             state.current_moments(task).take(1).for_each(|moment| observer.failed(moment));
@@ -274,7 +272,7 @@ fn follow_call(
 
     match site {
         Site::Entry if is_new_call => {
-            calls.push(Activation { frame: position..position, first: None, latest: None, sites_by_depth: Vec::new() });
+            calls.push(Activation { frame: position..position, ..Activation::default() });
         }
         Site::Exit if !is_go => _ = calls.pop(),
         Site::Statement(_) => {
@@ -300,9 +298,13 @@ impl Activation {
         self.latest = Some((moment, site));
         match image.language() {
             Language::Go => self.frame.end = position,
-            // A function without a frame passes 0.
-            Language::Rust if position != 0 => self.frame.start = position,
-            Language::Rust => {}
+            Language::Rust => {
+                self.visits.insert(site, moment);
+                // A function without a frame passes 0.
+                if position != 0 {
+                    self.frame.start = position;
+                }
+            }
         }
 
         let statement = image.statement(site);

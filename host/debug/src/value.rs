@@ -20,7 +20,9 @@ use crate::code::Language;
 use crate::dwarf::EntryId;
 use crate::dwarf::location::{Location, little_endian};
 use crate::dwarf::types::{Field, Layout, Type};
+use crate::heap::Heap;
 use crate::image::Image;
+use crate::moment::Moment;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::fmt;
@@ -37,6 +39,10 @@ const WRAPPERS_MAX: usize = 32;
 pub(crate) enum Missing {
     OptimisedOut,
     NotYetSet,
+    /// The variable of an `async` body was set before an `.await`, and the compiler has not kept it.
+    LostAtAwait,
+    /// A pointer on the way to it has outlived its target.
+    Freed,
     /// A pointer on the way to it is nil, or an option is `None`.
     Nil,
     /// Its address is outside the memory, or its bytes are no value of its type.
@@ -48,11 +54,20 @@ pub(crate) enum Missing {
     Mistake(String),
 }
 
+impl Missing {
+    /// Whether the debugger cannot know the value. In the other cases, the program itself has none.
+    pub(crate) fn is_unknown(&self) -> bool {
+        matches!(self, Self::Mistake(_) | Self::OptimisedOut | Self::NotYetSet | Self::LostAtAwait | Self::Freed)
+    }
+}
+
 impl fmt::Display for Missing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OptimisedOut => f.write_str("optimised out"),
             Self::NotYetSet => f.write_str("not yet set"),
+            Self::LostAtAwait => f.write_str("not kept across .await"),
+            Self::Freed => f.write_str("moved or dropped"),
             Self::Nil => f.write_str("unreachable, because a pointer on the way is nil or None"),
             Self::Unreadable => f.write_str("unreadable"),
             Self::NoSuchKey => f.write_str("no such key"),
@@ -70,9 +85,15 @@ pub(crate) type Read<T> = Result<T, Missing>;
 pub(crate) struct Place {
     pub(crate) of_type: Arc<Type>,
     pub(crate) location: Location,
+    /// A moment since which its bytes have not changed, if it lies in an immutable variable of Rust.
+    pub(crate) constant_since: Option<Moment>,
 }
 
 impl Place {
+    pub(crate) fn new(of_type: Arc<Type>, location: Location) -> Self {
+        Self { of_type, location, constant_since: None }
+    }
+
     pub(crate) fn address(&self) -> Option<u64> {
         if let Location::Memory(address) = self.location { Some(address) } else { None }
     }
@@ -85,7 +106,9 @@ impl Place {
                 usize::try_from(offset).ok().and_then(|start| bytes.get(start..)).unwrap_or(&[]).to_vec(),
             ),
         };
-        Self { of_type, location }
+        // The content of a cell can change in an immutable variable too.
+        let constant_since = self.constant_since.filter(|_| !self.of_type.name.starts_with("UnsafeCell<"));
+        Self { of_type, location, constant_since }
     }
 }
 
@@ -149,13 +172,14 @@ pub(crate) enum Shape {
 pub(crate) struct Reader<'a> {
     pub(crate) image: &'a Image,
     memory: &'a [u8],
+    heap: &'a Heap,
     /// The bytes of memory that it has read, in that order.
     pub(crate) reads: RefCell<Vec<Range<u64>>>,
 }
 
 impl<'a> Reader<'a> {
-    pub(crate) fn new(image: &'a Image, memory: &'a [u8]) -> Self {
-        Self { image, memory, reads: RefCell::default() }
+    pub(crate) fn new(image: &'a Image, memory: &'a [u8], heap: &'a Heap) -> Self {
+        Self { image, memory, heap, reads: RefCell::default() }
     }
 
     pub(crate) fn type_of(&self, id: EntryId) -> Read<Arc<Type>> {
@@ -163,7 +187,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) fn at(&self, address: u64, type_id: EntryId) -> Read<Place> {
-        Ok(Place { of_type: self.type_of(type_id)?, location: Location::Memory(address) })
+        Ok(Place::new(self.type_of(type_id)?, Location::Memory(address)))
     }
 
     /// Returns a variable with a fixed address.
@@ -220,10 +244,16 @@ impl<'a> Reader<'a> {
         self.word(&self.raw_field(place, path)?)
     }
 
+    /// Reads a pointer, unless it has outlived its target.
+    fn address_in(&self, pointer: &Place) -> Read<u64> {
+        let address = self.word(pointer)?;
+        if self.heap.is_dangling(address, pointer.constant_since) { Err(Missing::Freed) } else { Ok(address) }
+    }
+
     /// Returns the target of a plain pointer.
     pub(crate) fn target(&self, pointer: &Place) -> Read<Place> {
         let Layout::Pointer(Some(target)) = pointer.of_type.layout else { return Err(Missing::Unreadable) };
-        match self.word(pointer)? {
+        match self.address_in(pointer)? {
             0 => Err(Missing::Nil),
             address => self.at(address, target),
         }
@@ -232,7 +262,13 @@ impl<'a> Reader<'a> {
     /// Returns `len` elements from the target of a plain pointer on.
     fn list(&self, pointer: &Place, len: u64) -> Read<List> {
         let Layout::Pointer(Some(element)) = pointer.of_type.layout else { return Err(Missing::Unreadable) };
-        self.list_at(self.word(pointer)?, element, len)
+        self.list_behind(pointer, element, len)
+    }
+
+    /// Does the same for a pointer of another type. The pointer of an empty list needs no target.
+    fn list_behind(&self, pointer: &Place, element: EntryId, len: u64) -> Read<List> {
+        let address = if len == 0 { self.word(pointer)? } else { self.address_in(pointer)? };
+        self.list_at(address, element, len)
     }
 
     fn list_at(&self, address: u64, element: EntryId, len: u64) -> Read<List> {

@@ -46,10 +46,29 @@ fn check_tasks(project: &Project) {
     assert!(has_task_at(&state, project.line("await")) && has_task_at(&state, project.line("spawned")), "{state}");
 }
 
+fn check_lifetimes(project: &Project) {
+    fail_test(project, "moves");
+    project.check_values(
+        "moves",
+        &[
+            ("kept", r#""kept""#),
+            ("successor", r#""other""#),
+            ("log", "[5]"),
+            ("dropped", "(moved or dropped)"),
+            ("replaced", "(moved or dropped)"),
+            ("message", "Entry { term: 4, data: (moved or dropped) }"),
+        ],
+    );
+
+    fail_test(project, "awaits");
+    project.check_values("resumed", &[("needed", "8"), ("late", "9"), ("early", "(not kept across .await)")]);
+}
+
 #[test]
 fn values_their_changes_and_waiting_tasks_read_as_in_the_source() {
     let project = Project::copy("rust", "src/lib.rs", "rust");
     check_values(&project);
     check_changes(&project);
     check_tasks(&project);
+    check_lifetimes(&project);
 }

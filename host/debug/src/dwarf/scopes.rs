@@ -40,8 +40,12 @@ struct CallSite {
 pub(crate) struct Variable {
     pub(crate) name: &'static str,
     pub(crate) type_id: EntryId,
-    /// The line of its declaration. It is `None` if the variable has a value when the call begins.
+    /// The line of its declaration.
     pub(crate) declared_in: Option<u32>,
+    /// Whether it has a value when the call begins.
+    pub(crate) is_argument: bool,
+    /// The index of its scope in the function.
+    scope: usize,
     pub(crate) locations: Locations,
 }
 
@@ -73,13 +77,15 @@ impl Entry<'_> {
         Scope { call, ranges: self.ranges(), variables: Vec::new(), children: Vec::new() }
     }
 
-    fn to_variable(&self) -> Option<Variable> {
+    fn to_variable(&self, scope: usize) -> Option<Variable> {
         let is_argument = self.tag() == constants::DW_TAG_formal_parameter || self.number(GO_CLOSURE_OFFSET).is_some();
-        let line = self.inherited(&|entry| entry.number(constants::DW_AT_decl_line)).filter(|_| !is_argument);
+        let line = self.inherited(&|entry| entry.number(constants::DW_AT_decl_line));
         Some(Variable {
             name: self.name()?,
             type_id: self.type_id()?,
             declared_in: line.and_then(|line| line.try_into().ok()),
+            is_argument,
+            scope,
             locations: self.locations(),
         })
     }
@@ -97,6 +103,11 @@ impl Dwarf {
             Some(symbol) if self.language == Language::Rust => format!("{:#}", rustc_demangle::demangle(symbol)),
             _ => entry.name().unwrap_or_default().into(),
         }
+    }
+
+    /// Whether a function is the body of an `async` function or block, which runs in several calls.
+    pub(crate) fn is_async_body(&self, function: EntryId) -> bool {
+        self.entry(function).and_then(|entry| entry.name()).is_some_and(|name| name.starts_with("{async_"))
     }
 
     /// Returns the name of a generic function from its first `<` on.
@@ -136,7 +147,7 @@ impl Function {
                     scopes.push(child.to_scope());
                 }
                 (Some(parent), constants::DW_TAG_variable | constants::DW_TAG_formal_parameter) => {
-                    scopes[parent].variables.extend(child.to_variable());
+                    scopes[parent].variables.extend(child.to_variable(parent));
                 }
                 _ => {}
             }
@@ -145,6 +156,11 @@ impl Function {
 
         let start = scopes[0].ranges.first()?.start;
         Some(Self { id: entry.id(), start, frame_base: entry.locations_in(constants::DW_AT_frame_base), scopes })
+    }
+
+    /// Whether one of its variables is in scope at an address.
+    pub(crate) fn is_in_scope(&self, variable: &Variable, address: u64) -> bool {
+        self.scopes[variable.scope].ranges.iter().any(|range| range.contains(&address))
     }
 
     fn collect_calls<'a>(&'a self, index: usize, address: u64, calls: &mut Vec<SourceCall<'a>>) {

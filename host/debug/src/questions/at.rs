@@ -5,9 +5,10 @@ use crate::answer::{StackFrame, State, Task};
 use crate::error::Result;
 use crate::expression::Expression;
 use crate::expression::evaluate::Value;
+use crate::moment::Moment;
 use crate::session::Session;
 use crate::stack::{Frame, Waiting};
-use crate::tracker::{Moment, Paused};
+use crate::tracker::Paused;
 
 impl Session {
     /// Returns the state at a moment, with the values of some expressions. Without any, it has all variables instead.

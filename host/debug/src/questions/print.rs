@@ -4,11 +4,12 @@ use super::Focus;
 use crate::answer::{Location, Visit, Visits};
 use crate::error::{Error, Result};
 use crate::expression::Expression;
+use crate::moment::Moment;
 use crate::placement::{Site, Statement};
 use crate::session::Session;
 use crate::sources::SourceFile;
 use crate::trace::Stretch;
-use crate::tracker::{Moment, Paused};
+use crate::tracker::Paused;
 use crate::value::Missing;
 use raftbox_event::{Micros, NodeId};
 use std::collections::BTreeSet;
@@ -87,7 +88,7 @@ impl Session {
 
         // A condition that never has a value must not look like one that is never true.
         let unknown: Vec<&Missing> = results.iter().filter_map(|result| result.as_ref().err()).collect();
-        if let Some(missing @ (Missing::Mistake(_) | Missing::OptimisedOut | Missing::NotYetSet)) = unknown.last()
+        if let Some(missing) = unknown.last().filter(|missing| missing.is_unknown())
             && unknown.len() == results.len()
         {
             return Err(Error::Question(format!(

@@ -2,8 +2,8 @@
 
 use crate::answer::{Turn, TurnLine};
 use crate::dwarf::EntryId;
+use crate::moment::Moment;
 use crate::session::Session;
-use crate::tracker::Moment;
 use std::collections::BTreeMap;
 
 /// The first visit of a line by a task.

@@ -16,9 +16,10 @@ use crate::dwarf::location::Location;
 use crate::error::{Error, Result};
 use crate::expression::Expression;
 use crate::expression::evaluate::Value;
+use crate::moment::Moment;
 use crate::session::Session;
 use crate::stack::Frame;
-use crate::tracker::{Activation, GO_STACK_TOP, Moment, Paused, read_word};
+use crate::tracker::{Activation, GO_STACK_TOP, Paused, read_word};
 use crate::value::{Missing, Place};
 use std::collections::BTreeMap;
 
@@ -177,7 +178,9 @@ impl Paused<'_> {
         let result = self.evaluate_in_stack(&task.frames, index, expression);
         let refusal =
             |missing: &Missing| Error::Question(format!("`{}` has no history here: {missing}", expression.text));
-        if let Err(missing @ (Missing::Mistake(_) | Missing::OptimisedOut | Missing::NotYetSet)) = &result {
+        if let Err(missing) = &result
+            && missing.is_unknown()
+        {
             return Err(refusal(missing));
         }
         let value = self.reader().named_value(&expression.text, result, focus.depth);
@@ -218,7 +221,7 @@ impl Paused<'_> {
                 ),
                 _ => place.location,
             };
-            variables.insert(name.to_owned(), Place { location, of_type: place.of_type });
+            variables.insert(name.to_owned(), Place::new(place.of_type, location));
         }
         Ok(Pinned { expression: expression.clone(), variables, go_stack: None })
     }

@@ -75,7 +75,7 @@ pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> Read<Option<Shape>> {
 /// Returns the elements of a `Vec`, or the storage of a `VecDeque`. Their pointer has lost its type.
 fn vector(reader: &Reader<'_>, place: &Place) -> Read<List> {
     let element = *place.of_type.arguments.first().ok_or(Missing::Unreadable)?;
-    reader.list_at(reader.raw_word(place, "buf.inner.ptr")?, element, reader.raw_word(place, "len")?)
+    reader.list_behind(&reader.raw_field(place, "buf.inner.ptr")?, element, reader.raw_word(place, "len")?)
 }
 
 /// Returns the shape of a pointer with a length, such as `&str`, `Box<[T]>`, or the one in an `Arc<str>`.
@@ -101,7 +101,7 @@ fn trait_object(reader: &Reader<'_>, place: &Place) -> Read<Shape> {
     let type_id = reader.image.tables.index.dynamic_types.get(&reader.raw_word(place, "vtable")?);
     let Some(type_id) = type_id else { return Ok(Shape::Opaque(format!("<{}>", super::text::without_paths(name)))) };
 
-    let content = reader.at(reader.raw_word(place, "pointer")?, *type_id)?;
+    let content = reader.at(reader.address_in(&reader.raw_field(place, "pointer")?)?, *type_id)?;
     let has_counters = name.contains("ArcInner<") || name.contains("RcInner<");
     let offset = if has_counters { 8_u64.next_multiple_of(content.of_type.alignment.max(1)) } else { 0 };
     Ok(Shape::Dynamic(content.part(offset, content.of_type.clone())))

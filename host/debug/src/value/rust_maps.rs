@@ -30,7 +30,7 @@ fn hash_entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Place)>> {
 
     let table = reader.raw_field(map, "table")?;
     let pair_type = reader.type_of(*table.of_type.arguments.first().ok_or(Missing::Unreadable)?)?;
-    let controls_address = reader.raw_word(&table, "table.ctrl")?;
+    let controls_address = reader.address_in(&reader.raw_field(&table, "table.ctrl")?)?;
     let controls = reader.memory(controls_address, reader.raw_word(&table, "table.bucket_mask")? + 1)?;
 
     let mut entries = Vec::new();

@@ -137,3 +137,37 @@ fn tasks() {
         panic!("no vote"); // stop: timeout
     });
 }
+
+#[test]
+fn moves() {
+    let kept = String::from("kept");
+    let mut dropped = vec![1_u64; 40];
+    dropped.push(2);
+    let replaced = String::from("first");
+    let message = Entry { term: 4, data: "sent".repeat(50) };
+    let log = Mutex::new(Vec::new());
+
+    // The allocator gives the block of the first string to the second.
+    drop(replaced);
+    let successor = String::from("other");
+    log.lock().unwrap().push(5_u32);
+    drop((dropped, message.data));
+
+    black_box((&kept, &successor, &log)); // stop: moves
+    panic!("look here");
+}
+
+async fn count_votes(voters: u64) {
+    let early = voters + 1;
+    let needed = early * 2;
+    tokio::task::yield_now().await;
+    let late = needed + 1;
+    black_box(late); // stop: resumed
+    black_box(needed);
+}
+
+#[test]
+fn awaits() {
+    tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(count_votes(3));
+    panic!("look here");
+}
