@@ -56,6 +56,10 @@ pub enum DiskTrouble {
     Damaged,
     /// The process read the data of another server.
     Foreign,
+    /// A read of this process failed.
+    FailedRead,
+    /// An `open` of this process failed.
+    FailedOpen,
 }
 
 impl fmt::Display for ExcuseReason {
@@ -79,6 +83,8 @@ impl fmt::Display for DiskTrouble {
         f.write_str(match self {
             Self::FailedWrite => "after a failed write",
             Self::FailedSync => "after a failed sync",
+            Self::FailedRead => "after a failed read",
+            Self::FailedOpen => "after a failed open",
             Self::Damaged => "on a damaged disk",
             Self::Foreign => "on another server's disk",
         })

@@ -2,7 +2,7 @@
 //!
 //! A machine writes them only after a fault, so other runs have none. A failed write or sync needs no note, because it is a cause.
 
-use crate::{Effect, NodeId};
+use crate::{Effect, FileCall, NodeId};
 
 /// The kind of the first note. Run files store the kinds.
 const FIRST_KIND: u32 = 0x4649_0101;
@@ -16,6 +16,10 @@ pub enum DiskEncounter {
     ReadsDamage,
     /// A sync reports the failure of an earlier one, as Linux does once for each descriptor.
     EarlierError,
+    /// A read fails with `EIO`.
+    FailedRead,
+    /// An `open` fails with `EMFILE`.
+    FailedOpen,
 }
 
 impl DiskEncounter {
@@ -29,8 +33,18 @@ impl DiskEncounter {
     #[must_use]
     pub fn of(effect: &Effect<'_>) -> Option<Self> {
         let Effect::Note { kind, .. } = *effect else { return None };
-        let all = [Self::NothingRead, Self::ReadsDamage, Self::EarlierError];
+        let all = [Self::NothingRead, Self::ReadsDamage, Self::EarlierError, Self::FailedRead, Self::FailedOpen];
         all.get(kind.checked_sub(FIRST_KIND)? as usize).copied()
+    }
+
+    /// Returns the call that has failed, if this is such a note.
+    #[must_use]
+    pub fn failed_call(self) -> Option<FileCall> {
+        match self {
+            Self::FailedRead => Some(FileCall::Read),
+            Self::FailedOpen => Some(FileCall::Open),
+            Self::NothingRead | Self::ReadsDamage | Self::EarlierError => None,
+        }
     }
 
     /// Describes it, to follow the name of its machine.
@@ -40,6 +54,8 @@ impl DiskEncounter {
             Self::NothingRead => "starts on a disk that had a fault",
             Self::ReadsDamage => "reads data that a fault has hit",
             Self::EarlierError => "gets the error of an earlier sync",
+            Self::FailedRead => "fails to read a file: input/output error",
+            Self::FailedOpen => "fails to open a file: too many open files",
         }
     }
 }

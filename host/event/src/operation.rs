@@ -1,9 +1,9 @@
-//! The actions of the operator of a cluster of programs, and its findings about the members. Levers, orders and moves
-//! are recorded in the same way.
+//! The actions of the operator of a cluster of programs, and its findings about the members. Levers, orders, moves
+//! and failing calls are recorded in the same way.
 //!
 //! Each is an [input](crate::Input::Operate) about one machine. So a replay, the checkers and the page know the members without an operator.
 
-use crate::{Endpoint, Event, Input, Lever, NodeId, Order};
+use crate::{Endpoint, Event, FileCall, Input, Lever, NodeId, Order};
 
 /// The membership of a server in its cluster, also called its *place*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -150,6 +150,8 @@ pub enum Operation<'a> {
     HoldsClients(bool),
     /// The move with this name begins or ends. The machine is the leader at its start.
     Move(MoveStage, &'a str),
+    /// The nth call of this kind from now on will fail, also after a restart. With 0, none will.
+    FailsCall(FileCall, u8),
 }
 
 /// The first byte in the binary form of an order, which has no text.
@@ -201,6 +203,7 @@ impl<'a> Operation<'a> {
             Self::Orders(order) => return [vec![ORDERS, 0, 0, 0], order.encode()].concat(),
             Self::HoldsClients(holds) => ([18, holds.into(), 0, 0], ""),
             Self::Move(stage, name) => ([19, stage as u8, 0, 0], name),
+            Self::FailsCall(call, nth) => ([20, call as u8, nth, 0], ""),
         };
         [&head, text.as_bytes()].concat()
     }
@@ -237,6 +240,7 @@ impl<'a> Operation<'a> {
             16 => Self::Pulls(Lever::decode([first, second])?, text),
             18 => Self::HoldsClients(first != 0),
             19 => Self::Move(*MoveStage::ALL.get(usize::from(first))?, text),
+            20 => Self::FailsCall(*FileCall::ALL.get(usize::from(first))?, second),
             _ => return None,
         })
     }
@@ -275,6 +279,8 @@ impl<'a> Operation<'a> {
             Self::Move(MoveStage::Begins, name) => return format!("the move {name} begins"),
             Self::Move(MoveStage::Reaches, name) => return format!("the move {name} has reached its situation"),
             Self::Move(MoveStage::Misses, name) => return format!("the move {name} ends before its situation"),
+            Self::FailsCall(call, 0) => ("", format!(" will have no failing {}", call.word())),
+            Self::FailsCall(call, nth) => ("", format!("'s {} number {nth} from now on will fail", call.word())),
         };
         format!("{before}{name}{after}")
     }
@@ -310,6 +316,7 @@ mod tests {
             Operation::Orders(Order { id: 4, server: 2, key: 1, access: Access::Cas(u64::MAX, 7), insists: true }),
             Operation::HoldsClients(true),
             Operation::Move(MoveStage::Reaches, "catch-up"),
+            Operation::FailsCall(FileCall::Open, 3),
         ];
         for operation in plain.into_iter().chain(all) {
             assert_eq!(Operation::of(&Event::Cause(operation.on(3))), Some((3, operation)));

@@ -48,6 +48,7 @@ errors! {
     IsConnected: wasi 30, linux 106;
     IsFolder: wasi 31, linux 21;
     TooManyLinks: wasi 32, linux 40;
+    TooManyFiles: wasi 33, linux 24;
     MessageSize: wasi 35, linux 90;
     NameTooLong: wasi 37, linux 36;
     NetworkUnreachable: wasi 40, linux 101;

@@ -28,9 +28,9 @@ use super::Pace;
 use super::fact::Fact;
 use super::mistake::{Checked, describe_unknown, wrong_key};
 use super::moves::{MOVES, Move};
-use raftbox_event::Lever;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Size, Span, Spans};
+use raftbox_event::{FileCall, Lever};
 use serde::{Deserialize, Serialize};
 use std::ops::Not;
 
@@ -273,6 +273,11 @@ faults! {
     /// For programs: A move, which is a sequence of faults that waits for states. It needs facts and a client. With
     /// `swarm`, one seed in four has moves, and hardly any other fault.
     moves: Moves = Moves(37) [ProgramsOnly, Mixed],
+    /// For programs: A read of a file fails with `EIO`. Most such faults also kill and restart the server, so that it
+    /// reads. After `lasts`, raftbox restarts the server if it has stopped.
+    read_fails: Recurring = ReadFails(38) [ProgramsOnly, Machine],
+    /// For programs: The same for an `open`, which fails with "too many open files".
+    open_fails: Recurring = OpenFails(39) [ProgramsOnly, Machine],
 }
 
 impl FaultKind {
@@ -283,6 +288,15 @@ impl FaultKind {
             Lever::Snapshot | Lever::Compact => Self::Compact,
             Lever::Transfer(_) => Self::Transfer,
             Lever::Stall(_) | Lever::Resume(_) => Self::Lag,
+        }
+    }
+
+    /// Returns the kind that fails a call.
+    #[must_use]
+    pub fn of_call(call: FileCall) -> Self {
+        match call {
+            FileCall::Read => Self::ReadFails,
+            FileCall::Open => Self::OpenFails,
         }
     }
 

@@ -18,8 +18,8 @@ mod instruction;
 pub use catalog::{EACH_LEADS, FOLLOWER_LEADS, MOVES};
 pub use instruction::{Action, Instruction, Request, State, Who};
 
+use crate::Scenario;
 use crate::mistake::describe_unknown;
-use crate::{FaultKind, Scenario};
 use raftbox_event::Lever;
 
 /// A sequence of faults with one aim.
@@ -76,10 +76,7 @@ impl Move {
     ///
     /// A file switches a kind off if its servers need not survive it. A move must not bring that kind back.
     pub(crate) fn is_allowed_in(&self, scenario: &Scenario) -> bool {
-        let is_allowed = |kind: FaultKind| {
-            !scenario.faults.is_off(kind) && (1..=scenario.nodes).all(|node| !scenario.spares(node, kind))
-        };
-        self.actions().filter_map(Action::fault_kind).all(is_allowed)
+        self.actions().filter_map(Action::fault_kind).all(|kind| scenario.allows_everywhere(kind))
     }
 }
 

@@ -607,6 +607,10 @@ impl<E: Engine<Turn>> World<E> {
                 let index = self.require_up(node)?;
                 self.context(index).inbox.add_lever(lever, successor_id);
             }
+            Input::Operate { node, operation: Operation::FailsCall(call, nth) } => {
+                let index = self.slot_index(node).ok_or(Moot::NoSuchEndpoint)?;
+                self.context(index).calls_until_failure[call as usize] = nth;
+            }
             // The operator of programs prepares its next command, or records a change of the servers.
             Input::Operate { operation: Operation::Runs(args), .. } => args.clone_into(&mut self.turn().operator_args),
             Input::Operate { node, operation } => {

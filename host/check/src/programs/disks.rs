@@ -160,6 +160,8 @@ impl Disks {
                 DiskEncounter::NothingRead => disk.encountered = None,
                 DiskEncounter::ReadsDamage => disk.on_read_of_damage(),
                 DiskEncounter::EarlierError => disk.encounter(DiskTrouble::FailedSync),
+                DiskEncounter::FailedRead => disk.encounter(DiskTrouble::FailedRead),
+                DiskEncounter::FailedOpen => disk.encounter(DiskTrouble::FailedOpen),
             },
             // The operator puts a new server on the machine. The losses of the old one do not concern it.
             event if let Some((_, Operation::Installs { .. })) = Operation::of(event) => disk.has_lost_data = false,

@@ -10,7 +10,9 @@ use crate::turning_point::{Stop, TurningPoint};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, FileName, Micros, NodeId, node_index};
+use raftbox_event::{
+    Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, FileName, Micros, NodeId, node_index,
+};
 use raftbox_observe::builds::Builds;
 use raftbox_observe::files::Files;
 use raftbox_observe::links::{Cuts, Link};
@@ -263,6 +265,10 @@ impl Faults {
                 let text = format!("{}{} traps and is down", Endpoint::of_node(node), self.build(node));
                 let details = "its guest panicked or broke a rule";
                 story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).explain(details);
+            }
+            _ if let Some(note) = DiskEncounter::of(effect).filter(|note| note.failed_call().is_some()) => {
+                let text = format!("{} {}", Endpoint::of_node(node), note.words());
+                story.add('✗', Tone::Bad, text).about(node, Topic::Disk);
             }
             Effect::Note { .. } => {
                 if let Some(Body::Recovered { term, vote, snapshot, last, .. }) = observed.note.map(|note| &note.body) {

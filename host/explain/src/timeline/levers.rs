@@ -20,7 +20,10 @@ pub(super) fn observe(event: &Event<'_>, story: &mut Story) {
     let Some((node, operation)) = Operation::of(event) else { return };
     let words = printable(&operation.words(node)).into_owned();
     match operation {
-        Operation::Pulls(Lever::Resume(_), _) | Operation::Orders(_) | Operation::HoldsClients(_) => {
+        Operation::Pulls(Lever::Resume(_), _)
+        | Operation::Orders(_)
+        | Operation::HoldsClients(_)
+        | Operation::FailsCall(..) => {
             story.add('·', Tone::Faint, words);
         }
         Operation::Move(MoveStage::Begins, name) => {

@@ -218,6 +218,7 @@ pub(super) fn path_open(
     fdflags: u32,
     fd_ptr: GuestPtr,
 ) -> SyscallResult {
+    process.kernel.check_open()?;
     let path = Buffer::new(path_ptr, path_len);
     let access = AccessMode {
         can_read: rights & (RIGHT_FD_READ | RIGHT_FD_READDIR) != 0,

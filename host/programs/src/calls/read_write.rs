@@ -89,6 +89,7 @@ fn read_file(
     // A mapping is a copy in the program's memory. Its stores must reach the file before the read.
     let end = offset.saturating_add(Buffer::total_len(buffers) as u64);
     process.write_back(memory, MappedRange::File(inode, offset, end))?;
+    process.kernel.check_read(inode, &(offset..end))?;
 
     let now = process.kernel.date();
     process.kernel.files.update_atime(inode, now);

@@ -24,7 +24,7 @@ use crate::kernel::machine::{DiskSpace, HostsChange, Machine};
 use crate::nanos::Nanos;
 use crate::net::tcp::{self, Ip};
 use crate::net::{Network, Stack};
-use raftbox_event::{Connection, Lever, Micros, NodeId, Order, Signal, Work};
+use raftbox_event::{Connection, FileCall, Lever, Micros, NodeId, Order, Signal, Work};
 use raftbox_observe::facts;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::DiskRules;
@@ -351,6 +351,10 @@ impl Machine for SimulatedMachine {
 
     fn note_read(&mut self, files: &Files, inode: InodeId, bytes: Range<u64>) {
         self.storage.note_read(current_turn(&mut self.turn), files, inode, &bytes);
+    }
+
+    fn call_fails(&mut self, call: FileCall) -> bool {
+        self.turn().call_fails(call)
     }
 
     fn write(

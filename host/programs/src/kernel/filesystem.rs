@@ -6,6 +6,7 @@ use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, InodeId, ResolvedPath, SyncRequest, event};
 use crate::nanos::Nanos;
+use raftbox_event::FileCall;
 use raftbox_observe::host_line::MachineLimit;
 use std::ops::Range;
 
@@ -18,6 +19,21 @@ impl Kernel {
         if let Some(machine) = &mut self.machine {
             machine.note_read(&self.files, inode, bytes);
         }
+    }
+
+    /// Fails if a fault hits this read. Only a read that needs bytes of the machine's own disk counts.
+    pub(crate) fn check_read(&mut self, inode: InodeId, bytes: &Range<u64>) -> SyscallResult {
+        let needs_disk = self.files.disk_file(inode).is_some() && bytes.start < bytes.end.min(self.files.size(inode));
+        if needs_disk && self.call_fails(FileCall::Read) { Err(Errno::Io.into()) } else { Ok(()) }
+    }
+
+    /// Fails if a fault hits this `open`. Linux takes the descriptor first, so the path does not matter.
+    pub(crate) fn check_open(&mut self) -> SyscallResult {
+        if self.call_fails(FileCall::Open) { Err(Errno::TooManyFiles.into()) } else { Ok(()) }
+    }
+
+    fn call_fails(&mut self, call: FileCall) -> bool {
+        self.machine.as_mut().is_some_and(|machine| machine.call_fails(call))
     }
 
     /// Reports a file that cannot grow to this size, although it could on Linux.

@@ -17,7 +17,7 @@ use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::nanos::Nanos;
 use crate::net::Network;
-use raftbox_event::{Lever, Order, Signal, Work};
+use raftbox_event::{FileCall, Lever, Order, Signal, Work};
 use raftbox_observe::roster::Roster;
 use std::any::Any;
 use std::ops::Range;
@@ -75,6 +75,11 @@ pub(crate) trait Machine: Any + Send {
 
     /// Notes that the program reads or maps some bytes of a file, or lists a folder. A fault can have damaged them.
     fn note_read(&mut self, _files: &Files, _inode: InodeId, _bytes: Range<u64>) {}
+
+    /// Counts a call on a file, and returns whether a fault lets it fail.
+    fn call_fails(&mut self, _call: FileCall) -> bool {
+        false
+    }
 
     /// Writes to a file. Returns the number of written bytes, which is lower than requested if the disk fills up.
     fn write(

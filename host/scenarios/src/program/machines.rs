@@ -129,6 +129,18 @@ impl Scenario {
         self.has_programs() && self.possible_programs(node).any(excludes_kind)
     }
 
+    /// Whether a fault of another kind may use this one on a node: no switch and no `without` rules that out.
+    #[must_use]
+    pub fn allows(&self, node: NodeId, kind: FaultKind) -> bool {
+        !self.faults.is_off(kind) && !self.spares(node, kind)
+    }
+
+    /// Whether that is true of each server.
+    #[must_use]
+    pub fn allows_everywhere(&self, kind: FaultKind) -> bool {
+        (1..=self.nodes).all(|node| self.allows(node, kind))
+    }
+
     /// Returns the name of each server's Raft group, from S1 on. That of `[program]`, the *main group*, is "".
     #[must_use]
     pub fn groups(&self) -> Vec<String> {

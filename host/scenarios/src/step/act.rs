@@ -8,7 +8,7 @@ use crate::{Replacement, Scenario};
 use raftbox_abi::note::ReadMode;
 use raftbox_check::audited_key_kind;
 use raftbox_event::units::Span;
-use raftbox_event::{Alteration, ClientId, Endpoint, Lever, MessageName, NodeId};
+use raftbox_event::{Alteration, ClientId, Endpoint, FileCall, Lever, MessageName, NodeId};
 
 /// The action of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,6 +73,8 @@ pub enum Act {
     Operate(Task),
     /// The Raft library of a program gets a lever. A [`Question::Transfer`] and a [`Question::Compact`] are levers too.
     Pull(Target, Lever),
+    /// The nth call of this kind from now on fails, in a program. The first has the number 1.
+    FailCall(Target, FileCall, u8),
     /// A cluster of programs makes a move, when the earlier ones have ended.
     Move {
         /// The move.
@@ -320,6 +322,7 @@ impl Act {
             | Self::Stall(Syncs::Of(node))
             | Self::Complete(Syncs::Of(node))
             | Self::Fail(Syncs::Of(node))
+            | Self::FailCall(node, ..)
             | Self::Pull(node, _) => Some(node),
             _ => None,
         }
@@ -383,6 +386,7 @@ impl Act {
             Self::Pull(..) => {
                 Err("only programs have levers; a guest takes \"compact\", and its disk can stall".into())
             }
+            Self::FailCall(..) => Err("only the reads and opens of programs can fail; use \"fail-write\"".into()),
             Self::Move { .. } => Err("only programs have moves; guests have large steps".into()),
             _ if self.has_role() => {
                 Err("only programs have \"follower\", and \"leader\" in a list; name a node such as \"S1\"".into())
@@ -416,6 +420,7 @@ impl Act {
             | Self::Stall(Syncs::Of(node))
             | Self::Complete(Syncs::Of(node))
             | Self::Fail(Syncs::Of(node))
+            | Self::FailCall(node, ..)
             | Self::Pull(node, _)
             | Self::Move { follower: node, .. } => target(node),
             Self::Disk(node, damage) => {

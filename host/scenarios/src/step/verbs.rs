@@ -17,7 +17,7 @@ use crate::mistake::describe_unknown;
 use crate::moves::Move;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
-use raftbox_event::{Alteration, Endpoint, Lever, MessageName, Work};
+use raftbox_event::{Alteration, Endpoint, FileCall, Lever, MessageName, Work};
 use serde::{Deserialize, Serialize};
 
 /// Defines the keys of a step besides `at`, `after` and `do`.
@@ -255,6 +255,10 @@ const VERBS: &[Verb] = &[
     // For programs: The move `what` begins when the earlier ones have ended. It chooses the follower `node`, and waits at
     // most the time `by` for each state.
     Verb("move", &["what", "by"], &["node"], Table::sequence),
+    // For programs: The next read of a file fails with `EIO`, or the `nth` from now on. A restart does not cancel that.
+    Verb("fail-read", &["node"], &["nth"], |it| it.failing_call(FileCall::Read)),
+    // For programs: An `open` fails in the same way, with "too many open files".
+    Verb("fail-open", &["node"], &["nth"], |it| it.failing_call(FileCall::Open)),
 ];
 
 /// Checks whether a key is missing or unknown.
@@ -467,6 +471,8 @@ fn verb_of(act: &Act) -> &'static str {
         Act::Pull(_, Lever::Stall(_)) => "stall",
         Act::Pull(_, Lever::Resume(_)) => "complete",
         Act::Move { .. } => "move",
+        Act::FailCall(_, FileCall::Read, _) => "fail-read",
+        Act::FailCall(_, FileCall::Open, _) => "fail-open",
         Act::Release(..) => "release",
         Act::Hold(_) => "hold",
         Act::Deliver(_) => "deliver",
@@ -507,6 +513,7 @@ impl Table {
             Act::Clock(node, jump, drift) => (self.node, self.jump, self.drift) = (Some(node), Some(jump), Some(drift)),
             Act::SplitVote(nodes) => self.nodes = Some(nodes),
             Act::Disk(node, damage) => self.set_damage(node, damage),
+            Act::FailCall(node, _, nth) => self.set_failing_call(node, nth),
             Act::Large(large) => self.set_large(large),
             Act::Operate(task) => self.set_task(task),
             Act::Pull(node, lever) => self.set_lever(node, lever),

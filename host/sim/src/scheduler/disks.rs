@@ -23,7 +23,7 @@ use super::timeline::Timeline;
 use crate::world::injector::Injection;
 use raftbox_abi::boundary::status;
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{Cause, DiskFault, Event, Micros, NodeId};
+use raftbox_event::{Cause, DiskFault, Event, FileCall, Micros, NodeId, Operation};
 use raftbox_observe::unsynced::{self, Unsynced};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::step::{Kept, Survive, Sync};
@@ -40,6 +40,8 @@ struct Disk {
     busy_until: Micros,
     /// How much longer than usual each sync takes, because of a step.
     extra_latency: Micros,
+    /// For each kind of [`FileCall`], whether a step has asked for a failure that has not happened yet.
+    has_failing_call: [bool; FileCall::ALL.len()],
 }
 
 /// The state of all disks.
@@ -187,6 +189,21 @@ impl Disks {
         if self.unsynced(node).lies {
             timeline.apply(Cause::Disk { node, fault: DiskFault::Lies { lies: false } });
         }
+        for call in FileCall::ALL {
+            if std::mem::take(&mut self.disks[node].has_failing_call[call as usize]) {
+                timeline.apply(Operation::FailsCall(call, 0).on(node));
+            }
+        }
+    }
+
+    /// Lets the nth call of a kind from now on fail, in a program.
+    pub(super) fn fail_call(&mut self, node: NodeId, call: FileCall, nth: u8, timeline: &mut Timeline) {
+        self.disks[node].has_failing_call[call as usize] = true;
+        timeline.apply(Operation::FailsCall(call, nth).on(node));
+    }
+
+    pub(super) fn observe_failed_call(&mut self, node: NodeId, call: FileCall) {
+        self.disks[node].has_failing_call[call as usize] = false;
     }
 
     pub(super) fn end_extra_latency(&mut self, node: NodeId) {

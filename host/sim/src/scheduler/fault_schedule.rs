@@ -86,6 +86,7 @@ fn draw_schedule(scenario: &Scenario, seed: u64, damage_seed: u64) -> Schedule<'
         schedule.draw_operator_tasks();
         schedule.draw_levers();
         schedule.draw_moves();
+        schedule.draw_failing_calls();
     }
     schedule
 }

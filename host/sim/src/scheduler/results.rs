@@ -10,7 +10,7 @@
 //! This code runs for every event. So the most frequent ones take a short path: messages, alarms and notes.
 
 use super::Scheduler;
-use raftbox_event::{Cause, Decision, Effect, Event, Input, MessageName, Micros, NodeId, SyncedBytes};
+use raftbox_event::{Cause, Decision, DiskEncounter, Effect, Event, Input, MessageName, Micros, NodeId, SyncedBytes};
 use raftbox_observe::Observed;
 
 impl Scheduler {
@@ -124,6 +124,12 @@ impl Scheduler {
             Effect::Exited { node, code } => {
                 self.nodes.observe_exit(node);
                 self.programs.observe_exit(at, node, code, &self.nodes, &mut self.timeline);
+            }
+            Effect::Note { node, .. }
+                if let Some(call) = DiskEncounter::of(effect).and_then(DiskEncounter::failed_call) =>
+            {
+                self.nodes.observe_disk_error(node);
+                self.disks.observe_failed_call(node, call);
             }
 
             // `observe` has handled them.

@@ -127,6 +127,7 @@ impl Scheduler {
             Act::Stall(syncs) => disks.stall(*syncs, step, targets, nodes, timeline)?,
             Act::Complete(syncs) => disks.complete(*syncs, step, targets, nodes, timeline)?,
             Act::Fail(syncs) => disks.fail(*syncs, step, targets, nodes, timeline)?,
+            Act::FailCall(target, call, nth) => disks.fail_call(node(target), *call, *nth, timeline),
 
             // Requests. In a cluster of programs, they go to the operator, to a lever or to the built-in client.
             _ if let Some(direction) = programs.direction_mut().filter(|_| Direction::performs(act)) => {

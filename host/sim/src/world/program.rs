@@ -17,8 +17,8 @@ use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, Lever, NAMES_FILE, Order, SyncScope,
-    SyncedBytes, Work, is_client, is_server,
+    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileCall, FileName, Lever, NAMES_FILE, Order,
+    SyncScope, SyncedBytes, Work, is_client, is_server,
 };
 use raftbox_observe::roster::Roster;
 
@@ -229,6 +229,20 @@ impl Turn {
     pub fn note_disk(&mut self, note: DiskEncounter) {
         let node = self.node();
         self.step.effect(&note.effect(node));
+    }
+
+    /// Counts a call on a file. Returns whether a fault lets it fail, and records that as a note.
+    pub fn call_fails(&mut self, call: FileCall) -> bool {
+        let remaining = &mut self.context().calls_until_failure[call as usize];
+        let fails = *remaining == 1;
+        *remaining = remaining.saturating_sub(1);
+        if fails {
+            self.note_disk(match call {
+                FileCall::Read => DiskEncounter::FailedRead,
+                FileCall::Open => DiskEncounter::FailedOpen,
+            });
+        }
+        fails
     }
 
     /// Records a *fact* as a note: a line in which the program's Raft library reports a step, such as a vote.

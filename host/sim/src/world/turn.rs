@@ -27,7 +27,7 @@ use raftbox_abi::boundary::{
 use raftbox_abi::{figure2, source};
 use raftbox_event::clock::Clock;
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, Micros, NodeId, one_line};
+use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, FileCall, Micros, NodeId, one_line};
 use raftbox_observe::roster::Roster;
 
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
@@ -80,6 +80,8 @@ pub struct NodeContext {
     pub(super) is_reseeded: bool,
     /// For a program: the levers and orders of this boot.
     pub(super) inbox: Inbox,
+    /// For a program: the number of calls of each [`FileCall`] up to the one that fails, or 0. It outlives a boot.
+    pub(super) calls_until_failure: [u8; FileCall::ALL.len()],
 }
 
 impl NodeContext {
@@ -102,6 +104,7 @@ impl NodeContext {
             script_messages_in_second: None,
             is_reseeded: false,
             inbox: Inbox::default(),
+            calls_until_failure: Default::default(),
         }
     }
 

@@ -5,8 +5,8 @@ use raftbox_abi::client::{self, Reply, Request};
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::programs::KILLED;
 use raftbox_event::{
-    Change, ClientId, Decision, DiskFault, Effect, Endpoint, Event, Input, Lever, MessageName, Micros, MoveStage,
-    NodeId, Operation, Signal, is_server,
+    Change, ClientId, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, Input, Lever, MessageName, Micros,
+    MoveStage, NodeId, Operation, Signal, is_server,
 };
 use raftbox_observe::Observed;
 use raftbox_scenario::FaultKind;
@@ -67,6 +67,8 @@ happenings! {
         Swap = "disks swapped",
         LyingDisk = "lying disks",
         Restore = "disks restored",
+        FailedRead = "reads failed",
+        FailedOpen = "opens failed",
     }
     Actions {
         Leader = "leaders",
@@ -207,6 +209,11 @@ impl Counter {
             }
             Event::Effect(Effect::Note { node, .. }) if let Some(note) = note => self.note(*node, &note.body),
             Event::Effect(effect) if let Some((_, lever)) = Lever::performed_in(effect) => self.lever(lever),
+            Event::Effect(effect) if let Some(note) = DiskEncounter::of(effect) => match note {
+                DiskEncounter::FailedRead => self.add(Happening::FailedRead),
+                DiskEncounter::FailedOpen => self.add(Happening::FailedOpen),
+                _ => {}
+            },
             Event::Effect(Effect::Sync { .. } | Effect::SyncFile { .. }) => self.has_synced = true,
             Event::Effect(Effect::Halted { .. }) => self.add(Happening::Halt),
             Event::Effect(Effect::Trapped { .. }) => self.add(Happening::Trap),

@@ -21,6 +21,8 @@ impl Counter {
         Some(self.get(match kind {
             FaultKind::SyncFails => Happening::FailedSync,
             FaultKind::WriteFails => Happening::FailedWrite,
+            FaultKind::ReadFails => Happening::FailedRead,
+            FaultKind::OpenFails => Happening::FailedOpen,
             FaultKind::Full => Happening::FullDisk,
             FaultKind::Misdirect => Happening::MisdirectedWrite,
             FaultKind::Sites => Happening::FaultPoint,
@@ -51,6 +53,8 @@ impl Counter {
             FaultKind::Stall => (self.met.is_none_or(|met| met.has_stalled), NO_SYNC_THEN),
             FaultKind::Lie => (self.has_lied, NO_SYNC_THEN),
             FaultKind::SyncFails => (has_calls, NO_SYNC_THEN),
+            FaultKind::ReadFails => (has_calls, "no server read enough of its files after such a time"),
+            FaultKind::OpenFails => (has_calls, "no server opened enough files after such a time"),
             FaultKind::Sites => (has_calls, "no node reached an active fault point"),
             _ => (has_calls, "no node wrote to its disk at such a time"),
         };
@@ -72,6 +76,7 @@ impl Counter {
             Act::Disk(_, Damage::Fill(true)) => FaultKind::Full,
             Act::Disk(_, Damage::FailWrite) => FaultKind::WriteFails,
             Act::Disk(_, Damage::Misdirect) => FaultKind::Misdirect,
+            Act::FailCall(_, call, _) => FaultKind::of_call(*call),
             _ => return None,
         };
         Some((Absence::Missed, self.idle_kind(kind)?))

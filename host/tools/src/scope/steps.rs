@@ -31,7 +31,7 @@ fn is_required(scenario: &Scenario, act: &Act) -> bool {
         Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) | Act::Fail(Syncs::Of(_)) | Act::Stall(Syncs::Of(_)) => {
             true
         }
-        Act::Disk(..) | Act::Pull(..) | Act::Move { .. } => disturbs(act),
+        Act::Disk(..) | Act::FailCall(..) | Act::Pull(..) | Act::Move { .. } => disturbs(act),
         Act::Request(..) => scenario.has_programs(),
         _ => false,
     }
@@ -40,6 +40,7 @@ fn is_required(scenario: &Scenario, act: &Act) -> bool {
 fn is_same_verb(one: &Act, other: &Act) -> bool {
     match (one, other) {
         (Act::Disk(_, one), Act::Disk(_, other)) => discriminant(one) == discriminant(other),
+        (Act::FailCall(_, one, _), Act::FailCall(_, other, _)) => one == other,
         (Act::Operate(one), Act::Operate(other)) => discriminant(one) == discriminant(other),
         (Act::Pull(_, one), Act::Pull(_, other)) => discriminant(one) == discriminant(other),
         (Act::Request(_, one, _), Act::Request(_, other, _)) => discriminant(&one.what) == discriminant(&other.what),

@@ -65,6 +65,8 @@ fn trace_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) 
 
         Kind::SyncFails => (has(Happening::FailedSync), &[]),
         Kind::WriteFails => (has(Happening::FailedWrite), &[]),
+        Kind::ReadFails => (has(Happening::FailedRead), &[]),
+        Kind::OpenFails => (has(Happening::FailedOpen), &[]),
         Kind::Full => (has(Happening::FullDisk), &[]),
         Kind::Rot => (has(Happening::Rot), &[]),
         Kind::Misdirect => (has(Happening::MisdirectedWrite), &[]),

@@ -99,6 +99,7 @@ impl SuspectReport {
 fn is_fault(act: &Act) -> bool {
     match *act {
         Act::Crash(..) | Act::Kill(_) | Act::Terminate(_) | Act::Pause(_) | Act::Stall(_) | Act::Fail(_) => true,
+        Act::FailCall(..) => true,
         Act::Clock(_, jump, _) => jump.0 != 0,
         Act::Pull(_, lever) => !matches!(lever, raftbox_event::Lever::Resume(_)),
         Act::Disk(_, damage) => {

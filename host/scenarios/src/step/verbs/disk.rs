@@ -3,6 +3,7 @@
 use super::Table;
 use crate::step::Target;
 use crate::step::act::{Act, Damage, Place};
+use raftbox_event::FileCall;
 
 /// The verb of a disk fault.
 pub(super) fn verb_of(damage: Damage) -> &'static str {
@@ -46,6 +47,20 @@ impl Table {
             | Damage::Misdirect
             | Damage::Backup => {}
         }
+    }
+
+    /// Returns the step that fails a call of its node.
+    pub(super) fn failing_call(&self, call: FileCall) -> Result<Act, String> {
+        let nth = self.nth.unwrap_or(1);
+        match u8::try_from(nth) {
+            Ok(nth @ 1..) => Ok(Act::FailCall(self.node(), call, nth)),
+            _ => Err(format!("nth is {nth}; expected 1 to {}", u8::MAX)),
+        }
+    }
+
+    pub(super) fn set_failing_call(&mut self, node: Target, nth: u8) {
+        self.node = Some(node);
+        self.nth = Some(u32::from(nth)).filter(|nth| *nth > 1);
     }
 
     /// The byte that rots, if given.

@@ -5,11 +5,15 @@
 //!
 //! Each method reads the settings of its kind from the scenario, and adds the steps of each occurrence to the schedule.
 
-use super::schedule::{HALF, Schedule, random_index};
-use raftbox_event::NodeId;
+use super::schedule::{HALF, Schedule, random_call_number, random_index};
 use raftbox_event::draw::Draw;
+use raftbox_event::units::Ratio;
+use raftbox_event::{FileCall, NodeId};
 use raftbox_scenario::step::{Act, Damage, Syncs, Target};
 use raftbox_scenario::{FaultKind, Recurring};
+
+/// The share of failing reads and opens that begin with a restart of their server.
+const RESTARTS_FOR_CALL: Ratio = Ratio { times: 3, of: 4 };
 
 impl Schedule<'_> {
     /// A disk completes no sync for a while.
@@ -42,6 +46,29 @@ impl Schedule<'_> {
             let make_room = Act::Disk(node, Damage::Fill(false));
             schedule.end_in_order(at + duration, [make_room, Act::Restart(node, None)]);
         });
+    }
+
+    /// A read or an `open` of a program fails.
+    pub(super) fn draw_failing_calls(&mut self) {
+        let scenario = self.scenario;
+        let faults = &scenario.faults;
+        for (call, spec) in [(FileCall::Read, &faults.read_fails), (FileCall::Open, &faults.open_fails)] {
+            let Some(spec) = spec else { continue };
+            self.recur(FaultKind::of_call(call), spec.every, |schedule, at, draw| {
+                let victim = schedule.random_node(draw);
+                let node = Target::Node(victim);
+                schedule.act_at(at, Act::FailCall(node, call, random_call_number(draw)));
+
+                // Most servers read their files only when they start.
+                let may_kill =
+                    [FaultKind::Crash, FaultKind::Kill].into_iter().all(|kind| scenario.allows(victim, kind));
+                if may_kill && draw.happens(RESTARTS_FOR_CALL) {
+                    schedule.act_at(at + 1, Act::Kill(node));
+                    schedule.end_at(at + 2, Act::Restart(node, None));
+                }
+                schedule.end_at(at + 3 + draw.within(spec.lasts.range()), Act::Restart(node, None));
+            });
+        }
     }
 
     /// A durable byte changes. The step chooses it when it runs, among the bytes whose corruption the node can detect.

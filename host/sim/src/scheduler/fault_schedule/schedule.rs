@@ -226,3 +226,12 @@ pub(super) fn random_index(draw: &mut Draw, length: usize) -> usize {
 pub(super) fn random_crash_point(draw: &mut Draw) -> CrashPoint {
     CrashPoint::Nth(u32::try_from(draw.below(EFFECTS_MAX)).expect("it is below the bound"))
 }
+
+/// Draws which call from now on fails. Half of the draws give the first, and a few give one as late as the 32nd.
+pub(super) fn random_call_number(draw: &mut Draw) -> u8 {
+    if draw.happens(HALF) {
+        return 1;
+    }
+    let range = 2 << draw.below(5);
+    u8::try_from(1 + draw.below(range)).expect("it is at most 32")
+}
