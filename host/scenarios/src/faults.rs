@@ -40,6 +40,9 @@ pub(super) const DRIFT_MAX: u32 = 900_000;
 /// The shortest `every` of a fault, and the shortest `period` of a flapping link: 1 ms.
 const INTERVAL_MIN: Span = Span(1_000);
 
+/// The largest factor of `density`.
+const DENSITY_MAX: u32 = 100;
+
 /// A trait that several kinds of faults share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultTrait {
@@ -100,6 +103,10 @@ macro_rules! faults {
             /// `disk.survive` to 0 or 1.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
+            /// With `swarm`, each seed draws one of these factors, and its faults come that many times as often. A seed
+            /// with moves keeps the factor 1. Default: `[1]`.
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            pub density: Vec<u32>,
             /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their
             /// only random fault.
             #[serde(skip_serializing_if = "Not::not")]
@@ -411,6 +418,9 @@ kinds! {
         /// The names of the moves. Default: all.
         #[serde(default = "all_moves")]
         only: Vec<String>,
+        /// Whether each move draws a further request, and sometimes a second fault. Default: `false`.
+        #[serde(default, skip_serializing_if = "Not::not")]
+        vary: bool,
     }
     /// Faults that happen close together.
     Bursts {
@@ -566,6 +576,10 @@ impl Faults {
                 let key = kind.key();
                 return wrong_key(key, format!("every of {key} is {interval}; expected at least 1ms"));
             }
+        }
+
+        if let Some(factor) = self.density.iter().find(|factor| !(1..=DENSITY_MAX).contains(*factor)) {
+            return wrong_key("density", format!("density has the factor {factor}; expected 1 to {DENSITY_MAX}"));
         }
 
         let is_invalid_line = |line: &String| line.trim().is_empty() || line.contains(char::is_control);

@@ -10,16 +10,19 @@
 //! | file | content |
 //! |---|---|
 //! | `instruction` | the instructions: actions, and states to wait for |
+//! | `variation` | the requests and the second faults that a move can draw |
 //! | `catalog` | the moves of the profile `chaos` |
 
 mod catalog;
 mod instruction;
+mod variation;
 
 pub use catalog::{EACH_LEADS, FOLLOWER_LEADS, MOVES};
 pub use instruction::{Action, Instruction, Request, State, Who};
+pub use variation::{SecondFault, TestRequest, Variation};
 
-use crate::Scenario;
 use crate::mistake::describe_unknown;
+use crate::{FaultKind, Scenario};
 use raftbox_event::Lever;
 
 /// A sequence of faults with one aim.
@@ -31,6 +34,8 @@ pub struct Move {
     pub sentence: &'static str,
     /// Whether its damage stays in the data of its follower. [`FOLLOWER_LEADS`] then follows it, to show that data.
     pub affects_follower: bool,
+    /// The kinds of its second fault.
+    pub second_faults: &'static [FaultKind],
     /// Its instructions, in parts that several moves can share.
     parts: &'static [&'static [Instruction]],
 }
@@ -66,6 +71,12 @@ impl Move {
         })
     }
 
+    /// Whether it tests a server with requests, to which a variation can add one.
+    #[must_use]
+    pub fn has_test(&self) -> bool {
+        self.actions().any(|action| matches!(action, Action::Test(_)))
+    }
+
     /// Whether it can reach its situation only if followers forward writes to the leader.
     #[must_use]
     pub fn needs_forwarding(&self) -> bool {
@@ -88,6 +99,14 @@ mod tests {
     fn the_guide_has_each_move_with_its_sentence() {
         for Move { name, sentence, .. } in MOVES {
             assert!(crate::GUIDE.contains(&format!("| `{name}` | {sentence} |")), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_move_has_a_place_for_its_second_faults() {
+        for known in MOVES {
+            let has_place = known.actions().any(|action| matches!(action, Action::Disturb(_)));
+            assert_eq!(has_place, !known.second_faults.is_empty(), "{}", known.name);
         }
     }
 

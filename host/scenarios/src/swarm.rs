@@ -76,6 +76,7 @@ enum Purpose {
     Voters = 3,
     Operator = 4,
     Moves = 5,
+    Density = 6,
 }
 
 /// Returns the random numbers for one choice. `id` distinguishes the choices with the same purpose.
@@ -233,6 +234,7 @@ fn vary_faults(mixed: &mut Scenario, seed: u64) {
         for kind in unwanted_kinds {
             mixed.faults.leave_out(kind);
         }
+        draw_density(mixed, seed);
     }
 
     vary_network(&mut mixed.network, left_out, &mut draws);
@@ -288,6 +290,14 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
         unwanted_kinds.push(FaultKind::Rare);
     }
     unwanted_kinds
+}
+
+/// Shortens the gaps of all kinds by one factor. The draws for the single kinds average out, so no seed would be dense.
+fn draw_density(mixed: &mut Scenario, seed: u64) {
+    let Some(&factor) = pick(swarm_draw(seed, Purpose::Density, 0), &mixed.faults.density) else { return };
+    for (_, interval) in mixed.faults.intervals_mut() {
+        interval.0 = (interval.0 / u64::from(factor)).next_multiple_of(MILLISECOND);
+    }
 }
 
 /// Returns whether the seed has moves during its faults. Any other seed keeps at most the move that follows them.

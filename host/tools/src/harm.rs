@@ -16,6 +16,7 @@ use raftbox_event::units::Span;
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::nodes::{Node, State};
 use raftbox_scenario::Faults;
+use raftbox_scenario::moves::Variation;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Step, Target, When};
 use raftbox_sim::engine::{Abort, Engine};
@@ -115,7 +116,8 @@ impl<E: Engine<Turn>> Aim<'_, E> {
     fn follow(&mut self, recipe: Recipe, wrong: &Breach, delay: u64) -> Result<(), Stop> {
         let leader = self.recover(wrong, delay)?;
         let partners = recipe.partners(self.servers.running() - NodeSet::only(leader));
-        self.runner = Some(Runner::new(recipe.instructions(delay), Cast::new(&self.servers, leader, partners)));
+        let cast = Cast::new(&self.servers, leader, partners);
+        self.runner = Some(Runner::new(recipe.instructions(delay), cast, Variation::default()));
 
         // A recipe sends no requests and holds no messages, and its patience is the whole fault window.
         let mut requests = Requests::new(None);

@@ -1,17 +1,18 @@
 //! The moves of the profile `chaos`. The comment on each names the mistake that it exposes.
 
 use super::Action::{
-    CompleteSyncs, Crash, CutOff, DeliverReplies, FillDisk, FreeDisk, Heal, HoldClients, HoldReplies, Pull, Restart,
-    Send, StallDisk, TransferTo,
+    CompleteSyncs, Crash, CutOff, DeliverReplies, Disturb, FillDisk, FreeDisk, Heal, HoldClients, HoldReplies, Pull,
+    Restart, Send, StallDisk, Test, TransferTo,
 };
 use super::Instruction::{self, Await, Do};
 use super::Move;
-use super::Request::{Delete, EarlySwap, InsistOnAll, ReadAll, Swap, WriteAll, WriteAllLarge, WriteNext};
+use super::Request::{Delete, EarlySwap, InsistOnAll, Swap, WriteAll, WriteAllLarge, WriteNext};
 use super::State::{
     Answers, Appends, Applies, AppliesMore, CaughtUp, Commits, DiskIsIdle, Elected, Forwarded, GetsRequest,
     HasSnapshot, Installs, Leads, LongTime, ReplyIsHeld, RequestEnds, RequestsEnd, Syncs, Waits,
 };
 use super::Who::{Chosen, Followers, Leader, Rest, Successor};
+use crate::FaultKind;
 use crate::step::Survive;
 use raftbox_event::Lever::{Compact, Resume, Snapshot, Stall};
 use raftbox_event::Work::{Applying, Saving};
@@ -31,6 +32,11 @@ pub const MOVES: [&Move; 11] = [
     &EACH_LEADS,
 ];
 
+/// The second faults of a server whose role changes, of one that saves a snapshot, and of one that starts.
+const CLOCK: &[FaultKind] = &[FaultKind::Clock];
+const DISK: &[FaultKind] = &[FaultKind::WriteFails, FaultKind::SyncFails, FaultKind::ReadFails, FaultKind::OpenFails];
+const START: &[FaultKind] = &[FaultKind::ReadFails, FaultKind::OpenFails];
+
 /// Each key gets a value, and nothing else changes it.
 const FILL_KEYS: &[Instruction] =
     &[Do(HoldClients), Do(Send(Leader, WriteAll)), Await(RequestsEnd), Await(CaughtUp(Chosen))];
@@ -40,6 +46,7 @@ const LATE_REPLIES: Move = Move {
     name: "late-replies",
     sentence: "A leader's disk stalls, it is cut off, and old replies reach it after its successor has committed.",
     affects_follower: false,
+    second_faults: CLOCK,
     parts: &[&[
         // A leader that waits for a sync does not step down. A slow clock would do that too, but also break a sound lease.
         Do(HoldClients),
@@ -49,12 +56,13 @@ const LATE_REPLIES: Move = Move {
         Do(HoldReplies(Followers)),
         Await(ReplyIsHeld(Followers)),
         Do(CutOff(Leader)),
+        Do(Disturb(Leader)),
         // From here on, each value of the old leader is stale.
         Await(Elected),
         Do(Send(Successor, WriteAll)),
         Await(Commits(Successor)),
         Await(RequestsEnd),
-        Do(Send(Leader, ReadAll)),
+        Do(Test(Leader)),
         Await(GetsRequest(Leader)),
         // The first reply keeps it from stepping down when its disk answers. The others seem to confirm the reads.
         Do(DeliverReplies(Chosen)),
@@ -70,6 +78,7 @@ const SHORT_REIGN: Move = Move {
     name: "short-reign",
     sentence: "A new leader gets requests, and is deposed before its first commit.",
     affects_follower: false,
+    second_faults: CLOCK,
     parts: &[&[
         // The followers do not know yet that the last of these writes is committed.
         Do(Send(Leader, WriteAll)),
@@ -77,7 +86,8 @@ const SHORT_REIGN: Move = Move {
         Do(CutOff(Leader)),
         Await(Elected),
         Do(CutOff(Successor)),
-        Do(Send(Successor, ReadAll)),
+        Do(Disturb(Successor)),
+        Do(Test(Successor)),
         Do(Send(Successor, WriteNext)),
         Await(Elected),
         Await(Commits(Successor)),
@@ -90,6 +100,7 @@ const LAGGING_LEADER: Move = Move {
     name: "lagging-leader",
     sentence: "A follower becomes the leader, and gets reads before it has applied the last writes.",
     affects_follower: false,
+    second_faults: CLOCK,
     parts: &[
         FILL_KEYS,
         &[
@@ -97,9 +108,10 @@ const LAGGING_LEADER: Move = Move {
             Do(Send(Leader, WriteAll)),
             Await(RequestsEnd),
             Await(Waits(Chosen)),
+            Do(Disturb(Chosen)),
             Do(TransferTo(Chosen)),
             Await(Leads(Chosen)),
-            Do(Send(Chosen, ReadAll)),
+            Do(Test(Chosen)),
             Await(RequestsEnd),
         ],
     ],
@@ -110,12 +122,14 @@ const LATE_FORWARD: Move = Move {
     name: "late-forward",
     sentence: "A follower forwards a write, and the leader's reply is late while another client changes that key.",
     affects_follower: false,
+    second_faults: CLOCK,
     parts: &[
         FILL_KEYS,
         &[
             Do(Pull(Leader, Stall(Applying))),
             Do(Send(Chosen, WriteNext)),
             Await(Forwarded),
+            Do(Disturb(Chosen)),
             // This succeeds only after the first copy, so a second copy brings an old value back.
             Do(Send(Leader, Swap)),
             Await(RequestEnds),
@@ -132,6 +146,7 @@ const CATCH_UP: Move = Move {
     name: "catch-up",
     sentence: "A follower misses writes and a delete, and catches up by a snapshot.",
     affects_follower: true,
+    second_faults: DISK,
     parts: &[
         FILL_KEYS,
         &[
@@ -151,6 +166,7 @@ const CATCH_UP: Move = Move {
             Do(Pull(Rest, Compact)),
             Await(HasSnapshot(Leader)),
             Await(HasSnapshot(Rest)),
+            Do(Disturb(Chosen)),
             Do(Heal),
             Await(Installs(Chosen)),
         ],
@@ -163,6 +179,7 @@ const SLOW_SNAPSHOT: Move = Move {
     name: "slow-snapshot",
     sentence: "A follower applies writes while it saves a snapshot, and then restarts from that snapshot.",
     affects_follower: true,
+    second_faults: DISK,
     parts: &[
         FILL_KEYS,
         &[
@@ -177,6 +194,7 @@ const SLOW_SNAPSHOT: Move = Move {
             Do(Send(Leader, Swap)),
             Await(RequestsEnd),
             Await(CaughtUp(Chosen)),
+            Do(Disturb(Chosen)),
             Do(Pull(Chosen, Resume(Saving))),
             Await(HasSnapshot(Chosen)),
             Do(Crash(Chosen)),
@@ -196,6 +214,7 @@ const CRASH_IN_APPLY: Move = Move {
     name: "crash-in-apply",
     sentence: "A follower loses power while it applies an entry: at its first, its second and its third sync.",
     affects_follower: true,
+    second_faults: START,
     parts: &[
         FILL_KEYS,
         BEGIN_APPLYING,
@@ -204,7 +223,7 @@ const CRASH_IN_APPLY: Move = Move {
         &[Await(Syncs(Chosen, 1))],
         INTERRUPT,
         BEGIN_APPLYING,
-        &[Await(Syncs(Chosen, 2))],
+        &[Await(Syncs(Chosen, 2)), Do(Disturb(Chosen))],
         INTERRUPT,
     ],
 };
@@ -214,6 +233,7 @@ const FULL_IN_APPLY: Move = Move {
     name: "full-in-apply",
     sentence: "A follower's disk is full while it applies an entry that its log already has.",
     affects_follower: true,
+    second_faults: &[],
     parts: &[
         FILL_KEYS,
         &[
@@ -237,12 +257,14 @@ const LONELY_START: Move = Move {
     name: "lonely-start",
     sentence: "A follower restarts, finds no other server for a long time, and then gets requests.",
     affects_follower: false,
+    second_faults: START,
     parts: &[&[
         Do(Crash(Chosen)),
         Do(CutOff(Chosen)),
+        Do(Disturb(Chosen)),
         Do(Restart(Chosen, None)),
         Await(LongTime),
-        Do(Send(Chosen, ReadAll)),
+        Do(Test(Chosen)),
         Do(Send(Chosen, WriteNext)),
         Await(RequestsEnd),
     ]],
@@ -264,6 +286,7 @@ pub const FOLLOWER_LEADS: Move = Move {
     name: "follower-leads",
     sentence: "A follower becomes the leader, and answers for all keys.",
     affects_follower: false,
+    second_faults: &[],
     parts: &[LEAD_AND_ANSWER],
 };
 
@@ -272,5 +295,6 @@ pub const EACH_LEADS: Move = Move {
     name: "each-leads",
     sentence: "After the faults, each voter leads in turn, and answers for all keys.",
     affects_follower: false,
+    second_faults: &[],
     parts: &[LEAD_AND_ANSWER],
 };

@@ -70,6 +70,10 @@ pub enum Action {
     HoldClients,
     /// The built-in client sends a request to this server. Another kind of client cannot, and the move goes on.
     Send(Who, Request),
+    /// It reads each key at this server, and also sends the request of the move's [variation](super::Variation).
+    Test(Who),
+    /// They get the second fault of that variation, if it has one.
+    Disturb(Who),
 }
 
 impl Action {
@@ -94,7 +98,9 @@ impl Action {
             | Self::Resume(_)
             | Self::Restart(..)
             | Self::HoldClients
-            | Self::Send(..) => None,
+            | Self::Send(..)
+            | Self::Test(_)
+            | Self::Disturb(_) => None,
         }
     }
 }
@@ -120,6 +126,11 @@ pub enum Request {
     WriteAllLarge,
     /// Makes the next key the current one, and writes a new value to it.
     WriteNext,
+    /// Deletes each key.
+    DeleteAll,
+    /// A compare-and-set on each key. That on the current key expects the last value which the move has sent. The others
+    /// expect the value before that, so they must fail if the last write has succeeded.
+    SwapAll,
     /// Deletes the current key.
     Delete,
     /// A compare-and-set that expects the value which the next `Swap` will write.

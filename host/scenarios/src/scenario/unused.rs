@@ -45,6 +45,9 @@ impl Scenario {
         if self.faults.comebacks && !self.faults.walk {
             unused.add("faults.comebacks", "`comebacks` needs `walk = true`");
         }
+        if !self.faults.density.is_empty() && !self.faults.swarm {
+            unused.add("faults.density", "`density` needs `swarm = true`");
+        }
         if self.faults.pace.is_some() && !self.accepts_pace(file) {
             unused.add(Pace::KEY, "`pace` needs a cluster of programs with `profile = \"chaos\"`");
         }

@@ -2,7 +2,7 @@
 
 use super::large::Large;
 use crate::fact::Fact;
-use crate::moves::Move;
+use crate::moves::{Move, Variation};
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use crate::{Replacement, Scenario};
 use raftbox_abi::note::ReadMode;
@@ -83,6 +83,8 @@ pub enum Act {
         follower: Target,
         /// The longest time for which it waits for one state.
         patience: Span,
+        /// Its further request and its second fault.
+        variation: Variation,
     },
 }
 

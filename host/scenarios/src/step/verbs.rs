@@ -5,6 +5,7 @@
 
 mod disk;
 mod large;
+mod moves;
 mod request;
 
 use super::act::{Act, Ask, Damage, Later, Mail, Question, Syncs, Task};
@@ -14,7 +15,6 @@ use super::roles::LinkEnd;
 use super::{Step, When};
 use crate::fact::Fact;
 use crate::mistake::describe_unknown;
-use crate::moves::Move;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
 use raftbox_event::{Alteration, Endpoint, FileCall, Lever, MessageName, Work};
@@ -117,6 +117,7 @@ keys! {
     rest: String,
     how: String,
     request: String,
+    also: String,
 }
 
 /// The keys for the time of a step, besides `at` and `after`.
@@ -253,8 +254,8 @@ const VERBS: &[Verb] = &[
     // For programs: A lever lets the server take a snapshot. It keeps as much of its log as its own settings say.
     Verb("snapshot", &["node"], &[], |it| Ok(Act::Pull(it.node(), Lever::Snapshot))),
     // For programs: The move `what` begins when the earlier ones have ended. It chooses the follower `node`, and waits at
-    // most the time `by` for each state.
-    Verb("move", &["what", "by"], &["node"], Table::sequence),
+    // most the time `by` for each state. `ask` adds a request to its reads. `also` names a second fault, with `jump` or `nth`.
+    Verb("move", &["what", "by"], &["node", "ask", "also", "jump", "nth"], Table::sequence),
     // For programs: The next read of a file fails with `EIO`, or the `nth` from now on. A restart does not cancel that.
     Verb("fail-read", &["node"], &["nth"], |it| it.failing_call(FileCall::Read)),
     // For programs: An `open` fails in the same way, with "too many open files".
@@ -345,16 +346,6 @@ impl Table {
             Syncs::Of(node) => Ok(Act::Pull(node, lever(work))),
             Syncs::One(_) => Err(format!("the step {:?} takes a \"what\" only with a \"node\"", self.r#do)),
         }
-    }
-
-    /// Returns the act of the verb `move`.
-    fn sequence(&self) -> Result<Act, String> {
-        Ok(Act::Move {
-            what: Move::named(self.what.as_deref().unwrap_or_default())?,
-            // A move never chooses the leader, so this means the voter after it.
-            follower: self.node.unwrap_or(Target::Leader),
-            patience: self.by.unwrap_or_default(),
-        })
     }
 
     fn later(&self) -> Result<Later, String> {
@@ -517,11 +508,7 @@ impl Table {
             Act::Large(large) => self.set_large(large),
             Act::Operate(task) => self.set_task(task),
             Act::Pull(node, lever) => self.set_lever(node, lever),
-            Act::Move { what, follower, patience } => {
-                self.what = Some(what.name.into());
-                self.node = Some(follower).filter(|follower| *follower != Target::Leader);
-                self.by = Some(patience);
-            }
+            Act::Move { what, follower, patience, variation } => self.set_move(what, follower, patience, variation),
             Act::Expect(that) => self.that = Some(that),
             Act::Hold(messages) => self.set_messages(messages),
             Act::Deliver(one) | Act::Drop(one) => self.message = Some(Message(one)),

@@ -51,9 +51,14 @@ impl Table {
 
     /// Returns the step that fails a call of its node.
     pub(super) fn failing_call(&self, call: FileCall) -> Result<Act, String> {
+        Ok(Act::FailCall(self.node(), call, self.call_number()?))
+    }
+
+    /// Returns the key `nth` of a failing call.
+    pub(super) fn call_number(&self) -> Result<u8, String> {
         let nth = self.nth.unwrap_or(1);
         match u8::try_from(nth) {
-            Ok(nth @ 1..) => Ok(Act::FailCall(self.node(), call, nth)),
+            Ok(nth @ 1..) => Ok(nth),
             _ => Err(format!("nth is {nth}; expected 1 to {}", u8::MAX)),
         }
     }

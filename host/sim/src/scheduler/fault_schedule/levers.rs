@@ -2,16 +2,28 @@
 //!
 //! A seed draws them without knowing the library. If its tap lacks a lever, the step is ignored.
 
-use super::schedule::{HALF, Schedule, random_index};
+use super::schedule::{HALF, Schedule, random_call_number, random_index};
 use raftbox_event::draw::Draw;
-use raftbox_event::units::Ratio;
+use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Lever, Work};
-use raftbox_scenario::moves::{EACH_LEADS, FOLLOWER_LEADS, Move};
-use raftbox_scenario::step::{Act, Ask, Question, Target};
+use raftbox_scenario::moves::{EACH_LEADS, FOLLOWER_LEADS, Move, SecondFault, TestRequest, Variation};
+use raftbox_scenario::step::{Act, Ask, Jump, Question, Target};
 use raftbox_scenario::{FaultKind, Moves};
 
 /// The share of snapshots that trim the log. After the others, a restart finds entries that its snapshot has too.
 const TRIMS: Ratio = Ratio { times: 3, of: 4 };
+
+const PLAIN: Variation = Variation { request: None, second_fault: None };
+
+/// The requests that a move draws from. Only the answer to a compare-and-set depends on the server's data.
+const REQUESTS: [TestRequest; 4] =
+    [TestRequest::Put, TestRequest::Delete, TestRequest::CompareAndSet, TestRequest::CompareAndSet];
+
+/// The shares of moves that get their second fault.
+const HAS_CLOCK_FAULT: Ratio = Ratio { times: 2, of: 3 };
+const HAS_DISK_FAULT: Ratio = Ratio { times: 1, of: 4 };
+/// The share of those clocks that jump back, which prolongs a lease.
+const JUMPS_BACK: Ratio = Ratio { times: 3, of: 4 };
 
 impl Schedule<'_> {
     pub(super) fn draw_levers(&mut self) {
@@ -47,9 +59,9 @@ impl Schedule<'_> {
 
     /// Draws the moves in rounds. Each round has each move once, so that a short run has as many kinds as possible.
     pub(super) fn draw_moves(&mut self) {
-        let Some(Moves { every, patience, only }) = &self.scenario.faults.moves else { return };
+        let Some(Moves { every, patience, only, vary }) = &self.scenario.faults.moves else { return };
         let allowed = Vec::from_iter(only.iter().filter_map(|name| Move::named(name).ok()));
-        let act = |what, follower| Act::Move { what, follower, patience: *patience };
+        let act = |what, follower, variation| Act::Move { what, follower, patience: *patience, variation };
 
         // `follower-leads` shows the result of other moves. Alone, it is a move like any other.
         let mut drawn = allowed.clone();
@@ -69,9 +81,10 @@ impl Schedule<'_> {
             self.recur(FaultKind::Moves, *every, |schedule, at, draw| {
                 let what: &'static Move = next_move(draw);
                 let follower = schedule.random_target(draw);
-                schedule.act_at(at, act(what, follower));
+                let variation = if *vary { schedule.random_variation(what, *patience, draw) } else { PLAIN };
+                schedule.act_at(at, act(what, follower, variation));
                 if what.affects_follower && allowed.contains(&&FOLLOWER_LEADS) {
-                    schedule.act_at(at, act(&FOLLOWER_LEADS, follower));
+                    schedule.act_at(at, act(&FOLLOWER_LEADS, follower, PLAIN));
                 }
             });
         }
@@ -79,7 +92,27 @@ impl Schedule<'_> {
         // This move waits for the end of the fault window by itself.
         if allowed.contains(&&EACH_LEADS) {
             let at = self.scenario.faults.from.0 + 1;
-            self.add_fault(FaultKind::Moves, &mut |schedule| schedule.act_at(at, act(&EACH_LEADS, Target::Leader)));
+            self.add_fault(FaultKind::Moves, &mut |schedule| {
+                schedule.act_at(at, act(&EACH_LEADS, Target::Leader, PLAIN))
+            });
         }
+    }
+
+    fn random_variation(&self, what: &Move, patience: Span, draw: &mut Draw) -> Variation {
+        let request = Some(REQUESTS[random_index(draw, REQUESTS.len())]).filter(|_| what.has_test());
+
+        // A move lasts about as long as its patience, so a lease that trusts the clock outlives the move.
+        let distance = (patience.0 / 2 + draw.below(patience.0 * 2)).min(Span::MAX.0).cast_signed();
+        let jump = Jump(if draw.happens(JUMPS_BACK) { -distance } else { distance });
+
+        let mut kinds = what.second_faults.to_vec();
+        kinds.retain(|kind| self.scenario.allows_everywhere(*kind));
+        let kind = kinds.get(random_index(draw, kinds.len()));
+
+        // A server can stop after an error of its disk, and the move then misses its situation.
+        let chance = if kind == Some(&FaultKind::Clock) { HAS_CLOCK_FAULT } else { HAS_DISK_FAULT };
+        let kind = kind.filter(|_| draw.happens(chance));
+        let second_fault = kind.and_then(|kind| SecondFault::of(*kind, jump, random_call_number(draw)));
+        Variation { request, second_fault }
     }
 }

@@ -15,6 +15,8 @@ pub struct Requests {
     current_key: u32,
     /// The last value that was sent for the current key.
     current_value: u64,
+    /// For each key, the value of the write before the last one, and that of the last.
+    written_values: Vec<[u64; 2]>,
     /// The value that the next `Swap` will write.
     swap_value: u64,
     last_value: u64,
@@ -31,6 +33,7 @@ impl Requests {
             key_count,
             current_key: 0,
             current_value: first_value,
+            written_values: vec![[first_value; 2]; key_count.unwrap_or(0) as usize],
             swap_value: first_value + 1,
             last_value: first_value + 1,
             last_large_value: LARGE_VALUES.start,
@@ -57,6 +60,8 @@ impl Requests {
             Request::ReadAll | Request::InsistOnAll => return all_keys.map(|key| (key, Access::Read)).collect(),
             Request::WriteAll => return all_keys.map(|key| (key, self.write(key))).collect(),
             Request::WriteAllLarge => return all_keys.map(|key| (key, self.write_large(key))).collect(),
+            Request::DeleteAll => return all_keys.map(|key| (key, Access::Delete)).collect(),
+            Request::SwapAll => return all_keys.map(|key| (key, self.test_swap(key))).collect(),
             Request::WriteNext => {
                 self.current_key = (self.current_key + 1) % key_count;
                 self.write(self.current_key)
@@ -87,7 +92,14 @@ impl Requests {
         if key == self.current_key {
             self.current_value = value;
         }
+        let [_, last] = self.written_values[key as usize];
+        self.written_values[key as usize] = [last, value];
         Access::Write(value)
+    }
+
+    fn test_swap(&mut self, key: u32) -> Access {
+        let [overwritten, last] = self.written_values[key as usize];
+        Access::Cas(if key == self.current_key { last } else { overwritten }, self.new_value())
     }
 
     fn new_value(&mut self) -> u64 {
@@ -114,6 +126,18 @@ mod tests {
         let once = [first, early, swap].iter().fold(0, apply);
         let twice = [early, swap].iter().fold(once, apply);
         assert_eq!((Access::Cas(once, twice), Access::Cas(apply(0, &first), once)), (early, swap));
+    }
+
+    #[test]
+    fn a_test_expects_the_last_value_of_one_key_and_the_overwritten_ones_of_the_others() {
+        let mut requests = Requests::new(Some(2));
+        let [old, new, swaps] = [Request::WriteAll, Request::WriteAll, Request::SwapAll].map(|request| {
+            Vec::from_iter(requests.orders(request, 1).iter().map(|order| match order.access {
+                Access::Write(value) | Access::Cas(value, _) => value,
+                _ => unreachable!(),
+            }))
+        });
+        assert_eq!(swaps, [new[0], old[1]]);
     }
 
     #[test]

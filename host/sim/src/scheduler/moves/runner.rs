@@ -6,7 +6,7 @@ use super::{Cast, Servers};
 use raftbox_event::{Cause, Effect, Endpoint, Event, Lever, MessageName, NodeId, Order};
 use raftbox_observe::client_line::answer_in;
 use raftbox_observe::members::NodeSet;
-use raftbox_scenario::moves::{Action, Instruction, State};
+use raftbox_scenario::moves::{Action, Instruction, Request, SecondFault, State, TestRequest, Variation};
 use raftbox_scenario::step::{Act, Damage, Mail, Name, Survive, Syncs, Target};
 use std::collections::VecDeque;
 
@@ -41,6 +41,7 @@ pub enum Progress {
 pub struct Runner {
     instructions: VecDeque<Instruction>,
     cast: Cast,
+    variation: Variation,
     /// The commands of the current action.
     commands: VecDeque<Command>,
     wait: Option<Wait>,
@@ -64,12 +65,21 @@ fn fill_disk(node: Target, is_full: bool) -> Act {
     Act::Disk(node, Damage::Fill(is_full))
 }
 
+fn request_for(request: TestRequest) -> Request {
+    match request {
+        TestRequest::Put => Request::WriteAll,
+        TestRequest::Delete => Request::DeleteAll,
+        TestRequest::CompareAndSet => Request::SwapAll,
+    }
+}
+
 impl Runner {
     /// Begins a move.
-    pub fn new(instructions: impl IntoIterator<Item = Instruction>, cast: Cast) -> Self {
+    pub fn new(instructions: impl IntoIterator<Item = Instruction>, cast: Cast, variation: Variation) -> Self {
         Self {
             instructions: instructions.into_iter().collect(),
             cast,
+            variation,
             commands: VecDeque::new(),
             wait: None,
             repairs: Vec::new(),
@@ -203,13 +213,34 @@ impl Runner {
                 self.commands.push_back(Command::HoldClients(true));
                 self.repairs.push(Command::HoldClients(false));
             }
-            Action::Send(who, request) => {
-                for order in cast.servers(who).iter().flat_map(|server| requests.orders(request, server)) {
-                    self.open_orders.push(order.id);
-                    self.commands.push_back(Command::Order(order));
+            Action::Send(who, request) => self.send(cast.servers(who), request, requests),
+            Action::Test(who) => {
+                self.send(cast.servers(who), Request::ReadAll, requests);
+                if let Some(request) = self.variation.request {
+                    self.send(cast.servers(who), request_for(request), requests);
                 }
             }
+            Action::Disturb(who) => targets(who).for_each(|node| self.disturb(node)),
         }
+    }
+
+    fn send(&mut self, servers: NodeSet, request: Request, requests: &mut Requests) {
+        for order in servers.iter().flat_map(|server| requests.orders(request, server)) {
+            self.open_orders.push(order.id);
+            self.commands.push_back(Command::Order(order));
+        }
+    }
+
+    /// Queues the second fault, if the move has one.
+    fn disturb(&mut self, node: Target) {
+        let disk_error = match self.variation.second_fault {
+            None => return,
+            Some(SecondFault::Clock(jump)) => return self.act(Act::Clock(node, jump, 0)),
+            Some(SecondFault::Write) => Act::Disk(node, Damage::FailWrite),
+            Some(SecondFault::Sync) => Act::Fail(Syncs::Of(node)),
+            Some(SecondFault::Call(call, nth)) => Act::FailCall(node, call, nth),
+        };
+        self.fault(disk_error, Act::Restart(node, None));
     }
 
     fn act(&mut self, act: Act) {

@@ -67,9 +67,9 @@ impl Direction {
         timeline: &mut Timeline,
     ) -> StepResult {
         let (node, lever) = match *act {
-            Act::Move { what, follower, patience } => {
+            Act::Move { what, follower, patience, variation } => {
                 let follower = targets.resolve(follower);
-                self.moves.add(QueuedMove { step, what, follower, patience: patience.0 }, timeline);
+                self.moves.add(QueuedMove { step, what, follower, patience: patience.0, variation }, timeline);
                 return Ok(());
             }
             Act::Pull(target, lever) => (targets.resolve(target), lever),

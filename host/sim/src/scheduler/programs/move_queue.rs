@@ -19,7 +19,7 @@ use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Event, MessageName, Micros, MoveStage, NodeId, Operation};
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::moves::{EACH_LEADS, Instruction, Move, State};
+use raftbox_scenario::moves::{EACH_LEADS, Instruction, Move, State, Variation};
 use std::collections::VecDeque;
 
 /// `each-leads` may take `settle` divided by this. The built-in client waits for it as long.
@@ -33,6 +33,7 @@ pub(in crate::scheduler) struct QueuedMove {
     /// The follower that it prefers.
     pub(in crate::scheduler) follower: NodeId,
     pub(in crate::scheduler) patience: Micros,
+    pub(in crate::scheduler) variation: Variation,
 }
 
 #[derive(Clone, Debug)]
@@ -193,7 +194,8 @@ impl MoveQueue {
         }
 
         timeline.apply(Operation::Move(MoveStage::Begins, queued.what.name).on(leader));
-        let runner = Runner::new(queued.what.instructions(), Cast::new(servers, leader, NodeSet::only(chosen)));
+        let cast = Cast::new(servers, leader, NodeSet::only(chosen));
+        let runner = Runner::new(queued.what.instructions(), cast, queued.variation);
         self.phase = Phase::Runs { queued, leader, runner: Box::new(runner) };
     }
 
