@@ -20,6 +20,7 @@
 //! | `nanos` | the unit of time |
 //! | `random`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
 //! | [`compat`] | all that only saved runs of earlier releases need; two of its parts have later rows |
+//! | `guide` | makes a debugger's build of Rust switch its threads as the usual one does |
 //! | `rewrite` | rewrites modules before they are compiled |
 //! | `probes` | lets a debugger look into a process |
 //! | `split` | splits a Go program, so that it can use the machine code of an earlier build |
@@ -44,6 +45,7 @@ mod ending;
 pub mod engine;
 mod errno;
 mod files;
+mod guide;
 mod kernel;
 mod memory;
 mod nanos;

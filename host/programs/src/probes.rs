@@ -3,12 +3,10 @@
 //! A probe writes no memory, and the host gives back the fuel that it has used. So the program cannot notice it, and
 //! its run stays the same. [`insert`] adds the probes to a module, and an [`Inspector`] receives their calls.
 
-pub(crate) mod guide;
-
+pub use crate::guide::{Guide, Preemptions, Role};
 pub use crate::rewrite::lower::lower_for_debugger;
 pub use crate::rewrite::origins::path_of;
 pub use crate::rewrite::probes::{FunctionProbes, MORE_LOCALS, Operand, Probe, insert};
-pub use guide::{Guide, Preemptions, Role};
 
 use crate::nanos::Nanos;
 use std::sync::Arc;

@@ -22,9 +22,9 @@ use crate::clock::{MONOTONIC, NEVER};
 use crate::compat::v0_1_4;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
+use crate::guide::{PointVisit, Preemption, ProcessGuide, STEP_SITE};
 use crate::memory::GuestPtr;
 use crate::nanos::Nanos;
-use crate::probes::guide::{PointVisit, Preemption, ProcessGuide, STEP_SITE};
 use crate::process::Process;
 use crate::process::fibers;
 use crate::rewrite::call_sites::AFTER;
@@ -263,7 +263,7 @@ fn record_preemption(process: &Process, preemption: Preemption) {
     }
 }
 
-/// Repeats the preemptions that the [guide](crate::probes::guide) has at the running thread's latest step.
+/// Repeats the preemptions that the [guide](crate::guide) has at the running thread's latest step.
 async fn follow_guide(caller: &mut Caller<'_>) -> Result<()> {
     let thread = caller.data().threads.running();
     while let Some(preemption) = caller.data().guide.as_ref().and_then(|guide| guide.take_due_preemption(thread)) {

@@ -15,7 +15,7 @@ mod unwinding;
 pub use super::origins::Workspace;
 
 use crate::ending::Failure;
-use crate::probes::guide::{Role, STEP_SITE};
+use crate::guide::{Role, STEP_SITE};
 use crate::rewrite::call_sites::{self, CallSites};
 use std::collections::BTreeMap;
 use survey::{ATOMIC, FENCE, Mark, Survey, Weight};
@@ -69,7 +69,7 @@ struct Lowering<'a> {
     next: u32,
     /// For some instructions, by their offsets in the old module: their offsets in the new bodies of their functions.
     new_offsets: &'a mut BTreeMap<usize, usize>,
-    /// The role of a debugger's build, if it has a [guide](crate::probes::guide).
+    /// The role of a debugger's build, if it has a [guide](crate::guide).
     role: Option<Role>,
 }
 
