@@ -461,14 +461,7 @@ impl Act {
                     name(&Name(Endpoint::Client(*client)))?;
                 }
                 node.iter().try_for_each(target)?;
-                let meant = ask.nodes();
-                meant.iter().try_for_each(|id| name(&Name(Endpoint::Node(*id))))?;
-                twice(meant.iter()).map_or(Ok(()), |id| Err(format!("S{id} is named twice")))?;
-                match ask.what {
-                    Question::Transfer(_) | Question::Compact | Question::Members { .. } => Ok(()),
-                    _ if scenario.has_programs() => scenario.access_of(*client, ask).map(drop),
-                    _ => ask.check(scenario.clients.keys),
-                }
+                check_question(scenario, *client, ask)
             }
         }
     }
@@ -487,6 +480,18 @@ impl Act {
             }
             _ => Ok(()),
         }
+    }
+}
+
+/// Checks that the nodes and the keys in a client's request exist.
+fn check_question(scenario: &Scenario, client: ClientId, ask: &Ask) -> Result<(), String> {
+    let meant = ask.nodes();
+    meant.iter().try_for_each(|id| Name(Endpoint::Node(*id)).check(scenario.nodes, scenario.client_count()))?;
+    twice(meant.iter()).map_or(Ok(()), |id| Err(format!("S{id} is named twice")))?;
+    match ask.what {
+        Question::Transfer(_) | Question::Compact | Question::Members { .. } => Ok(()),
+        _ if scenario.has_programs() => scenario.access_of(client, ask).map(drop),
+        _ => ask.check(scenario.clients.keys),
     }
 }
 
