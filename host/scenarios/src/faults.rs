@@ -103,8 +103,8 @@ macro_rules! faults {
             /// `disk.survive` to 0 or 1.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
-            /// With `swarm`, each seed draws one of these factors, and its faults come that many times as often. A seed
-            /// with moves keeps the factor 1. Default: `[1]`.
+            /// With `swarm`, each seed draws one of these factors, and its faults come that many times as often. A dense
+            /// seed has two lulls, in which clients can succeed. A seed with moves keeps the factor 1. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub density: Vec<u32>,
             /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their

@@ -113,8 +113,9 @@ fn pick<T>(mut draw: Draw, values: &[T]) -> Option<&T> {
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
     remove_impossible_moves(&mut mixed);
+    let densities = std::mem::take(&mut mixed.faults.density);
     if scenario.faults.swarm {
-        vary_faults(&mut mixed, seed);
+        vary_faults(&mut mixed, &densities, seed);
     }
 
     // Remove the faults that must not happen. This follows the draws, so that it changes no other kind.
@@ -210,7 +211,7 @@ fn reconcile_switches(mixed: &mut Scenario, original: &Scenario) {
 }
 
 /// Leaves out some kinds of faults, and changes how often the others come.
-fn vary_faults(mixed: &mut Scenario, seed: u64) {
+fn vary_faults(mixed: &mut Scenario, densities: &[u32], seed: u64) {
     let mut draws = NumberedDraws { seed, count: 0 };
     let unwanted_kinds = vary_intervals(mixed, &mut draws);
 
@@ -234,7 +235,7 @@ fn vary_faults(mixed: &mut Scenario, seed: u64) {
         for kind in unwanted_kinds {
             mixed.faults.leave_out(kind);
         }
-        draw_density(mixed, seed);
+        draw_density(mixed, densities, seed);
     }
 
     vary_network(&mut mixed.network, left_out, &mut draws);
@@ -293,8 +294,11 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
 }
 
 /// Shortens the gaps of all kinds by one factor. The draws for the single kinds average out, so no seed would be dense.
-fn draw_density(mixed: &mut Scenario, seed: u64) {
-    let Some(&factor) = pick(swarm_draw(seed, Purpose::Density, 0), &mixed.faults.density) else { return };
+///
+/// Only a dense seed keeps the key `density`, with its own factor.
+fn draw_density(mixed: &mut Scenario, densities: &[u32], seed: u64) {
+    let Some(&factor @ 2..) = pick(swarm_draw(seed, Purpose::Density, 0), densities) else { return };
+    mixed.faults.density = vec![factor];
     for (_, interval) in mixed.faults.intervals_mut() {
         interval.0 = (interval.0 / u64::from(factor)).next_multiple_of(MILLISECOND);
     }

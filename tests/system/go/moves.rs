@@ -60,6 +60,19 @@ fn each_move_finds_its_mistake_and_spares_the_twin() {
 }
 
 #[test]
+fn a_variation_adds_its_request_and_its_second_fault() {
+    let events = |keys: &str| {
+        let step = format!("{{ at = '600ms', do = 'move', what = 'lagging-leader', by = '1500ms'{keys} }}");
+        let (said, code) = run("right", &format!("for = '3s'\nstep = [{step}]"), "run c.toml --seed=0 --events");
+        assert_eq!(code, 0, "{said}");
+        let count = |text: &str| said.lines().filter(|line| line.contains(text)).count();
+        [count("raftbox asks C1 to delete"), count("· clock")]
+    };
+    assert_eq!(events(""), [0, 0]);
+    assert_eq!(events(", ask = 'delete', also = 'clock', jump = '-2s'"), [3, 1]);
+}
+
+#[test]
 fn a_short_reign_has_two_elections_and_each_voter_leads_at_the_end() {
     let (result, code) = search("right", &only_moves(&["short-reign", "each-leads"]), "0..1");
     let scope = &result["scope"];

@@ -199,6 +199,44 @@ mod tests {
     }
 
     #[test]
+    fn a_dense_seed_has_more_faults_of_each_kind_and_none_in_its_lulls() {
+        let starts = |density: u32, seed| {
+            let faults = format!("swarm = true, density = [{density}], pause = {{ every = '500ms', lasts = '0s' }}");
+            let scenario = Scenario::read("a", &format!("for = '160s'\nfaults = {{ {faults} }}"), None).unwrap();
+            let pauses = draw(&mix(&scenario, seed), seed).into_iter().filter(|step| matches!(step.act, Act::Pause(_)));
+            let seconds =
+                pauses.filter_map(|step| if let When::At(at) = step.when { Some(at.0 / 1_000_000) } else { None });
+            Vec::from_iter(seconds)
+        };
+        let is_in_lull = |second: &u64| *second < 10 || (70..100).contains(second);
+
+        let seed = (0..10).find(|seed| !starts(1, *seed).is_empty()).unwrap();
+        let [calm, dense] = [1, 4].map(|density| starts(density, seed));
+        assert!(calm.iter().any(is_in_lull) && !dense.iter().any(is_in_lull));
+        assert_eq!(
+            (dense.len() + calm.len() / 2) / calm.len(),
+            3,
+            "four times the faults in three quarters of the time"
+        );
+    }
+
+    #[test]
+    fn a_varied_move_has_no_fault_that_the_file_has_ruled_out() {
+        let second_faults = |keys: &str| {
+            let moves = "faults.moves = { every = '10ms', patience = '1s', vary = true }";
+            let text = format!("nodes = 3\nprogram.go = '.'\nclient.protocol = 'http'\n{moves}\n{keys}");
+            let steps = draw(&mix(&Scenario::read("a", &text, None).unwrap(), 0), 0);
+            let kinds = steps.into_iter().filter_map(|step| match step.act {
+                Act::Move { variation, .. } => Some(variation.second_fault?.kind().key()),
+                _ => None,
+            });
+            Vec::from_iter(std::collections::BTreeSet::from_iter(kinds)).join(" ")
+        };
+        assert_eq!(second_faults(""), "clock open_fails read_fails sync_fails write_fails");
+        assert_eq!(second_faults("faults.without = ['clock', 'read_fails']"), "open_fails sync_fails write_fails");
+    }
+
+    #[test]
     fn a_replaced_member_is_removed_before_its_disk_is_wiped_and_is_the_same_each_time() {
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
         scenario.faults.leave_out(FaultKind::Members);

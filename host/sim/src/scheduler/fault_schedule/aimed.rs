@@ -55,14 +55,9 @@ impl Schedule<'_> {
         });
     }
 
-    /// Whether a kind is on, and can hit a server.
-    fn may_hit(&self, node: NodeId, kind: FaultKind) -> bool {
-        !self.scenario.faults.is_off(kind) && !self.scenario.spares(node, kind)
-    }
-
     /// Returns the servers that both of these kinds can hit.
     fn exposed_servers(&self, kinds: [FaultKind; 2]) -> Vec<NodeId> {
-        (1..=self.scenario.nodes).filter(|node| kinds.iter().all(|kind| self.may_hit(*node, *kind))).collect()
+        (1..=self.scenario.nodes).filter(|node| kinds.iter().all(|kind| self.scenario.allows(*node, *kind))).collect()
     }
 
     fn add_blackout(&mut self, at: Micros, duration: Micros, draw: &mut Draw) {
@@ -135,11 +130,11 @@ impl Schedule<'_> {
         let target = Target::Node(node);
         let point = random_crash_point(draw);
         let (harm, repair) = match draw.below(3) {
-            0 if self.may_hit(node, FaultKind::Crash) => {
+            0 if self.scenario.allows(node, FaultKind::Crash) => {
                 let within_turn = if draw.happens(HALF) { Some(point) } else { None };
                 (Act::Crash(target, within_turn), Act::Restart(target, None))
             }
-            1 if self.may_hit(node, FaultKind::Pause) => (Act::Pause(target), Act::Resume(target)),
+            1 if self.scenario.allows(node, FaultKind::Pause) => (Act::Pause(target), Act::Resume(target)),
             _ if self.scenario.faults.is_off(FaultKind::Partition) => return,
             _ => (Act::Isolate(target, ALONE), heal_all_links()),
         };

@@ -17,6 +17,9 @@ pub(super) const HALF: Ratio = Ratio { times: 1, of: 2 };
 /// A random crash within a turn follows an effect whose number is below this limit. Most turns have few effects.
 const EFFECTS_MAX: u64 = 4;
 
+/// The lulls of a dense seed, in sixteenths of its fault window. The second is longer, because earlier faults still last.
+const LULLS: [Range<u64>; 2] = [0..1, 7..10];
+
 /// One occurrence of a kind of fault.
 pub(super) struct Fault {
     pub(super) kind: FaultKind,
@@ -74,12 +77,22 @@ impl<'a> Schedule<'a> {
             if at >= self.window_end() {
                 break;
             }
-            occurrences.push((at, draw));
+            if !self.is_in_lull(at) {
+                occurrences.push((at, draw));
+            }
         }
 
         let in_bursts = self.bursts.iter().filter_map(|burst| burst.occurrence(kind, self.seed));
         occurrences.extend(in_bursts.filter(|(at, _)| *at < self.window_end()));
         occurrences
+    }
+
+    /// Whether no fault of a dense seed begins at a time. Without such *lulls*, its cluster might never commit anything.
+    fn is_in_lull(&self, at: Micros) -> bool {
+        let faults = &self.scenario.faults;
+        let length = self.window_end().saturating_sub(faults.from.0).max(1);
+        let sixteenth = (at - faults.from.0) * 16 / length;
+        !faults.density.is_empty() && LULLS.iter().any(|lull| lull.contains(&sixteenth))
     }
 
     /// Adds one fault, unless the scenario exempts the node of its first step from this kind.
