@@ -52,6 +52,7 @@ fn keys(table: &str) -> Vec<Member> {
     match table {
         "scenario" => of("scenario", "Scenario"),
         "known" => of("judgement/known", "Known"),
+        "limits" => of("limits", "Limits"),
         "expect" => of("expectation", "Expect"),
         "version" => of("version", "Version"),
         "network" => of("network", "Network"),

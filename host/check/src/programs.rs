@@ -29,6 +29,7 @@
 //! | `history` | the printed history |
 //! | `client_checks` | the checks that the built-in client makes by itself |
 //! | `disks` | the disk faults that excuse a failure, or add a caveat to it |
+//! | `resources` | the census of each server, by the user's limits |
 //! | `lines` | long lines, and lines in a wrong form |
 //! | `left_out` | the parts of a run that no checker has judged |
 //! | `reached` | the counts of what the programs have printed |
@@ -51,6 +52,7 @@ mod own_assertions;
 mod reached;
 mod recovery;
 mod replicas;
+mod resources;
 mod rulings;
 mod settling;
 mod starts;
@@ -85,6 +87,7 @@ use majority::Majority;
 use members::Members;
 use own_assertions::OwnAssertions;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, is_client, is_server};
+use raftbox_observe::census::{Census, Resource};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::logs::progress::{Progress, Report};
@@ -93,6 +96,7 @@ use raftbox_observe::{EventRef, Observed};
 use reached::Reached;
 use recovery::Recovery;
 use replicas::Replicas;
+use resources::Resources;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -134,6 +138,11 @@ pub const LOG_RULES: &str = "log-rules";
 /// - Servers need: nothing
 #[doc(hidden)]
 pub const MACHINE_LIMITS: &str = "machine-limits";
+/// When a run ends, no server has more memory, tasks, descriptors or disk space than `[limits]` allows.
+///
+/// - Servers need: a table `[limits]`
+#[doc(hidden)]
+pub const RESOURCE_LIMITS: &str = "resource-limits";
 
 /// The properties that only programs have, each with its claim.
 pub(super) const CLAIMS: &[(&str, &str)] = &[
@@ -141,6 +150,7 @@ pub(super) const CLAIMS: &[(&str, &str)] = &[
     (HISTORY, "The printed history is complete and readable"),
     (facts::NAME, "Each line with @raft is a readable fact"),
     (MACHINE_LIMITS, "The simulated machine is large enough for the programs"),
+    (RESOURCE_LIMITS, "Each server stays within its limits"),
     (CHANGE_COMPLETES, "A change of the members completes after the faults"),
     (MEMBERS_AGREE, "Each member knows the confirmed voters and learners"),
 ];
@@ -175,6 +185,8 @@ pub struct Programs {
     invokers: BTreeSet<NodeId>,
     client_checks: ClientChecks,
     reached: Reached,
+    resources: Resources,
+    censuses: Vec<(NodeId, Census)>,
     /// The locations in the code of the busy loops that raftbox has paused.
     paused_loops: BTreeSet<String>,
     /// The cached result of [`failures`](Self::failures), which returns a reference. The next event clears it.
@@ -244,6 +256,24 @@ impl Programs {
         self.reached.can_delete == Some(false)
     }
 
+    /// Sets the most of some resources that a server may have when the run ends.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_limits(mut self, limits: Vec<(Resource, u64)>) -> Self {
+        self.resources.limits = limits;
+        self
+    }
+
+    /// Returns the census of each server that has reported one.
+    #[doc(hidden)]
+    pub fn censuses(&self) -> impl Iterator<Item = (NodeId, &Census)> {
+        self.censuses.iter().map(|(node, census)| (*node, census))
+    }
+
+    pub(crate) fn keep_census(&mut self, node: NodeId, census: &Census) {
+        self.censuses.push((node, census.clone()));
+    }
+
     /// Switches the excuses on or off.
     #[doc(hidden)]
     #[must_use]
@@ -265,6 +295,7 @@ impl Programs {
         self.judged_facts.take();
         self.facts.observe(observed);
         self.members.observe(observed);
+        self.resources.observe(observed);
 
         // A long line arrives as several events, but the other checkers need it whole.
         match *observed.event {

@@ -4,6 +4,7 @@ use crate::error::{Error, Result};
 use crate::image::Image;
 use crate::tracker::{Observer, Tracker};
 use raftbox_event::{Effect, Endpoint, Event};
+use raftbox_observe::census::Census;
 use raftbox_programs::Program;
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::probes::{Guide, Inspector, Preemptions, ProbeCall, Reply};
@@ -210,6 +211,8 @@ fn repeat_step(world: &mut World<impl Engine<Turn>>, step: &RecordedStep<'_>) ->
 fn agree(original: &Event<'_>, replayed: &Event<'_>) -> bool {
     match (original, replayed) {
         _ if original == replayed => true,
+        // Another build has other sizes.
+        _ if Census::of(original).is_some() => Census::of(replayed).is_some(),
         (
             Event::Effect(Effect::Printed { node, line }),
             Event::Effect(Effect::Printed { node: other_node, line: other_line }),

@@ -30,6 +30,7 @@
 //! All of them use `abi` for their arguments and results, and `yielding` to wait.
 
 pub(crate) mod abi;
+mod census;
 mod children;
 mod files;
 mod io_points;
@@ -52,6 +53,8 @@ mod taps;
 mod threads;
 mod waiting;
 mod yielding;
+
+pub(crate) use census::offers_census;
 
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::Descriptor;
@@ -80,7 +83,8 @@ macro_rules! define {
             let result = $file::$name(process, &mut memory, $($arg),*);
             // A mapping is a copy in the program's memory, so it does not see a change of its file by itself.
             process.refresh_mmaps(&mut memory);
-            to_errno(result, process)
+            census::note_new_descriptor(&mut caller);
+            to_errno(result, caller.data_mut())
         })?;
     )*};
 }
@@ -111,6 +115,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     steady::define(linker)?;
     loops::define(linker)?;
     poller::define(linker)?;
+    census::define(linker)?;
     children::define(linker)?;
     monitor::define(linker)?;
     taps::define(linker)?;

@@ -38,6 +38,7 @@ use crate::clock::Clock;
 use crate::ending::Ending;
 use crate::errno::SyscallResult;
 use crate::native::NativeBoot;
+use crate::process::census::CensusTaker;
 use crate::process::{self, Execution, Process, run_turn};
 use crate::program::Program;
 use crate::schedule::Schedule;
@@ -45,7 +46,7 @@ use crate::settings::Settings;
 use addresses::Addresses;
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
-use raftbox_event::{Endpoint, NodeId};
+use raftbox_event::{Endpoint, NodeId, is_server};
 use raftbox_scenario::ProgramBoot;
 use raftbox_scenario::placeholder::FAULTS_LEFT;
 use raftbox_sim::engine::wasmtime::Witness;
@@ -119,6 +120,10 @@ impl Engine<Turn> for Programs {
 
     fn is_as_0_1_3(&self) -> bool {
         self.kinds.iter().any(|kind| kind.settings.quirks().scheduler_of_0_1_3)
+    }
+
+    fn takes_census(&self) -> bool {
+        self.kinds.iter().any(|kind| kind.program.takes_census())
     }
 }
 
@@ -203,6 +208,9 @@ impl ProgramNode {
         process.kernel.machine = Some(Box::new(machine));
         process.kernel.interrupter.records_coverage = false;
         process.witness.clone_from(&self.witness);
+        if is_server(node) {
+            process.census = kind.program.unwinder().map(|unwinder| Box::new(CensusTaker::new(unwinder)));
+        }
 
         // Only a native program reads this. That is Rust code of the host, such as the built-in client.
         let native_boot = NativeBoot {

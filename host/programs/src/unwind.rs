@@ -70,7 +70,7 @@ fn go_unwinder() -> Unwinder {
 /// Returns the unwinder for a program. Only one in Rust has call sites.
 pub(crate) fn program_unwinder(call_sites: Option<Arc<CallSites>>) -> Unwinder {
     let Some(call_sites) = call_sites else { return go_unwinder() };
-    Arc::new(move |paused| thread_frames(&call_sites, paused.stack))
+    Arc::new(move |paused| thread_frames(&call_sites, &(paused.stack)()))
 }
 
 /// Returns the frames of a thread in a Rust program.
@@ -96,7 +96,8 @@ pub fn guest_unwinder(module: &[u8], admitted: &[u8], folder: &str) -> Option<Un
     let frames_by_offset = guest::calls(module, admitted, folder)?;
     Some(Arc::new(move |paused| {
         // With inlining, one call in the module stands for several frames in the source.
-        let offsets = paused.stack.frames().iter().filter_map(wasmtime::FrameInfo::module_offset);
+        let stack = (paused.stack)();
+        let offsets = stack.frames().iter().filter_map(wasmtime::FrameInfo::module_offset);
         let frames = offsets.filter_map(|offset| frames_by_offset.get(&offset)).flatten();
         shorten_stack(&Vec::from_iter(frames.cloned()))
     }))

@@ -34,6 +34,7 @@ pub use unused::SHRUNK_MARK;
 
 use crate::expectation::Expect;
 use crate::judgement::Known;
+use crate::limits::Limits;
 use crate::step::{Act, Step};
 use crate::{Clients, Clocks, Disk, Faults, Network, Operator, Program, Setting, Version, variant};
 use raftbox_event::units::{Size, Span};
@@ -124,6 +125,9 @@ pub struct Scenario {
     /// Each `[[known]]` names a failure that raftbox counts, but that does not fail a run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<Known>,
+    /// For programs: The most memory, tasks, descriptors and disk space that a server may have when a run ends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limits: Option<Limits>,
 }
 
 impl Scenario {
@@ -171,6 +175,7 @@ impl Default for Scenario {
             learners: None,
             operator: None,
             known: Vec::new(),
+            limits: None,
         }
     }
 }

@@ -147,6 +147,12 @@ pub trait Engine<H: Host> {
     fn is_as_0_1_3(&self) -> bool {
         false
     }
+
+    /// Whether it runs programs whose machines answer a request for a census.
+    #[doc(hidden)]
+    fn takes_census(&self) -> bool {
+        false
+    }
 }
 
 /// A guest in an engine.

@@ -53,7 +53,7 @@ use raftbox_abi::client::Attempt;
 use raftbox_event::clock::Clock;
 use raftbox_event::{
     Alteration, Cause, ClientId, DiskFault, Effect, Encoder, Endpoint, Input, MessageName, Micros, Moot, NodeId,
-    Operation, Order, Signal, Survivor,
+    Operation, Signal, Survivor,
 };
 pub use raftbox_scenario::setup::{Boots, Setup};
 use std::rc::Rc;
@@ -351,7 +351,13 @@ impl<E: Engine<Turn>> World<E> {
             Input::Wake { node, boot, alarm } => self.wake(node, boot, alarm),
             Input::Synced { node, boot, sync, status } => self.complete_sync(node, boot, sync, status),
             Input::Signal { node, signal } => self.signal(node, signal),
-            Input::Operate { node, operation: Operation::Orders(order) } => self.give_order(node, order),
+            Input::Operate { node, operation: Operation::Orders(order) } => {
+                self.fill_inbox(node, &|inbox| inbox.orders.push(order))
+            }
+            Input::Operate { node, operation: Operation::TakesCensus(is_judged) } => self.fill_inbox(node, &|inbox| {
+                inbox.wants_census = true;
+                inbox.is_census_judged = is_judged;
+            }),
             _ => Ok(self.apply_without_turn(cause)),
         }
     }
@@ -508,15 +514,15 @@ impl<E: Engine<Turn>> World<E> {
         }
     }
 
-    /// Gives an order to the built-in client, and wakes it before its alarm.
+    /// Puts an order or a request for a census into the inbox of a program, and wakes it.
     #[cold]
-    fn give_order(&mut self, node: NodeId, order: Order) -> Result<Applied, Abort> {
+    fn fill_inbox(&mut self, node: NodeId, fill: &dyn Fn(&mut inbox::Inbox)) -> Result<Applied, Abort> {
         let index = match self.require_up(node) {
             Ok(index) => index,
             Err(reason) => return Ok(Err(reason)),
         };
 
-        self.context(index).inbox.orders.push(order);
+        fill(&mut self.context(index).inbox);
         if self.slots[index].state == State::Up {
             self.run_turn(index, Call::Wake)?;
         }

@@ -63,6 +63,7 @@ impl Programs {
             let running_at_end = if self.exits.have_ended_well() { Some(self.running_servers()) } else { None };
             rulings.extend(self.members.rulings(self.last_event, settle_window, running_at_end));
         }
+        rulings.extend(self.resources.ruling());
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
 

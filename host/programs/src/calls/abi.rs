@@ -8,6 +8,7 @@ use crate::nanos::Nanos;
 use crate::process::Process;
 use raftbox_sim::stacks::CallKind;
 use std::convert::identity;
+use wasmparser::Payload;
 use wasmtime::WasmBacktrace;
 
 /// The instance that makes a call.
@@ -17,6 +18,14 @@ pub(crate) type Caller<'a> = wasmtime::Caller<'a, Process>;
 pub(super) const WASI: &str = "wasi_snapshot_preview1";
 /// The module name of the functions that raftbox adds.
 pub(crate) const RAFTBOX: &str = "raftbox";
+
+/// Whether a module imports this function of raftbox.
+pub(super) fn has_import(module: &[u8], name: &str) -> bool {
+    let mut payloads = wasmparser::Parser::new(0).parse_all(module).flatten();
+    let imports = payloads.find_map(|payload| if let Payload::ImportSection(all) = payload { Some(all) } else { None });
+    imports
+        .is_some_and(|all| all.into_imports().flatten().any(|import| (import.module, import.name) == (RAFTBOX, name)))
+}
 
 /// The type of a parameter of a system call. The macros that define calls convert each raw number with it.
 pub(super) trait Argument {
@@ -137,7 +146,8 @@ macro_rules! with_memory {
             let $memory = &mut own;
             let _ = &$memory;
             let result = $result;
-            $convert(result, $process)
+            $crate::calls::census::note_new_descriptor(&mut caller);
+            $convert(result, caller.data_mut())
         })?;
     )*};
 }
@@ -150,7 +160,8 @@ macro_rules! with_process {
             $(let $arg: $kind = $crate::calls::abi::Argument::from_raw($arg);)*
             let $process = caller.data_mut();
             let result = $result;
-            $convert(result, $process)
+            $crate::calls::census::note_new_descriptor(&mut caller);
+            $convert(result, caller.data_mut())
         })?;
     )*};
 }

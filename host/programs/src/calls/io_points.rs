@@ -101,7 +101,9 @@ macro_rules! define {
             Box::new(async move {
                 allow_preemption(&mut caller, $action).await?;
                 let (mut memory, process) = memory_and_process(&mut caller);
-                to_errno($file::$name(process, &mut memory, $($arg),*), process)
+                let result = $file::$name(process, &mut memory, $($arg),*);
+                super::census::note_new_descriptor(&mut caller);
+                to_errno(result, caller.data_mut())
             })
         })?;
     )*};

@@ -1,9 +1,8 @@
 //! The functions by which a test reports to its [monitor](crate::Monitor).
 
-use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
+use super::abi::{Caller, RAFTBOX, has_import, memory_and_process, to_errno};
 use crate::memory::GuestPtr;
 use crate::process::Process;
-use wasmparser::Payload;
 use wasmtime::Linker;
 
 /// The name of the function that sends a report.
@@ -12,10 +11,7 @@ const REPORT: &str = "watch";
 /// Whether a module sends reports to a monitor.
 #[must_use]
 pub fn has_reports(module: &[u8]) -> bool {
-    let mut payloads = wasmparser::Parser::new(0).parse_all(module).flatten();
-    let imports = payloads.find_map(|payload| if let Payload::ImportSection(all) = payload { Some(all) } else { None });
-    imports
-        .is_some_and(|all| all.into_imports().flatten().any(|import| (import.module, import.name) == (RAFTBOX, REPORT)))
+    has_import(module, REPORT)
 }
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {

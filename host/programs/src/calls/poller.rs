@@ -1,6 +1,7 @@
 //! The functions by which Go waits for many descriptors.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, with_process};
+use super::census::CENSUS_IS_DUE;
 use super::yielding::wait_until;
 use crate::clock::{MONOTONIC, NEVER};
 use crate::errno::Errno;
@@ -46,9 +47,16 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             }
             let until = u64::try_from(delay)
                 .map_or(NEVER, |delay| process.kernel.clock.alarm(MONOTONIC, Nanos::new(delay), false));
-            let is_over = |process: &mut Process| until <= process.kernel.clock.now || !ready(process, 1).is_empty();
+            let is_over = |process: &mut Process| {
+                let wants_census = process.census.as_ref().is_some_and(|taker| taker.is_due);
+                wants_census || until <= process.kernel.clock.now || !ready(process, 1).is_empty()
+            };
             let result = wait_until(&mut caller, until, is_over).await?;
-            to_errno(result, caller.data_mut())
+
+            let process = caller.data_mut();
+            let errno = to_errno(result, process)?;
+            let wants_census = process.census.as_mut().is_some_and(|taker| std::mem::take(&mut taker.is_due));
+            Ok(if wants_census { CENSUS_IS_DUE } else { errno })
         })
     })?;
     Ok(())

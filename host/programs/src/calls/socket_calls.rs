@@ -380,6 +380,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             };
             let (result, feature) = (call.run(number, GuestPtr::new(arguments_ptr)), call.feature);
             caller.data_mut().kernel.close_undelivered_descriptors();
+            super::census::note_new_descriptor(&mut caller);
             if result == Err(Errno::NotSupported.into()) {
                 let test = running_test(&caller);
                 drop(caller.data_mut().kernel.console.refuse(feature, test.as_deref()));

@@ -95,7 +95,11 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         to_value_or_errno folder_path(fd: u32, buf_ptr: GuestPtr, buf_len: u32) =>
             folder_path(process, memory, fd, Buffer::new(buf_ptr, buf_len));
     );
-    linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_>| pipe(caller.data_mut()))?;
+    linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_>| {
+        let ends = pipe(caller.data_mut());
+        super::census::note_new_descriptor(&mut caller);
+        ends
+    })?;
     linker.func_wrap(RAFTBOX, "poll_events", |mut caller: Caller<'_>, fd: u32| poll_events(caller.data_mut(), fd))?;
     Ok(())
 }

@@ -314,6 +314,7 @@ fn spawn_thread(mut caller: Caller<'_>, argument: u32) -> u32 {
     let Process { threads, choices, .. } = caller.data_mut();
     let thread = threads.spawn(argument, choices);
     record_stack(&mut caller, CallKind::Wake(vec![thread]));
+    super::census::note_new_thread(&mut caller, thread);
     thread
 }
 

@@ -52,5 +52,7 @@ pub(super) async fn end_turn(caller: &mut Caller<'_>, until: Nanos) -> SyscallRe
     {
         *waiters = process.threads.waiters().unwrap_or_else(|| unwind::waiting_goroutines(memory.0));
     }
-    process.yield_to_cluster(until).await
+    process.yield_to_cluster(until).await?;
+    super::census::answer_request(caller);
+    Ok(())
 }

@@ -25,6 +25,7 @@ use crate::nanos::Nanos;
 use crate::net::tcp::{self, Ip};
 use crate::net::{Network, Stack};
 use raftbox_event::{Connection, FileCall, Lever, Micros, NodeId, Order, Signal, Work};
+use raftbox_observe::census::Census;
 use raftbox_observe::facts;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::DiskRules;
@@ -440,6 +441,20 @@ impl Machine for SimulatedMachine {
 
     fn must_wait(&mut self, work: Work) -> bool {
         self.turn().must_wait(work)
+    }
+
+    fn note_send(&mut self, size: u64) {
+        self.turn().note_send(size);
+    }
+
+    fn take_census_request(&mut self) -> bool {
+        self.turn().take_census_request()
+    }
+
+    fn record_census(&mut self, files: &mut Files, census: Census) {
+        let turn = current_turn(&mut self.turn);
+        let disk = self.storage.used_bytes(turn, files);
+        turn.note_census(Census { disk, ..census });
     }
 
     fn take_orders(&mut self) -> Vec<Order> {

@@ -397,6 +397,12 @@ impl Storage {
         DiskSpace { total: self.rules.size, free }
     }
 
+    /// Returns the bytes of the files that still have a name or a descriptor.
+    pub(crate) fn used_bytes(&mut self, turn: &mut Turn, files: &mut Files) -> u64 {
+        self.reclaim_space(turn, files);
+        self.used_bytes
+    }
+
     fn free_bytes(&self) -> u64 {
         self.rules.size.saturating_sub(self.used_bytes)
     }

@@ -153,6 +153,8 @@ pub(crate) struct Descriptors {
     by_fd: BTreeMap<u32, Descriptor>,
     /// The number that the root folder has at the start.
     pub(crate) root: u32,
+    /// The number that [`add`](Self::add) has given out last, until somebody takes it.
+    newest: Option<u32>,
 }
 
 impl Descriptors {
@@ -180,7 +182,7 @@ impl Descriptors {
         let root = count.max(STANDARD_STREAMS);
         let access = AccessMode { can_read: true, can_write: true };
         by_fd.insert(root, Descriptor::File(OpenFile::new(super::ROOT, ROOT_OPEN_ID, access, fdflags::NONE)));
-        Self { by_fd, root }
+        Self { by_fd, root, newest: None }
     }
 
     /// Empties the table, and returns the descriptors to close. That excludes the root folder, which no call has
@@ -217,7 +219,21 @@ impl Descriptors {
 
     /// Adds a descriptor under the lowest free number.
     pub(crate) fn add(&mut self, descriptor: Descriptor) -> u32 {
-        self.add_from(0, descriptor)
+        let fd = self.add_from(0, descriptor);
+        self.newest = Some(fd);
+        fd
+    }
+
+    pub(crate) fn take_newest(&mut self) -> Option<u32> {
+        self.newest.take()
+    }
+
+    /// Returns the numbers of the descriptors that the program would have on Linux too.
+    pub(crate) fn visible(&self) -> impl Iterator<Item = u32> {
+        let is_visible = |fd: u32, descriptor: &Descriptor| {
+            ![self.root, AT_FDCWD].contains(&fd) && !matches!(descriptor, Descriptor::Sync(_))
+        };
+        self.by_fd.iter().filter(move |(fd, descriptor)| is_visible(**fd, descriptor)).map(|(fd, _)| *fd)
     }
 
     /// Adds a descriptor under the lowest free number that is at least `min_fd`, as `F_DUPFD` does.

@@ -18,6 +18,7 @@ use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::nanos::Nanos;
 use crate::net::Network;
 use raftbox_event::{FileCall, Lever, Order, Signal, Work};
+use raftbox_observe::census::Census;
 use raftbox_observe::roster::Roster;
 use std::any::Any;
 use std::ops::Range;
@@ -182,6 +183,17 @@ pub(crate) trait Machine: Any + Send {
     fn must_wait(&mut self, _work: Work) -> bool {
         false
     }
+
+    /// Notes that the program writes this number of bytes to a socket.
+    fn note_send(&mut self, _size: u64) {}
+
+    /// Whether the run has asked for a census since the last call.
+    fn take_census_request(&mut self) -> bool {
+        false
+    }
+
+    /// Records a census, with the figures that only the machine knows.
+    fn record_census(&mut self, _files: &mut Files, _census: Census) {}
 
     /// Returns the orders for the built-in client that have arrived since the last call.
     fn take_orders(&mut self) -> Vec<Order> {

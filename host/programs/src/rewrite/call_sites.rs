@@ -59,6 +59,9 @@ pub(crate) struct CallSites {
     /// Whether the module has the loops of [`check_fuel`](super::check_fuel). Those of releases up to 0.1.5 have none.
     #[serde(default)]
     pub(crate) checks_fuel_after_copies: bool,
+    /// Whether its runs end with a census. Those of releases up to 0.1.6 do not.
+    #[serde(default)]
+    pub(crate) takes_census: bool,
 }
 
 impl CallSites {

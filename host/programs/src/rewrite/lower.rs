@@ -232,6 +232,7 @@ fn rewrite(
 ) -> Done<Vec<u8>> {
     let (survey, mut places) = Survey::new(bytes, workspace)?;
     places.checks_fuel_after_copies = true;
+    places.takes_census = true;
     let [site, used, exception, stack_end] = [0, 1, 2, 3].map(|number| survey.globals + number);
     let globals = Globals { site, used, exception, stack_end };
     let (mut lowering, mut whole) =

@@ -239,6 +239,10 @@ impl Threads {
         id
     }
 
+    pub(crate) fn is_alive(&self, id: ThreadId) -> bool {
+        self.by_id.contains_key(&id)
+    }
+
     /// Lets the running thread wait, because it asks for that.
     pub(crate) fn block(&mut self, event: WaitFor, until: Nanos) {
         let thread = self.current_mut();

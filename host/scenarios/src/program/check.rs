@@ -16,9 +16,9 @@ use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
 /// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
-const TOP_LEVEL_KEYS: [&str; 23] = [
-    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "known", "learners", "name",
-    "network", "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step", "voters",
+const TOP_LEVEL_KEYS: [&str; 24] = [
+    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "known", "learners", "limits",
+    "name", "network", "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step", "voters",
 ];
 
 /// The placeholders that a log rule can have, without their braces.
@@ -118,6 +118,8 @@ impl Scenario {
             wrong_key("setup", what)
         } else if self.operator.is_some() {
             wrong_key("operator", what)
+        } else if self.limits.is_some() {
+            wrong_key("limits", what)
         } else if self.learners.is_some() {
             wrong_key("learners", "only programs have `learners`; use the step \"members\"")
         } else {

@@ -13,6 +13,7 @@
 //! ```
 
 use super::{BUILT_IN_RULES_KEY, ProgramKey};
+use crate::limits::Limits;
 use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
@@ -51,6 +52,7 @@ impl Plan {
             .with_operator(scenario.operator_checks())
             .with_stale_reads(middle_of_pause)
             .with_replicas(scenario.progress_reader(), majority_timeout)
+            .with_limits(scenario.limits.as_ref().map(Limits::amounts).unwrap_or_default())
             .with_excuses(scenario.has_excuses())
     }
 }

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use toml::{Table, Value};
 
 /// The tables whose keys can be set.
-const TABLES: [&str; 5] = ["network", "disk", "clock", "clients", "faults"];
+const TABLES: [&str; 6] = ["network", "disk", "clock", "clients", "faults", "limits"];
 
 impl Scenario {
     /// Sets a key such as `network.loss`. The caller checks whether the scenario's values still fit together.
@@ -27,6 +27,8 @@ impl Scenario {
             "clients" if self.has_programs() => return Err("[clients] is for guests, and has no effect here".into()),
             "clients" => set_in(&mut self.clients, key, text)?,
             "faults" => set_in(&mut self.faults, key, text)?,
+            "limits" if !self.has_programs() => return Err("[limits] is for programs, and has no effect here".into()),
+            "limits" => set_in(self.limits.get_or_insert_default(), key, text)?,
             "node" => return Err(format!("a setting of the nodes needs no table; write {key}={text}")),
             _ => return Err(describe_unknown("table", table, &TABLES)),
         };

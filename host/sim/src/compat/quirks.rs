@@ -15,6 +15,8 @@ use raftbox_scenario::plan::Header;
 pub(crate) struct Quirks {
     /// The nodes outside the healed majority can get a kind of fault that is switched off.
     pub(crate) core_ignores_switches: bool,
+    /// A run of programs ends without a census of its servers.
+    pub(crate) has_no_census: bool,
     /// A walk never interrupts a snapshot or a request on purpose.
     pub(crate) walks_never_interrupt: bool,
     /// The end of a run does not wait for a member that is still catching up.
@@ -39,6 +41,7 @@ impl Quirks {
     /// The current behaviour.
     pub(crate) const NONE: Self = Self {
         core_ignores_switches: false,
+        has_no_census: false,
         walks_never_interrupt: false,
         ignores_lagging_members: false,
         split_vote_ignores_members: false,
@@ -68,7 +71,7 @@ impl Quirks {
     pub(crate) fn for_run(header: &Header, identity: &[u8], engine: &impl Engine<Turn>) -> Self {
         // Release 0.1.1 ran the node of 0.1.0 with the scheduler of 0.1.0.
         let has_first_node = header.guests.iter().any(|guest| *guest == RELEASES[0].guest);
-        match header.format_of(identity) {
+        let of_format = match header.format_of(identity) {
             1 => Self::V0_1_0,
             2 if has_first_node => Self::V0_1_0,
             2 => Self::V0_1_1,
@@ -77,6 +80,9 @@ impl Quirks {
             4 => Self::V0_1_4,
             5 => Self::V0_1_6,
             _ => Self::NONE,
-        }
+        };
+
+        // The identity of programs does not name their release, but their engine knows it.
+        Self { has_no_census: !engine.takes_census(), ..of_format }
     }
 }

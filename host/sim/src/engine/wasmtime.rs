@@ -22,7 +22,7 @@ pub use compile::{Compiled, Options};
 #[doc(hidden)]
 pub use {
     probes::{GuestProbe, PROBE_IMPORT, TakeProbe},
-    witness::{GO_REGISTERS, Paused, Unwinder, Witness},
+    witness::{GO_REGISTERS, Paused, Unwinder, Witness, current_frames},
 };
 
 use super::{Abort, Call, Ended, Engine, Host, Node, Stop};

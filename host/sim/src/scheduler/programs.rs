@@ -30,7 +30,7 @@ use crate::compat::quirks::Quirks;
 pub(super) use direction::Direction;
 use failpoints::Failpoints;
 use operator::{Assignment, Context, Operator};
-use raftbox_event::{Micros, NodeId};
+use raftbox_event::{Micros, NodeId, Operation};
 use raftbox_observe::Observed;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::Scenario;
@@ -58,6 +58,10 @@ pub(super) struct Programs {
     rot_files: Option<Box<RotFiles>>,
     operator: Option<Box<Operator>>,
     direction: Option<Box<Direction>>,
+    /// Whether the run ends with a census of its servers.
+    has_census: bool,
+    /// Whether `[limits]` judges the census.
+    has_limits: bool,
     /// Whether the fault window has ended.
     is_healed: bool,
 }
@@ -74,6 +78,8 @@ impl Programs {
             rot_files: RotFiles::new(scenario),
             operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
             direction: Direction::new(scenario, script),
+            has_census: !quirks.has_no_census,
+            has_limits: scenario.limits.is_some(),
             is_healed: false,
         }
     }
@@ -237,6 +243,15 @@ impl Programs {
     }
 
     // The end.
+
+    /// Asks each running server for its [census](raftbox_observe::census).
+    pub(super) fn take_census(&self, nodes: &Nodes, timeline: &mut Timeline) {
+        if CAN_RUN && self.has_census {
+            for node in nodes.servers().filter(|node| nodes[*node].is_up && !nodes[*node].has_exited) {
+                timeline.apply(Operation::TakesCensus(self.has_limits).on(node));
+            }
+        }
+    }
 
     /// Drops the operator's tasks that have not begun, and reports the requests that have no answer.
     pub(super) fn end_run(&mut self, script: &mut Script, timeline: &mut Timeline) {

@@ -117,6 +117,9 @@ impl Record {
             observer(&observed, lines);
         }
 
+        if let Some((node, census)) = turn.census.as_deref() {
+            self.checkers.keep_census(*node, census);
+        }
         self.checkers.end_turn();
         self.trace.append(at, &turn.step);
     }

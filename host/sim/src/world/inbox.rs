@@ -21,6 +21,8 @@ pub(super) struct Inbox {
     /// All levers of the boot. None is removed, because each Raft node of a process reads all of them.
     pub(super) levers: Vec<PulledLever>,
     pub(super) orders: Vec<Order>,
+    pub(super) wants_census: bool,
+    pub(super) is_census_judged: bool,
     /// For each kind of work, the number of the lever that lets it wait now.
     stalling_levers: [Option<usize>; Work::ALL.len()],
 }

@@ -20,6 +20,7 @@ use raftbox_event::{
     Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileCall, FileName, Lever, NAMES_FILE, Order,
     SyncScope, SyncedBytes, Work, is_client, is_server,
 };
+use raftbox_observe::census::{self, Census};
 use raftbox_observe::roster::Roster;
 
 const PAGE_SIZE: usize = 4096;
@@ -272,6 +273,29 @@ impl Turn {
         let Some(number) = self.context().inbox.stalling_lever(work) else { return false };
         self.note_lever(number);
         true
+    }
+
+    /// Notes that the program writes this number of bytes to a socket.
+    pub fn note_send(&mut self, size: u64) {
+        let context = self.context();
+        context.largest_send = context.largest_send.max(size);
+    }
+
+    /// Whether the run has asked for a census since the last call.
+    pub fn take_census_request(&mut self) -> bool {
+        std::mem::take(&mut self.context().inbox.wants_census)
+    }
+
+    /// Reports a census, with the largest write to a socket.
+    ///
+    /// It becomes an event only if a limit judges it. Its lines and sizes change with any edit, and the digest must not.
+    pub fn note_census(&mut self, census: Census) {
+        let node = self.node();
+        let census = Census { socket_write: self.context().largest_send, ..census };
+        if self.context().inbox.is_census_judged {
+            self.step.effect(&Effect::Note { node, kind: census::NOTE, body: &census.encode() });
+        }
+        self.census = Some(Box::new((node, census)));
     }
 
     /// Returns the orders that have arrived since the last call.

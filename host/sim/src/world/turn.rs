@@ -28,6 +28,7 @@ use raftbox_abi::{figure2, source};
 use raftbox_event::clock::Clock;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, FileCall, Micros, NodeId, one_line};
+use raftbox_observe::census::Census;
 use raftbox_observe::roster::Roster;
 
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
@@ -82,6 +83,8 @@ pub struct NodeContext {
     pub(super) inbox: Inbox,
     /// For a program: the number of calls of each [`FileCall`] up to the one that fails, or 0. It outlives a boot.
     pub(super) calls_until_failure: [u8; FileCall::ALL.len()],
+    /// For a program: the most bytes that it has written to a socket in one call, in any boot.
+    pub(super) largest_send: u64,
 }
 
 impl NodeContext {
@@ -105,6 +108,7 @@ impl NodeContext {
             is_reseeded: false,
             inbox: Inbox::default(),
             calls_until_failure: Default::default(),
+            largest_send: 0,
         }
     }
 
@@ -194,6 +198,8 @@ pub struct Turn {
     pub decider: Injector,
     /// The lines that were logged in this step.
     pub log: Vec<LogLine>,
+    /// For programs: the census that a server has reported in this step.
+    pub(crate) census: Option<Box<(NodeId, Census)>>,
     /// For programs: the members of the cluster.
     pub(super) roster: Roster,
     /// For programs: the arguments of the next command that changes the members, separated by `\0`.
@@ -218,6 +224,7 @@ impl Turn {
             mail: InFlight::default(),
             decider: injector,
             log: Vec::new(),
+            census: None,
             roster: Roster::default(),
             operator_args: String::new(),
             events_before_line: Vec::new(),
@@ -233,6 +240,7 @@ impl Turn {
     pub(super) fn clear(&mut self) {
         self.step.clear();
         self.log.clear();
+        self.census = None;
         self.events_before_line.clear();
     }
 

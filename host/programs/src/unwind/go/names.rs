@@ -8,11 +8,14 @@
 
 use crate::unwind::{SourceFrame, is_added_by_raftbox};
 use raftbox_observe::source::Frame;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 /// The first parts of the paths of the standard library.
 const STANDARD: &str = "archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt \
     go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings \
     structs sync syscall testing text time unicode unique uuid vendor weak";
+static STANDARD_PARTS: LazyLock<BTreeSet<&str>> = LazyLock::new(|| STANDARD.split(' ').collect());
 
 /// The libraries for logs and assertions. Stacks omit their calls, because the caller is the interesting line.
 const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "zap", "zerolog"];
@@ -45,6 +48,13 @@ pub(super) fn source_frame(main_module: &str, function: &str, file: &str, line: 
     Some(SourceFrame { dependency, frame: Frame { function, file, line, in_dependency: !is_user_code } })
 }
 
+/// Returns the path of a file from its package on, without knowing the main module.
+pub(crate) fn short_file(file: &str) -> String {
+    let folder = file.rfind('/').map_or("", |end| &file[..end]);
+    let start = if file.contains('@') { file.len() - shorten_file(file, "").len() } else { last_name_start(folder) };
+    file[start..].replace(NO_VERSION, "")
+}
+
 fn shorten_file<'a>(file: &'a str, main_module: &str) -> &'a str {
     let start = match file.find('@') {
         Some(version_start) => last_name_start(&file[..version_start]),
@@ -62,7 +72,7 @@ fn is_in_module(path: &str, module: &str) -> bool {
 /// Whether a function belongs to the standard library, by its full name.
 pub(crate) fn is_standard(function: &str) -> bool {
     let path = without_types(function);
-    STANDARD.split(' ').any(|known| known == first_part(path)) || !path.contains('.')
+    STANDARD_PARTS.contains(first_part(path)) || !path.contains('.')
 }
 
 /// Cuts the full name of a function before its pointer receiver or type arguments, which can contain other paths.

@@ -12,6 +12,7 @@ const CLUSTER: &str = r#"
     disk = { names = "posix", size = "8MiB", stale_cache = true, rot = ["*.wal"] }
     program = { go = ".", start = "0.5s", restart = "1000ms", tap = true, syncs = false, other = [{ go = ".", nodes = ["S2"], group = "b", start = "S1 has printed up" }, { go = ".", version = 2, upgrade = true }] }
     learners = 1
+    limits = { memory = "1GiB", tasks = 9 }
     operator = { remove = "DELETE /{node}", replace = ["new-address"] }
     setup = { go = ".", start = "1s" }
     step = [{ at = "1s", do = "kill", node = "S1" }]
@@ -26,6 +27,10 @@ const CLUSTER: &str = r#"
     upgrade = { every = "1s", lasts = "1s" }
     rare = { every = "1s", lasts = "1s" }
     lag = { every = "1s", lasts = "1s" }
+    read_fails = { every = "1s", lasts = "1s" }
+    open_fails = { every = "1s", lasts = "1s" }
+    swarm = true
+    density = [1, 3]
     bridge = { every = "4s", lasts = "1s" }
     leader = { every = "5s", lasts = "1s" }
     after = { every = "6s", lasts = "1s", lines = ["won"] }

@@ -11,8 +11,8 @@ pub const GO_REGISTERS: [(&str, u32); 2] = [("raftbox global 0", 0), ("raftbox g
 
 /// An instance during a call of the host.
 pub struct Paused<'a> {
-    /// Its native stack.
-    pub stack: &'a WasmBacktrace,
+    /// Captures its native stack. That is slow, and Go's stacks are in its memory.
+    pub stack: &'a dyn Fn() -> WasmBacktrace,
     /// Its memory.
     pub memory: &'a [u8],
     /// The values of [`GO_REGISTERS`], if it exports them.
@@ -34,13 +34,19 @@ pub struct Witness {
 impl Witness {
     /// Records the stack of the current call. `before` is the number of events that its step has had so far.
     pub fn record<T>(&self, caller: &mut Caller<'_, T>, before: usize, kind: CallKind) {
-        let [pointer, goroutine] = GO_REGISTERS.map(|(name, _)| {
-            let value = caller.get_export(name)?.into_global()?.get(&mut *caller);
-            value.i64().map(i64::cast_unsigned).or(value.i32().map(|value| value.cast_unsigned().into()))
-        });
-        let (stack, registers) = (WasmBacktrace::force_capture(&*caller), pointer.zip(goroutine).map(Into::into));
-        let memory = caller.get_export(MEMORY).and_then(Extern::into_memory);
-        let memory = memory.map_or(&[][..], |memory| memory.data(&*caller));
-        self.stacks.add(before, kind, goroutine, (self.unwinder)(&Paused { stack: &stack, memory, registers }));
+        let (frames, goroutine) = current_frames(caller, &self.unwinder);
+        self.stacks.add(before, kind, goroutine, frames);
     }
+}
+
+/// Returns the stack of the current call of the host, and in Go the address of its goroutine.
+pub fn current_frames<T>(caller: &mut Caller<'_, T>, unwinder: &Unwinder) -> (Vec<Frame>, Option<u64>) {
+    let [pointer, goroutine] = GO_REGISTERS.map(|(name, _)| {
+        let value = caller.get_export(name)?.into_global()?.get(&mut *caller);
+        value.i64().map(i64::cast_unsigned).or(value.i32().map(|value| value.cast_unsigned().into()))
+    });
+    let registers = pointer.zip(goroutine).map(Into::into);
+    let memory = caller.get_export(MEMORY).and_then(Extern::into_memory);
+    let memory = memory.map_or(&[][..], |memory| memory.data(&*caller));
+    (unwinder(&Paused { stack: &|| WasmBacktrace::force_capture(&*caller), memory, registers }), goroutine)
 }
