@@ -33,6 +33,8 @@ pub struct Quirks {
     pub slow_locks: bool,
     /// `-count` never runs the tests twice in one process.
     pub no_repeated_tests: bool,
+    /// Goroutines do not list their locks, and a server reports neither its goroutines nor its memory.
+    pub no_census: bool,
     /// The host runs the program without the stored setting `has_schedule_5`.
     pub host_before_schedule_5: bool,
     /// The host runs the program without the stored setting `has_schedule_6`.
@@ -56,6 +58,7 @@ impl Quirks {
             slow_spin_locks: schedule < 5,
             slow_locks: schedule < 5,
             no_repeated_tests: schedule < 5,
+            no_census: schedule < 7,
             host_before_schedule_5: schedule < 5,
             host_before_schedule_6: schedule < 6,
             host_before_schedule_7: schedule < 7,

@@ -59,6 +59,7 @@ pub(super) fn for_library(quirks: Quirks, minor_version: u32, user_replaces_runt
         (edit_list!("copies.edits"), has_current_library && minor_version >= FIRST_WITH_COPIES),
         (edit_list!("files.edits"), !quirks.no_file_races),
         (edit_list!("yield.edits"), !quirks.slow_spin_locks),
+        (edit_list!("census.edits"), !quirks.no_census),
         (edit_list!("seed.edits"), !user_replaces_runtime),
         (edit_list!("syscall.edits"), true),
     ];
@@ -100,7 +101,7 @@ pub(super) const COURSE_FILES: [(&str, &str); 6] = [
 ];
 
 /// The name and text of each of raftbox's Go files that the verb `add` can name.
-const ADDED_FILES: [(&str, &str); 34] = [
+const ADDED_FILES: [(&str, &str); 36] = [
     ("antithesis.go", embed!("antithesis.go")),
     ("calls.go", embed!("calls.go")),
     ("calls_events.go", embed!("calls_events.go")),
@@ -110,11 +111,13 @@ const ADDED_FILES: [(&str, &str); 34] = [
     ("calls_process.go", embed!("calls_process.go")),
     ("calls_sockets.go", embed!("calls_sockets.go")),
     ("calls_streams.go", embed!("calls_streams.go")),
+    ("census.go", embed!("census.go")),
     ("children.go", embed!("children.go")),
     ("collect.go", embed!("collect.go")),
     ("fcntl.go", embed!("fcntl.go")),
     ("gob.go", embed!("gob.go")),
     ("gob_lists.go", embed!("gob_lists.go")),
+    ("locks.go", embed!("locks.go")),
     ("loops.go", embed!("loops.go")),
     ("messages.go", embed!("messages.go")),
     ("netpoll.go", embed!("netpoll.go")),
