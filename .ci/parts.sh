@@ -168,7 +168,7 @@ program_lints() {
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
   for name in around reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed \
-    debugger/go debugger/cluster; do
+    debugger/go debugger/cluster resources; do
     go vet -C "tests/programs/$name" ./...
   done
   go vet host/toolchain/go/toolexec.go

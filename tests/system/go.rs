@@ -16,6 +16,7 @@ mod members;
 mod modules;
 mod moves;
 mod replicas;
+mod resources;
 mod stores;
 mod taps;
 mod tests;

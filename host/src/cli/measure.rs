@@ -7,9 +7,10 @@ use super::paint::{BOLD, DOUBT, FAINT, format_thousands, print_marked};
 use super::{Environment, Error, files, wrong};
 use crate::Summary;
 use clap::ValueHint;
-use raftbox_event::printable;
+use raftbox_event::{NodeId, printable};
+use raftbox_observe::census::Resource;
 use raftbox_tools::measure::plot::{self, Layout};
-use raftbox_tools::measure::{Distribution, Quantity, Series, export};
+use raftbox_tools::measure::{Distribution, LargestGroup, Quantity, Series, export};
 use raftbox_tools::search::shard;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -92,6 +93,7 @@ impl Measuring {
                 [series] => print_one(series, out)?,
                 _ => print_comparison(&all_series, quantity, out)?,
             }
+            print_growth(&all_series, out)?;
             for remark in remarks(summaries, &all_series) {
                 print_marked('!', DOUBT, &remark, environment.width, out)?;
             }
@@ -127,6 +129,48 @@ pub(super) fn describe_outages(summary: &Summary) -> Option<String> {
     }
     let [median, _, _, worst] = distribution.format_row();
     Some(format!("simulated time without a leader: median {median}, worst {worst} (--measure)"))
+}
+
+/// Returns one sentence on the resources that servers keep after the recovery, with the lines that have left the most.
+pub(super) fn describe_growth(summary: &Summary) -> Option<String> {
+    let series = summary.series();
+    let mut parts = Vec::new();
+    for (resource, noun) in [
+        (Resource::Memory, "of memory"),
+        (Resource::Tasks, "goroutines or threads"),
+        (Resource::Descriptors, "descriptors"),
+    ] {
+        let Some([_, highest]) = series.median_and_highest(resource, None) else { continue };
+        let mut part = format!("{} {noun}", resource.format(highest));
+        if let Some(LargestGroup { origin, seed, .. }) =
+            series.largest_group(resource).filter(|group| group.origin.count > 1)
+        {
+            part += &format!(" ({} from {} in seed {seed})", origin.count, printable(&origin.line));
+        }
+        parts.push(part);
+    }
+    if parts.is_empty() { None } else { Some(format!("at the end, a server keeps up to {}", parts.join(", "))) }
+}
+
+/// Prints a column for each server of one series, or for each of several series.
+fn print_growth(all_series: &[Series], out: &mut dyn Write) -> io::Result<()> {
+    let columns: Vec<(String, &Series, Option<NodeId>)> = match all_series {
+        [series] => series.counted_servers().into_iter().map(|node| (format!("S{node}"), series, Some(node))).collect(),
+        _ => all_series.iter().map(|series| (printable(&series.label).into_owned(), series, None)).collect(),
+    };
+    if all_series.iter().all(|series| series.counted_servers().is_empty()) {
+        return Ok(());
+    }
+
+    let mut rows = vec![row("at the end: median / highest", columns.iter().map(|(label, ..)| label))];
+    for resource in Resource::ALL {
+        let cells = columns.iter().map(|(_, series, server)| match series.median_and_highest(resource, *server) {
+            Some(amounts) => amounts.map(|amount| resource.format(amount)).join(" / "),
+            None => MISSING.to_owned(),
+        });
+        rows.push(row(resource.title(), cells));
+    }
+    print_table(&rows, out)
 }
 
 fn statistics(series: &Series, quantity: Quantity) -> [String; 4] {

@@ -19,12 +19,14 @@
 //! | `writes` | finds the gaps and latencies in the history of its clients |
 //! | `repairs` | finds the time from a repair to the next success |
 //! | `distribution` | sorts the runs of a series by one quantity |
+//! | `growth` | sums up the memory, tasks and descriptors of servers |
 //! | `plot`, `axis` | draw distributions as SVG |
 //! | `export` | writes all runs as CSV or JSON |
 
 mod axis;
 mod distribution;
 pub mod export;
+mod growth;
 mod meter;
 pub mod plot;
 mod quantity;
@@ -32,17 +34,19 @@ mod repairs;
 mod writes;
 
 pub use distribution::{Distribution, Point};
+pub use growth::LargestGroup;
 pub use meter::Meter;
 pub use quantity::Quantity;
 pub(crate) use quantity::decimal;
 
-use raftbox_event::Micros;
+use raftbox_event::{Micros, NodeId};
+use raftbox_observe::census::Census;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Not;
 
 /// The numbers of one run. A ledger stores them under these names. A number is missing if the run does not show it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Measurement {
@@ -72,6 +76,9 @@ pub struct Measurement {
     ends_without_leader: bool,
     #[serde(skip_serializing_if = "Not::not")]
     ends_without_writes: bool,
+    /// The census of each server that was running at the end.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    servers: Vec<(NodeId, Census)>,
 }
 
 impl Measurement {

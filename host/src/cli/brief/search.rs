@@ -6,7 +6,7 @@ use super::{FAILURE_LINES, add_acceptance, add_limits, walk};
 use crate::Summary;
 use crate::cli::account::{Explainer, Questions, SeedAccount, cases_of_search};
 use crate::cli::findings::{SearchPrinter, hint_if_no_notes, is_relevant_gap};
-use crate::cli::measure::describe_outages;
+use crate::cli::measure::{describe_growth, describe_outages};
 use crate::cli::paint::{DOUBT, FAINT, GOOD, format_thousands};
 use crate::cli::shrink::{FailingWalk, ShrunkRun};
 use crate::cli::{Error, interrupts};
@@ -147,6 +147,9 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
         }
         if let Some(outages) = describe_outages(summary).filter(|_| !printer.has_table) {
             screen.add_optional(screen.marked('·', FAINT, &outages), Detail::Statistics);
+        }
+        if let Some(growth) = describe_growth(summary) {
+            screen.add_optional(screen.marked('·', FAINT, &growth), Detail::Statistics);
         }
     } else {
         screen.add("\n".into());

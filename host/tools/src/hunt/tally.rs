@@ -144,7 +144,7 @@ impl StoredTally {
             ignored: self.ignored.into_iter().collect(),
             runs: 1,
             recorded: self.scope,
-            measurements: self.measured.map(|measurement| (seed, measurement)).into_iter().collect(),
+            measurements: self.measured.clone().map(|measurement| (seed, measurement)).into_iter().collect(),
             ..Tally::default()
         }
     }
@@ -218,7 +218,7 @@ impl Tally {
             reached: pack_counts(List::Actions, &self.reached),
             properties: self.properties.clone().into_iter().collect(),
             ignored: self.ignored.clone().into_iter().collect(),
-            measured: self.measurements.values().next().copied(),
+            measured: self.measurements.values().next().cloned(),
         })
     }
 
@@ -350,7 +350,7 @@ impl Tally {
         self.notes += other.notes;
         self.recorded.merge(&other.recorded);
         self.coverage.merge(&other.coverage);
-        self.measurements.extend(&other.measurements);
+        self.measurements.extend(other.measurements.clone());
         merge_counts(&mut self.drawn, &other.drawn);
         merge_counts(&mut self.befell, &other.befell);
         merge_counts(&mut self.reached, &other.reached);

@@ -100,6 +100,10 @@ fn json_of_run(seed: u64, run: &Measurement) -> Value {
     for quantity in Quantity::ALL {
         fields.insert(quantity.column(), quantity.value_in(run).map(|value| number(quantity, value)).into());
     }
+    if !run.servers.is_empty() {
+        let servers = run.servers.iter().map(|(node, census)| (format!("S{node}"), json!(census)));
+        fields.insert("servers".into(), Map::from_iter(servers).into());
+    }
     fields.into()
 }
 

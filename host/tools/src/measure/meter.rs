@@ -174,6 +174,9 @@ impl Meter {
         let mut measurement = Measurement::default();
 
         let programs = checkers.programs().filter(|_| self.has_programs);
+        if let Some(programs) = programs {
+            measurement.servers = programs.censuses().map(|(node, census)| (node, census.clone())).collect();
+        }
         let [has_roles, has_terms] = match programs {
             Some(programs) => programs.knows_roles_and_terms(),
             None => [self.has_role_notes; 2],

@@ -208,7 +208,7 @@ impl Summary {
             None => format!("{name}{flags}"),
         };
         let runs = self.skipped.measurements.iter().chain(&self.tally.measurements);
-        Series { label, runs: runs.map(|(seed, run)| (*seed, *run)).collect(), command: command.clone() }
+        Series { label, runs: runs.map(|(seed, run)| (*seed, run.clone())).collect(), command: command.clone() }
     }
 
     /// Whether the earlier shards have taken all seeds, as for shard 4 of a search with 3 seeds.
