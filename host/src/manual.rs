@@ -46,6 +46,7 @@ pages! {
         "administration"
         "compare-the-replicas"
         "disks"
+        "growth"
         "examples"
         "form-the-cluster"
         "log-rules"
@@ -128,6 +129,7 @@ pages! {
     machine "machine.md" [
         "c-code"
         "coverage"
+        "deadlocks"
         "limits"
         "loops-that-never-wait"
         "one-process-for-each-test"
