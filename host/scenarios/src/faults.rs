@@ -298,6 +298,11 @@ impl FaultKind {
         }
     }
 
+    /// Returns the kinds that can cause a fault of another kind. A failing read or `open` comes with a restart.
+    pub(crate) fn all_that_use_others() -> impl Iterator<Item = Self> {
+        Self::all_with(FaultTrait::Mixed).chain(FileCall::ALL.map(Self::of_call))
+    }
+
     /// Returns the kind that fails a call.
     #[must_use]
     pub fn of_call(call: FileCall) -> Self {
@@ -481,7 +486,7 @@ impl Faults {
 
         // A kind can happen without a value here. A walk draws its own faults, and a cluster gets the kinds of programs
         // only after raftbox has timed its elections.
-        let has_mixed_kind = FaultKind::all_with(FaultTrait::Mixed).any(|mixed| self.has(mixed));
+        let has_mixed_kind = FaultKind::all_that_use_others().any(|mixed| self.has(mixed));
         let can_happen = self.has(kind) || self.walk || has_mixed_kind || kind.has_trait(FaultTrait::ProgramsOnly);
         if can_happen && !self.is_off(kind) {
             self.without.push(key.to_owned());

@@ -3,7 +3,7 @@
 //!
 //! A kind that is off stays in the scenario, with its name in `faults.without`. So a seed mixes the other kinds as before.
 
-use crate::{FaultKind, FaultTrait, Faults, OwnFile, reader};
+use crate::{FaultKind, Faults, OwnFile, reader};
 use toml::{Table, Value};
 
 /// The table of random faults.
@@ -25,7 +25,7 @@ fn walks(faults: &Table) -> bool {
 /// Whether a table of faults draws kinds that it does not describe: in a walk, or as a part of another kind.
 fn draws_other_kinds(faults: &Table) -> bool {
     let describes = |kind: FaultKind| faults.get(kind.key()).is_some_and(Value::is_table);
-    walks(faults) || FaultKind::all_with(FaultTrait::Mixed).any(describes)
+    walks(faults) || FaultKind::all_that_use_others().any(describes)
 }
 
 /// Adds the switches and the list `without` of a file to those of the profile below it, or those of a variant to its file.
