@@ -270,8 +270,12 @@ impl Programs {
         self.censuses.iter().map(|(node, census)| (*node, census))
     }
 
-    pub(crate) fn keep_census(&mut self, node: NodeId, census: &Census) {
-        self.censuses.push((node, census.clone()));
+    pub(crate) fn keep_census(&mut self, node: NodeId, census: Census) {
+        self.censuses.push((node, census));
+    }
+
+    pub(crate) fn has_limits(&self) -> bool {
+        !self.resources.limits.is_empty()
     }
 
     /// Switches the excuses on or off.

@@ -153,8 +153,7 @@ pub enum Operation<'a> {
     /// The nth call of this kind from now on will fail, also after a restart. With 0, none will.
     FailsCall(FileCall, u8),
     /// The run ends, and the server must report its memory, its tasks and its descriptors.
-    /// With `true`, the report becomes an event, so that a checker can judge it.
-    TakesCensus(bool),
+    TakesCensus,
 }
 
 /// The first byte in the binary form of an order, which has no text.
@@ -207,7 +206,7 @@ impl<'a> Operation<'a> {
             Self::HoldsClients(holds) => ([18, holds.into(), 0, 0], ""),
             Self::Move(stage, name) => ([19, stage as u8, 0, 0], name),
             Self::FailsCall(call, nth) => ([20, call as u8, nth, 0], ""),
-            Self::TakesCensus(is_judged) => ([21, is_judged.into(), 0, 0], ""),
+            Self::TakesCensus => ([21, 0, 0, 0], ""),
         };
         [&head, text.as_bytes()].concat()
     }
@@ -245,7 +244,7 @@ impl<'a> Operation<'a> {
             18 => Self::HoldsClients(first != 0),
             19 => Self::Move(*MoveStage::ALL.get(usize::from(first))?, text),
             20 => Self::FailsCall(*FileCall::ALL.get(usize::from(first))?, second),
-            21 => Self::TakesCensus(first != 0),
+            21 => Self::TakesCensus,
             _ => return None,
         })
     }
@@ -286,7 +285,7 @@ impl<'a> Operation<'a> {
             Self::Move(MoveStage::Misses, name) => return format!("the move {name} ends before its situation"),
             Self::FailsCall(call, 0) => ("", format!(" will have no failing {}", call.word())),
             Self::FailsCall(call, nth) => ("", format!("'s {} number {nth} from now on will fail", call.word())),
-            Self::TakesCensus(_) => ("raftbox counts the resources of ", String::new()),
+            Self::TakesCensus => ("raftbox counts the resources of ", String::new()),
         };
         format!("{before}{name}{after}")
     }
@@ -317,7 +316,7 @@ mod tests {
             Operation::Lists(None),
             Operation::Lists(Some((23, Standing::Spare))),
             Operation::FaultsBegin,
-            Operation::TakesCensus(true),
+            Operation::TakesCensus,
             Operation::Pulls(Lever::Transfer(2), "node-2"),
             Operation::Pulls(Lever::Stall(Work::Saving), ""),
             Operation::Orders(Order { id: 4, server: 2, key: 1, access: Access::Cas(u64::MAX, 7), insists: true }),

@@ -1,6 +1,7 @@
 //! The *census* of a server: the memory, the tasks, the descriptors and the disk space that it has when a run ends.
 //!
-//! The scheduler asks each running server for it, after the recovery. If the user has set limits, the answer is also a note.
+//! The scheduler asks each running server for it, after the recovery. Its machine answers with a note. The run keeps that
+//! step among its events only if the user has set limits.
 
 use raftbox_event::{Effect, Event, NodeId};
 use serde::{Deserialize, Serialize};

@@ -354,10 +354,9 @@ impl<E: Engine<Turn>> World<E> {
             Input::Operate { node, operation: Operation::Orders(order) } => {
                 self.fill_inbox(node, &|inbox| inbox.orders.push(order))
             }
-            Input::Operate { node, operation: Operation::TakesCensus(is_judged) } => self.fill_inbox(node, &|inbox| {
-                inbox.wants_census = true;
-                inbox.is_census_judged = is_judged;
-            }),
+            Input::Operate { node, operation: Operation::TakesCensus } => {
+                self.fill_inbox(node, &|inbox| inbox.wants_census = true)
+            }
             _ => Ok(self.apply_without_turn(cause)),
         }
     }

@@ -60,8 +60,6 @@ pub(super) struct Programs {
     direction: Option<Box<Direction>>,
     /// Whether the run ends with a census of its servers.
     has_census: bool,
-    /// Whether `[limits]` judges the census.
-    has_limits: bool,
     /// Whether the fault window has ended.
     is_healed: bool,
 }
@@ -79,7 +77,6 @@ impl Programs {
             operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
             direction: Direction::new(scenario, script),
             has_census: !quirks.has_no_census,
-            has_limits: scenario.limits.is_some(),
             is_healed: false,
         }
     }
@@ -248,7 +245,7 @@ impl Programs {
     pub(super) fn take_census(&self, nodes: &Nodes, timeline: &mut Timeline) {
         if CAN_RUN && self.has_census {
             for node in nodes.servers().filter(|node| nodes[*node].is_up && !nodes[*node].has_exited) {
-                timeline.apply(Operation::TakesCensus(self.has_limits).on(node));
+                timeline.apply(Operation::TakesCensus.on(node));
             }
         }
     }

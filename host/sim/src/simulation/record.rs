@@ -11,6 +11,7 @@ use raftbox_check::{Breach, BreachKind, Checkers, Expected, Ruling, Status};
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::{Cause, Effect, Encoder, Event, Micros, one_line};
 use raftbox_observe::Observed;
+use raftbox_observe::census::Census;
 use raftbox_scenario::plan::{Header, Plan};
 
 /// The number of log lines that are always kept, from the first one on.
@@ -117,11 +118,25 @@ impl Record {
             observer(&observed, lines);
         }
 
-        if let Some((node, census)) = turn.census.as_deref() {
-            self.checkers.keep_census(*node, census);
-        }
         self.checkers.end_turn();
         self.trace.append(at, &turn.step);
+    }
+
+    /// Keeps the census of a step for measurements, and returns whether that step is part of the run.
+    ///
+    /// It is only if a limit judges it, or if the server ends in it, as with a cycle of locks. Otherwise counting would
+    /// change the digest, and the last turn of each server, from which an account reasons.
+    #[cold]
+    pub(super) fn keep_census(&mut self, turn: &Turn) -> bool {
+        let mut is_part_of_run = false;
+        for event in (1..turn.step.ends().len()).map(|offset| turn.step.event(offset)) {
+            if let Some((node, census)) = Census::of(&event) {
+                self.checkers.keep_census(node, census);
+                is_part_of_run |= self.checkers.judges_census();
+            }
+            is_part_of_run |= matches!(event, Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }));
+        }
+        is_part_of_run
     }
 
     /// Keeps the lines that were logged right after an event.

@@ -22,7 +22,6 @@ pub(super) struct Inbox {
     pub(super) levers: Vec<PulledLever>,
     pub(super) orders: Vec<Order>,
     pub(super) wants_census: bool,
-    pub(super) is_census_judged: bool,
     /// For each kind of work, the number of the lever that lets it wait now.
     stalling_levers: [Option<usize>; Work::ALL.len()],
 }

@@ -286,16 +286,11 @@ impl Turn {
         std::mem::take(&mut self.context().inbox.wants_census)
     }
 
-    /// Reports a census, with the largest write to a socket.
-    ///
-    /// It becomes an event only if a limit judges it. Its lines and sizes change with any edit, and the digest must not.
+    /// Reports a census as a note, with the largest write to a socket.
     pub fn note_census(&mut self, census: Census) {
         let node = self.node();
-        let census = Census { socket_write: self.context().largest_send, ..census };
-        if self.context().inbox.is_census_judged {
-            self.step.effect(&Effect::Note { node, kind: census::NOTE, body: &census.encode() });
-        }
-        self.census = Some(Box::new((node, census)));
+        let body = Census { socket_write: self.context().largest_send, ..census }.encode();
+        self.step.effect(&Effect::Note { node, kind: census::NOTE, body: &body });
     }
 
     /// Returns the orders that have arrived since the last call.

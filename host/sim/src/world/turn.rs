@@ -28,7 +28,6 @@ use raftbox_abi::{figure2, source};
 use raftbox_event::clock::Clock;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, FileCall, Micros, NodeId, one_line};
-use raftbox_observe::census::Census;
 use raftbox_observe::roster::Roster;
 
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
@@ -198,8 +197,6 @@ pub struct Turn {
     pub decider: Injector,
     /// The lines that were logged in this step.
     pub log: Vec<LogLine>,
-    /// For programs: the census that a server has reported in this step.
-    pub(crate) census: Option<Box<(NodeId, Census)>>,
     /// For programs: the members of the cluster.
     pub(super) roster: Roster,
     /// For programs: the arguments of the next command that changes the members, separated by `\0`.
@@ -224,7 +221,6 @@ impl Turn {
             mail: InFlight::default(),
             decider: injector,
             log: Vec::new(),
-            census: None,
             roster: Roster::default(),
             operator_args: String::new(),
             events_before_line: Vec::new(),
@@ -240,7 +236,6 @@ impl Turn {
     pub(super) fn clear(&mut self) {
         self.step.clear();
         self.log.clear();
-        self.census = None;
         self.events_before_line.clear();
     }
 
