@@ -114,7 +114,7 @@ pub(crate) fn keep_forever(module: Vec<u8>) -> &'static [u8] {
 }
 
 /// Returns the module that runs. The offsets of `probes` count from the start of `linked`.
-fn insert_probes(
+pub(crate) fn insert_probes(
     linked: &[u8],
     code: &Code,
     workspace: Option<&Workspace>,

@@ -24,9 +24,11 @@
 //! | `session`, `moments`, `stepping` | a run that is ready for questions, and ways to name its moments |
 //! | `questions` | `print`, `why`, `at` and `turn` |
 //! | [`dap`] | the same for editors |
+//! | [`cover`] | counts the lines that run in a whole search |
 
 pub mod answer;
 mod code;
+pub mod cover;
 pub mod dap;
 mod declarations;
 mod dwarf;
@@ -54,6 +56,6 @@ pub use expression::Expression;
 pub use moment::Moment;
 pub use moments::MomentName;
 pub use questions::{Focus, SourceLine, VisitFilter};
-pub use replay::{ClusterRun, MachineCode, RunTest, Subject, TestRuns};
+pub use replay::{ClusterRun, MachineCode, RunTest, Subject, TestRuns, compare_tests};
 pub use session::{Compile, Session};
 pub use stepping::{Direction, Motion};

@@ -87,6 +87,35 @@ fn is_store(operator: &Operator<'_>) -> bool {
         || matches!(operator, Operator::MemoryCopy { .. } | Operator::MemoryFill { .. })
 }
 
+/// Whether a branch can lead to the instruction behind this one.
+pub(crate) fn is_label(operator: &Operator<'_>) -> bool {
+    matches!(operator, Operator::End | Operator::Else | Operator::Loop { .. })
+}
+
+/// Skips the rows of the prologue, in which the frame is not ready.
+pub(crate) fn rows_of_body(rows: &[Row], language: Language) -> &[Row] {
+    let first = match language {
+        Language::Go => rows.iter().position(|row| row.is_statement),
+        Language::Rust => rows.iter().position(|row| row.ends_prologue),
+    };
+    &rows[first.unwrap_or(rows.len())..]
+}
+
+/// Whether a probe can stand before the last of these instructions.
+pub(crate) fn can_precede(instructions: &[Instruction], language: Language) -> bool {
+    let mut operators = instructions.iter().rev().map(|instruction| &instruction.operator);
+    match (operators.next(), operators.next()) {
+        // A branch would skip the probe.
+        (Some(Operator::End | Operator::Else | Operator::Block { .. } | Operator::Loop { .. }), _) => false,
+        // raftbox shortens the jumps of Go, which saves fuel. It would not recognise one with a probe inside.
+        (Some(Operator::LocalSet { local_index: RESUME_POINT }), _)
+        | (Some(Operator::Br { .. }), Some(Operator::LocalSet { local_index: RESUME_POINT })) => {
+            language != Language::Go
+        }
+        _ => true,
+    }
+}
+
 impl<'a> Placement<'a> {
     /// Returns the sites of a program, and the probes of each function.
     pub(crate) fn of(
@@ -154,7 +183,7 @@ impl<'a> Placement<'a> {
 
     /// Adds the probes of a function, if it has lines in the chosen files.
     fn add_function(&mut self, number: u32, start: u64, id: EntryId) -> Result<()> {
-        let rows = self.rows_of_body(self.dwarf.rows(id, start));
+        let rows = rows_of_body(self.dwarf.rows(id, start), self.code.language);
         if !rows.iter().any(|row| self.sources.has_probes(&self.sources.file(&row.line.file))) {
             return Ok(());
         }
@@ -188,15 +217,6 @@ impl<'a> Placement<'a> {
         Ok(())
     }
 
-    /// Skips the rows of the prologue, in which the frame is not ready.
-    fn rows_of_body<'r>(&self, rows: &'r [Row]) -> &'r [Row] {
-        let first = match self.code.language {
-            Language::Go => rows.iter().position(|row| row.is_statement),
-            Language::Rust => rows.iter().position(|row| row.ends_prologue),
-        };
-        &rows[first.unwrap_or(rows.len())..]
-    }
-
     /// Returns the statements of a function, each with the offset of its instruction.
     fn find_statements(
         &mut self,
@@ -220,8 +240,8 @@ impl<'a> Placement<'a> {
                 pending = Some(Row { is_statement: row.is_statement || continues_statement, ..row.clone() });
                 current_line = Some(&row.line);
             }
-            follows_label |= matches!(instruction.operator, Operator::End | Operator::Else | Operator::Loop { .. });
-            let row = pending.take_if(|_| self.can_precede(&instructions[..=index]));
+            follows_label |= is_label(&instruction.operator);
+            let row = pending.take_if(|_| can_precede(&instructions[..=index], self.code.language));
             let may_be_late_store = is_store(&instruction.operator) && current_line != probed_line;
             if row.is_none() && !may_be_late_store {
                 continue;
@@ -246,21 +266,6 @@ impl<'a> Placement<'a> {
             }
         }
         found
-    }
-
-    /// Whether a probe can stand before the last of these instructions.
-    fn can_precede(&self, instructions: &[Instruction]) -> bool {
-        let mut operators = instructions.iter().rev().map(|instruction| &instruction.operator);
-        match (operators.next(), operators.next()) {
-            // A branch would skip the probe.
-            (Some(Operator::End | Operator::Else | Operator::Block { .. } | Operator::Loop { .. }), _) => false,
-            // raftbox shortens the jumps of Go, which saves fuel. It would not recognise one with a probe inside.
-            (Some(Operator::LocalSet { local_index: RESUME_POINT }), _)
-            | (Some(Operator::Br { .. }), Some(Operator::LocalSet { local_index: RESUME_POINT })) => {
-                self.code.language != Language::Go
-            }
-            _ => true,
-        }
     }
 
     /// Describes an instruction by its innermost call in a file with probes. Calls below that one count as its line.

@@ -225,7 +225,11 @@ fn agree(original: &Event<'_>, replayed: &Event<'_>) -> bool {
     }
 }
 
-fn compare_tests(TestRuns { original, replayed }: &TestRuns) -> Result<()> {
+/// Checks that a test with probes has had the same run.
+///
+/// # Errors
+/// [`Error::OtherRun`] with the difference.
+pub fn compare_tests(TestRuns { original, replayed }: &TestRuns) -> Result<()> {
     let difference = if original.ending != replayed.ending {
         "it ends in another way"
     } else if (original.time, original.clock_reads) != (replayed.time, replayed.clock_reads) {

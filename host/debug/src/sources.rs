@@ -39,6 +39,8 @@ pub(crate) struct Sources {
     packages: Vec<SourcePackage>,
     /// The user's choice of further files with probes: parts of their names.
     included: Vec<String>,
+    /// Whether the files of Raft libraries get probes.
+    includes_raft: bool,
     /// The files so far, by their paths in DWARF.
     #[serde(skip)]
     files: Mutex<BTreeMap<String, Arc<SourceFile>>>,
@@ -48,7 +50,19 @@ pub(crate) struct Sources {
 
 impl Sources {
     pub(crate) fn new(packages: Vec<SourcePackage>, included: &[String]) -> Self {
-        Self { packages, included: included.to_vec(), files: Mutex::default(), texts: Mutex::default() }
+        Self { included: included.to_vec(), includes_raft: true, ..Self::of_own_files(packages) }
+    }
+
+    /// Returns sources in which only the user's own files get probes.
+    pub(crate) fn of_own_files(packages: Vec<SourcePackage>) -> Self {
+        Self { packages, included: Vec::new(), includes_raft: false, files: Mutex::default(), texts: Mutex::default() }
+    }
+
+    /// Returns the user's files in Go, also those without code in the program.
+    pub(crate) fn listed_own_files(&self) -> impl Iterator<Item = Arc<SourceFile>> {
+        let own_packages = self.packages.iter().filter(|package| package.is_own);
+        own_packages
+            .flat_map(|package| package.go_files.iter().map(|name| self.file(&format!("{}/{name}", package.name))))
     }
 
     /// Returns the file for a path in DWARF.
@@ -102,7 +116,7 @@ impl Sources {
     /// Whether a file gets probes: the user's own files do, those with `raft` in their names, and the included ones.
     pub(crate) fn has_probes(&self, file: &SourceFile) -> bool {
         let is_added_by_raftbox = file.name_ending(1).starts_with("raftbox_") || file.name_ending(1) == "_testmain.go";
-        let is_raft = file.name.replace("raftbox", "").contains("raft");
+        let is_raft = self.includes_raft && file.name.replace("raftbox", "").contains("raft");
         let is_included = self.included.iter().any(|part| file.name.contains(part));
         !is_added_by_raftbox && (file.is_own || is_raft || is_included)
     }
@@ -129,8 +143,12 @@ mod tests {
     use super::*;
 
     fn sources(included: &[String]) -> Sources {
-        let package =
-            |name: &str, folder: &str, is_own| SourcePackage { name: name.into(), folder: folder.into(), is_own };
+        let package = |name: &str, folder: &str, is_own| SourcePackage {
+            name: name.into(),
+            folder: folder.into(),
+            is_own,
+            go_files: Vec::new(),
+        };
         let packages = vec![
             package("a.org/kv", "/work/raftbox-demo", true),
             package("a.org/raft", "/mod/raft@v1", false),

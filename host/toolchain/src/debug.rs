@@ -37,4 +37,6 @@ pub struct SourcePackage {
     pub folder: PathBuf,
     /// Whether it is the user's own, and no download.
     pub is_own: bool,
+    /// The names of its files in Go that belong to the build.
+    pub go_files: Vec<String>,
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// Go's attribute for the offset of a type's descriptor among all descriptors.
 const GO_RUNTIME_TYPE: DwAt = DwAt(0x2904);
 /// The linker gives a function that it has dropped this address, or 0.
-const DROPPED: u64 = 0xffff_fffe;
+pub(super) const DROPPED: u64 = 0xffff_fffe;
 /// The end of the name of Rust's table of methods for a trait object.
 const VTABLE_SUFFIX: &str = "::{vtable}";
 

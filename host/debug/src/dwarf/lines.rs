@@ -1,5 +1,6 @@
 //! The line table of a unit. Each *row* gives the source line of the instructions from its address to the next row.
 
+use super::index::DROPPED;
 use super::{Dwarf, EntryId, Unit};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -66,6 +67,13 @@ impl LineTable {
 }
 
 impl Dwarf {
+    /// Returns the rows of each function with code. A build with only line tables has no entries for many of those.
+    pub(crate) fn rows_of_all_functions(&self) -> impl Iterator<Item = &[Row]> {
+        let tables = self.units.iter().filter_map(|lazy| self.unit(lazy)).map(Unit::lines);
+        let sequences = tables.flat_map(|table| &table.sequences);
+        sequences.filter(|(start, _)| ![0, DROPPED, DROPPED + 1].contains(start)).map(|(_, rows)| &rows[..])
+    }
+
     /// Returns the rows of the function that begins at an address.
     pub(crate) fn rows(&self, function: EntryId, start: u64) -> &[Row] {
         let table = self.unit_of(function).map(Unit::lines);

@@ -56,7 +56,8 @@ impl Toolchain {
         for listed in listing.into_values() {
             // The modules of the workspace have no version.
             let is_own = listed.module.version.is_empty();
-            packages.push(SourcePackage { name: listed.path, folder: listed.folder, is_own });
+            let go_files = Vec::from_iter(listed.files);
+            packages.push(SourcePackage { name: listed.path, folder: listed.folder, is_own, go_files });
         }
         Ok(DebugBuild { module, usual_module: None, workspace: None, packages })
     }

@@ -89,8 +89,10 @@ pub fn source_packages(messages: &[Value]) -> Vec<SourcePackage> {
             && let Some(folder) = manifest.parent()
         {
             let name = format!("{name}-{version}");
-            packages
-                .insert(name.clone(), SourcePackage { name, folder: folder.into(), is_own: id.starts_with("path+") });
+            packages.insert(
+                name.clone(),
+                SourcePackage { name, folder: folder.into(), is_own: id.starts_with("path+"), go_files: Vec::new() },
+            );
         }
     }
     packages.into_values().collect()
