@@ -36,6 +36,7 @@
 //! | `difference` | finds and prints the first event in which two runs differ |
 //! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
 //! | `measure`, `comparison` | print the measurements of a search, and run one search for each value of a setting |
+//! | `cover`, `cover_tests` | print and write the lines that ran, and sum them over test programs |
 //! | `harm` | continues failing runs until a client sees harm |
 //! | `seeds` | the options and the progress of a search |
 //! | `findings`, `junit` | print the failures and the result of a search |
@@ -60,6 +61,8 @@ mod completions;
 mod conclusion;
 mod conformance;
 mod course;
+mod cover;
+mod cover_tests;
 mod debug;
 mod deferred;
 mod diff;

@@ -3,6 +3,7 @@
 //! The builds with the most variables are the least likely to give the same run. So they are tried in turn, and the
 //! first one counts whose events are those of the run. The cache keeps the result for further questions.
 
+pub(crate) mod cover;
 mod rebuild;
 
 pub(crate) use rebuild::{Build, can_open, compile_programs};

@@ -8,6 +8,7 @@ mod answer;
 mod c;
 mod captions;
 mod challenges;
+mod cover;
 mod data;
 mod debugger;
 mod deployed;

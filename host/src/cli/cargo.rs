@@ -6,8 +6,9 @@ use super::schedules::Shrink;
 use super::session::Session;
 use super::{EXIT_CODES, Environment, Error, code, output_if, tool_flags};
 use crate::environment::spaced;
-use crate::test::build::build_cargo_tests;
+use crate::test::build::{build_cargo_test_for_debugger, build_cargo_tests};
 use crate::tool::Tool;
+use raftbox_toolchain::debug::Variant;
 use std::io::Write;
 use std::path::Path;
 
@@ -70,6 +71,11 @@ pub(super) fn run(
     options.execution.reports.verbose |= args.verbose;
 
     let mut session = Session::new(Tool::CargoTest, &options, &shrink, environment, err)?;
+    let cargo_words = words.clone();
+    let build_again =
+        move |name: &str| build_cargo_test_for_debugger(&cargo_words, name, Variant::LinesOnly, environment);
+    session.coverage.build_again = Some(Box::new(build_again));
+
     let is_text = options.is_text();
     let built = build_cargo_tests(Path::new("."), &words, environment, &mut output_if(is_text, out));
     let command = ["cargo test".into(), spaced(&words)];

@@ -7,6 +7,8 @@
 //! commands of earlier releases repeat. A *tap* is code that reports from inside a Raft library, for the rules of Raft.
 
 use super::course::Course;
+use super::cover::CoverFile;
+use super::cover_tests::BuildAgain;
 use super::deferred::DeferredErrors;
 use super::programs::Options;
 use super::schedules::Shrink;
@@ -16,9 +18,11 @@ use crate::environment::spaced;
 use crate::test::build::{build_go_package, find_go};
 use crate::tool::Tool;
 use raftbox_toolchain::compat::Quirks;
+use raftbox_toolchain::debug::Variant;
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{SCHEDULE, Uncompiled, default_flags};
+use raftbox_toolchain::go::{Package, SCHEDULE, Toolchain, Uncompiled, default_flags};
 use std::io::Write;
+use std::rc::Rc;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -108,6 +112,12 @@ pub(super) fn run(
     let mut session = Session::new(Tool::GoTest, &options, &shrink, environment, err)?;
     course.check_files(environment)?;
     session.course = course;
+    let counts_all_packages = session.coverage.is_wanted;
+    session.coverage.is_wanted |= flags.wants_coverage;
+    if let Some(file) = &flags.cover_profile {
+        let path = flags.folder.as_ref().map_or_else(|| file.clone(), |folder| folder.join(file));
+        session.coverage.add_file(CoverFile::go_profile(&path)?);
+    }
     if Quirks::for_tests(schedule).no_interruptions && (options.interrupt.is_some() || shrink.is_wanted()) {
         return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
     }
@@ -121,7 +131,7 @@ pub(super) fn run(
         writeln!(out, "{BENCHMARK_WARNING}")?;
     }
 
-    let go = find_go(&flags, environment, &mut output_if(is_text, out))?;
+    let go = Rc::new(find_go(&flags, environment, &mut output_if(is_text, out))?);
     let mut packages = go.packages(&flags).map_err(|failure| wrong(failure.0))?.into_iter().peekable();
     while let Some(package) = packages.next() {
         session.next_program = packages.peek().map(|next| next.path.clone());
@@ -136,6 +146,7 @@ pub(super) fn run(
                 if !is_text && let Some(Uncompiled { files, reason }) = uncompiled {
                     json::Line::LeftOut { program: package.path.clone(), left_out: files, reason }.print(out)?;
                 }
+                session.coverage.build_again = Some(build_for_coverage(&go, &flags, &package, counts_all_packages));
                 session.run(binary, &command, out, err)?;
             }
             // As in `go test`, the other packages still run.
@@ -144,6 +155,26 @@ pub(super) fn run(
         }
     }
     session.finish(out)
+}
+
+/// Returns the function that builds the tests of a package with line tables. As in Go, `-cover` counts only that package.
+fn build_for_coverage(
+    go: &Rc<Toolchain>,
+    flags: &Flags,
+    package: &Package,
+    counts_all_packages: bool,
+) -> BuildAgain<'static> {
+    let go = Rc::clone(go);
+    let flags = flags.clone();
+    let package = package.clone();
+    Box::new(move |_name| {
+        let build = go.build_for_debugger(&package, &flags, true, Variant::LinesOnly);
+        let mut build = build.map_err(|failure| Error::Build(failure.0))?;
+        for other in &mut build.packages {
+            other.is_own &= counts_all_packages || other.folder == package.folder;
+        }
+        Ok(build)
+    })
 }
 
 /// Returns the flags of the command that repeats a seed. With the schedule, it gives the same run in later releases.

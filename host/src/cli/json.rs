@@ -286,6 +286,13 @@ pub(super) enum Line {
     Kept { seed: u64, kept: Vec<String> },
     /// `--share` has made a link.
     Shared { seed: u64, link: String },
+    /// `--cover` has counted the lines of the user's code.
+    Covered {
+        lines_ran: usize,
+        lines: usize,
+        functions: usize,
+        never_ran: Vec<raftbox_debug::cover::UnreachedFunction>,
+    },
     /// Some Go files do not compile for raftbox.
     LeftOut { program: String, left_out: Vec<String>, reason: String },
 }

@@ -16,6 +16,7 @@ use super::account::{Explainer, Questions, SeedAccount};
 use super::bug_report::BugReport;
 use super::comparison::Comparison;
 use super::conclusion;
+use super::cover::{self, CoverFile};
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
 use super::last_events;
@@ -32,6 +33,7 @@ use super::{
     project, wrong,
 };
 use crate::cluster::{Built, Changes, Nodes, Recipe};
+use crate::debug::cover::CountedCluster;
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
 use crate::tool::Tool;
@@ -93,6 +95,8 @@ struct FinishedSearch<'a> {
     printed_run: Option<PrintedRun>,
     /// Whether a seed could not run. The failures before it then get no accounts, and are not shrunk.
     is_aborted: bool,
+    /// For `--cover`: its file, and the nodes that have counted.
+    cover: Option<&'a (CoverFile, CountedCluster)>,
 }
 
 impl ClusterSearch<'_> {
@@ -116,6 +120,9 @@ impl ClusterSearch<'_> {
         let measuring = &self.measuring.for_shard(execution.shard());
         measuring.check()?;
         if let Some(comparison) = self.comparison {
+            if execution.cover_file()?.is_some() {
+                return Err(wrong("--cover counts the lines of one search, and a comparison has several"));
+            }
             return comparison.run(&ClusterSearch { execution, measuring, ..self }, environment, out, err);
         }
         let output_files = OutputFiles::prepare(self.paths, environment)?;
@@ -173,7 +180,12 @@ impl ClusterSearch<'_> {
     ) -> Result<u8, Error> {
         let execution = self.execution;
         let seeds = self.seed_range(built);
+        let count = |file| Ok::<_, Error>((file, CountedCluster::prepare(built, seeds.start, explainer.environment)?));
+        let cover = execution.cover_file()?.map(count).transpose()?;
         let mut searchable = built.searchable(self.tool());
+        if let Some((_, counted)) = &cover {
+            counted.take_over(built, &mut searchable);
+        }
 
         // A printed run passes its outcome on to the search. Only `--twice`, `--ledger` and `--measure` run the seed again.
         let printed_run = self.print_single_seed(built, explainer, out)?;
@@ -209,7 +221,15 @@ impl ClusterSearch<'_> {
         }
 
         // A file that cannot be written prevents no other result, so its error comes last.
-        let finished = FinishedSearch { request: self, built, summary: &summary, printer, printed_run, is_aborted };
+        let finished = FinishedSearch {
+            request: self,
+            built,
+            summary: &summary,
+            printer,
+            printed_run,
+            is_aborted,
+            cover: cover.as_ref(),
+        };
         let mut deferred_results = vec![search_result, junit_result];
         finished.report(output_files, &mut deferred_results, explainer, out)?;
         deferred_results.push(out.finish());
@@ -326,6 +346,7 @@ impl FinishedSearch<'_> {
             let summaries = std::slice::from_ref(summary);
             deferred_results.push(request.measuring.report(summaries, is_text, printer.environment, out));
         }
+        deferred_results.push(self.report_coverage(out));
         self.conclude(walk, out)?;
         project::warn_of_untested_guest(built.nodes.guests(), explainer.err)?;
         Ok(())
@@ -448,6 +469,14 @@ impl FinishedSearch<'_> {
             Ok(built.nodes.written_files(&built.header(seed), failure_event.unwrap_or(u64::MAX))?)
         };
         kept::save(request.keep_folder, summary.first(), &files_at_failure, request.is_text(), out)
+    }
+
+    /// For `--cover`: prints the functions that never ran, and writes the file.
+    fn report_coverage(&self, out: &mut dyn Write) -> Result<(), Error> {
+        let Some((file, counted)) = self.cover else { return Ok(()) };
+        let coverage = counted.coverage();
+        cover::print(&coverage, Some(&self.built.scenario), self.request.is_text(), self.printer.environment, out)?;
+        file.write(&coverage)
     }
 
     /// For `--share`: prints the link to the first failing run, or to the only one.

@@ -6,6 +6,7 @@
 //! A *shard* is one machine's part of the seeds: shard 2/4 of `0..10` has the seeds 1, 5 and 9. A *ledger* is a file
 //! with the result of each seed. A later search continues from it, and `merge` joins those of several shards.
 
+use super::cover::CoverFile;
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
 use super::paint::{format_seed_count, format_thousands};
@@ -49,9 +50,12 @@ pub(super) struct Execution {
     /// Save the result of each seed, one per line; run failed seeds first, and skip seeds that passed. {shard} becomes the number of the shard
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(super) ledger: Option<PathBuf>,
+    /// Write the lines of your code that ran, and name the functions that never did. FILE.info is lcov, and FILE.out is Go's profile. {shard} becomes the number of the shard
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    cover: Option<PathBuf>,
     /// Run nothing, but write the built programs to this file, for machines without Go and Rust
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    #[arg(conflicts_with_all = ["ledger", "shard"])]
+    #[arg(conflicts_with_all = ["ledger", "shard", "cover"])]
     pub(super) pack: Option<PathBuf>,
 }
 
@@ -115,15 +119,21 @@ impl Execution {
         let mut prepared = Self { shard: Some(shard), ..self.clone() };
 
         // `{shard}` in a path gives each machine its own file.
-        for file in [&mut prepared.ledger, &mut prepared.reports.junit].into_iter().flatten() {
+        for file in [&mut prepared.ledger, &mut prepared.cover, &mut prepared.reports.junit].into_iter().flatten() {
             *file = shard::fill(file, shard);
         }
 
         prepared.reports.check_junit()?;
+        prepared.cover_file()?;
         if let Some(file) = &prepared.pack {
             pack::check(file)?;
         }
         Ok(prepared)
+    }
+
+    /// Returns the file of `--cover`.
+    pub(super) fn cover_file(&self) -> Result<Option<CoverFile>, Error> {
+        self.cover.as_deref().map(CoverFile::by_name).transpose()
     }
 
     /// Returns the number of this shard, from 1, and the number of shards.

@@ -10,6 +10,7 @@
 
 use super::conclusion::{self, NO_TESTS, any_command_lacks_tests, ran_no_test};
 use super::course::{self, Course};
+use super::cover_tests::TestCoverage;
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
 use super::last_failure::{FailureKind, LastFailure};
@@ -23,6 +24,7 @@ use crate::test::{Binary, Compiled, FailureCondition, Language, RunObserver, Run
 use crate::tool::Tool;
 use crate::{Summary, pack};
 use raftbox_course::Report as LabReport;
+use raftbox_debug::cover::LineCounter;
 use raftbox_event::printable;
 use raftbox_programs::{Ending, Outcome as Run};
 use raftbox_scenario::plan::sha256;
@@ -53,6 +55,7 @@ pub(super) struct Session<'a> {
     pub(super) course: Course,
     /// The name of the program after the current one, which the ledger records.
     pub(super) next_program: Option<String>,
+    pub(super) coverage: TestCoverage<'a>,
 }
 
 /// The data that the threads of a search collect beside its summary.
@@ -76,6 +79,11 @@ impl<'a> Session<'a> {
         let execution = options.execution.prepare(&options.seed_range(), err)?;
         shrink.check()?;
 
+        let mut coverage = TestCoverage::default();
+        if let Some(file) = execution.cover_file()? {
+            coverage.add_file(file);
+        }
+
         let mut options = options.clone();
         options.execution = execution;
         Ok(Self {
@@ -89,6 +97,7 @@ impl<'a> Session<'a> {
             deferred_results: Vec::new(),
             course: Course::default(),
             next_program: None,
+            coverage,
         })
     }
 
@@ -130,7 +139,10 @@ impl<'a> Session<'a> {
         let about = self.describe_program(&binary.name, command);
         let remark = if !has_tests && binary.language == Language::Go { "[no test files]" } else { "" };
         match binary.compile(command.clone(), self.scheduling(), self.environment)? {
-            Compiled::Tests(runner) => self.search(&runner, about, out, err),
+            Compiled::Tests(mut runner) => {
+                let counter = self.coverage.begin(&mut runner, self.options.seed_range().start, self.environment)?;
+                self.search(&runner, counter.as_ref(), about, out, err)
+            }
             Compiled::Nothing(left_out) => self.report_no_tests(about, left_out, remark, out),
         }
     }
@@ -139,6 +151,7 @@ impl<'a> Session<'a> {
     fn search(
         &mut self,
         runner: &Runner,
+        counter: Option<&LineCounter>,
         program: About,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
@@ -171,6 +184,10 @@ impl<'a> Session<'a> {
         let (summary, search_result) = execution.search(searchable, options.seed_range(), &printer, out, err)?;
         if let Err(Error::Aborted(abort)) = search_result {
             return Err(abort.into());
+        }
+        // The runs that explain a failure do not count.
+        if let Some(counter) = counter {
+            self.coverage.add(counter);
         }
         let Observations { last_run, lab } = observations.into_inner().expect("no thread fails with it");
         let failed_seed = summary.first();
@@ -362,6 +379,7 @@ impl<'a> Session<'a> {
             self.report_no_tests(about, LeftOut::new(), "", out)?;
         }
 
+        self.deferred_results.push(self.coverage.report(self.options.is_text(), self.environment, out));
         conclusion::print_test_totals(&self.summaries, &mut output_if(self.options.is_text(), out))?;
         let exit_code = self.exit_code();
         let execution = &self.options.execution;

@@ -1,7 +1,12 @@
-//! Makes one seed of a test program the subject of the debugger.
+//! Makes one seed of a test program the subject of the debugger, or gives the program its probes for `--cover`.
 
 use super::runner::Runner;
-use raftbox_debug::{Subject, TestRuns};
+use crate::Error;
+use crate::debug::convert;
+use crate::debug::cover::changed_run;
+use crate::environment::Environment;
+use raftbox_debug::cover::LineCounter;
+use raftbox_debug::{Subject, TestRuns, compare_tests};
 use raftbox_programs::Program;
 use raftbox_sim::engine::Abort;
 
@@ -10,6 +15,29 @@ impl Runner {
     pub(crate) fn failed_tests(&self, seed: u64) -> Result<Vec<String>, Abort> {
         let failures = self.run(seed, &self.settings())?.failures;
         Ok(failures.into_iter().map(|failure| failure.property).collect())
+    }
+
+    /// Makes all further runs report to a counter. The first seed runs twice here, to show that it stays the same.
+    pub(crate) fn count_lines(
+        &mut self,
+        counter: &LineCounter,
+        first_seed: u64,
+        environment: &Environment,
+    ) -> Result<(), Error> {
+        let probed_program = || -> Result<Program, Error> {
+            let module = counter.probed_module().map_err(convert)?;
+            Ok(environment.compile("the program with probes", &module)?.with_inspector(counter.hits()))
+        };
+
+        let original = self.run(first_seed, &self.settings())?.run;
+        self.program = probed_program()?;
+        let replayed = self.run(first_seed, &self.settings())?.run;
+        if let Err(raftbox_debug::Error::OtherRun(difference)) = compare_tests(&TestRuns { original, replayed }) {
+            return Err(changed_run(first_seed, &difference));
+        }
+
+        self.program = probed_program()?;
+        Ok(())
     }
 
     /// Returns the run of a seed. If `test` also fails alone, the run has no other test.

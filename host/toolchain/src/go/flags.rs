@@ -58,10 +58,12 @@ const TEST_VALUE_FLAGS: [&str; 13] = [
 const TEST_SWITCHES: [&str; 5] = ["benchmem", "failfast", "fullpath", "short", "v"];
 
 /// The flags that raftbox handles itself. Each takes a value.
-const INTERCEPTED_FLAGS: [&str; 4] = ["C", "count", "overlay", "timeout"];
+const INTERCEPTED_FLAGS: [&str; 6] = ["C", "count", "covermode", "coverprofile", "overlay", "timeout"];
+/// The flags that change no run, or that raftbox turns into seeds. A command that repeats a seed leaves them out.
+const UNREPEATED_FLAGS: [&str; 4] = ["count", "cover", "covermode", "coverprofile"];
 
 /// The flags that cannot work in the simulator, each with the reason.
-const REFUSED_FLAGS: [(&str, &str); 19] = [
+const REFUSED_FLAGS: [(&str, &str); 16] = [
     ("artifacts", "files that a test writes stay in memory; run `go test -artifacts` for them"),
     ("outputdir", "files that a test writes stay in memory; run `go test` for profiles"),
     ("race", "there is one thread, so data races cannot happen; run `go test -race` for them"),
@@ -72,10 +74,7 @@ const REFUSED_FLAGS: [(&str, &str); 19] = [
     ("json", "use --format json"),
     ("c", "use `go test -c`"),
     ("o", "use `go test -c`"),
-    ("cover", "run `go test -cover` for it"),
-    ("covermode", "run `go test -cover` for it"),
-    ("coverpkg", "run `go test -cover` for it"),
-    ("coverprofile", "run `go test -cover` for it"),
+    ("coverpkg", "`--cover FILE` counts the lines of all your packages"),
     ("cpuprofile", "time is virtual here; run `go test` for profiles"),
     ("memprofile", "run `go test` for profiles"),
     ("blockprofile", "time is virtual here; run `go test` for profiles"),
@@ -83,7 +82,7 @@ const REFUSED_FLAGS: [(&str, &str); 19] = [
     ("trace", "time is virtual here; run `go test` for traces"),
 ];
 /// The refused flags that are harmless if they are off, as in `-race=false`.
-const REFUSED_SWITCHES: [&str; 7] = ["artifacts", "asan", "c", "cover", "json", "msan", "race"];
+const REFUSED_SWITCHES: [&str; 6] = ["artifacts", "asan", "c", "json", "msan", "race"];
 /// The values that turn a switch off.
 const FALSE_SPELLINGS: [&str; 6] = ["0", "f", "F", "false", "False", "FALSE"];
 
@@ -105,12 +104,16 @@ pub struct Flags {
     pub test: Vec<String>,
     /// Whether `-v` asks for the output of passing tests.
     pub is_verbose: bool,
-    /// The arguments as they were given, without the packages and `-count`, for the command that reproduces a run.
+    /// The arguments as they were given, without the packages, `-count` and coverage, for the command that reproduces a run.
     pub words: Vec<String>,
     /// The number of runs that `-count` asks for.
     pub count: Option<u64>,
     /// Whether `-bench` is given.
     pub has_benchmarks: bool,
+    /// Whether `-cover`, or a flag that implies it, asks for the lines of the tested packages.
+    pub wants_coverage: bool,
+    /// The file of `-coverprofile`.
+    pub cover_profile: Option<PathBuf>,
     /// The version of the *schedule*: the rules that turn a seed into the timing and order of goroutines. An old
     /// version reproduces the runs of an earlier release. `None` stands for the newest.
     pub schedule: Option<u8>,
@@ -148,7 +151,7 @@ impl Flags {
                 "timeout" => timeout = flag.value.unwrap_or_default(),
                 _ => flags.add_flag(&flag)?,
             }
-            if flag.name != "count" {
+            if !UNREPEATED_FLAGS.contains(&flag.name) {
                 flags.words.extend_from_slice(flag.words);
             }
             remaining = &remaining[flag.words.len()..];
@@ -184,6 +187,15 @@ impl Flags {
             ("count", Some(count)) => self.count = Some(count.parse().map_err(|_| "-count needs a whole number")?),
             ("C", Some(folder)) => self.folder = Some(folder.into()),
             ("overlay", Some(file)) => self.overlay = Some(file.into()),
+            ("cover", _) => self.wants_coverage = !is_off,
+            ("covermode", Some("set")) => self.wants_coverage = true,
+            ("covermode", _) => {
+                return Err("-covermode must be `set` here: raftbox notes whether a line ran, not how often".into());
+            }
+            ("coverprofile", Some(file)) => {
+                self.wants_coverage = true;
+                self.cover_profile = Some(file.into());
+            }
 
             (_, Some(value)) if BUILD_VALUE_FLAGS.contains(&name) => self.build.push(format!("-{name}={value}")),
             _ if BUILD_SWITCHES.contains(&name) => self.build.extend_from_slice(words),
@@ -286,7 +298,7 @@ fn refusal_reason(name: &str) -> Option<&'static str> {
 }
 
 fn is_custom(name: &str) -> bool {
-    let is_switch = BUILD_SWITCHES.contains(&name) || TEST_SWITCHES.contains(&name);
+    let is_switch = name == "cover" || BUILD_SWITCHES.contains(&name) || TEST_SWITCHES.contains(&name);
     !is_switch && !needs_value(name) && refusal_reason(name).is_none()
 }
 

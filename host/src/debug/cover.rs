@@ -1,0 +1,129 @@
+//! Gives the nodes of a cluster their probes for `--cover`, and runs its search with them.
+//!
+//! Only the seeds of the search have probes. Accounts, shrinking and run files use the usual nodes.
+
+use super::convert;
+use super::rebuild::Rebuild;
+use crate::Error;
+use crate::cluster::{Built, Engine, Nodes, with_engine};
+use crate::environment::{ENDS_SEEDS, Environment};
+use raftbox_debug::MachineCode;
+use raftbox_debug::cover::{Coverage, LineCounter};
+use raftbox_programs::engine::{Kind, Programs};
+use raftbox_sim::engine::Abort;
+use raftbox_sim::engine::wasmtime::{Compiled, TakeProbe, Wasmtime};
+use raftbox_toolchain::debug::Variant;
+use raftbox_tools::error::wrong;
+use raftbox_tools::hunt::judge;
+use raftbox_tools::search::Searchable;
+use std::rc::Rc;
+use std::sync::Arc;
+
+/// The nodes of a cluster with probes.
+enum ProbedNodes {
+    Programs(Vec<Kind>),
+    Guests(Compiled, TakeProbe),
+}
+
+impl ProbedNodes {
+    /// Compiles the nodes with the probes that their counters still need.
+    fn compile(rebuild: &Rebuild<'_>, counters: &[LineCounter]) -> Result<Self, Error> {
+        let modules = counters.iter().map(LineCounter::probed_module);
+        let modules: Vec<_> = modules.collect::<Result<_, _>>().map_err(convert)?;
+        let hits = Vec::from_iter(rebuild.replaced_kinds.iter().copied().zip(counters.iter().map(LineCounter::hits)));
+
+        match (rebuild.compile)(&Vec::from_iter(modules.iter().map(Vec::as_slice)))? {
+            MachineCode::Programs(programs) => {
+                let mut kinds = rebuild.kinds.clone();
+                for ((kind, hits), program) in hits.into_iter().zip(programs) {
+                    kinds[kind].program = program.with_inspector(hits);
+                }
+                Ok(Self::Programs(kinds))
+            }
+            MachineCode::Guests(compiled) => {
+                let take_probe: TakeProbe = Arc::new(move |probe| {
+                    let (_, hits) = hits.iter().find(|(guest, _)| *guest == probe.guest)?;
+                    hits.note(probe.number);
+                    Some(false)
+                });
+                Ok(Self::Guests(compiled, take_probe))
+            }
+        }
+    }
+
+    fn engine(&self) -> Result<Engine, Abort> {
+        Ok(match self {
+            Self::Programs(kinds) => Engine::Programs(Rc::new(Programs::new(kinds.clone()))),
+            Self::Guests(compiled, take_probe) => Engine::Guests(Rc::new(Wasmtime::with_probes(compiled, take_probe)?)),
+        })
+    }
+}
+
+/// A cluster whose runs count the lines of the user's code.
+pub(crate) struct CountedCluster {
+    counters: Vec<LineCounter>,
+    nodes: ProbedNodes,
+}
+
+impl CountedCluster {
+    /// Builds the nodes with probes, and runs the first seed of the search. That must keep its digest.
+    pub(crate) fn prepare(built: &Built, first_seed: u64, environment: &Environment) -> Result<Self, Error> {
+        if !super::can_open(&built.nodes, &built.scenario) {
+            return Err(wrong("--cover needs your sources: servers in Go or Rust, or the folder of a guest's crate"));
+        }
+        let rebuild = match &built.nodes {
+            Nodes::Programs(servers) => Rebuild::of_programs(servers, &built.scenario, environment)?,
+            Nodes::Guests(guests, _) => Rebuild::of_guests(guests, &built.scenario, environment)?,
+        };
+
+        let progress = environment.show_progress("compiling the build with line tables");
+        let counters = (rebuild.build)(Variant::LinesOnly)?.into_iter().map(LineCounter::new);
+        let counters: Vec<_> = counters.collect::<Result<_, _>>().map_err(convert)?;
+        drop(progress);
+
+        let header = built.header(first_seed);
+        let digest =
+            |engine: Engine| with_engine!(engine, |engine| judge(engine, &header)).map(|outcome| outcome.digest);
+        if digest(ProbedNodes::compile(&rebuild, &counters)?.engine()?)? != digest(built.nodes.engine()?)? {
+            return Err(changed_run(first_seed, "it has another digest"));
+        }
+
+        let nodes = ProbedNodes::compile(&rebuild, &counters)?;
+        Ok(Self { counters, nodes })
+    }
+
+    /// Makes the seeds of a search run with the probes.
+    pub(crate) fn take_over<'a>(&'a self, built: &'a Built, searchable: &mut Searchable<'a>) {
+        let nodes = &self.nodes;
+        let header_of_seed = |seed| built.header(seed);
+        searchable.create_worker = Box::new(move |twice| match nodes {
+            ProbedNodes::Programs(kinds) => {
+                let new_engine = || Ok(Rc::new(Programs::new(kinds.clone())));
+                Searchable::cluster_worker(new_engine, header_of_seed, twice, &ENDS_SEEDS)
+            }
+            ProbedNodes::Guests(compiled, take_probe) => {
+                let new_engine = || Ok(Rc::new(Wasmtime::with_probes(compiled, take_probe)?));
+                Searchable::cluster_worker(new_engine, header_of_seed, twice, &ENDS_SEEDS)
+            }
+        });
+
+        if let ProbedNodes::Programs(kinds) = nodes {
+            let forecast = |started, remaining| kinds.iter().for_each(|kind| kind.program.forecast(started, remaining));
+            searchable.forecast = Some(Box::new(forecast));
+        }
+    }
+
+    /// Returns the lines of all runs so far.
+    pub(crate) fn coverage(&self) -> Coverage {
+        let mut coverage = Coverage::default();
+        for counter in &self.counters {
+            counter.add_to(&mut coverage);
+        }
+        coverage
+    }
+}
+
+/// Returns the error for probes that the program has noticed.
+pub(crate) fn changed_run(seed: u64, difference: &str) -> Error {
+    Error::File(format!("raftbox cannot count lines here without changing the run of seed {seed}: {difference}"))
+}
