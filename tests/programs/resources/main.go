@@ -3,6 +3,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"log"
 	"net"
@@ -32,7 +33,7 @@ func main() {
 	}
 }
 
-// countBoot keeps one byte for each start in the journal. It panics if it has overwritten the earlier ones.
+// countBoot keeps one byte for each start in the journal. It asserts that it has not overwritten the earlier ones.
 func countBoot(mode string) {
 	var earlierBoots int64
 	if info, err := os.Stat(journalPath); err == nil {
@@ -41,19 +42,24 @@ func countBoot(mode string) {
 
 	journal, err := os.ReadFile(journalPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && mode != "ignores-errors" {
+		// Like a real store, it saves something else while it gives up.
+		save("/tmp/reason", []byte(err.Error()))
 		log.Fatal(err)
 	}
 	journal = append(journal, 'x')
+	save(journalPath, journal)
 
-	file, err := os.OpenFile(journalPath, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	const report = `{"antithesis_assert": {"assert_type": "always", "message": "the journal keeps its data", "hit": true, "must_hit": true, "condition": %t}}`
+	fmt.Printf(report+"\n", int64(len(journal)) > earlierBoots)
+}
+
+func save(path string, data []byte) {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	check(err)
 	defer file.Close()
-	_, err = file.Write(journal)
+	_, err = file.Write(data)
 	check(err)
 	check(file.Sync())
-	if int64(len(journal)) <= earlierBoots {
-		panic("the journal has lost its data")
-	}
 }
 
 // leak leaves 20 goroutines, 30 descriptors and 8 MiB behind. It also writes 100,000 bytes to a socket.

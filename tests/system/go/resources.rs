@@ -34,7 +34,7 @@ fn a_server_may_halt_after_a_failed_call_but_must_not_forget_its_data() {
         assert!(said.contains(&format!("exit after a failed {call}")), "{said}");
 
         let (said, code) = run("ignores-errors", &steps, "run c.toml --seed=0");
-        assert!(code == 1 && said.contains("the journal has lost its data"), "{said}");
+        assert!(code == 1 && said.contains("the journal keeps its data"), "{said}");
     }
 }
 

@@ -15,6 +15,9 @@
 //! sync 4 succeeds    excused
 //! sync 5 succeeds    recovered: a failure counts again
 //! ```
+//!
+//! After a failed read or `open`, a process may exit at any time. Its writes still work, and so they show no recovery:
+//! a server that gives up during its start often saves other files first, as dragonboat does.
 
 use crate::{Breach, Caveat, DiskTrouble};
 use raftbox_event::{
@@ -55,6 +58,8 @@ struct Disk {
     damage_at_boot: Option<DiskTrouble>,
     /// The last fault that the current process has encountered, while that excuses it.
     encountered: Option<EncounteredFault>,
+    /// The last read or `open` of the current process that has failed.
+    failed_call: Option<DiskTrouble>,
     /// The number of the process's next sync.
     next_sync: u64,
 }
@@ -62,6 +67,11 @@ struct Disk {
 impl Disk {
     fn encounter(&mut self, trouble: DiskTrouble) {
         self.encountered = Some(EncounteredFault { trouble, first_recovering_sync: None });
+    }
+
+    fn on_failed_call(&mut self, trouble: DiskTrouble) {
+        self.encounter(trouble);
+        self.failed_call = Some(trouble);
     }
 
     fn replace_contents(&mut self, contents: DiskContents) {
@@ -85,6 +95,7 @@ impl Disk {
 
         // The new process inherits no excuse.
         self.encountered = None;
+        self.failed_call = None;
         self.next_sync = 0;
 
         // A run from before 0.1.5 shows no reads, so its start counts as one. In later runs, the event `NothingRead`
@@ -160,8 +171,8 @@ impl Disks {
                 DiskEncounter::NothingRead => disk.encountered = None,
                 DiskEncounter::ReadsDamage => disk.on_read_of_damage(),
                 DiskEncounter::EarlierError => disk.encounter(DiskTrouble::FailedSync),
-                DiskEncounter::FailedRead => disk.encounter(DiskTrouble::FailedRead),
-                DiskEncounter::FailedOpen => disk.encounter(DiskTrouble::FailedOpen),
+                DiskEncounter::FailedRead => disk.on_failed_call(DiskTrouble::FailedRead),
+                DiskEncounter::FailedOpen => disk.on_failed_call(DiskTrouble::FailedOpen),
             },
             // The operator puts a new server on the machine. The losses of the old one do not concern it.
             event if let Some((_, Operation::Installs { .. })) = Operation::of(event) => disk.has_lost_data = false,
@@ -194,6 +205,11 @@ impl Disks {
     pub(super) fn excusing_fault(&self, node: NodeId) -> Option<DiskTrouble> {
         let fault = self.by_machine.get(&node)?.encountered?;
         Some(fault.trouble)
+    }
+
+    /// Returns the fault that currently lets the process of a machine end.
+    pub(super) fn fault_excusing_exit(&self, node: NodeId) -> Option<DiskTrouble> {
+        self.excusing_fault(node).or_else(|| self.by_machine.get(&node)?.failed_call)
     }
 
     /// Adds a caveat if the violation concerns a machine whose disk has lost data.

@@ -292,7 +292,7 @@ impl Exits {
         }
 
         // Only a disk fault excuses a panic.
-        if let Some(trouble) = disks.excusing_fault(node) {
+        if let Some(trouble) = disks.fault_excusing_exit(node) {
             return Some(ExcuseReason::Exit(trouble));
         }
         if process.is_panicking && !exits_with_zero {
