@@ -23,6 +23,9 @@ func main() {
 	switch mode {
 	case "leak":
 		leak()
+	case "client":
+		time.Sleep(3 * time.Second)
+		return
 	case "cycle":
 		startWorkers(true)
 	case "ordered":

@@ -51,6 +51,17 @@ fn the_random_fault_restarts_a_server_so_that_it_reads() {
     assert!(code == 3 && said.contains("`read_fails` never happened"), "{said}");
 }
 
+#[test]
+fn healing_restarts_a_server_that_a_failed_read_has_stopped() {
+    let client = format!("client = {{ go = {:?}, args = ['client'] }}", in_checkout(SOURCE));
+    let steps = "step = [{ at = '100ms', do = 'fail-read', node = 'S1' }, { then = '1ms', do = 'kill', node = 'S1' }, \
+                 { then = '1ms', do = 'restart', node = 'S1' }]";
+    let (said, code) = run("careful", &format!("{client}\n{steps}"), "run c.toml --seed=0 --events");
+
+    let boots = said.lines().filter(|line| line.contains(" S1 ") && line.contains("boots"));
+    assert_eq!((code, boots.count()), (0, 3), "{said}");
+}
+
 fn census(mode: &str) -> Value {
     let (said, code) = run(mode, "", "cluster c.toml --seeds=0..2 --measure --format=json");
     assert_eq!(code, 0, "{said}");

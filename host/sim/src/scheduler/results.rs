@@ -22,8 +22,10 @@ impl Scheduler {
         }
 
         match *observed.event {
-            // Of all notes, only this one concerns a disk.
-            Event::Effect(ref note) if SyncedBytes::of(note).is_some() => return self.observe_less_frequent(observed),
+            // Of all notes, only these concern a disk.
+            Event::Effect(ref note) if SyncedBytes::of(note).is_some() || DiskEncounter::of(note).is_some() => {
+                return self.observe_less_frequent(observed);
+            }
             Event::Effect(Effect::Note { .. }) | Event::Cause(Cause::Deliver { .. } | Cause::Wake { .. }) => {}
             Event::Effect(Effect::Sent { message, bytes, .. }) => self.observe_send(observed.at, message, bytes.len()),
             Event::Effect(Effect::WakeAt { node, alarm, at: local_time }) => {
