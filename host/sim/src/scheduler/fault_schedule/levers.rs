@@ -93,7 +93,7 @@ impl Schedule<'_> {
         if allowed.contains(&&EACH_LEADS) {
             let at = self.scenario.faults.from.0 + 1;
             self.add_fault(FaultKind::Moves, &mut |schedule| {
-                schedule.act_at(at, act(&EACH_LEADS, Target::Leader, PLAIN))
+                schedule.act_at(at, act(&EACH_LEADS, Target::Leader, PLAIN));
             });
         }
     }
