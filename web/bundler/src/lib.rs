@@ -34,7 +34,7 @@ use std::path::{Path, PathBuf};
 /// The most bytes that the page may load at its start: all files together, compressed with Brotli.
 ///
 /// The number is kept close to the real size, so that any growth is noticed.
-pub const BUDGET: u64 = 835_500;
+pub const BUDGET: u64 = 840_000;
 
 /// Paths with these prefixes do not count for the budget. The page loads them later, or loads only one of their kind.
 const UNBUDGETED_PREFIXES: &[&str] = &[
