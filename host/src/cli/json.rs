@@ -286,7 +286,7 @@ pub(super) enum Line {
     Kept { seed: u64, kept: Vec<String> },
     /// `--share` has made a link.
     Shared { seed: u64, link: String },
-    /// `--cover` has counted the lines of the user's code.
+    /// `--cover` has counted. Each function in `never_ran` has its name in `function`, its `path` and `line`, and `has_code`.
     Covered {
         lines_ran: usize,
         lines: usize,

@@ -83,6 +83,7 @@ pub struct NodeContext {
     /// For a program: the number of calls of each [`FileCall`] up to the one that fails, or 0. It outlives a boot.
     pub(super) calls_until_failure: [u8; FileCall::ALL.len()],
     /// For a program: the most bytes that it has written to a socket in one call, in any boot.
+    #[cfg(feature = "wasmtime")]
     pub(super) largest_send: u64,
 }
 
@@ -107,6 +108,7 @@ impl NodeContext {
             is_reseeded: false,
             inbox: Inbox::default(),
             calls_until_failure: Default::default(),
+            #[cfg(feature = "wasmtime")]
             largest_send: 0,
         }
     }
