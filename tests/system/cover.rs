@@ -50,6 +50,19 @@ fn a_go_test_runs_the_same_functions_as_in_go() {
 }
 
 #[test]
+fn a_tracefile_of_a_go_test_has_only_the_users_sources() {
+    needs_go();
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("a.info");
+    let (said, code) = command_in(in_checkout(GO_SOURCE), &format!("go test --cover={}", file.display()));
+    assert_eq!(code, 0, "{said}");
+
+    let lcov = fs::read_to_string(file).unwrap();
+    let names = lcov.lines().filter_map(|line| Path::new(line.strip_prefix("SF:")?).file_name());
+    assert_eq!(Vec::from_iter(names), ["log.go", "main.go"]);
+}
+
+#[test]
 fn the_lines_of_servers_are_summed_over_machines_boots_and_seeds() {
     needs_go();
     let file = |steps: &str| {

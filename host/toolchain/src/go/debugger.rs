@@ -56,7 +56,8 @@ impl Toolchain {
         for listed in listing.into_values() {
             // The modules of the workspace have no version.
             let is_own = listed.module.version.is_empty();
-            let go_files = Vec::from_iter(listed.files);
+            // The generated `main` of tests has a path in Go's cache.
+            let go_files = Vec::from_iter(listed.files.into_iter().filter(|name| !Path::new(name).is_absolute()));
             packages.push(SourcePackage { name: listed.path, folder: listed.folder, is_own, go_files });
         }
         Ok(DebugBuild { module, usual_module: None, workspace: None, packages })
