@@ -83,6 +83,7 @@ pages! {
         "shrink-the-run"
         "the-moment-that-made-it-certain"
         "what-a-pass-means"
+        "code-that-never-ran"
         "when-something-never-happens"
     ]
     figures "reports/figures.md" [

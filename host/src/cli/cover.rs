@@ -77,13 +77,23 @@ pub(super) fn print(
     }
 
     if lines == 0 {
-        return print_marked('!', DOUBT, "raftbox has found no line of your code to count", environment.width, out);
+        return print_marked(
+            '!',
+            DOUBT,
+            "no coverage: no program with lines of your code has run",
+            environment.width,
+            out,
+        );
     }
 
+    let permille = lines_ran * 1000 / lines;
     let totals = [lines_ran, lines, functions - never_ran.len(), functions];
     let [lines_ran, lines, functions_ran, functions] = totals.map(|count| format_thousands(count as u64));
-    let sentence =
-        format!("of your code, {lines_ran} of {lines} lines and {functions_ran} of {functions} functions ran");
+    let sentence = format!(
+        "coverage: {}.{}% of your lines ({lines_ran} of {lines}); {functions_ran} of {functions} functions ran",
+        permille / 10,
+        permille % 10
+    );
     print_marked('·', FAINT, &sentence, environment.width, out)?;
 
     let (with_code, without_code): (Vec<_>, Vec<_>) = never_ran.iter().partition(|function| function.has_code);
@@ -91,7 +101,7 @@ pub(super) fn print(
         print_marked('!', DOUBT, &format!("never ran: {}", list(&with_code)), environment.width, out)?;
     }
     if !without_code.is_empty() {
-        let sentence = format!("never called, or optimised to nothing: {}", list(&without_code));
+        let sentence = format!("not in the program (unused, or optimised away): {}", list(&without_code));
         print_marked('!', DOUBT, &sentence, environment.width, out)?;
     }
     for hint in scenario.into_iter().flat_map(|scenario| hints(scenario, &with_code)) {
