@@ -63,11 +63,7 @@ impl<'a> Target<'a> {
         property: Option<&str>,
         environment: &'a Environment,
     ) -> Result<(Self, Option<Violation>), Error> {
-        let scenario = &header.plan.scenario;
-        let rebuild = match nodes {
-            Nodes::Programs(servers) => Rebuild::of_programs(servers, scenario, environment)?,
-            Nodes::Guests(guests, _) => Rebuild::of_guests(guests, scenario, environment)?,
-        };
+        let rebuild = Rebuild::of(nodes, &header.plan.scenario, environment)?;
         let Rebuild { kinds, replaced_kinds, files_key, variants, build, compile } = rebuild;
 
         let digest = file.map(|file| file.head.digest);

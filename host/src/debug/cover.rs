@@ -5,7 +5,7 @@
 use super::convert;
 use super::rebuild::Rebuild;
 use crate::Error;
-use crate::cluster::{Built, Engine, Nodes, with_engine};
+use crate::cluster::{Built, Engine, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_debug::MachineCode;
 use raftbox_debug::cover::{Coverage, LineCounter};
@@ -71,10 +71,7 @@ impl CountedCluster {
         if !super::can_open(&built.nodes, &built.scenario) {
             return Err(wrong("--cover needs your sources: servers in Go or Rust, or the folder of a guest's crate"));
         }
-        let rebuild = match &built.nodes {
-            Nodes::Programs(servers) => Rebuild::of_programs(servers, &built.scenario, environment)?,
-            Nodes::Guests(guests, _) => Rebuild::of_guests(guests, &built.scenario, environment)?,
-        };
+        let rebuild = Rebuild::of(&built.nodes, &built.scenario, environment)?;
 
         let progress = environment.show_progress("compiling the build with line tables");
         let counters = (rebuild.build)(Variant::LinesOnly)?.into_iter().map(LineCounter::new);
@@ -84,10 +81,12 @@ impl CountedCluster {
         let header = built.header(first_seed);
         let digest =
             |engine: Engine| with_engine!(engine, |engine| judge(engine, &header)).map(|outcome| outcome.digest);
-        if digest(ProbedNodes::compile(&rebuild, &counters)?.engine()?)? != digest(built.nodes.engine()?)? {
+        let with_all_probes = ProbedNodes::compile(&rebuild, &counters)?;
+        if digest(with_all_probes.engine()?)? != digest(built.nodes.engine()?)? {
             return Err(changed_run(first_seed, "it has another digest"));
         }
 
+        // The lines of that seed have run now, so they lose their probes.
         let nodes = ProbedNodes::compile(&rebuild, &counters)?;
         Ok(Self { counters, nodes })
     }

@@ -52,11 +52,14 @@ pub(crate) fn compile_programs(environment: &Environment) -> Compile<'_> {
 }
 
 impl<'a> Rebuild<'a> {
-    pub(super) fn of_programs(
-        servers: &Servers,
-        scenario: &Scenario,
-        environment: &'a Environment,
-    ) -> Result<Self, Error> {
+    pub(super) fn of(nodes: &Nodes, scenario: &Scenario, environment: &'a Environment) -> Result<Self, Error> {
+        match nodes {
+            Nodes::Programs(servers) => Self::of_programs(servers, scenario, environment),
+            Nodes::Guests(guests, _) => Self::of_guests(guests, scenario, environment),
+        }
+    }
+
+    fn of_programs(servers: &Servers, scenario: &Scenario, environment: &'a Environment) -> Result<Self, Error> {
         let kinds = servers.kinds(&servers.disk);
         let mut replaced_kinds = Vec::new();
         let mut named_sources = Vec::new();
@@ -83,7 +86,7 @@ impl<'a> Rebuild<'a> {
         Ok(Self { kinds, replaced_kinds, files_key: servers.key(), variants, build, compile })
     }
 
-    pub(super) fn of_guests(guests: &Guests, scenario: &Scenario, environment: &'a Environment) -> Result<Self, Error> {
+    fn of_guests(guests: &Guests, scenario: &Scenario, environment: &'a Environment) -> Result<Self, Error> {
         let (replaced_kinds, folders): (Vec<_>, Vec<_>) = guests.crate_folders().into_iter().unzip();
         if folders.is_empty() {
             return Err(wrong(
