@@ -13,22 +13,32 @@ use raftbox_toolchain::go::masked;
 /// The words that begin a statement whose body follows its declarations.
 const HEADERS: [&str; 5] = ["for", "if", "switch", "case", "else"];
 
+/// Returns lines of Go without their comments, and with blank strings. The brackets in those do not count.
+pub(crate) fn bare_go_code(lines: &[String]) -> String {
+    masked(&lines.join("\n")).replace("//", "").replace("/*", "").replace("*/", "")
+}
+
+/// Returns the number of brackets that are open after a line of [bare code](bare_go_code).
+pub(crate) fn open_brackets_after(line: &str, open_before: usize) -> usize {
+    let opened = line.matches(['(', '[', '{']).count();
+    let closed = line.matches([')', ']', '}']).count();
+    (open_before + opened).saturating_sub(closed)
+}
+
 /// Returns the number of the line in which the declaration from `first_line` ends. Both count from 1.
 ///
 /// It reads no line behind `line_max`, and returns that number if the declaration goes on.
 pub(crate) fn last_line(lines: &[String], first_line: u32, line_max: u32) -> u32 {
     let Some(lines) = lines.get(first_line.saturating_sub(1) as usize..line_max as usize) else { return first_line };
 
-    // Brackets in strings and comments do not count.
-    let code = masked(&lines.join("\n")).replace("//", "").replace("/*", "").replace("*/", "");
+    let code = bare_go_code(lines);
     let code = code.trim_start_matches([' ', '\t', '}']);
     let first_word = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
     let is_header = HEADERS.contains(&first_word);
 
     let mut open_brackets = 0_usize;
     for (number, line) in (first_line..).zip(code.lines()) {
-        open_brackets += line.matches(['(', '[', '{']).count();
-        open_brackets = open_brackets.saturating_sub(line.matches([')', ']', '}']).count());
+        open_brackets = open_brackets_after(line, open_brackets);
 
         let line = line.trim_end();
         let opens_body = is_header && open_brackets == 1 && line.ends_with('{');

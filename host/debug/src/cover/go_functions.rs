@@ -1,25 +1,21 @@
 //! Finds the functions and methods in a source file of Go. As in `go tool cover`, a closure belongs to the function around it.
 
 use super::report::Function;
-use raftbox_toolchain::go::masked;
+use crate::declarations::{bare_go_code, open_brackets_after};
 
 /// Returns the functions with a statement.
 pub(super) fn find(text: &[String]) -> Vec<Function> {
-    // Brackets in strings and comments do not count.
-    let code = masked(&text.join("\n")).replace("//", "").replace("/*", "").replace("*/", "");
-
     let mut functions = Vec::new();
     let mut open_brackets = 0_usize;
     // The text and the lines of the declaration that has begun.
     let mut declaration = String::new();
     let mut lines = Vec::new();
-    for (number, line) in (1..).zip(code.lines()) {
+    for (number, line) in (1..).zip(bare_go_code(text).lines()) {
         declaration += line;
         if line.chars().any(|letter| !letter.is_whitespace() && !")]}".contains(letter)) {
             lines.push(number);
         }
-        open_brackets += line.matches(['(', '[', '{']).count();
-        open_brackets = open_brackets.saturating_sub(line.matches([')', ']', '}']).count());
+        open_brackets = open_brackets_after(line, open_brackets);
 
         if open_brackets == 0 {
             let lines = std::mem::take(&mut lines);
