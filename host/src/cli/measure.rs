@@ -142,7 +142,7 @@ pub(super) fn describe_growth(summary: &Summary) -> Option<String> {
     ] {
         let Some([_, highest]) = series.median_and_highest(resource, None) else { continue };
         let mut part = format!("{} {noun}", resource.format(highest));
-        if let Some(LargestGroup { origin, seed, .. }) =
+        if let Some(LargestGroup { origin, seed }) =
             series.largest_group(resource).filter(|group| group.origin.count > 1)
         {
             part += &format!(" ({} from {} in seed {seed})", origin.count, printable(&origin.line));

@@ -51,9 +51,6 @@ impl Scenario {
         if self.faults.pace.is_some() && !self.accepts_pace(file) {
             unused.add(Pace::KEY, "`pace` needs a cluster of programs with `profile = \"chaos\"`");
         }
-        if self.limits.is_some() && !self.has_programs() {
-            unused.add("limits", "only programs have `[limits]`; a guest has `arena`");
-        }
         if self.has_programs() {
             self.find_unused_disk_keys(&mut unused);
             self.find_impossible_faults(&mut unused);

@@ -12,8 +12,6 @@ pub struct LargestGroup<'a> {
     pub origin: &'a Origin,
     /// The run.
     pub seed: u64,
-    /// The server.
-    pub node: NodeId,
 }
 
 impl Series {
@@ -43,8 +41,8 @@ impl Series {
     #[must_use]
     pub fn largest_group(&self, resource: Resource) -> Option<LargestGroup<'_>> {
         let groups = self.censuses().rev();
-        let groups = groups
-            .filter_map(|(seed, node, census)| Some(LargestGroup { origin: census.origin(resource)?, seed, node }));
+        let groups =
+            groups.filter_map(|(seed, _, census)| Some(LargestGroup { origin: census.origin(resource)?, seed }));
         groups.max_by_key(|group| group.origin.count)
     }
 }
