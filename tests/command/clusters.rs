@@ -172,6 +172,28 @@ fn a_program_that_crashes_while_it_asks_for_a_sync_does_nothing_more() {
 }
 
 #[test]
+fn a_stall_that_ends_during_a_pause_loses_no_sync() {
+    let imports = "(import \"raftbox\" \"sync\" (func $begin (param i32) (result i32)))
+        (import \"raftbox\" \"synced\" (func $result (param i32) (result i32)))";
+    // The program begins syncs at 1 s and at 3 s. It prints `!` at 9 s, unless one of them has no result.
+    let then = format!(
+        "(call $sleep (i64.const 1000000000)) (i32.store (i32.const 700) (call $begin (local.get $fd)))
+        (call $sleep (i64.const 2000000000)) (i32.store (i32.const 704) (call $begin (local.get $fd)))
+        (call $sleep (i64.const 6000000000))
+        (if (call $result (i32.load (i32.const 700))) (then (call $exit (i32.const 1))))
+        (if (call $result (i32.load (i32.const 704))) (then (call $exit (i32.const 2))))
+        (i32.store8 (i32.const 600) (i32.const 33)) (i32.store8 (i32.const 601) (i32.const 10))
+        (call $print (i32.const 600) (i32.const 2)) {WAIT}"
+    );
+    let kind = [importing(imports, &with_file("tmp/file", 1, &then))];
+
+    // The first sync stalls from 3 s on, and the second one is due at 5 s, while the machine is paused.
+    let faults = steps(&[(0, "do = 'stall'"), (4, "do = 'pause'"), (6, "do = 'complete'"), (7, "do = 'resume'")]);
+    let seen = run(&kind, &format!("nodes = 1\ndisk.sync = '2s'\n{faults}"), 1);
+    assert_eq!((seen.output.as_str(), seen.failures), ("!", Vec::new()));
+}
+
+#[test]
 fn a_step_waits_for_output() {
     let kind = [counts_starts("", SYNC)];
     let toml = |text: &str| {

@@ -140,11 +140,17 @@ impl Disks {
         due: Due,
         sync: Sync,
         nodes: &mut Nodes,
-        timeline: &Timeline,
+        timeline: &mut Timeline,
     ) -> Option<Cause> {
         let Sync { node, boot, n } = sync;
         let is_current_boot = nodes[node].is_up && nodes[node].boot == boot;
         if !is_current_boot || nodes.defer_if_paused(node, due) {
+            return None;
+        }
+
+        // If a stall ends during a pause, its syncs are deferred behind later ones. The world would ignore those.
+        if !self.disks[node].unsynced.awaits(boot, n) && self.follows_running_sync(sync, nodes, timeline) {
+            timeline.schedule(timeline.now() + 1, due.item);
             return None;
         }
 

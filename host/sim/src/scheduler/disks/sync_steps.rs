@@ -141,6 +141,13 @@ impl Disks {
         }
     }
 
+    /// Whether the completion of an earlier sync of the same disk is still scheduled.
+    #[cold]
+    pub(super) fn follows_running_sync(&self, sync: Sync, nodes: &Nodes, timeline: &Timeline) -> bool {
+        let is_earlier = |other: &Sync| other.node == sync.node && other.boot == sync.boot && other.n < sync.n;
+        pending_syncs(nodes, timeline).filter(is_earlier).any(|other| !self.overrides.is_completed_early(other))
+    }
+
     /// Completes a running sync before it is due.
     fn complete_early(&mut self, sync: Sync, nodes: &mut Nodes, timeline: &mut Timeline) -> StepResult {
         self.overrides.unstall(sync);
