@@ -1,6 +1,6 @@
 //! Notes that record when a program runs into a fault of its disk. From them the checkers decide whether the fault excuses a failure.
 //!
-//! A machine writes them only after a fault, so other runs have none. A failed write or sync needs no note, because it is a cause.
+//! A machine writes them only after a fault, so other runs have none. A failed sync needs no note, because it is a cause.
 
 use crate::{Effect, FileCall, NodeId};
 
@@ -20,6 +20,8 @@ pub enum DiskEncounter {
     FailedRead,
     /// An `open` fails with `EMFILE`.
     FailedOpen,
+    /// A change of a file fails. The cause before it does not say which file that is, so the body of this note does.
+    FailedWrite,
 }
 
 impl DiskEncounter {
@@ -33,8 +35,29 @@ impl DiskEncounter {
     #[must_use]
     pub fn of(effect: &Effect<'_>) -> Option<Self> {
         let Effect::Note { kind, .. } = *effect else { return None };
-        let all = [Self::NothingRead, Self::ReadsDamage, Self::EarlierError, Self::FailedRead, Self::FailedOpen];
+        let all = [
+            Self::NothingRead,
+            Self::ReadsDamage,
+            Self::EarlierError,
+            Self::FailedRead,
+            Self::FailedOpen,
+            Self::FailedWrite,
+        ];
         all.get(kind.checked_sub(FIRST_KIND)? as usize).copied()
+    }
+
+    /// Returns the note of a failed write. `file` is the number of its file, in little-endian bytes.
+    #[must_use]
+    pub fn failed_write(node: NodeId, file: &[u8; 4]) -> Effect<'_> {
+        Effect::Note { node, kind: FIRST_KIND + Self::FailedWrite as u32, body: file }
+    }
+
+    /// Returns the file of a failed write, if an effect is that note.
+    #[must_use]
+    pub fn unwritten_file(effect: &Effect<'_>) -> Option<u32> {
+        let Effect::Note { body, .. } = *effect else { return None };
+        let file = u32::from_le_bytes(body.try_into().ok()?);
+        (Self::of(effect)? == Self::FailedWrite).then_some(file)
     }
 
     /// Returns the call that has failed, if this is such a note.
@@ -43,7 +66,7 @@ impl DiskEncounter {
         match self {
             Self::FailedRead => Some(FileCall::Read),
             Self::FailedOpen => Some(FileCall::Open),
-            Self::NothingRead | Self::ReadsDamage | Self::EarlierError => None,
+            Self::NothingRead | Self::ReadsDamage | Self::EarlierError | Self::FailedWrite => None,
         }
     }
 
@@ -55,6 +78,7 @@ impl DiskEncounter {
             Self::ReadsDamage => "reads data that a fault has hit",
             Self::EarlierError => "gets the error of an earlier sync",
             Self::FailedRead => "fails to read a file: input/output error",
+            Self::FailedWrite => "fails to write a file",
             Self::FailedOpen => "fails to open a file: too many open files",
         }
     }

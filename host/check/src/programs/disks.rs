@@ -18,6 +18,9 @@
 //!
 //! After a failed read or `open`, a process may exit at any time. Its writes still work, and so they show no recovery:
 //! a server that gives up during its start often saves other files first, as dragonboat does.
+//!
+//! After a failed write, a process may exit until it has saved that same file again, with a write in a later turn. Until
+//! the task that got the error ends the process, other tasks go on writing. In NATS, those are its other Raft groups.
 
 use crate::{Breach, Caveat, DiskTrouble};
 use raftbox_event::{
@@ -43,6 +46,26 @@ struct EncounteredFault {
     first_recovering_sync: Option<u64>,
 }
 
+impl EncounteredFault {
+    fn new(trouble: DiskTrouble) -> Self {
+        Self { trouble, first_recovering_sync: None }
+    }
+
+    /// Whether the success of the sync with this number ends it.
+    fn ends_with(self, sync: u64) -> bool {
+        self.first_recovering_sync.is_some_and(|first| sync >= first)
+    }
+}
+
+/// A file that a process has failed to write, and has not saved since.
+#[derive(Clone, Copy, Debug)]
+struct UnwrittenFile {
+    file: u32,
+    fault: EncounteredFault,
+    /// Whether the turn of the failed write still lasts.
+    is_same_turn: bool,
+}
+
 /// The disk of one machine, and what its current process has noticed of it.
 #[derive(Clone, Debug, Default)]
 struct Disk {
@@ -60,13 +83,15 @@ struct Disk {
     encountered: Option<EncounteredFault>,
     /// The last read or `open` of the current process that has failed.
     failed_call: Option<DiskTrouble>,
+    /// The file of the last write of the current process that has failed.
+    unwritten: Option<UnwrittenFile>,
     /// The number of the process's next sync.
     next_sync: u64,
 }
 
 impl Disk {
     fn encounter(&mut self, trouble: DiskTrouble) {
-        self.encountered = Some(EncounteredFault { trouble, first_recovering_sync: None });
+        self.encountered = Some(EncounteredFault::new(trouble));
     }
 
     fn on_failed_call(&mut self, trouble: DiskTrouble) {
@@ -96,6 +121,7 @@ impl Disk {
         // The new process inherits no excuse.
         self.encountered = None;
         self.failed_call = None;
+        self.unwritten = None;
         self.next_sync = 0;
 
         // A run from before 0.1.5 shows no reads, so its start counts as one. In later runs, the event `NothingRead`
@@ -109,9 +135,20 @@ impl Disk {
         }
     }
 
-    fn on_write(&mut self) {
+    fn on_failed_write(&mut self, file: u32) {
+        let fault = EncounteredFault::new(DiskTrouble::FailedWrite);
+        self.unwritten = Some(UnwrittenFile { file, fault, is_same_turn: true });
+    }
+
+    fn on_write(&mut self, file: u32) {
         if let Some(fault) = &mut self.encountered {
             fault.first_recovering_sync.get_or_insert(self.next_sync);
+        }
+        if let Some(unwritten) = &mut self.unwritten
+            && unwritten.file == file
+            && !unwritten.is_same_turn
+        {
+            unwritten.fault.first_recovering_sync.get_or_insert(self.next_sync);
         }
     }
 
@@ -120,10 +157,9 @@ impl Disk {
         let has_failed = status < 0;
         if has_failed {
             self.encounter(DiskTrouble::FailedSync);
-        } else if let Some(EncounteredFault { first_recovering_sync: Some(first), .. }) = self.encountered
-            && sync >= first
-        {
-            self.encountered = None;
+        } else {
+            self.encountered.take_if(|fault| fault.ends_with(sync));
+            self.unwritten.take_if(|unwritten| unwritten.fault.ends_with(sync));
         }
 
         // The next process can find a hole in place of these writes.
@@ -149,6 +185,14 @@ impl Disks {
     /// Processes an event of the machine `node`.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId) {
         let disk = self.disk(node);
+
+        // A decision is in the middle of a turn. Each other cause begins one.
+        if let Some(unwritten) = &mut disk.unwritten
+            && matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. }))
+        {
+            unwritten.is_same_turn = false;
+        }
+
         match observed.event {
             Event::Cause(Cause::Boot { .. }) => disk.on_boot(node),
             Event::Cause(Cause::Synced { sync, status, .. }) => disk.on_sync_end(*sync, *status),
@@ -162,7 +206,7 @@ impl Disks {
                 self.first_posix_crash.get_or_insert(observed.number());
             }
             // `NAMES_FILE` stores the directories. A change there is no new data.
-            Event::Effect(Effect::Write { file, .. }) if *file != NAMES_FILE => disk.on_write(),
+            Event::Effect(Effect::Write { file, .. }) if *file != NAMES_FILE => disk.on_write(*file),
             Event::Effect(effect @ Effect::SyncFile { sync, .. }) => {
                 disk.uses_posix_names |= effect.sync_scope().is_some_and(SyncScope::is_posix);
                 disk.next_sync = sync.saturating_add(1);
@@ -172,6 +216,11 @@ impl Disks {
                 DiskEncounter::ReadsDamage => disk.on_read_of_damage(),
                 DiskEncounter::EarlierError => disk.encounter(DiskTrouble::FailedSync),
                 DiskEncounter::FailedRead => disk.on_failed_call(DiskTrouble::FailedRead),
+                DiskEncounter::FailedWrite => {
+                    if let Some(file) = DiskEncounter::unwritten_file(effect) {
+                        disk.on_failed_write(file);
+                    }
+                }
                 DiskEncounter::FailedOpen => disk.on_failed_call(DiskTrouble::FailedOpen),
             },
             // The operator puts a new server on the machine. The losses of the old one do not concern it.
@@ -209,7 +258,9 @@ impl Disks {
 
     /// Returns the fault that currently lets the process of a machine end.
     pub(super) fn fault_excusing_exit(&self, node: NodeId) -> Option<DiskTrouble> {
-        self.excusing_fault(node).or_else(|| self.by_machine.get(&node)?.failed_call)
+        let disk = self.by_machine.get(&node)?;
+        let failed_write = disk.unwritten.map(|unwritten| unwritten.fault.trouble);
+        self.excusing_fault(node).or(failed_write).or(disk.failed_call)
     }
 
     /// Adds a caveat if the violation concerns a machine whose disk has lost data.

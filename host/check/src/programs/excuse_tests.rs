@@ -17,6 +17,11 @@ fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {
         }
         "read" => return note(DiskEncounter::ReadsDamage),
         "write" => return write(1),
+        "write other" => return write(2),
+        "failed write" => {
+            let note = Event::Effect(DiskEncounter::failed_write(node, &[1, 0, 0, 0]));
+            return [events(node, "full", begun), vec![note]].concat();
+        }
         "unlink" => return write(NAMES_FILE),
         "earlier error" => return note(DiskEncounter::EarlierError),
         "sigterm" => Cause::Terminate { node },
@@ -117,6 +122,21 @@ fn a_disk_error_excuses_an_exit_until_new_data_is_synced() {
             ("eio; trying again; trap", "violated"),
             ("eio; S2 exit", "violated"),
             ("full; boot; exit", "violated"),
+        ],
+    );
+}
+
+#[test]
+fn a_failed_write_excuses_an_exit_until_its_file_is_saved_again() {
+    check(
+        PROGRAMS,
+        &[
+            ("failed write; wait; write other; sync; panic: no; exit", "exit after a failed write"),
+            ("failed write; write; sync; panic: no; exit", "exit after a failed write"),
+            ("failed write; wait; write; panic: no; exit", "exit after a failed write"),
+            ("failed write; wait; write; sync; panic: no; exit", "violated"),
+            ("failed write; write other; sync; panic: assignment to entry in nil map; exit", "violated"),
+            ("failed write; boot; exit", "violated"),
         ],
     );
 }

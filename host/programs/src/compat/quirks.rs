@@ -128,6 +128,8 @@ pub(crate) struct Quirks {
     pub(crate) removed_folders_accept_names: bool,
     /// No line says that a program has reached a limit of the machine.
     pub(crate) limits_are_silent: bool,
+    /// No note names the file of a failed write.
+    pub(crate) failed_writes_name_no_file: bool,
 
     // Programs that were built for an earlier schedule.
     /// Loops are paused by the rules in `v0_1_4`, and frequent reads of the clock get no shorter steps.
@@ -206,6 +208,7 @@ impl Quirks {
             fewer_system_folders: before_0_1_7 || is_0_1_1,
             removed_folders_accept_names: before_0_1_7 || is_0_1_1,
             limits_are_silent: before_0_1_7 || is_0_1_1,
+            failed_writes_name_no_file: before_0_1_7 || is_0_1_1,
 
             guesses_waiting_loops: !has_schedule_5,
             no_variations: !has_schedule_5,

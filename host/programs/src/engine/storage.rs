@@ -257,8 +257,21 @@ impl Storage {
                 turn.write_part(file, offset, &bytes[..count])?;
                 Ok(count)
             }
-            _ => check_written(written).map(|()| bytes.len()),
+            _ => self.check_written(turn, file, written).map(|()| bytes.len()),
         }
+    }
+
+    /// Returns the error of a change of a file, and records which file that is.
+    fn check_written(&self, turn: &mut Turn, file: u32, written: Written) -> SyscallResult {
+        let errno = match written {
+            Written::Done => return Ok(()),
+            Written::Failed => Errno::Io,
+            Written::Full => Errno::NoSpace,
+        };
+        if !self.quirks.failed_writes_name_no_file {
+            turn.note_failed_write(file);
+        }
+        Err(errno.into())
     }
 
     /// Writes back bytes of a mapped page. They lie within the file, and neither a fault nor a full disk rejects them.
@@ -304,7 +317,8 @@ impl Storage {
         let file = self.prepare_change(turn, files, inode, len)?;
         let needs_space = false;
         self.promise(turn, |promises| promises.before_change(file, &(len..u64::MAX)));
-        check_written(turn.truncate_file(file, len, needs_space)?)?;
+        let written = turn.truncate_file(file, len, needs_space)?;
+        self.check_written(turn, file, written)?;
         self.clear_damage(file, &(len..u64::MAX));
 
         // At most one of these two ranges has any bytes.
@@ -338,7 +352,8 @@ impl Storage {
             return Err(Errno::NoSpace.into());
         }
         if grows {
-            check_written(turn.truncate_file(file, bytes.end, grows)?)?;
+            let written = turn.truncate_file(file, bytes.end, grows)?;
+            self.check_written(turn, file, written)?;
         }
         self.allocate(holes_mut(turn, file), size, bytes);
         Ok(())
@@ -685,14 +700,6 @@ fn longest_fitting(max_len: usize, fits: impl Fn(usize) -> bool) -> usize {
 
 fn holes_mut(turn: &mut Turn, file: u32) -> &mut ByteRanges {
     &mut turn.metadata().files.entry(file).or_default().holes
-}
-
-fn check_written(written: Written) -> SyscallResult {
-    match written {
-        Written::Done => Ok(()),
-        Written::Failed => Err(Errno::Io.into()),
-        Written::Full => Err(Errno::NoSpace.into()),
-    }
 }
 
 #[cfg(test)]

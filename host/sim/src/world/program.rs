@@ -232,6 +232,12 @@ impl Turn {
         self.step.effect(&note.effect(node));
     }
 
+    /// Records as a note which file the program has just failed to change.
+    pub fn note_failed_write(&mut self, file: u32) {
+        let node = self.node();
+        self.step.effect(&DiskEncounter::failed_write(node, &file.to_le_bytes()));
+    }
+
     /// Counts a call on a file. Returns whether a fault lets it fail, and records that as a note.
     pub fn call_fails(&mut self, call: FileCall) -> bool {
         let remaining = &mut self.context().calls_until_failure[call as usize];
