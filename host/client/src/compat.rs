@@ -55,6 +55,8 @@ pub struct Quirks {
     pub(crate) hides_unsent_operations: bool,
     /// The advice for an unreadable value names the key `answer`, although an adapter cannot have it.
     pub(crate) advises_answer_to_adapters: bool,
+    /// A run without a successful compare-and-set has no result, even if its final reads or writes fail.
+    pub(crate) failed_cas_hides_standstill: bool,
 }
 
 impl Quirks {
@@ -89,6 +91,7 @@ impl Quirks {
             mismatch_is_plain_failure: before_0_1_7,
             hides_unsent_operations: before_0_1_7,
             advises_answer_to_adapters: before_0_1_7,
+            failed_cas_hides_standstill: before_0_1_7,
         }
     }
 }

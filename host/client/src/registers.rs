@@ -131,6 +131,7 @@ pub(crate) struct Registers {
     has_adapter: bool,
     /// False only in saved runs of old releases, which check less.
     is_strict: bool,
+    failed_cas_hides_standstill: bool,
     /// The most bytes that follow the number in a value.
     padding_max: u64,
 
@@ -180,6 +181,7 @@ impl Registers {
             traps: if has_traps { Traps::draw(seed, config.keys) } else { None },
             has_adapter: config.protocol.is_adapter() && !config.dialect.quirks.advises_answer_to_adapters,
             is_strict: config.dialect.is_strict(),
+            failed_cas_hides_standstill: config.dialect.quirks.failed_cas_hides_standstill,
             padding_max: config.padding,
 
             last_number,
@@ -651,7 +653,10 @@ impl Generator for Registers {
             return Some(format!("no read of an unused key succeeded; last reply: {reply}; {fix}"));
         }
 
+        // If a final read or write never succeeds, the cluster stands still, whatever it would reply to a CAS.
+        let has_reached_cas = matches!(self.current_final_step(), FinalStep::Cas | FinalStep::Finished);
         if self.cas.ok == 0
+            && (has_reached_cas || self.failed_cas_hides_standstill)
             && let Some(reply) = &self.cas.last_reply
         {
             return Some(format!("no cas succeeded; last reply: {reply}"));
