@@ -137,6 +137,7 @@ impl Fact {
 
     /// The current value of the quantity, and whether the fact is true.
     #[must_use]
+    #[inline] // A run asks after each event, and this crate is not optimised.
     pub fn ask(&self, facts: &Facts) -> (Value, bool) {
         let is = facts.value(self.subject.quantity(facts));
         let other = match &self.value {

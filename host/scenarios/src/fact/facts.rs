@@ -480,6 +480,7 @@ impl Facts {
 
     /// The current value of a quantity.
     #[must_use]
+    #[inline]
     pub fn value(&self, quantity: Quantity) -> Value {
         match quantity {
             Quantity::Winner(term) => Value::Node(self.winner(term)),

@@ -69,6 +69,7 @@ impl QuantityRef {
     }
 
     /// The quantity now.
+    #[inline]
     pub(super) fn quantity(self, facts: &Facts) -> Quantity {
         match (self.quantity, self.decided.map(|target| facts.target(target))) {
             (Quantity::Node(what, _), Some(node)) => Quantity::Node(what, node),
