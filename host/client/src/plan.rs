@@ -8,7 +8,7 @@
 //! A cluster can have an *operator*: a simulated administrator who adds, removes and replaces servers. A server is
 //! *active* if it may be a member, and the operator does not keep it off. The client chooses among the active servers.
 
-use crate::NUMBERS_PER_CLIENT;
+use crate::{NUMBERS_PER_CLIENT, START};
 use raftbox_event::{is_client, is_server};
 use raftbox_observe::roster::Roster;
 use raftbox_programs::native::{Host, Nanos, NativeBoot, RandomStream};
@@ -28,6 +28,8 @@ pub(crate) struct Plan {
     pub(crate) settle: Nanos,
     /// The period of the random faults, in microseconds.
     pub(crate) window: Window,
+    /// The factor of the workers' pauses during the faults.
+    slowdown: u64,
     /// Those of the configured `admin` requests that this run sends.
     pub(crate) enabled_admin_requests: Vec<String>,
     /// The membership of each server, and the state of the operator. The client updates it in each turn.
@@ -49,6 +51,7 @@ impl Plan {
             heals_after: Nanos::saturating_from_micros(scenario.healed),
             settle: Nanos::saturating_from_micros(scenario.settle),
             window: scenario.window,
+            slowdown: scenario.client_slowdown.into(),
             enabled_admin_requests: scenario.admin,
             roster: boot.roster,
             has_operator: scenario.operator.is_some(),
@@ -61,6 +64,12 @@ impl Plan {
     /// Its first process in the history has this number. Its values and request ids begin after it.
     pub(crate) fn first_number(&self) -> u64 {
         u64::from(self.client.saturating_sub(1)) * NUMBERS_PER_CLIENT
+    }
+
+    /// Returns the time at which a worker's pause ends. A slow client is not late for its final operations.
+    pub(crate) fn end_of_pause(&self, now: Nanos, usual_pause: Nanos) -> Nanos {
+        let slow_end = now + usual_pause * self.slowdown;
+        slow_end.min(START + self.heals_after).max(now + usual_pause)
     }
 
     /// Returns the indexes of the active servers, or of all servers if none is active.

@@ -149,7 +149,8 @@ impl Client<'_> {
             }
             let (contact, pause) = self.readers.pause(contact);
             worker.task = Task::Reader(contact);
-            worker.until = now + if contact == Contact::Value { self.workload.reader_pause(pause) } else { pause };
+            let pause = if contact == Contact::Value { self.workload.reader_pause(pause) } else { pause };
+            worker.until = self.plan.end_of_pause(now, pause);
             return Ok(false);
         }
         Ok(self.schedule_next_operation(worker, &reply, text))
@@ -233,7 +234,7 @@ impl Client<'_> {
         }
         let pause = self.workload.pause(self.is_healed(), self.readers.is_troubled);
         worker.task = Task::Workload;
-        worker.until = now + pause.duration;
+        worker.until = self.plan.end_of_pause(now, pause.duration);
         if self.config.stale_reads && now >= START + self.plan.heals_after {
             self.audit(worker);
         } else if *reply == Reply::Done && self.delete_attempts_left > 0 && !self.is_healed() {

@@ -32,6 +32,8 @@ pub struct ProgramBoot {
     pub window: Window,
     /// The requests of `admin` that this run sends. `swarm` and shrinking can leave out some of those in the file.
     pub admin: Vec<String>,
+    /// The factor of the built-in client's pauses during the faults.
+    pub client_slowdown: u32,
     /// The operator's machine.
     pub operator: Option<NodeId>,
     /// The arguments of a joining server, and the form of a member in them.
@@ -88,6 +90,7 @@ impl ProgramBoot {
             placeholders: own.map(|(name, value)| (format!("{{{name}}}"), value.to_string())).collect(),
             window: Window::of(scenario),
             admin: scenario.client.iter().flat_map(|client| &client.admin).map(|admin| admin.request.clone()).collect(),
+            client_slowdown: scenario.faults.client_slowdown.first().copied().unwrap_or(1),
             operator: scenario.operator_machine(),
             join: operator
                 .as_ref()

@@ -40,8 +40,8 @@ pub(super) const DRIFT_MAX: u32 = 900_000;
 /// The shortest `every` of a fault, and the shortest `period` of a flapping link: 1 ms.
 const INTERVAL_MIN: Span = Span(1_000);
 
-/// The largest factor of `density`.
-const DENSITY_MAX: u32 = 100;
+/// The largest factor of `density` and of `client_slowdown`.
+const FACTOR_MAX: u32 = 100;
 
 /// A trait that several kinds of faults share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,6 +107,11 @@ macro_rules! faults {
             /// seed has two lulls, in which clients can succeed. A seed with moves keeps the factor 1. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub density: Vec<u32>,
+            /// Each seed draws one of these factors. The built-in client then pauses that many times as long between
+            /// its operations, until the faults end. A seed with moves takes the largest factor, and any other seed with
+            /// an operator the smallest. Default: `[1]`.
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            pub client_slowdown: Vec<u32>,
             /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their
             /// only random fault.
             #[serde(skip_serializing_if = "Not::not")]
@@ -278,7 +283,7 @@ faults! {
     /// tap.
     lag: Recurring = Lag(36) [ProgramsOnly, Machine, Lever],
     /// For programs: A move, which is a sequence of faults that waits for states. It needs facts and a client. With
-    /// `swarm`, one seed in four has moves, and hardly any other fault.
+    /// `swarm`, only some seeds have moves, and those have hardly any other fault.
     moves: Moves = Moves(37) [ProgramsOnly, Mixed],
     /// For programs: A read of a file fails with `EIO`. Most such faults also kill and restart the server, so that it
     /// reads. After `lasts`, raftbox restarts the server if it has stopped.
@@ -423,7 +428,8 @@ kinds! {
         /// The names of the moves. Default: all.
         #[serde(default = "all_moves")]
         only: Vec<String>,
-        /// Whether each move draws a further request, and sometimes a second fault. Default: `false`.
+        /// Whether each move draws a further request, and sometimes a second fault. With `swarm`, the messages and
+        /// syncs of such seeds are quick, and they are three in eight unless the cluster has an operator. Default: `false`.
         #[serde(default, skip_serializing_if = "Not::not")]
         vary: bool,
     }
@@ -583,8 +589,10 @@ impl Faults {
             }
         }
 
-        if let Some(factor) = self.density.iter().find(|factor| !(1..=DENSITY_MAX).contains(*factor)) {
-            return wrong_key("density", format!("density has the factor {factor}; expected 1 to {DENSITY_MAX}"));
+        for (key, factors) in [("density", &self.density), ("client_slowdown", &self.client_slowdown)] {
+            if let Some(factor) = factors.iter().find(|factor| !(1..=FACTOR_MAX).contains(*factor)) {
+                return wrong_key(key, format!("{key} has the factor {factor}; expected 1 to {FACTOR_MAX}"));
+            }
         }
 
         let is_invalid_line = |line: &String| line.trim().is_empty() || line.contains(char::is_control);

@@ -23,7 +23,7 @@ use crate::moves::{EACH_LEADS, Move};
 use crate::{FaultKind, FaultTrait, Network, Scenario, Setting};
 use raftbox_abi::hash;
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::units::{Range, Ratio, Span};
+use raftbox_event::units::{Range, Ratio, Span, Spans};
 
 /// The chance that a seed leaves out a kind of fault.
 const LEFT_OUT: Ratio = Ratio { times: 1, of: 3 };
@@ -51,7 +51,13 @@ const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
 /// because a move needs a steady cluster. They are not drawn, so that each small search has its share. One is even and
 /// one is odd, because the rules of a disk alternate.
 const MOVE_SEEDS: [u64; 2] = [2, 5];
+/// The same for moves that vary, which have more to try. A cluster with an operator needs the third seed for its changes.
+const VARIED_MOVE_SEEDS: [u64; 3] = [2, 5, 7];
 const MOVE_SEED_PERIOD: u64 = 8;
+/// A *quick* seed takes its latencies and the times of its syncs from this part of their ranges, at the short end.
+const QUICK_PART: u64 = 8;
+/// The share of dense seeds that are quick. Their clusters commit something even between two faults.
+const QUICK_IF_DENSE: Ratio = Ratio { times: 1, of: 2 };
 /// The fewest servers with which a cluster survives the moves that cut one off.
 const MOVE_SERVERS_MIN: u32 = 3;
 /// The share of the other seeds that end with the move `each-leads`.
@@ -77,6 +83,7 @@ enum Purpose {
     Operator = 4,
     Moves = 5,
     Density = 6,
+    ClientSlowdown = 7,
 }
 
 /// Returns the random numbers for one choice. `id` distinguishes the choices with the same purpose.
@@ -135,6 +142,8 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     }
 
     draw_settings(&mut mixed, seed);
+    let slowdown = pick(swarm_draw(seed, Purpose::ClientSlowdown, 0), &mixed.faults.client_slowdown);
+    mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
 
     // A walk is a run of random large steps, such as whole elections.
     if scenario.faults.walk {
@@ -218,7 +227,7 @@ fn vary_faults(mixed: &mut Scenario, densities: &[u32], seed: u64) {
     // A browser runs no programs, so it needs no code for their operator.
     let has_operator = !cfg!(target_family = "wasm") && mixed.operator_changes_members();
     let is_quiet = has_operator && operator_draw(seed, "quiet").happens(QUIET);
-    let has_moves = keep_moves_in_some_seeds(mixed, seed);
+    let has_moves = keep_moves_in_some_seeds(mixed, has_operator, seed);
     let left_out = if is_quiet || has_moves { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
 
     // With an operator, the client's administrative requests are left out like faults.
@@ -236,6 +245,15 @@ fn vary_faults(mixed: &mut Scenario, densities: &[u32], seed: u64) {
             mixed.faults.leave_out(kind);
         }
         draw_density(mixed, densities, seed);
+    }
+
+    // An operator waits for new entries between its changes, so a slow client would cost it many of them.
+    let is_dense = !mixed.faults.density.is_empty();
+    if has_operator && !has_moves {
+        let slowdown = mixed.faults.client_slowdown.iter().min();
+        mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
+    } else if is_dense && swarm_draw(seed, Purpose::Density, 1).happens(QUICK_IF_DENSE) {
+        make_quick(mixed);
     }
 
     vary_network(&mut mixed.network, left_out, &mut draws);
@@ -304,10 +322,19 @@ fn draw_density(mixed: &mut Scenario, densities: &[u32], seed: u64) {
     }
 }
 
+/// Lets messages and syncs take little time. They stay within the ranges of the scenario.
+fn make_quick(mixed: &mut Scenario) {
+    for spans in [&mut mixed.network.latency, &mut mixed.disk.sync] {
+        let Range { low, high } = spans.range();
+        *spans = Spans::micros(low, low + (high - low) / QUICK_PART);
+    }
+}
+
 /// Returns whether the seed has moves during its faults. Any other seed keeps at most the move that follows them.
-fn keep_moves_in_some_seeds(mixed: &mut Scenario, seed: u64) -> bool {
+fn keep_moves_in_some_seeds(mixed: &mut Scenario, has_operator: bool, seed: u64) -> bool {
     let Some(moves) = &mut mixed.faults.moves else { return false };
-    let is_move_seed = MOVE_SEEDS.contains(&(seed % MOVE_SEED_PERIOD));
+    let remainders: &[u64] = if moves.vary && !has_operator { &VARIED_MOVE_SEEDS } else { &MOVE_SEEDS };
+    let is_move_seed = remainders.contains(&(seed % MOVE_SEED_PERIOD));
     if is_move_seed && moves.only.iter().any(|name| name != EACH_LEADS.name) {
         return true;
     }
@@ -320,7 +347,7 @@ fn keep_moves_in_some_seeds(mixed: &mut Scenario, seed: u64) -> bool {
     false
 }
 
-/// Leaves out most kinds of faults other than moves.
+/// Leaves out most kinds of faults other than moves, and fits as many moves into the seed as possible.
 fn make_room_for_moves(mixed: &mut Scenario, seed: u64) {
     let kinds: Vec<FaultKind> = mixed.faults.intervals_mut().into_iter().map(|(kind, _)| kind).collect();
     for kind in kinds {
@@ -333,6 +360,15 @@ fn make_room_for_moves(mixed: &mut Scenario, seed: u64) {
     // `rare` is a crash too.
     if mixed.faults.crash.is_none() {
         mixed.faults.rare = None;
+    }
+
+    // Moves send their own requests, so the client's would mostly cost time.
+    let slowdown = mixed.faults.client_slowdown.iter().max();
+    mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
+
+    // A move waits for states, so it gets through more of them if each round trip is short.
+    if mixed.faults.moves.as_ref().is_some_and(|moves| moves.vary) {
+        make_quick(mixed);
     }
 }
 
@@ -411,6 +447,9 @@ pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
                 phrases.push(format!("{name} {ratio}"));
             }
         }
+        if network.latency != scenario.network.latency {
+            phrases.push("quick messages and syncs".to_owned());
+        }
         let only_ends_with_move = mixed.faults.moves.take_if(|moves| moves.only == [EACH_LEADS.name]).is_some();
         for (kind, interval) in mixed.faults.intervals_mut() {
             phrases.push(format!("{} every {interval}", kind.key()));
@@ -430,6 +469,11 @@ pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
         }
     }
 
+    if let Some(factor @ 2..) = mixed.faults.client_slowdown.first()
+        && scenario.client_programs() > 0
+    {
+        phrases.push(format!("client_slowdown {factor}"));
+    }
     if scenario.voters.is_none()
         && let Some(voters) = mixed.voters
     {
@@ -552,6 +596,27 @@ mod tests {
         }
         assert_eq!((move_seeds.len(), &move_seeds[..3]), (50, &[2, 5, 10][..]));
         assert!((105..145).contains(&endings), "{endings}");
+    }
+
+    #[test]
+    fn varied_moves_get_three_seeds_in_eight_with_quick_messages_and_the_slowest_client() {
+        let file = "profile = 'chaos'\nprogram.go = '.'\nclient.protocol = 'http'\nnetwork.latency = ['2ms', '10ms']\n\
+                    faults.client_slowdown = [1, 4]\nfaults.moves = { every = '1s', patience = '2s', vary = true }\n";
+        let has_moves = |mixed: &Scenario| mixed.faults.moves.as_ref().is_some_and(|moves| moves.only.len() > 1);
+        let mixes = |more: &str| {
+            let scenario = Scenario::read("a", &format!("{file}{more}"), None).unwrap();
+            (0..80).map(|seed| mix(&scenario, seed)).partition::<Vec<_>, _>(has_moves)
+        };
+        let slow_count = |mixes: &[Scenario]| mixes.iter().filter(|mixed| mixed.faults.client_slowdown == [4]).count();
+
+        let (with_moves, others) = mixes("");
+        assert_eq!((with_moves.len(), slow_count(&with_moves)), (30, 30));
+        assert!(with_moves.iter().all(|mixed| mixed.network.latency == Spans::micros(2_000, 3_000)));
+        assert!((15..35).contains(&slow_count(&others)));
+        assert!(others.iter().all(|mixed| mixed.network.latency == Spans::micros(2_000, 10_000)));
+
+        let (with_moves, others) = mixes("operator.remove = 'DELETE /{node}'");
+        assert_eq!((with_moves.len(), slow_count(&with_moves), slow_count(&others)), (20, 20, 0));
     }
 
     #[test]

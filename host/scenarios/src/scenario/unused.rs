@@ -48,6 +48,9 @@ impl Scenario {
         if !self.faults.density.is_empty() && !self.faults.swarm {
             unused.add("faults.density", "`density` needs `swarm = true`");
         }
+        if !self.faults.client_slowdown.is_empty() && !self.has_programs() {
+            unused.add("faults.client_slowdown", "`client_slowdown` needs a cluster of programs");
+        }
         if self.faults.pace.is_some() && !self.accepts_pace(file) {
             unused.add(Pace::KEY, "`pace` needs a cluster of programs with `profile = \"chaos\"`");
         }

@@ -60,7 +60,7 @@ macro_rules! keys {
 fn later_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
     vec![
         keys!(scenario: excuses learners operator known limits),
-        keys!(scenario.faults: walk upgrade unsafe_replace rare lag moves comebacks read_fails open_fails density),
+        keys!(scenario.faults: walk upgrade unsafe_replace rare lag moves comebacks read_fails open_fails density client_slowdown),
     ]
 }
 

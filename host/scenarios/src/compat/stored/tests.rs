@@ -31,6 +31,7 @@ const CLUSTER: &str = r#"
     open_fails = { every = "1s", lasts = "1s" }
     swarm = true
     density = [1, 3]
+    client_slowdown = [1, 4]
     bridge = { every = "4s", lasts = "1s" }
     leader = { every = "5s", lasts = "1s" }
     after = { every = "6s", lasts = "1s", lines = ["won"] }
