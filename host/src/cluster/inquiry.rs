@@ -25,8 +25,7 @@ use raftbox_sim::simulation::Simulation;
 use raftbox_tools::harm::{self, Harm};
 use raftbox_tools::hunt::{Outcome, judge_until};
 use raftbox_tools::likelihood::{self, Likelihood};
-use raftbox_tools::needed::{self, Needed};
-use raftbox_tools::shrink::suspects::{self, FailureSite};
+use raftbox_tools::needed::{self, FailureSite, Needed};
 use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 
@@ -75,7 +74,7 @@ impl Nodes {
         let chain_times = account.chain.iter().map(|line| line.at).collect();
         let scene = FailureSite { node, at: account.shown_at(), line_times: chain_times };
 
-        let tried = with_engine_factory!(self, |new_engine| suspects::try_out(
+        let tried = with_engine_factory!(self, |new_engine| needed::try_suspects(
             threads,
             new_engine,
             header,

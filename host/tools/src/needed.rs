@@ -1,24 +1,111 @@
 //! Finds the faults that a failure needs. A fault counts only if a run without it was tried, and has passed.
+//!
+//! Any change of a run can make a rare failure disappear. So a fault can also have a control run, in which it only
+//! comes a little later:
+//!
+//! | without the fault | its control | the fault is |
+//! |---|---|---|
+//! | fails | not tried | harmless |
+//! | passes | fails, or there is none | needed |
+//! | passes | passes | unknown |
+//!
+//! Both functions choose some faults, and then try them in the same way:
+//!
+//! | function | run | faults |
+//! |---|---|---|
+//! | [`find`] | a shrunk run | all, without controls |
+//! | [`try_suspects`] | a long run, whose shrinking would take hundreds of runs | the few that its account points to |
+
+mod candidates;
+mod suspects;
+
+#[doc(hidden)]
+pub use suspects::{FailureSite, SuspectReport, try_suspects};
 
 use crate::hunt::judge_until;
 use crate::trials::{Runner, on_threads};
-use raftbox_event::units::Ratio;
-use raftbox_scenario::plan::Header;
-use raftbox_scenario::step::Act;
-use raftbox_scenario::{Faults, Network, Scenario};
+use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::world::turn::Turn;
 use std::ops::ControlFlow;
 use std::rc::Rc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The most faults that are tried. `NAMED_MAX` is the most that a sentence names.
-const TRIED_MAX: usize = 64;
+/// The most faults that a sentence names.
 const NAMED_MAX: usize = 6;
 
 /// Creates the engine of a thread.
 pub type Start<'a, E> = &'a (dyn Fn() -> Result<Rc<E>, Abort> + Sync);
+
+/// Runs a plan, and returns whether it still fails.
+type StillFails<'a, E> = &'a (dyn Fn(Rc<E>, &Header) -> Result<bool, Abort> + Sync);
+
+/// A fault to try.
+struct Candidate {
+    description: String,
+    /// The plan that lacks it.
+    without: Plan,
+    /// The plan in which it only comes later.
+    control: Option<Plan>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Relevance {
+    Needed,
+    Harmless,
+    /// The failure disappears with any change of the fault.
+    Unknown,
+}
+
+#[derive(Clone, Debug)]
+struct TriedFault {
+    description: String,
+    relevance: Relevance,
+}
+
+impl Candidate {
+    fn judge(self, still_fails: impl Fn(Plan) -> Result<bool, Abort>) -> Result<TriedFault, Abort> {
+        let relevance = if still_fails(self.without)? {
+            Relevance::Harmless
+        } else if self.control.map_or(Ok(true), still_fails)? {
+            Relevance::Needed
+        } else {
+            Relevance::Unknown
+        };
+        Ok(TriedFault { description: self.description, relevance })
+    }
+}
+
+/// Tries some faults of a failing plan. Returns their results in the same order, or `None` after an interrupt.
+fn try_faults<E: Engine<Turn> + 'static>(
+    threads: usize,
+    create_engine: Start<'_, E>,
+    header: &Header,
+    candidates: Vec<Candidate>,
+    still_fails: StillFails<'_, E>,
+    interrupted: &AtomicBool,
+) -> Result<Option<Vec<TriedFault>>, Abort> {
+    let start_thread = || -> Runner<'_, Candidate, Result<TriedFault, Abort>> {
+        let engine = create_engine();
+        Box::new(move |candidate, _| {
+            candidate.judge(|plan| still_fails(engine.clone()?, &Header { plan, ..header.clone() }))
+        })
+    };
+
+    let mut faults = Vec::new();
+    let early_end = on_threads(threads.min(candidates.len()), &start_thread, |trials| {
+        trials.run(candidates.into_iter(), |result| match result {
+            Err(abort) => ControlFlow::Break(Err(abort)),
+            // An interrupted run looks like one that has passed.
+            Ok(_) if interrupted.load(Ordering::Relaxed) => ControlFlow::Break(Ok(None)),
+            Ok(fault) => {
+                faults.push(fault);
+                ControlFlow::Continue(())
+            }
+        })
+    });
+    early_end.unwrap_or(Ok(Some(faults)))
+}
 
 /// The result of the runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,31 +132,6 @@ impl Needed {
     }
 }
 
-/// Returns each fault of a scenario in words, with the scenario that lacks it.
-fn each_fault(scenario: &Scenario, seed: u64) -> Vec<(String, Scenario)> {
-    let without = |words: &str, change: &dyn Fn(&mut Scenario)| {
-        let mut changed = scenario.clone();
-        change(&mut changed);
-        (changed != *scenario && changed.check().is_ok()).then(|| (words.to_owned(), changed))
-    };
-    let is_fault = |act: &Act| !matches!(act, Act::Request(_, ask, _) if !ask.key.is_empty());
-    let steps = scenario.step.iter().enumerate().filter(|(_, step)| is_fault(&step.act));
-    let steps = steps.map(|(place, step)| without(&step.to_string(), &|scenario| drop(scenario.step.remove(place))));
-    let has_crash = scenario.step.iter().any(|step| matches!(step.act, Act::Crash(..)));
-    let is_random =
-        !fault_schedule::draw(&Scenario { clock: scenario.clock.exact(), ..scenario.clone() }, seed).is_empty();
-    let others = [
-        without("the random faults", &|scenario| scenario.faults = Faults::default()).filter(|_| is_random),
-        without("an unreliable network", &|scenario| {
-            scenario.network = Network { latency: scenario.network.latency, ..Network::default() };
-        }),
-        without("unsynced writes that survive a crash", &|scenario| scenario.disk.survive = Ratio::NEVER)
-            .filter(|_| has_crash),
-        without("wrong clocks", &|scenario| scenario.clock = scenario.clock.exact()),
-    ];
-    steps.chain(others).flatten().take(TRIED_MAX).collect()
-}
-
 /// Runs a failing plan once without each of its faults. Returns `None` if `ends` became true.
 ///
 /// # Errors
@@ -80,24 +142,14 @@ pub fn find<E: Engine<Turn> + 'static>(
     header: &Header,
     ends: &AtomicBool,
 ) -> Result<Option<Needed>, Abort> {
-    let start = || -> Runner<'_, (String, Scenario), _> {
-        let engine = engine();
-        Box::new(move |(words, scenario), _| {
-            let mut header = header.clone();
-            header.plan.scenario = scenario;
-            (words, engine.clone().and_then(|engine| judge_until(engine, &header, ends)))
-        })
+    let has_any_failure = |engine, header: &Header| {
+        let outcome = judge_until(engine, header, ends)?;
+        Ok(outcome.is_some_and(|outcome| !outcome.is_well()))
     };
-    let (all, mut needed) = (each_fault(&header.plan.scenario, header.plan.seed), Needed::default());
-    let stopped = on_threads(threads.min(all.len()), &start, |trials| {
-        trials.run(all.into_iter(), |(words, outcome)| match outcome {
-            Ok(Some(outcome)) => {
-                needed.runs += 1;
-                needed.faults.extend(outcome.is_well().then_some(words));
-                ControlFlow::Continue(())
-            }
-            other => ControlFlow::Break(other.map(|_| None)),
-        })
-    });
-    stopped.unwrap_or(Ok(Some(needed)))
+    let candidates = candidates::all(&header.plan);
+    let Some(tried) = try_faults(threads, engine, header, candidates, &has_any_failure, ends)? else { return Ok(None) };
+
+    let runs = tried.len();
+    let needed = tried.into_iter().filter(|fault| fault.relevance == Relevance::Needed);
+    Ok(Some(Needed { faults: needed.map(|fault| fault.description).collect(), runs }))
 }

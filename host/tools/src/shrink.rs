@@ -30,7 +30,6 @@
 //! | `simplify`, `times` | simpler settings, and simpler times |
 //! | `large`, `programs` | the changes for rows, and for clusters of programs |
 //! | `text` | writes the result as a scenario file |
-//! | `suspects` | tries only a few faults, for the account of a failure |
 
 mod asked;
 mod delta_debugging;
@@ -38,9 +37,6 @@ mod large;
 mod materialize;
 mod programs;
 mod simplify;
-#[cfg(not(target_family = "wasm"))]
-#[doc(hidden)]
-pub mod suspects;
 #[cfg(not(target_family = "wasm"))]
 mod text;
 mod times;
@@ -53,7 +49,7 @@ pub use materialize::materialized;
 pub use text::told;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) use trial::TrialEnd;
-pub(crate) use trial::WantedViolation;
+pub(crate) use trial::{GRACE_PERIOD, WantedViolation, find_violation};
 
 use crate::steps::wrong_step_and_harm;
 use crate::trials::{Trials, on_threads};
@@ -72,7 +68,7 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use times::{MILLISECOND, SECOND};
-use trial::{GRACE_PERIOD, Trial, TrialResult, create_runner, find_violation};
+use trial::{Trial, TrialResult, create_runner};
 
 /// The result of [`shrink_until`].
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,7 +23,7 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The time after the known violation at which a trial with a deadline gives up.
-pub(super) const GRACE_PERIOD: Micros = 2_000_000;
+pub(crate) const GRACE_PERIOD: Micros = 2_000_000;
 
 /// The violation to look for. By default, that is the first one.
 #[derive(Clone, Debug, Default)]
@@ -129,7 +129,7 @@ impl WantedViolation {
 }
 
 /// Runs the plan of a header, and returns the wanted violation, or its harm if that is wanted too.
-pub(super) fn find_violation<E: Engine<Turn>>(
+pub(crate) fn find_violation<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
     wanted: &WantedViolation,

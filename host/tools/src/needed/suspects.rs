@@ -1,21 +1,9 @@
-//! Finds out in a few runs which faults a failure needs, for its *account*: the explanation that the command prints.
+//! Chooses the *suspects* of a failure: the last faults of the server that it points to.
 //!
-//! Shrinking needs hundreds of runs. This module tries only the *suspects*, the last faults of the server that the
-//! failure points to.
-//!
-//! Any change of a run can make a rare failure disappear. So each suspect also gets a control run, in which it only
-//! comes a little later:
-//!
-//! | without the fault | with the fault 1 ms later | the fault is |
-//! |---|---|---|
-//! | fails | not tried | harmless |
-//! | passes | fails | needed |
-//! | passes | passes | unknown |
+//! The command tries them for the *account*, the explanation of the failure, so they must need only a few runs.
 
-use super::materialize::materialize_run;
-use super::trial::{GRACE_PERIOD, WantedViolation, find_violation};
-use crate::needed::Start;
-use crate::trials::{Runner, on_threads};
+use super::{Candidate, Relevance, Start, TriedFault, try_faults};
+use crate::shrink::{GRACE_PERIOD, WantedViolation, find_violation, materialize_run};
 use raftbox_check::Breach;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId, names};
@@ -24,7 +12,6 @@ use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Damage, Step, Target, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
-use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The most faults that are tried.
@@ -46,20 +33,6 @@ pub struct FailureSite {
     pub at: Micros,
     /// The times of the account's lines.
     pub line_times: Vec<Micros>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Relevance {
-    Needed,
-    Harmless,
-    /// The failure disappears with any change of the fault.
-    Unknown,
-}
-
-#[derive(Clone, Debug)]
-struct TriedFault {
-    description: String,
-    relevance: Relevance,
 }
 
 /// The results of the faults that were tried.
@@ -118,35 +91,20 @@ struct Suspect {
 }
 
 impl Suspect {
-    fn removed_from(self, plan: &Plan) -> Plan {
-        let mut plan = plan.clone();
-        plan.scenario.step.remove(self.step_index);
-        plan
-    }
+    /// Returns its two runs, unless the scenario of one is invalid.
+    fn to_candidate(self, plan: &Plan) -> Option<Candidate> {
+        let mut without = plan.clone();
+        let step = without.scenario.step.remove(self.step_index);
 
-    fn delayed_in(self, plan: &Plan) -> Plan {
-        let mut plan = plan.clone();
-        if let When::At(time) | When::Then(time) = &mut plan.scenario.step[self.step_index].when {
+        let mut delayed = plan.clone();
+        if let When::At(time) | When::Then(time) = &mut delayed.scenario.step[self.step_index].when {
             time.0 += CONTROL_DELAY;
         }
-        plan
-    }
 
-    /// Whether both of its runs have a valid scenario.
-    fn can_be_tried(self, plan: &Plan) -> bool {
-        self.removed_from(plan).scenario.check().is_ok() && self.delayed_in(plan).scenario.check().is_ok()
-    }
-
-    fn judge(self, plan: &Plan, still_fails: impl Fn(Plan) -> Result<bool, Abort>) -> Result<TriedFault, Abort> {
-        let relevance = if still_fails(self.removed_from(plan))? {
-            Relevance::Harmless
-        } else if still_fails(self.delayed_in(plan))? {
-            Relevance::Needed
-        } else {
-            Relevance::Unknown
-        };
-        let description = format!("{} at {}", plan.scenario.step[self.step_index].sentence(), seconds(self.at));
-        Ok(TriedFault { description, relevance })
+        without.scenario.check().ok()?;
+        delayed.scenario.check().ok()?;
+        let description = format!("{} at {}", step.sentence(), seconds(self.at));
+        Some(Candidate { description, without, control: Some(delayed) })
     }
 }
 
@@ -186,7 +144,7 @@ fn find_suspects(scenario: &Scenario, site: &FailureSite) -> Vec<Suspect> {
 ///
 /// # Errors
 /// If an engine failed.
-pub fn try_out<E: Engine<Turn> + 'static>(
+pub fn try_suspects<E: Engine<Turn> + 'static>(
     threads: usize,
     create_engine: Start<'_, E>,
     header: &Header,
@@ -201,32 +159,15 @@ pub fn try_out<E: Engine<Turn> + 'static>(
 
     // A random fault must be a step before it can be removed or delayed.
     let plan = &materialize_run(create_engine()?, header)?;
-    let candidates = find_suspects(&plan.scenario, site).into_iter();
-    let suspects = Vec::from_iter(candidates.filter(|suspect| suspect.can_be_tried(plan)).take(affordable));
+    let suspects = find_suspects(&plan.scenario, site).into_iter();
+    let candidates = Vec::from_iter(suspects.filter_map(|suspect| suspect.to_candidate(plan)).take(affordable));
+    if candidates.is_empty() {
+        return Ok(None);
+    }
 
     let wanted = &WantedViolation { deadline: Some(breach.at + GRACE_PERIOD), ..WantedViolation::like(breach) };
     let is_interrupted = &|| interrupted.load(Ordering::Relaxed);
-    let start_thread = || -> Runner<'_, Suspect, Result<TriedFault, Abort>> {
-        let engine = create_engine();
-        let still_fails = move |plan| {
-            let header = Header { plan, ..header.clone() };
-            Ok(find_violation(engine.clone()?, &header, wanted, is_interrupted)?.is_some())
-        };
-        Box::new(move |suspect, _| suspect.judge(plan, &still_fails))
-    };
-
-    let mut results = Vec::new();
-    on_threads(threads.min(suspects.len()), &start_thread, |trials| {
-        trials.run(suspects.iter().copied(), |result| {
-            results.push(result);
-            ControlFlow::<()>::Continue(())
-        })
-    });
-    let faults: Vec<TriedFault> = results.into_iter().collect::<Result<_, _>>()?;
-
-    // An interrupted run looks like one that has passed.
-    if faults.is_empty() || is_interrupted() {
-        return Ok(None);
-    }
-    Ok(Some(SuspectReport { faults }))
+    let still_fails = |engine, header: &Header| Ok(find_violation(engine, header, wanted, is_interrupted)?.is_some());
+    let faults = try_faults(threads, create_engine, header, candidates, &still_fails, interrupted)?;
+    Ok(faults.map(|faults| SuspectReport { faults }))
 }
