@@ -24,13 +24,13 @@
 //! | `dispatch`, `words` | run a command line, also one that another command stands for |
 //! | `project` | finds the code that a bare `test` runs |
 //! | `last_failure` | remembers the failure that a bare `show`, `shrink` or `replay` takes |
-//! | `kept_accounts` | keeps its account for `show` |
+//! | `cached_accounts` | keeps its account for `show` |
 //! | `last_events` | keeps its events, and compares them with those after an edit |
 //! | `brief` | prints a run or a search without `--verbose` |
 //! | `watch`, `events`, `state` | print the timeline, the events and the states of nodes of one run |
 //! | `report` | prints the result of one run, as text or as JSON |
 //! | `json` | the fields of runs and searches in JSON |
-//! | `account`, `kept`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
+//! | `account`, `saved_files`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
 //! | `plan`, `script_link` | links of runs, and warnings about a plan |
 //! | `run_files` | writes the files of one run: `--out`, `--history`, `--html` and `--perfetto` |
 //! | `difference` | finds and prints the first event in which two runs differ |
@@ -53,6 +53,7 @@ mod account;
 mod brief;
 mod bug_report;
 mod cache;
+mod cached_accounts;
 mod cargo;
 mod check;
 mod cluster;
@@ -78,8 +79,6 @@ mod hunt;
 mod interrupts;
 mod json;
 mod junit;
-mod kept;
-mod kept_accounts;
 mod lanes;
 mod last_events;
 mod last_failure;
@@ -97,6 +96,7 @@ mod replay;
 mod report;
 mod run;
 mod run_files;
+mod saved_files;
 mod scenarios;
 mod schedules;
 pub(crate) mod scope;

@@ -235,8 +235,8 @@ fn a_failure_becomes_certain_with_its_fault() {
 #[test]
 fn the_files_of_a_failure_and_its_trace_are_saved() {
     let folder = folder(ONE_CRASH);
-    let (said, _) = folder.command("cluster @c.toml --keep @kept --perfetto @trace.json");
-    assert!(said.contains("kept the files of seed 0 in @kept/seed-0:"), "{said}");
+    let (said, _) = folder.command("cluster @c.toml --save-files @kept --perfetto @trace.json");
+    assert!(said.contains("saved the files of seed 0 in @kept/seed-0:"), "{said}");
     let kept = |machine: &str| {
         said.lines().find_map(|line| line.trim().strip_prefix('@').filter(|path| path.contains(machine)))
     };

@@ -11,7 +11,7 @@
 
 use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::waiting::Waiting;
-use super::{Environment, Error, interrupts, kept_accounts};
+use super::{Environment, Error, cached_accounts, interrupts};
 use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
 use crate::{Summary, debug};
@@ -199,7 +199,7 @@ impl Explainer<'_> {
         }
 
         if interrupts::received().is_none() {
-            kept_accounts::keep(self.nodes, header, seed_account, self.environment);
+            cached_accounts::keep(self.nodes, header, seed_account, self.environment);
         }
         Ok(())
     }

@@ -112,11 +112,11 @@ pub(super) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let name = args.file.to_string_lossy();
-    let Options { seeds, execution, keep, .. } = &args.options;
+    let Options { seeds, execution, save_files, .. } = &args.options;
     let changes = &args.changes();
 
     let wants_one_run =
-        args.harm.is_some() || keep.is_some() || args.sharing.share || args.events || args.filter.is_given();
+        args.harm.is_some() || save_files.is_some() || args.sharing.share || args.events || args.filter.is_given();
     if args.comparison.compare.is_some() && wants_one_run {
         return Err(wrong(
             "--compare runs several searches, so it takes no flag for one run; use a command that it prints",
@@ -151,7 +151,7 @@ pub(super) fn run(
         shrink: args.shrink.as_deref().map(Destination::File),
         harm_file: args.harm.as_deref(),
         paths: &args.paths,
-        keep_folder: keep.as_deref(),
+        files_folder: save_files.as_deref(),
         sharing: &args.sharing,
         measuring: &args.measuring,
         comparison: args.comparison.compare.as_ref(),

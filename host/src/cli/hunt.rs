@@ -103,7 +103,7 @@ pub(super) fn hunt(
         shrink: args.shrink.then_some(Destination::Output),
         harm_file: None,
         paths: &args.paths,
-        keep_folder: None,
+        files_folder: None,
         sharing: &Sharing::default(),
         measuring: &args.measuring,
         comparison: args.comparison.compare.as_ref(),

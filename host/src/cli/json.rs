@@ -282,7 +282,7 @@ pub(super) enum Line {
     },
     /// `--shrink` has shrunk a test. `shrunk` has `name`, `message`, `before`, `after` and `steps`.
     ShrunkTest { seed: u64, command: String, shrunk: Value },
-    /// `--keep` has saved files.
+    /// `--save-files` has saved files.
     Kept { seed: u64, kept: Vec<String> },
     /// `--share` has made a link.
     Shared { seed: u64, link: String },

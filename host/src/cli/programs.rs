@@ -103,8 +103,8 @@ pub(super) struct Options {
     vary: Option<Variations>,
 
     /// Save the files that the first failing seed wrote, in a new folder below this one
-    #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath, help_heading = "Files to write")]
-    pub(super) keep: Option<PathBuf>,
+    #[arg(long, alias = "keep", value_name = "FOLDER", value_hint = ValueHint::DirPath, help_heading = "Files to write")]
+    pub(super) save_files: Option<PathBuf>,
 
     #[command(flatten)]
     pub(super) execution: Execution,

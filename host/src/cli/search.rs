@@ -29,8 +29,8 @@ use super::scope::status_line;
 use super::seeds::Execution;
 use super::shrink::{self, Destination, FailingWalk, ShrunkExample};
 use super::{
-    Environment, Error, OutputOptions, Sharing, brief, code, files, harm, interrupts, json, kept, output_if, plan,
-    project, wrong,
+    Environment, Error, OutputOptions, Sharing, brief, code, files, harm, interrupts, json, output_if, plan, project,
+    saved_files, wrong,
 };
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::debug::cover::CountedCluster;
@@ -79,7 +79,7 @@ pub(super) struct ClusterSearch<'a> {
     pub(super) bug_report: &'a BugReport,
     pub(super) paths: &'a OutputPaths,
     /// The folder for the files that the first failing seed wrote.
-    pub(super) keep_folder: Option<&'a Path>,
+    pub(super) files_folder: Option<&'a Path>,
     pub(super) sharing: &'a Sharing,
     pub(super) measuring: &'a Measuring,
     pub(super) comparison: Option<&'a Comparison>,
@@ -339,7 +339,7 @@ impl FinishedSearch<'_> {
             deferred_results.push(self.write_bug_report(&mut accounts, explainer, out));
         }
         deferred_results.push(output_files.save(built, example.as_ref(), &accounts, &mut output_if(is_text, out)));
-        deferred_results.push(self.keep_written_files(out));
+        deferred_results.push(self.save_written_files(out));
         deferred_results.push(self.print_link(out));
 
         if request.measuring.is_wanted() {
@@ -460,15 +460,15 @@ impl FinishedSearch<'_> {
         request.bug_report.write(cause_accounts, &mut output_if(request.is_text(), out))
     }
 
-    /// For `--keep`: saves the files of all simulated machines, as they were at the first failure.
-    fn keep_written_files(&self, out: &mut dyn Write) -> Result<(), Error> {
+    /// For `--save-files`: saves the files of all simulated machines, as they were at the first failure.
+    fn save_written_files(&self, out: &mut dyn Write) -> Result<(), Error> {
         let Self { request, built, summary, .. } = *self;
         let files_at_failure = |seed| {
             // Without the event of a failure, the seed runs to its end.
             let failure_event = summary.failures.get(&seed).and_then(|failures| failures.first()?.event);
             Ok(built.nodes.written_files(&built.header(seed), failure_event.unwrap_or(u64::MAX))?)
         };
-        kept::save(request.keep_folder, summary.first(), &files_at_failure, request.is_text(), out)
+        saved_files::save(request.files_folder, summary.first(), &files_at_failure, request.is_text(), out)
     }
 
     /// For `--cover`: prints the functions that never ran, and writes the file.

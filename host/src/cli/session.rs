@@ -18,7 +18,7 @@ use super::paint::format_thousands;
 use super::programs::Options;
 use super::schedules::Shrink;
 use super::scope::status_line;
-use super::{Environment, Error, Signal, brief, code, files, interrupts, kept, output_if, wrong};
+use super::{Environment, Error, Signal, brief, code, files, interrupts, output_if, saved_files, wrong};
 use crate::environment::{ENDS_SEEDS, quoted};
 use crate::test::{Binary, Compiled, FailureCondition, Language, RunObserver, Runner, Scheduling, count};
 use crate::tool::Tool;
@@ -212,7 +212,7 @@ impl<'a> Session<'a> {
 
         let written_files = |seed| Ok(runner.capture_files(seed)?);
         let mut results = vec![search_result];
-        results.push(kept::save(options.keep.as_deref(), failed_seed, &written_files, is_text, out));
+        results.push(saved_files::save(options.save_files.as_deref(), failed_seed, &written_files, is_text, out));
         if runner.is_lab() && is_text {
             results.push(course::print_observations(&lab, out));
         }
@@ -268,12 +268,12 @@ impl<'a> Session<'a> {
         }
 
         if has_failed
-            && self.options.keep.is_none()
+            && self.options.save_files.is_none()
             && let Some(file) = run.files.first()
         {
             let root = file.path.find('/').unwrap_or(0);
             let path = printable(&file.path[root..]);
-            writeln!(out, "note: the run wrote {path} only in memory; --keep FOLDER saves its files")?;
+            writeln!(out, "note: the run wrote {path} only in memory; --save-files FOLDER saves its files")?;
         }
 
         let mut status = status_line(&runner.binary.name, summary.conclusion(), run.time.as_micros());

@@ -9,7 +9,7 @@ use super::last_failure::{FailureKind, LastFailure, PASSES_NOW, folder_hash};
 use super::run_files::{OutputFiles, OutputPaths};
 use super::shrink::{FailingWalk, ShrunkExample, ShrunkRun};
 use super::words::Words;
-use super::{Environment, Error, code, execute, files, kept_accounts, wrong};
+use super::{Environment, Error, cached_accounts, code, execute, files, wrong};
 use crate::cluster::{Built, with_engine};
 use crate::site;
 use raftbox_explain::failure::PICTURE_WIDTH;
@@ -124,7 +124,7 @@ fn explain(
 ) -> Result<(Header, SeedAccount), Error> {
     // A new account would take most of the time of this command.
     if !built.scenario.faults.walk
-        && let Some(seed_account) = kept_accounts::recall(&built.nodes, &header, property, explainer.environment)
+        && let Some(seed_account) = cached_accounts::recall(&built.nodes, &header, property, explainer.environment)
     {
         return Ok((header, seed_account));
     }

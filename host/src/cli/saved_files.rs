@@ -1,4 +1,4 @@
-//! `--keep`: saves the files that a failing seed wrote, in a new folder.
+//! `--save-files`: saves the files that a failing seed wrote, in a new folder.
 
 use super::{Error, files, interrupts, json, output_if};
 use raftbox_event::printable;
@@ -44,16 +44,16 @@ pub(super) fn save(
     let (Some(folder), Some(seed), None) = (folder, seed, interrupts::received()) else { return Ok(()) };
     let written = written(seed)?;
     if written.is_empty() {
-        return Ok(writeln!(output_if(is_text, out), "seed {seed} wrote no files, so there are none to keep")?);
+        return Ok(writeln!(output_if(is_text, out), "seed {seed} wrote no files, so there are none to save")?);
     }
-    let unwritten = |error| files::unwritten("--keep", folder, &error);
+    let unwritten = |error| files::unwritten("--save-files", folder, &error);
     let own = new_folder(folder, seed).map_err(unwritten)?;
     let saved = written.iter().map(|file| write(&own, file)).collect::<io::Result<Vec<_>>>().map_err(unwritten)?;
     let saved = Vec::from_iter(saved.iter().map(|file| file.to_string_lossy().into_owned()));
     if !is_text {
         return Ok(json::Line::Kept { seed, kept: saved }.print(out)?);
     }
-    writeln!(out, "kept the files of seed {seed} in {}:", own.display())?;
+    writeln!(out, "saved the files of seed {seed} in {}:", own.display())?;
     saved.iter().take(NAMED_MAX).try_for_each(|file| writeln!(out, "  {}", printable(file)))?;
     if saved.len() > NAMED_MAX {
         writeln!(out, "  and {} more", saved.len() - NAMED_MAX)?;
