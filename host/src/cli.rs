@@ -34,7 +34,7 @@
 //! | `plan`, `script_link` | links of runs, and warnings about a plan |
 //! | `run_files` | writes the files of one run: `--out`, `--history`, `--html` and `--perfetto` |
 //! | `difference` | finds and prints the first event in which two runs differ |
-//! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
+//! | `search_flags`, `search` | the flags of `hunt` and `cluster`, and their search of a cluster |
 //! | `measure`, `comparison` | print the measurements of a search, and run one search for each value of a setting |
 //! | `cover`, `cover_tests` | print and write the lines that ran, and sum them over test programs |
 //! | `harm` | continues failing runs until a client sees harm |
@@ -102,6 +102,7 @@ mod schedules;
 pub(crate) mod scope;
 mod script_link;
 mod search;
+mod search_flags;
 mod seeds;
 pub mod serve;
 mod session;
@@ -247,7 +248,7 @@ enum Command {
     #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
     Run(Run),
     /// Run many seeds of a scenario, and print each cause of failure
-    Hunt(hunt::Args),
+    Hunt(Box<hunt::Args>),
     /// Run your own servers on a simulated network with faults
     Cluster(Box<cluster::Args>),
     /// Run Go tests under many schedules: `raftbox go test`

@@ -74,7 +74,7 @@ impl Comparison {
             _ => changes.set.push((self.name.clone(), value.to_owned())),
         }
 
-        let is_file = request.tool() == Tool::Cluster || Recipe::is_file(&scenario);
+        let is_file = request.tool == Tool::Cluster || Recipe::is_file(&scenario);
         Recipe::read(&scenario, is_file, &changes)
     }
 
@@ -121,7 +121,7 @@ impl Comparison {
         for (position, (value, built)) in (0..).zip(self.values.iter().zip(&clusters)) {
             let warnings = plan::warnings(&built.scenario, &built.changes, environment);
             write!(output_if(is_text, out), "{warnings}")?;
-            let mut searchable = built.searchable(request.tool());
+            let mut searchable = built.searchable(request.tool);
             searchable.about.compared = Some((position, self.label(value)));
             searchable.about.comparison = self.values.iter().map(|value| self.label(value)).collect();
 
@@ -140,7 +140,7 @@ impl Comparison {
         }
 
         deferred_results.push(request.measuring.report(&summaries, is_text, environment, out));
-        deferred_results.push(execution.reports.write_junit(request.tool().name(), &summaries));
+        deferred_results.push(execution.reports.write_junit(request.tool.name(), &summaries));
         let is_complete = summaries.len() == clusters.len();
         if !is_complete {
             writeln!(err, "{DOUBT}warning:{DOUBT:#} only {} of {} values ran", summaries.len(), clusters.len())?;

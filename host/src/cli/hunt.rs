@@ -1,21 +1,17 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
 //!
-//! This file has only the flags. It reads the scenario into a [`Recipe`], which describes a cluster before its build.
-//! [`ClusterSearch`] does the rest, as it does for the command `cluster`.
+//! It shares its [flags](SearchFlags) and its search with `cluster`. This file reads the scenario into a [`Recipe`],
+//! which describes a cluster before its build.
 
-use super::account::Questions;
-use super::bug_report::BugReport;
-use super::comparison::ComparisonFlag;
 use super::deferred::DeferredErrors;
-use super::measure::Measuring;
-use super::run_files::OutputPaths;
-use super::search::{ClusterSearch, Layout, SAVED_RUN};
-use super::seeds::Execution;
+use super::search::SAVED_RUN;
+use super::search_flags::SearchFlags;
 use super::shrink::Destination;
-use super::{EXIT_CODES, Environment, Error, RunOptions, Sharing, parse_range};
+use super::{EXIT_CODES, Environment, Error};
 use crate::cluster::Recipe;
+use crate::tool::Tool;
+use clap::Arg;
 use std::io::Write;
-use std::ops::Range;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -46,37 +42,21 @@ Examples:
 machines.";
 
 #[derive(clap::Args, Debug)]
-#[command(after_help = format!("{SAVED_RUN}\n\n{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(after_help = format!("{SAVED_RUN}\n\n{EXAMPLES}\n\n{EXIT_CODES}"), mut_arg("seeds", with_default_seeds))]
 pub(super) struct Args {
     /// Built-in scenario (see `raftbox scenarios`), path of a .toml file, or a pack
     #[arg(default_value = "chaos")]
     scenario: String,
 
-    /// Seeds to run: 0..1000 is a thousand seeds, 7 is one
-    #[arg(long, alias = "seed", default_value = "0..100", value_name = "A..B", value_parser = parse_range, help_heading = "Run options")]
-    seeds: Range<u64>,
     #[command(flatten)]
-    run_options: RunOptions,
-    #[command(flatten)]
-    comparison: ComparisonFlag,
-
+    pub(super) flags: SearchFlags,
     /// Shrink one run for each kind of failure, and print the results
     #[arg(long, help_heading = "Output")]
     shrink: bool,
-    #[command(flatten)]
-    paths: OutputPaths,
-    #[command(flatten)]
-    bug_report: BugReport,
-    #[command(flatten)]
-    questions: Questions,
-    #[command(flatten)]
-    measuring: Measuring,
-    /// Print only the failures and the result
-    #[arg(long, short, help_heading = "Output")]
-    quiet: bool,
+}
 
-    #[command(flatten)]
-    execution: Execution,
+fn with_default_seeds(flag: Arg) -> Arg {
+    flag.default_value("0..100").help("Seeds to run: 0..1000 is a thousand seeds, 7 is one")
 }
 
 /// Runs the command, and returns its exit code.
@@ -86,34 +66,16 @@ pub(super) fn hunt(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let changes = &args.run_options.changes();
+    let search = args.flags.to_search(Tool::Hunt, &args.scenario, args.shrink.then_some(Destination::Output));
 
     // This step builds the crate of a guest. The search gets its error too, to record a failed build in its reports.
-    let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), changes);
-
-    let search = ClusterSearch {
-        layout: Layout::Hunt,
-        name: &args.scenario,
-        changes,
-        seeds: Some(args.seeds.clone()),
-        execution: &args.execution,
-        is_quiet: args.quiet,
-        bug_report: &args.bug_report,
-        questions: &args.questions,
-        shrink: args.shrink.then_some(Destination::Output),
-        harm_file: None,
-        paths: &args.paths,
-        files_folder: None,
-        sharing: &Sharing::default(),
-        measuring: &args.measuring,
-        comparison: args.comparison.compare.as_ref(),
-    };
+    let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &search.changes);
     search.run(recipe, environment, out, err)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::cli::parse_range;
 
     #[test]
     fn seeds_are_read() {

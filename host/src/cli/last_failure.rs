@@ -82,7 +82,7 @@ pub(super) fn build_cluster(
         }
         Some(Command::Cluster(args)) => {
             let built = args.recipe()?.build(environment, err)?;
-            let header = built.header(args.options.single_seed().unwrap_or(built.default_seed()));
+            let header = built.header(args.flags.options.single_seed().unwrap_or(built.default_seed()));
             Ok(Some((built, header)))
         }
         _ => Ok(None),

@@ -48,11 +48,8 @@ impl RunSource {
 
         let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.run_options.changes())?;
 
-        // A link cannot carry the modules that a scenario names. The user learns that before the run.
-        if args.sharing.share
-            && let Some(module) = recipe.scenario.modules().next()
-        {
-            return Err(wrong(format!("--share: {}", Broken::Module(module.into()))));
+        if args.sharing.share {
+            check_can_share(&recipe.scenario)?;
         }
         Ok(Self::Scenario(recipe))
     }
@@ -72,6 +69,14 @@ impl RunSource {
                 Ok(PreparedRun { header: built.header(seed), built, link: None, script: None })
             }
         }
+    }
+}
+
+/// Says before the run that a link cannot carry the modules that a scenario names.
+pub(super) fn check_can_share(scenario: &Scenario) -> Result<(), Error> {
+    match scenario.modules().next() {
+        Some(module) => Err(wrong(format!("--share: {}", Broken::Module(module.into())))),
+        None => Ok(()),
     }
 }
 

@@ -362,8 +362,15 @@ fn make_link(
     Ok(SiteAddress::of_link(args.sharing.site.as_ref(), link, own_guest_hash))
 }
 
+/// Runs a plan again, and returns its link.
+pub(super) fn link_of_run(nodes: &Nodes, header: &Header) -> Result<String, Error> {
+    let Some(guests) = nodes.guests() else { return link_of_programs(nodes, header) };
+    let digest = nodes.run(header, &header.bytes(), &nodes.disk(), Keep::Nothing)?.trace.digest();
+    plan::link_of_guests(guests, header, digest, None, None).map_err(link_too_long)
+}
+
 /// Runs programs again, and returns a link with all their events, because the page cannot run programs.
-pub(super) fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String, Error> {
+fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String, Error> {
     let record = nodes.run(header, &header.bytes(), &nodes.disk(), Keep::All)?;
     share_link::recorded(&RunFile::of(header.store(), &record.trace)).map_err(link_too_long)
 }

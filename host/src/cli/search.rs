@@ -23,7 +23,7 @@ use super::last_events;
 use super::last_failure::{self, LastFailure};
 use super::measure::Measuring;
 use super::paint::{FAINT, format_thousands};
-use super::run::{PrintedRun, link_of_programs, run_and_print_seed};
+use super::run::{PrintedRun, link_of_run, run_and_print_seed};
 use super::run_files::{OutputFiles, OutputPaths};
 use super::scope::status_line;
 use super::seeds::Execution;
@@ -53,21 +53,16 @@ that run in any case.";
 /// The seeds that stand for the usual one until the build has revealed it.
 const PLACEHOLDER_SEEDS: Range<u64> = 0..1;
 
-/// The form of the output.
-pub(super) enum Layout {
-    /// A title, the failures, and the totals.
-    Hunt,
-    /// The failures, and the last line of `go test`. A single seed is printed as by `run`, with these options.
-    Cluster(OutputOptions),
-}
-
 /// A search as the user has asked for it.
 pub(super) struct ClusterSearch<'a> {
-    pub(super) layout: Layout,
+    /// `hunt` prints a title, the failures and the totals. `cluster` ends with the last line of `go test`.
+    pub(super) tool: Tool,
+    /// The options for a single seed that is printed as by `run`.
+    pub(super) single_run_output: OutputOptions,
     /// The scenario or file, as the user wrote it.
     pub(super) name: &'a str,
     /// The flags that change the scenario.
-    pub(super) changes: &'a Changes,
+    pub(super) changes: Changes,
     /// `None` stands for the usual seed of the cluster.
     pub(super) seeds: Option<Range<u64>>,
     pub(super) execution: &'a Execution,
@@ -120,13 +115,11 @@ impl ClusterSearch<'_> {
         let measuring = &self.measuring.for_shard(execution.shard());
         measuring.check()?;
         if let Some(comparison) = self.comparison {
-            if execution.cover_file()?.is_some() {
-                return Err(wrong("--cover counts the lines of one search, and a comparison has several"));
-            }
+            self.check_comparison()?;
             return comparison.run(&ClusterSearch { execution, measuring, ..self }, environment, out, err);
         }
         let output_files = OutputFiles::prepare(self.paths, environment)?;
-        if matches!(&self.layout, Layout::Cluster(output) if output.lists_events()) && !self.has_single_seed() {
+        if self.single_run_output.lists_events() && !self.has_single_seed() {
             return Err(wrong("--events needs a single seed, for example --seeds 17"));
         }
 
@@ -144,6 +137,21 @@ impl ClusterSearch<'_> {
         ClusterSearch { execution, measuring, ..self }.search(&built, &output_files, explainer, out)
     }
 
+    /// Refuses the flags that do not fit `--compare`.
+    fn check_comparison(&self) -> Result<(), Error> {
+        if self.execution.cover_file()?.is_some() {
+            return Err(wrong("--cover counts the lines of one search, and a comparison has several"));
+        }
+
+        let writes_one_run = self.harm_file.is_some() || self.files_folder.is_some();
+        if writes_one_run || self.sharing.share || self.single_run_output.lists_events() {
+            return Err(wrong(
+                "--compare runs several searches, so it takes no flag for one run; use a command that it prints",
+            ));
+        }
+        Ok(())
+    }
+
     /// Checks whether a built cluster can do what the flags ask for.
     pub(super) fn check_cluster(&self, built: &Built) -> Result<(), Error> {
         if built.scenario.faults.walk && (self.measuring.is_wanted() || self.comparison.is_some()) {
@@ -152,7 +160,24 @@ impl ClusterSearch<'_> {
                 self.name
             )));
         }
+        if !built.scenario.has_programs() {
+            self.check_flags_for_guests(built)?;
+        }
         built.check_settings(self.seed_range(built).start)
+    }
+
+    /// Refuses the flags that need programs, or that need guests with a link.
+    fn check_flags_for_guests(&self, built: &Built) -> Result<(), Error> {
+        if self.harm_file.is_some() {
+            return Err(wrong("--harm is for servers; for a Raft guest, `deep` follows a wrong step to its harm"));
+        }
+        if self.files_folder.is_some() {
+            return Err(wrong("--save-files is for programs; the files of a Raft guest have no names"));
+        }
+        if self.sharing.share {
+            plan::check_can_share(&built.scenario)?;
+        }
+        Ok(())
     }
 
     /// Records a failed build in the JSON, the ledger and the JUnit report, so that none shows an earlier pass.
@@ -161,13 +186,13 @@ impl ClusterSearch<'_> {
         let about = About {
             seeds: self.seeds.clone().unwrap_or(PLACEHOLDER_SEEDS),
             build: Some(messages.to_owned()),
-            ..self.changes.about(self.tool(), self.name)
+            ..self.changes.about(self.tool, self.name)
         };
         let summary = execution.record_without_program(about)?;
         if !self.is_text() {
             writeln!(out, "{}", json::search(&summary, &[]))?;
         }
-        execution.reports.write_junit(self.tool().name(), &[summary])
+        execution.reports.write_junit(self.tool.name(), &[summary])
     }
 
     /// Runs the seeds, and reports on them. Returns the exit code.
@@ -182,7 +207,7 @@ impl ClusterSearch<'_> {
         let seeds = self.seed_range(built);
         let count = |file| Ok::<_, Error>((file, CountedCluster::prepare(built, seeds.start, explainer.environment)?));
         let cover = execution.cover_file()?.map(count).transpose()?;
-        let mut searchable = built.searchable(self.tool());
+        let mut searchable = built.searchable(self.tool);
         if let Some((_, counted)) = &cover {
             counted.take_over(built, &mut searchable);
         }
@@ -199,8 +224,8 @@ impl ClusterSearch<'_> {
         let printer = &SearchPrinter {
             subject: Some(built.nodes.describe()),
             title_end: execution.describe_shard_and_threads(),
-            warnings: plan::warnings(&built.scenario, self.changes, explainer.environment),
-            is_quiet: self.is_quiet && self.tool() == Tool::Hunt,
+            warnings: plan::warnings(&built.scenario, &built.changes, explainer.environment),
+            is_quiet: self.is_quiet && self.tool == Tool::Hunt,
             shows_run: printed_run.is_some(),
             has_outcome,
             has_table: self.measuring.is_wanted(),
@@ -215,7 +240,7 @@ impl ClusterSearch<'_> {
 
         // Only a hunt reports in full on the seeds before one that could not run.
         let is_aborted = matches!(search_result, Err(Error::Aborted(_)));
-        if is_aborted && self.tool() != Tool::Hunt {
+        if is_aborted && self.tool != Tool::Hunt {
             printer.print_summary(&summary, out)?;
             return search_result.map(|()| code::NO_RESULT);
         }
@@ -238,29 +263,22 @@ impl ClusterSearch<'_> {
         Ok(conclusion::exit_code(summaries))
     }
 
-    /// Runs and prints the seed of `cluster`, if there is only one, and the format of the output can show a run.
+    /// Runs and prints the seed, if there is only one, and the output shows a run. A hunt shows only its events.
     fn print_single_seed(
         &self,
         built: &Built,
         explainer: &mut Explainer<'_>,
         out: &mut dyn Write,
     ) -> Result<Option<PrintedRun>, Error> {
-        let Layout::Cluster(output) = &self.layout else { return Ok(None) };
+        let output = &self.single_run_output;
         let runs_single_seed = self.has_single_seed() && self.execution.has_first_seed();
-        let can_show_run = self.is_text() || output.lists_events();
-        if !runs_single_seed || !can_show_run {
+        let shows_run = (self.is_text() && self.tool == Tool::Cluster) || output.lists_events();
+        if !runs_single_seed || !shows_run {
             return Ok(None);
         }
 
         let seed = self.seed_range(built).start;
         run_and_print_seed(built, seed, output, self.is_quiet, self.questions, explainer, out).map(Some)
-    }
-
-    pub(super) fn tool(&self) -> Tool {
-        match self.layout {
-            Layout::Hunt => Tool::Hunt,
-            Layout::Cluster(_) => Tool::Cluster,
-        }
     }
 
     fn is_text(&self) -> bool {
@@ -490,8 +508,10 @@ impl FinishedSearch<'_> {
             return Ok(());
         };
 
-        let link = link_of_programs(&built.nodes, &built.header(seed))?;
-        let link = SiteAddress::of_link(request.sharing.site.as_ref(), link, None);
+        let header = built.header(seed);
+        let link = link_of_run(&built.nodes, &header)?;
+        let own_guest_hash = built.changes.guest.as_ref().and(header.guests.first());
+        let link = SiteAddress::of_link(request.sharing.site.as_ref(), link, own_guest_hash);
         if request.is_text() {
             writeln!(out, "{FAINT}link        {FAINT:#}{link}")?;
         } else {

@@ -233,6 +233,11 @@ impl Recipe {
                 "{flag} is for Raft guests, and {name} describes a cluster of programs: {instead}"
             )));
         }
+        if !self.scenario.has_programs()
+            && let Some(flag) = changes.scheduling.flags().split_whitespace().next()
+        {
+            return Err(wrong(format!("{flag} is for programs, and {name} runs Raft guests, which have one thread")));
+        }
         if matches!(self.origin, Origin::Pack(_))
             && let Some(flag) = guest_flag.or(old_flag).or(profile_flag).or(pace_flag)
         {
