@@ -33,7 +33,7 @@ pub(crate) mod source;
 mod stacks;
 
 pub(crate) use built::{Built, Engine, Nodes, with_engine};
-pub(crate) use recipe::{Changes, Recipe};
+pub(crate) use recipe::{Changes, KeptChanges, Recipe};
 pub(crate) use servers::{Packed as PackedServers, Servers};
 
 use crate::environment::{ENDS_SEEDS, Environment};
@@ -123,7 +123,7 @@ impl Cluster {
         let environment = Environment::of_library();
 
         // Report mistakes in the file early, except in its settings. They depend on the guest, which can still change.
-        Recipe::read_unchanged(&name, is_file, None)?;
+        Recipe::check(&name, is_file)?;
         Ok(Self {
             name,
             is_file,

@@ -69,6 +69,8 @@ mod environment;
 #[cfg(feature = "run")]
 mod inputs;
 #[cfg(feature = "run")]
+mod kept;
+#[cfg(feature = "run")]
 mod pack;
 #[cfg(feature = "run")]
 mod progress;

@@ -104,7 +104,8 @@ macro_rules! faults {
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
             /// With `swarm`, each seed draws one of these factors, and its faults come that many times as often. A dense
-            /// seed has two lulls, in which clients can succeed. A seed with moves keeps the factor 1. Default: `[1]`.
+            /// seed has two lulls, in which clients can succeed. A seed with moves keeps the factor 1. A single factor
+            /// also applies without `swarm`. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub density: Vec<u32>,
             /// Each seed draws one of these factors. The built-in client then pauses that many times as long between

@@ -53,6 +53,22 @@ pub struct LinkLatency {
     pub latency: Spans,
 }
 
+impl Network {
+    /// Returns the shares of messages that suffer each fault. Seeds draw for them in this order.
+    pub(crate) fn rates_mut(&mut self) -> [&mut Ratio; 6] {
+        let Self { loss, duplicate, reorder, late, corrupt, spike, .. } = self;
+        [loss, duplicate, reorder, late, corrupt, spike]
+    }
+
+    /// Removes the faults of single messages. The latencies and the bandwidth stay.
+    #[doc(hidden)]
+    pub fn make_reliable(&mut self) {
+        for rate in self.rates_mut() {
+            *rate = Ratio::NEVER;
+        }
+    }
+}
+
 impl Default for Network {
     fn default() -> Self {
         Self {

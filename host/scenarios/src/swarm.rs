@@ -123,6 +123,8 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let densities = std::mem::take(&mut mixed.faults.density);
     if scenario.faults.swarm {
         vary_faults(&mut mixed, &densities, seed);
+    } else if densities.len() == 1 {
+        draw_density(&mut mixed, &densities, seed);
     }
 
     // Remove the faults that must not happen. This follows the draws, so that it changes no other kind.
@@ -323,7 +325,7 @@ fn draw_density(mixed: &mut Scenario, densities: &[u32], seed: u64) {
 }
 
 /// Lets messages and syncs take little time. They stay within the ranges of the scenario.
-fn make_quick(mixed: &mut Scenario) {
+pub(crate) fn make_quick(mixed: &mut Scenario) {
     for spans in [&mut mixed.network.latency, &mut mixed.disk.sync] {
         let Range { low, high } = spans.range();
         *spans = Spans::micros(low, low + (high - low) / QUICK_PART);
@@ -411,8 +413,7 @@ fn make_quiet(mixed: &mut Scenario, seed: u64) {
 
 /// Leaves out each fault of messages with the chance `left_out`, and scales the rates of the others.
 fn vary_network(network: &mut Network, left_out: Ratio, draws: &mut NumberedDraws) {
-    let Network { loss, duplicate, reorder, late, corrupt, spike, .. } = network;
-    for rate in [loss, duplicate, reorder, late, corrupt, spike] {
+    for rate in network.rates_mut() {
         let mut draw = draws.next_draw();
         let is_left_out = draw.happens(left_out);
 

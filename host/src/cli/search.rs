@@ -160,6 +160,9 @@ impl ClusterSearch<'_> {
                 self.name
             )));
         }
+        if self.execution.pack.is_some() && built.situation().is_some() {
+            return Err(wrong("--pack: a kept file needs its cluster file; pack that one instead"));
+        }
         if !built.scenario.has_programs() {
             self.check_flags_for_guests(built)?;
         }

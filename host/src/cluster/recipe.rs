@@ -7,6 +7,7 @@
 //! |---|---|
 //! | profile | a named set of faults, such as `chaos` |
 //! | variant | a table of a scenario file that overrides some keys; `FILE.toml:NAME` selects it |
+//! | kept file | a regression test: it names a scenario, and replaces its random faults by a *situation* |
 //! | pack | one file with a scenario and its built nodes |
 //! | declaration | a guest's list of the settings and features that it supports |
 //! | scope | the list of what a search was asked to test, and what it has tested or left out |
@@ -18,6 +19,7 @@ use super::servers::Servers;
 use super::{Built, Nodes, pitfalls};
 use crate::Error;
 use crate::environment::{Environment, quoted};
+use crate::kept::KeptFile;
 use crate::pack::{self, Packed};
 use crate::test::Scheduling;
 use crate::tool::Tool;
@@ -27,6 +29,7 @@ use raftbox_scenario::builds::is_module;
 use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
+use raftbox_scenario::situation::Situation;
 use raftbox_scenario::{
     OwnFile, PROFILES, Pace, Program, Scenario, Setting, Source, WrongKey, node_settings, profile_text,
 };
@@ -53,6 +56,16 @@ pub(crate) struct Changes {
     /// The size of each guest's memory.
     pub(crate) arena: Option<Size>,
     pub(crate) scheduling: Scheduling,
+    /// The further changes of a kept file. The fields above then have both its keys and the user's flags.
+    pub(crate) kept: Option<Box<KeptChanges>>,
+}
+
+/// The changes of a kept file that have no flag.
+#[derive(Clone, Debug)]
+pub(crate) struct KeptChanges {
+    pub(crate) situation: Situation,
+    /// The user's own flags. A command that names the kept file needs no others.
+    pub(crate) flags: Changes,
 }
 
 impl Changes {
@@ -78,6 +91,10 @@ impl Changes {
 
     /// Returns the flags, each with a leading space.
     pub(crate) fn flags(&self) -> String {
+        if let Some(kept) = &self.kept {
+            return kept.flags.flags();
+        }
+
         let mut words = Vec::new();
         words.extend(self.nodes.map(|nodes| format!("--nodes {nodes}")));
         words.extend(self.profile.as_ref().map(|profile| format!("--profile {}", quoted(profile))));
@@ -171,8 +188,13 @@ impl Recipe {
             || name.ends_with(".pack")
     }
 
+    /// Reports the mistakes of a scenario or a kept file that do not depend on its changes.
+    pub(super) fn check(name: &str, is_file: bool) -> Result<(), Error> {
+        Self::read_without_applying(name, is_file, &Changes::default()).map(drop)
+    }
+
     /// Reads a scenario with its profile, or with another one.
-    pub(super) fn read_unchanged(name: &str, is_file: bool, profile: Option<&str>) -> Result<Self, Error> {
+    fn read_unchanged(name: &str, is_file: bool, profile: Option<&str>) -> Result<Self, Error> {
         let (path, variant) = match name.split_once(".toml:") {
             Some((path, variant)) => (format!("{path}.toml"), Some(variant)),
             None => (name.to_owned(), None),
@@ -200,10 +222,35 @@ impl Recipe {
         Ok(Self { name: name.to_owned(), changes: Changes::default(), scenario, seed, origin, scope: Scope::default() })
     }
 
-    /// Reads a scenario, and changes it.
+    /// Reads the scenario of a kept file. The result has the name and the changes of that file.
+    fn read_kept(name: &str, flags: &Changes) -> Result<Self, Error> {
+        let kept_file = KeptFile::read(Path::new(name))?;
+        let changes = kept_file.changes(flags);
+        let profile = changes.profile.as_deref();
+
+        let (scenario, origin) = if let Some(text) = kept_file.own_scenario.clone() {
+            let file = ScenarioFile { path: name.to_owned(), text, variant: None };
+            (file.parse(profile)?.0, Origin::File(file))
+        } else if let Some(other) = kept_file.scenario_name() {
+            let recipe = Self::read_unchanged(&other, Self::is_file(&other), profile);
+            let recipe = recipe.map_err(|error| wrong(format!("{error}\n  the kept file {name} refers to it")))?;
+            (recipe.scenario, recipe.origin)
+        } else {
+            return Err(wrong(format!("{name}: this kept file has a Go or Rust test; `raftbox test` runs it")));
+        };
+        Ok(Self { name: name.to_owned(), changes, scenario, seed: None, origin, scope: Scope::default() })
+    }
+
+    fn read_without_applying(name: &str, is_file: bool, changes: &Changes) -> Result<Self, Error> {
+        if is_file && KeptFile::is_one(Path::new(name)) {
+            return Self::read_kept(name, changes);
+        }
+        Ok(Self { changes: changes.clone(), ..Self::read_unchanged(name, is_file, changes.profile.as_deref())? })
+    }
+
+    /// Reads a scenario or a kept file, and changes it.
     pub(crate) fn read(name: &str, is_file: bool, changes: &Changes) -> Result<Self, Error> {
-        let mut recipe = Self::read_unchanged(name, is_file, changes.profile.as_deref())?;
-        recipe.changes = changes.clone();
+        let mut recipe = Self::read_without_applying(name, is_file, changes)?;
         recipe.reject_inapplicable_flags()?;
 
         // The user's changes come after the guest's declaration, so that they override it.
@@ -345,6 +392,10 @@ impl Recipe {
             scenario.pin_setting(key, setting);
         }
         scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
+        if let Some(kept) = &changes.kept {
+            kept.situation.apply(scenario);
+            flags.push("its situation".into());
+        }
 
         // `[expect]` describes the original scenario. The scope reports that it goes unchecked.
         // raftbox adds the pace to the command that repeats a failure, so that key must keep the expectations.
@@ -352,7 +403,8 @@ impl Recipe {
             || changes.duration.is_some()
             || changes.set.iter().any(|(key, _)| key != Pace::KEY)
             || !changes.without.is_empty()
-            || changes.profile.is_some();
+            || changes.profile.is_some()
+            || changes.kept.is_some();
         if is_changed && let Some(expect) = scenario.expect.take() {
             let count = expect.facts.len() + expect.violates.len();
             if count > 0 {

@@ -327,7 +327,7 @@ impl<E: Engine<Turn>> Campaign<E> {
             run_name: String::new(),
             read_earlier_results: Box::new(|_| Ok(Before::default())),
             create_worker: Box::new(move |twice| {
-                Searchable::cluster_worker(&*create_engine, |seed| self.header(seed), twice, &NEVER_INTERRUPTED)
+                Searchable::cluster_worker(&*create_engine, |seed| self.header(seed), None, twice, &NEVER_INTERRUPTED)
             }),
             describe_run: Box::new(|seed| self.story(seed)),
         };

@@ -26,6 +26,7 @@
 //! | `faults`, `steps`, `idle` | random faults, steps, and why they had no effect |
 //! | `switched_off` | no item: it checks that a fault which is off has not happened |
 //! | `rates` | the shares of messages and crashes that a file sets |
+//! | `situation` | whether a run of a kept file has reached its situation |
 //! | `words`, `brief` | the text for people, in full and for one screen |
 
 mod brief;
@@ -35,6 +36,8 @@ mod evidence;
 mod faults;
 mod idle;
 mod rates;
+#[cfg(not(target_family = "wasm"))]
+mod situation;
 mod steps;
 mod switched_off;
 mod words;
@@ -89,6 +92,8 @@ pub enum Topic {
     Build,
     /// A move that has begun. It counts the times that it has reached its situation.
     Move,
+    /// The situation of a kept file. It counts the runs that have reached it.
+    Situation,
 }
 
 /// The name of the item that counts tests.
@@ -233,6 +238,15 @@ impl Gap {
         self.is_observation() || self.topic == Topic::Assertion
     }
 
+    /// Whether it counts for a kept file: it keeps the file from reaching its situation, or from judging it.
+    fn concerns_kept_file(&self) -> bool {
+        match self.topic {
+            Topic::Fault | Topic::Rate | Topic::Move | Topic::Assertion | Topic::LogRule => false,
+            Topic::Step | Topic::Reached => self.absence == Absence::Certain,
+            _ => true,
+        }
+    }
+
     /// Whether the report of a single run needs it. That report has its own lines for properties and for ignored steps.
     #[must_use]
     pub fn concerns_one_run(&self) -> bool {
@@ -363,6 +377,11 @@ impl Scope {
             let is_worse = |gap: &Gap| gap.prevents_pass && !overall.prevents_pass;
             gaps.retain(|gap| gap.topic != Topic::Fault || is_worse(gap));
             gaps.insert(0, overall);
+        }
+
+        // A kept file aims at one situation, which stands for its faults. It need not reach anything else.
+        if self.total(Topic::Situation).is_some() {
+            gaps.retain(Gap::concerns_kept_file);
         }
         gaps
     }

@@ -45,8 +45,8 @@ impl Scenario {
         if self.faults.comebacks && !self.faults.walk {
             unused.add("faults.comebacks", "`comebacks` needs `walk = true`");
         }
-        if !self.faults.density.is_empty() && !self.faults.swarm {
-            unused.add("faults.density", "`density` needs `swarm = true`");
+        if self.faults.density.len() > 1 && !self.faults.swarm {
+            unused.add("faults.density", "a `density` with several factors needs `swarm = true`");
         }
         if !self.faults.client_slowdown.is_empty() && !self.has_programs() {
             unused.add("faults.client_slowdown", "`client_slowdown` needs a cluster of programs");

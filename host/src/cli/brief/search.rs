@@ -136,9 +136,14 @@ pub(in crate::cli) fn print_ending(
 
 fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Screen {
     let scope = summary.scope();
+    let is_kept = scope.total(Topic::Situation).is_some();
     let mut screen = Screen::new(printer.environment.width);
 
-    if summary.failures.is_empty() {
+    if summary.failures.is_empty() && is_kept {
+        if let Some(line) = scope.situation_line() {
+            screen.add(screen.marked('·', FAINT, &format!("{line}, and none failed")));
+        }
+    } else if summary.failures.is_empty() {
         if let Some(evidence) = evidence(&scope).filter(|_| summary.about.compared.is_none()) {
             screen.add(screen.marked('·', FAINT, &evidence));
         }
@@ -171,6 +176,7 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
     let seeds = &summary.about.seeds;
     if summary.is_well()
         && printer.subject.is_some()
+        && !is_kept
         && !printer.has_table
         && summary.stopped.is_none()
         && summary.seeds > 1

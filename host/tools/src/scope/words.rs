@@ -29,7 +29,15 @@ impl Scope {
                 lines.push((label, self.summarize_topic(topic)));
             }
         }
+        lines.extend(self.situation_line().map(|line| ("kept", line)));
         lines
+    }
+
+    /// Says how many runs of a kept file have reached its situation, if any has.
+    #[must_use]
+    pub fn situation_line(&self) -> Option<String> {
+        let (situation, item) = self.items(Topic::Situation).find(|(_, item)| item.count > 0)?;
+        Some(format!("the situation ({situation}) was reached in {} of {} seeds", item.count, self.runs))
     }
 
     fn summarize_topic(&self, topic: Topic) -> String {

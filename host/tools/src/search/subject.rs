@@ -13,7 +13,9 @@ use crate::hunt::ledger::Before;
 use crate::hunt::{Outcome, judge_twice_until, judge_until};
 use crate::measure::command_with_seed;
 use crate::scope::Scope;
+use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
+use raftbox_scenario::situation::Situation;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
@@ -73,11 +75,14 @@ impl<'a> Searchable<'a> {
 
     /// Returns a worker that runs a cluster, and checks its properties. `interrupted` ends a run without a result.
     ///
+    /// For a kept file, each outcome also says whether its run has reached the `situation`.
+    ///
     /// # Errors
     /// If `create_engine` fails.
     pub fn cluster_worker<E: Engine<Turn> + 'a>(
         create_engine: impl Fn() -> Result<Rc<E>, Abort>,
         header_for_seed: impl Fn(u64) -> Header + 'a,
+        situation: Option<&'a Situation>,
         twice: bool,
         interrupted: &'a AtomicBool,
     ) -> Result<Worker<'a>, Abort> {
@@ -91,7 +96,15 @@ impl<'a> Searchable<'a> {
                 None => judge_until(Rc::clone(&engine), &header, interrupted),
             };
             // An interrupt aborts a running program. That abort is no error, and the seed has no result.
-            if interrupted.load(Ordering::Relaxed) { Ok(None) } else { outcome }
+            if interrupted.load(Ordering::Relaxed) {
+                return Ok(None);
+            }
+
+            let mut outcome = outcome?;
+            if let (Some(outcome), Some(situation)) = (&mut outcome, situation) {
+                outcome.tally.recorded.add_situation(situation, outcome.failures.iter().any(Failure::is_violation));
+            }
+            Ok(outcome)
         }))
     }
 }

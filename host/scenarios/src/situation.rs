@@ -1,0 +1,200 @@
+//! A *situation*: the few faults under which a bug shows, in a form that an edit of the code does not disturb.
+//!
+//! A failing seed depends on exact times, which each edit shifts. A situation has no times. It names moves, which wait
+//! for states and roles, and kinds of random faults. Each seed then draws its own times, victims and schedule.
+//!
+//! With `swarm`, each seed of a scenario draws a [mix](crate::swarm). A situation takes the place of that draw, so all
+//! its seeds have the same mix. The manual is generated from the comments of the fields.
+
+use crate::mistake::{Checked, describe_unknown, wrong_key};
+use crate::moves::{EACH_LEADS, Move};
+use crate::swarm::{make_quick, mix};
+use crate::{FaultKind, Faults, NameRule, Scenario, Setting};
+use raftbox_event::names;
+use raftbox_event::units::{Ratio, Span};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Not;
+
+/// The table `[kept.situation]`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent keys")]
+pub struct Situation {
+    /// The moves. A seed must complete one of them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<String>,
+    /// The other kinds of random faults. Each must have an effect in a seed. All further kinds are left out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<String>,
+    /// The numbers of the steps that must have an effect, from 1. A correct node refuses the other steps.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<u32>,
+    /// The faults come this many times as often as in the scenario.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub density: Option<u32>,
+    /// Replaces the fault window of the scenario.
+    #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
+    pub duration: Option<Span>,
+    /// Whether the network still loses, duplicates, reorders and damages messages at the rates of the scenario.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub lossy: bool,
+    /// Whether messages and syncs take times at the short end of their ranges.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub quick: bool,
+    /// The factor of `faults.client_slowdown`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_slowdown: Option<u32>,
+    /// Replaces `disk.survive`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub survive: Option<Ratio>,
+    /// Replaces `disk.names`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub names: Option<NameRule>,
+    /// Whether the operator gives up changes of members.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub gives_up: bool,
+    /// The values of the settings that seeds would draw.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub settings: BTreeMap<String, Setting>,
+}
+
+impl Situation {
+    /// Returns the mix that a seed has drawn, without its moves.
+    #[must_use]
+    pub fn of_seed(scenario: &Scenario, seed: u64) -> Self {
+        let mut mixed = mix(scenario, seed);
+
+        // A burst only adds faults of other kinds, and a higher density does that too.
+        let is_listed = |kind: &&FaultKind| !matches!(kind, FaultKind::Moves | FaultKind::Burst);
+        let kinds = FaultKind::ALL.iter().filter(is_listed).filter(|kind| mixed.faults.has(**kind));
+        let faults = kinds.map(|kind| kind.key().to_owned()).collect();
+
+        let mut settings = std::mem::take(&mut mixed.node);
+        settings.retain(|key, setting| scenario.node.get(key) != Some(setting));
+
+        Self {
+            faults,
+            density: mixed.faults.density.first().copied(),
+            lossy: mixed.network.rates_mut().iter().any(|rate| !rate.is_never()),
+            quick: mixed.network.latency != scenario.network.latency,
+            client_slowdown: mixed.faults.client_slowdown.first().copied().filter(|factor| *factor > 1),
+            survive: Some(mixed.disk.survive).filter(|survive| *survive != scenario.disk.survive),
+            gives_up: mixed.operator != scenario.operator,
+            settings,
+            ..Self::default()
+        }
+    }
+
+    /// Replaces the random faults of a scenario.
+    pub fn apply(&self, scenario: &mut Scenario) {
+        let faults = &mut scenario.faults;
+        faults.swarm = false;
+        faults.density = Vec::from_iter(self.density);
+        faults.client_slowdown = Vec::from_iter(self.client_slowdown);
+        for kind in FaultKind::ALL.iter().filter(|kind| !self.has(**kind)) {
+            faults.leave_out(*kind);
+        }
+        if let Some(moves) = &mut faults.moves {
+            moves.only.clone_from(&self.moves);
+        }
+
+        if !self.lossy {
+            scenario.network.make_reliable();
+        }
+        if self.quick {
+            make_quick(scenario);
+        }
+        if self.gives_up
+            && let Some(operator) = &mut scenario.operator
+        {
+            operator.gives_up = Some(true);
+        }
+
+        scenario.duration = self.duration.unwrap_or(scenario.duration);
+        scenario.disk.survive = self.survive.unwrap_or(scenario.disk.survive);
+        scenario.disk.names = self.names.or(scenario.disk.names);
+        for (key, setting) in &self.settings {
+            scenario.pin_setting(key, setting.clone());
+        }
+    }
+
+    fn has(&self, kind: FaultKind) -> bool {
+        match kind {
+            FaultKind::Moves => !self.moves.is_empty(),
+            _ => self.faults.iter().any(|key| key == kind.key()),
+        }
+    }
+
+    /// Returns the moves of which a seed must complete one. `each-leads` follows the others, and only shows their damage.
+    #[must_use]
+    pub fn main_moves(&self) -> Vec<&str> {
+        let mut moves = Vec::from_iter(self.moves.iter().map(String::as_str));
+        if moves.iter().any(|name| *name != EACH_LEADS.name) {
+            moves.retain(|name| *name != EACH_LEADS.name);
+        }
+        moves
+    }
+
+    /// Checks that its moves and kinds exist.
+    pub(crate) fn check(&self) -> Checked {
+        if let Some(why) = self.moves.iter().find_map(|name| Move::named(name).err()) {
+            return wrong_key("moves", why);
+        }
+        for key in &self.faults {
+            match FaultKind::from_key(key) {
+                None => return wrong_key("faults", describe_unknown("random fault", key, Faults::KINDS)),
+                Some(FaultKind::Moves) => return wrong_key("faults", "name the moves in the key `moves` instead"),
+                Some(_) => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Describes its faults, such as `the move catch-up` or `the faults crash and compact, 4 times as often`.
+impl fmt::Display for Situation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut parts = Vec::new();
+        for (noun, items) in [("move", &self.moves), ("fault", &self.faults)] {
+            match items.as_slice() {
+                [] => {}
+                [only] => parts.push(format!("the {noun} {only}")),
+                _ => parts.push(format!("the {noun}s {}", names(items))),
+            }
+        }
+        if let Some(factor @ 2..) = self.density {
+            parts.push(format!("{factor} times as often"));
+        }
+        if !self.steps.is_empty() {
+            parts.push(format!("its steps {}", names(&self.steps)));
+        }
+        if self.lossy {
+            parts.push("an unreliable network".into());
+        }
+
+        if parts.is_empty() { f.write_str("no random fault of its own") } else { f.write_str(&parts.join(", ")) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_seeds_of_a_situation_have_the_kinds_and_settings_of_one_seed() {
+        let chaos = Scenario::built_in("chaos", None).unwrap();
+        let situation = Situation { density: Some(4), ..Situation::of_seed(&chaos, 7) };
+        let mut scenario = chaos.clone();
+        situation.apply(&mut scenario);
+        scenario.check().unwrap();
+
+        for seed in 0..20 {
+            let drawn = Situation::of_seed(&scenario, seed);
+            assert_eq!((&drawn.faults, drawn.density), (&situation.faults, Some(4)));
+            assert_eq!(mix(&scenario, seed).node, mix(&chaos, 7).node);
+        }
+        assert_ne!(Situation::of_seed(&chaos, 8).faults, situation.faults);
+    }
+}

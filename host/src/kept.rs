@@ -1,0 +1,126 @@
+//! Finds and opens *kept files*, the regression tests that `raftbox keep` writes.
+//!
+//! Their paths are relative to the file, so that a repository can move. The command works with paths that are relative
+//! to the current folder, and this file converts between the two.
+
+use crate::Error;
+use crate::cluster::{Changes, KeptChanges, Recipe};
+use raftbox_scenario::Pace;
+use raftbox_scenario::kept::Kept;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use std::path::{Component, Path, PathBuf};
+
+/// A kept file that was read.
+pub(crate) struct KeptFile {
+    pub(crate) path: PathBuf,
+    pub(crate) kept: Kept,
+    /// The text of the scenario above `[kept]`, if there is one.
+    pub(crate) own_scenario: Option<String>,
+}
+
+impl KeptFile {
+    /// Whether a path is that of a kept file.
+    pub(crate) fn is_one(path: &Path) -> bool {
+        let is_toml = path.extension().is_some_and(|extension| extension == "toml") && path.is_file();
+        is_toml && files::read_scenario(path).is_ok_and(|text| Kept::is_one(&text))
+    }
+
+    pub(crate) fn read(path: &Path) -> Result<Self, Error> {
+        let text = files::read_scenario(path)?;
+        let (kept, own_scenario) =
+            Kept::read(&path.to_string_lossy(), &text).map_err(|mistake| wrong(mistake.to_string()))?;
+        Ok(Self { path: path.to_owned(), kept, own_scenario: own_scenario.map(str::to_owned) })
+    }
+
+    /// Converts a path in the file into one from the current folder.
+    pub(crate) fn resolve(&self, path: &str) -> PathBuf {
+        relative_path(Path::new("."), &folder_of(&self.path).join(path))
+    }
+
+    /// Returns the name of its cluster file or scenario, as a command would have it.
+    pub(crate) fn scenario_name(&self) -> Option<String> {
+        match (&self.kept.cluster, &self.kept.scenario) {
+            (None, Some(built_in)) if !Recipe::is_file(built_in) => Some(built_in.clone()),
+            (Some(file), _) | (None, Some(file)) => Some(self.resolve(file).to_string_lossy().into_owned()),
+            (None, None) => None,
+        }
+    }
+
+    /// Returns its changes of the scenario, together with the user's flags, which take precedence.
+    pub(crate) fn changes(&self, flags: &Changes) -> Changes {
+        let kept = &self.kept;
+        let mut situation = kept.situation.clone().unwrap_or_default();
+        situation.settings.retain(|key, _| flags.set.iter().all(|(other, _)| other != key));
+        if flags.duration.is_some() {
+            situation.duration = None;
+        }
+
+        let mut set = Vec::from_iter(kept.set.clone());
+        set.extend(kept.pace.map(|pace| (Pace::KEY.to_owned(), pace.to_string())));
+        set.extend(flags.set.iter().cloned());
+
+        let module = |path: &Option<String>| path.as_deref().map(|path| self.resolve(path));
+        Changes {
+            nodes: flags.nodes.or(kept.nodes),
+            profile: flags.profile.clone().or(kept.profile.clone()),
+            duration: flags.duration.or(kept.duration),
+            set,
+            without: [kept.without.as_slice(), &flags.without].concat(),
+            guest: flags.guest.clone().or(module(&kept.guest)),
+            old: flags.old.clone().or(module(&kept.old)),
+            arena: flags.arena.or(kept.arena),
+            scheduling: flags.scheduling.clone(),
+            kept: Some(Box::new(KeptChanges { situation, flags: flags.clone() })),
+        }
+    }
+}
+
+/// Returns the folder of a file. That of a bare name is `.`.
+pub(crate) fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// Returns an absolute path without `..` and links in its folders. A file keeps its name, and need not exist.
+fn real_path(path: &Path) -> PathBuf {
+    if path.is_dir()
+        && let Ok(real) = path.canonicalize()
+    {
+        return real;
+    }
+    match path.file_name() {
+        Some(name) => real_path(folder_of(path)).join(name),
+        // The path ends with `..` in a folder that does not exist yet.
+        None if path.ends_with("..") && path.parent().is_some() => folder_of(&real_path(folder_of(path))).to_owned(),
+        None => path.to_owned(),
+    }
+}
+
+/// Returns the way from a folder to a file or folder, such as `../cluster.toml`.
+pub(crate) fn relative_path(folder: &Path, target: &Path) -> PathBuf {
+    let folder = real_path(folder);
+    let target = real_path(target);
+    let shared = folder.components().zip(target.components()).take_while(|(one, other)| one == other).count();
+
+    let way_up = folder.components().skip(shared).map(|_| Component::ParentDir);
+    let path = PathBuf::from_iter(way_up.chain(target.components().skip(shared)));
+    if path.as_os_str().is_empty() { ".".into() } else { path }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_leads_from_the_folder_to_its_target() {
+        let root = std::env::temp_dir().join("no such folder");
+        for (folder, target, expected) in [
+            ("kept", "cluster.toml", "../cluster.toml"),
+            ("a/kept", "b/c.toml:variant", "../../b/c.toml:variant"),
+            ("kept", "kept/../src", "../src"),
+            ("kept", "kept", "."),
+        ] {
+            assert_eq!(relative_path(&root.join(folder), &root.join(target)), Path::new(expected));
+        }
+    }
+}
