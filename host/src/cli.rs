@@ -23,7 +23,8 @@
 //! |---|---|
 //! | `dispatch`, `words` | run a command line, also one that another command stands for |
 //! | `project` | finds the code that a bare `test` runs |
-//! | `last_failure` | remembers the failure that a bare `show`, `shrink` or `replay` takes |
+//! | `last_failure` | remembers the failure that a bare `show`, `shrink`, `keep` or `replay` takes |
+//! | `last_test` | builds its Go or Rust tests again |
 //! | `cached_accounts` | keeps its account for `show` |
 //! | `last_events` | keeps its events, and compares them with those after an edit |
 //! | `brief` | prints a run or a search without `--verbose` |
@@ -79,9 +80,11 @@ mod hunt;
 mod interrupts;
 mod json;
 mod junit;
+mod keep;
 mod lanes;
 mod last_events;
 mod last_failure;
+mod last_test;
 mod lesson;
 mod lint;
 mod measure;
@@ -241,6 +244,8 @@ enum Command {
     Debug(Box<debug::Args>),
     /// Reduce the last failure, or a run file, to a few steps
     Shrink(shrink::Args),
+    /// Turn the last failure into a regression test that survives edits
+    Keep(keep::Args),
     /// Repeat the last failure, or a run file
     #[command(after_help = EXIT_CODES)]
     Replay(Replay),

@@ -24,6 +24,8 @@ pub(crate) mod crates;
 pub(crate) mod guests;
 #[cfg(feature = "cli")]
 mod inquiry;
+#[cfg(feature = "cli")]
+mod keep;
 mod pace;
 mod pitfalls;
 mod recipe;

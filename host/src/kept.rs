@@ -11,6 +11,9 @@ use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::path::{Component, Path, PathBuf};
 
+/// The folder of a project in which `raftbox test` finds its kept files.
+pub(crate) const FOLDER: &str = "raftbox-kept";
+
 /// A kept file that was read.
 pub(crate) struct KeptFile {
     pub(crate) path: PathBuf,

@@ -34,6 +34,8 @@ mod debug;
 mod go;
 mod go_output;
 pub(crate) mod judge;
+#[cfg(feature = "cli")]
+mod keep;
 mod lab;
 mod needs;
 mod raft;
@@ -43,6 +45,8 @@ mod shrink;
 
 pub(crate) use build::{Binary, Language};
 pub(crate) use course::ShrunkFaults;
+#[cfg(feature = "cli")]
+pub(crate) use keep::KeptSchedule;
 pub(crate) use lab::FaultSteps;
 pub(crate) use needs::FailureCondition;
 pub(crate) use runner::{Compiled, RunObserver, Runner, Scheduling};

@@ -6,8 +6,8 @@ use super::paint::FAINT;
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs, project};
 use super::{
-    cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, lesson, lint, merge,
-    new,
+    cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, keep, lesson, lint,
+    merge, new,
 };
 use super::{programs, replay, run, scenarios, serve, show, shrink, site, workshop};
 use clap::error::ErrorKind;
@@ -90,6 +90,7 @@ fn run_command(
         Command::Merge(args) => merge::run(&args, environment, out, err),
         Command::Conformance(args) => conformance::run(&args, environment, out, err),
         Command::Shrink(args) => shrink::run(&args, flags, environment, out, err),
+        Command::Keep(args) => keep::run(&args, environment, out, err),
         Command::Check(args) => check::run(&args, environment, out),
         Command::Test(args) => match &args.program {
             Some(program) => programs::test(program, &args, environment, out, err),

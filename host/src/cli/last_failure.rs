@@ -49,6 +49,9 @@ pub(super) struct LastFailure {
     /// The SHA-256 of the program, for a test. The events of a cluster have those of its programs.
     #[serde(default)]
     pub(super) program: Option<String>,
+    /// The kept file whose search has found it.
+    #[serde(default)]
+    pub(super) kept_file: Option<String>,
 }
 
 /// Returns a name for the current folder, for files in the cache.
@@ -94,7 +97,7 @@ impl LastFailure {
     pub(super) fn of_cluster(failure: &Failure, command: String) -> Option<Self> {
         failure.event?;
         let kind = if failure.breach.is_some() { FailureKind::Violation } else { FailureKind::Unexplained };
-        Some(Self { kind, command, property: failure.property.clone(), program: None })
+        Some(Self { kind, command, property: failure.property.clone(), program: None, kept_file: None })
     }
 
     /// Returns the record of the [`example`] of a search.
@@ -130,7 +133,16 @@ impl LastFailure {
                 next.push(("raftbox debug at failure", "prints its stack with the variables"));
             }
         }
+        if self.can_be_kept() {
+            next.push(("raftbox keep", "writes a regression test"));
+        }
         print_next(&next, out)
+    }
+
+    /// Whether `keep` can take it. A link brings its own code, and `test` of a module has no sources.
+    fn can_be_kept(&self) -> bool {
+        let words = self.words();
+        self.kept_file.is_none() && !words.has_flag("--link") && !words.has_verb("test")
     }
 
     /// Reads the one of the current folder.

@@ -236,6 +236,7 @@ fn conclude(
     if let Some(failure) = first_violation.or(failures.first())
         && let Some(last_failure) = LastFailure::of_cluster(failure, command)
     {
+        let last_failure = LastFailure { kept_file: built.kept_file(), ..last_failure };
         last_failure.remember(environment, &mut output_if(is_brief, out))?;
 
         // A link brings its own code, so no edit changes its run.

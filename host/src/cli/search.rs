@@ -540,6 +540,7 @@ impl FinishedSearch<'_> {
         if let Some((seed, failure)) = last_failure::example(self.summary, chosen_seed)
             && let Some(last_failure) = LastFailure::of_search(self.summary, chosen_seed)
         {
+            let last_failure = LastFailure { kept_file: self.built.kept_file(), ..last_failure };
             last_failure.remember(environment, &mut output_if(is_brief, out))?;
             out.flush()?;
             last_events::keep(&self.built.nodes, &self.built.header(seed), failure, environment);

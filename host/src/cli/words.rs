@@ -59,12 +59,41 @@ impl Words {
         self.0.iter().any(|word| word.to_string_lossy().split('=').next() == Some(flag))
     }
 
-    /// Adds more words. They come before the arguments of a test program, which take the rest of the line.
+    /// Returns the index at which the arguments of a test program begin. They take the rest of the line.
+    fn end_of_flags(&self) -> usize {
+        let mark = self.0.iter().position(|word| ["--", "-args", "--args"].iter().any(|mark| word == mark));
+        mark.unwrap_or(self.0.len())
+    }
+
+    /// Adds more words, before the arguments of a test program.
     pub(super) fn with(mut self, more: &Self) -> Self {
-        let end = self.0.iter().position(|word| ["--", "-args", "--args"].iter().any(|mark| word == mark));
-        let end = end.unwrap_or(self.0.len());
+        let end = self.end_of_flags();
         self.0.splice(end..end, more.0.iter().cloned());
         self
+    }
+
+    /// Removes each use of some switches, and returns the removed words.
+    pub(super) fn take_switches(&mut self, switches: &[&str]) -> Self {
+        let end = self.end_of_flags();
+        Self(self.0.extract_if(..end, |word| switches.iter().any(|switch| word == switch)).collect())
+    }
+
+    /// Removes each use of some flags with their values, and returns the removed words.
+    pub(super) fn take_flags(&mut self, flags: &[&str]) -> Self {
+        let end = self.end_of_flags();
+        let mut expects_value = false;
+        let taken = self.0.extract_if(..end, |word| {
+            let word = word.to_string_lossy();
+            let is_value = std::mem::take(&mut expects_value);
+            expects_value = !is_value && flags.contains(&&*word);
+            is_value || flags.contains(&word.split('=').next().unwrap_or_default())
+        });
+        Self(taken.collect())
+    }
+
+    /// Returns the words as text.
+    pub(super) fn to_strings(&self) -> Vec<String> {
+        self.0.iter().map(|word| word.to_string_lossy().into_owned()).collect()
     }
 
     /// Returns the arguments for the parser, which begin with the name of the program.
@@ -99,6 +128,14 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn a_flag_is_taken_with_its_value_but_not_from_the_test_program() {
+        let mut words = Words::new(&["--seeds", "3", "-v", "--seed=4", "--seedsx", "--", "--seeds", "5", "-v"]);
+        assert_eq!(words.take_flags(&["--seeds", "--seed"]).to_string(), "raftbox --seeds 3 --seed=4");
+        assert_eq!(words.take_switches(&["-v"]).to_string(), "raftbox -v");
+        assert_eq!(words.to_string(), "raftbox --seedsx -- --seeds 5 -v");
     }
 
     #[test]

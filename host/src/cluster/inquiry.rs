@@ -47,6 +47,7 @@ macro_rules! with_engine_factory {
         }
     };
 }
+pub(super) use with_engine_factory;
 
 impl Nodes {
     /// Runs a failing plan without each of its faults. Returns `None` after an interrupt.

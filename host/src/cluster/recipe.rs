@@ -232,7 +232,8 @@ impl Recipe {
             let file = ScenarioFile { path: name.to_owned(), text, variant: None };
             (file.parse(profile)?.0, Origin::File(file))
         } else if let Some(other) = kept_file.scenario_name() {
-            let recipe = Self::read_unchanged(&other, Self::is_file(&other), profile);
+            let is_file = kept_file.kept.cluster.is_some() || Self::is_file(&other);
+            let recipe = Self::read_unchanged(&other, is_file, profile);
             let recipe = recipe.map_err(|error| wrong(format!("{error}\n  the kept file {name} refers to it")))?;
             (recipe.scenario, recipe.origin)
         } else {

@@ -29,6 +29,16 @@ pub(crate) enum FailureCondition {
     Variation(Variation, Variations),
 }
 
+impl FailureCondition {
+    /// Returns the needed variation, if it is one.
+    pub(super) fn variation(&self) -> Option<Variation> {
+        match self {
+            Self::Variation(needed, _) => Some(*needed),
+            Self::Lateness => None,
+        }
+    }
+}
+
 impl Runner {
     /// Returns the parts of a seed's schedule that the failure of `test` needs. The lab of a course is not examined.
     pub(crate) fn find_failure_conditions(&self, seed: u64, test: &str) -> Result<Vec<FailureCondition>, Abort> {

@@ -247,6 +247,17 @@ impl Runner {
         Ok(JudgedRun { lab_report: judge.report, ..judged })
     }
 
+    /// Runs a seed with other overrides than the user's.
+    pub(super) fn run_with_overrides(&self, seed: u64, overrides: &Overrides) -> Result<JudgedRun, Abort> {
+        let schedule = Schedule::for_test(seed).with_overrides(overrides);
+        let interrupt = interrupt::Plan { choice: overrides.interrupt.clone(), ..Default::default() };
+        let settings = &Settings { interrupt, ..self.settings() };
+        match &self.lab_field_names {
+            Some(field_names) => self.run_with_schedule(schedule, &mut LabJudge::new(field_names), seed, settings),
+            None => self.run_with_schedule(schedule, &mut OutputJudge, seed, settings),
+        }
+    }
+
     /// Runs a seed under the schedule that it draws, with the user's overrides.
     pub(super) fn run_with_judge<J: Judge>(
         &self,

@@ -19,7 +19,7 @@ use raftbox_tools::search::{About, Conclusion};
 use std::io::{self, Write};
 
 /// The lines of the title, the digest, the verdict and the next commands.
-const FRAME_LINES: usize = 7;
+const FRAME_LINES: usize = 8;
 
 /// Prints a new run from its story to its limits, and returns its accounts if they are wanted.
 pub(in crate::cli) fn explain(

@@ -21,7 +21,7 @@ const PASS_LINES: usize = 8;
 /// The lines of the title, with the command that `raftbox test` prints before it.
 const TITLE_LINES: usize = 2;
 /// The lines of the next commands.
-const NEXT_LINES: usize = 3;
+const NEXT_LINES: usize = 4;
 /// The most properties that a pass names.
 const NAMED_MAX: usize = 3;
 

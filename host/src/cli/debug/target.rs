@@ -1,14 +1,13 @@
 //! Finds the run that the flags of `debug` mean, opens it, and tells the user which run and which build it is.
 
 use crate::cli::last_failure::{FailureKind, LastFailure, build_cluster};
+use crate::cli::last_test::LastTest;
 use crate::cli::paint::FAINT;
 use crate::cli::words::Words;
-use crate::cli::{Environment, Error, cargo, files, go, last_events, tool_flags, wrong};
+use crate::cli::{Environment, Error, files, last_events, wrong};
 use crate::cluster::{Nodes, Servers};
 use crate::debug::{Build, Choice, Target, Violation, compile_programs};
 use crate::environment::quoted;
-use crate::test::build::{build_cargo_test_for_debugger, build_cargo_tests, build_go_package, find_go};
-use crate::test::{Binary, Compiled, Scheduling};
 use clap::ValueHint;
 use raftbox_debug::Session;
 use raftbox_event::printable;
@@ -144,31 +143,10 @@ impl RunChoice {
 
     /// Returns the run of the last failure of `go test` or `cargo test`.
     fn find_in_tests<'a>(&self, failure: &LastFailure, environment: &'a Environment) -> Result<Found<'a>, Error> {
-        let words = Vec::from_iter(failure.words().0.iter().map(|word| word.to_string_lossy().into_owned()));
-        let tests = match words.split_first() {
-            Some((tool, words)) if tool == "go" => build_go_tests(words, environment)?,
-            Some((tool, words)) if tool == "cargo" => build_rust_tests(words, environment)?,
-            _ => None,
-        };
-        let tests = tests.ok_or_else(|| {
+        let last_test = LastTest::build(failure, self.seed, environment)?.ok_or_else(|| {
             wrong(format!("the debugger needs sources in Go or Rust, and `{}` has none", failure.command))
         })?;
-        let seed = self.seed.unwrap_or(tests.seed);
-
-        // `cargo test` can have several programs. If none has this failure any more, the one with another failure is next best.
-        let mut candidates = Vec::new();
-        for binary in tests.binaries {
-            if let Compiled::Tests(runner) =
-                binary.compile(Default::default(), tests.scheduling.clone(), environment)?
-            {
-                let failed = runner.failed_tests(seed)?;
-                let test = failed.iter().find(|test| **test == failure.property).or(failed.first()).cloned();
-                candidates.push((test, runner));
-            }
-        }
-        let best =
-            candidates.into_iter().min_by_key(|(test, _)| (test.as_ref() != Some(&failure.property), test.is_none()));
-        let (test, runner) = best.ok_or_else(|| wrong(format!("`{}` runs no test", failure.command)))?;
+        let LastTest { runner, seed, test, variants, build } = last_test;
 
         let name = runner.binary.name.clone();
         let program = sha256(&runner.binary.module);
@@ -178,9 +156,9 @@ impl RunChoice {
 
         let key = format!("{} {program} {:?} {title}", failure.command, runner.binary.settings.environment);
         let subject = runner.into_subject(seed, test.as_deref())?;
-        let build: Build<'a> = Box::new(move |variant| Ok(vec![(tests.build)(&name, variant)?]));
+        let build: Build<'a> = Box::new(move |variant| Ok(vec![build(&name, variant)?]));
         Ok(Found {
-            target: Target { subject, key, variants: tests.variants, build, compile: compile_programs(environment) },
+            target: Target { subject, key, variants, build, compile: compile_programs(environment) },
             title,
             change: has_changed.then_some(CHANGED_SINCE_FAILURE),
         })
@@ -203,49 +181,4 @@ fn title_of_cluster(name: &str, violation: Option<Violation>) -> String {
         Some(Violation { property, event }) => format!("{name}: it violates {property} in e{event}"),
         None => format!("{name}: it violates no property"),
     }
-}
-
-/// Builds the test program with a name for the debugger.
-type BuildTest<'a> = Box<dyn Fn(&str, Variant) -> Result<raftbox_toolchain::debug::DebugBuild, Error> + 'a>;
-
-/// The programs of a command that repeats a seed of tests.
-struct BuiltTests<'a> {
-    binaries: Vec<Binary>,
-    seed: u64,
-    scheduling: Scheduling,
-    variants: Vec<Variant>,
-    build: BuildTest<'a>,
-}
-
-fn build_go_tests<'a>(words: &[String], environment: &'a Environment) -> Result<Option<BuiltTests<'a>>, Error> {
-    let no_output = &mut io::sink();
-    let Some((test, go_words)) = tool_flags::parse::<go::Test>(words, no_output)? else { return Ok(None) };
-    let flags = test.go_flags(go_words)?;
-    let go = find_go(&flags, environment, no_output)?;
-
-    // The command of a failure names one package.
-    let Some(package) = go.packages(&flags).map_err(|failure| wrong(failure.0))?.pop() else { return Ok(None) };
-    let (binary, _) = build_go_package(&go, &flags, &package, environment, no_output)?;
-    Ok(Some(BuiltTests {
-        binaries: vec![binary],
-        seed: test.options.seed_range().start,
-        scheduling: Scheduling { fault_steps: test.course.fault_steps(), ..test.options.scheduling() },
-        variants: vec![Variant::Unoptimised, Variant::Optimised],
-        build: Box::new(move |_, variant| {
-            go.build_for_debugger(&package, &flags, true, variant).map_err(|failure| Error::Build(failure.0))
-        }),
-    }))
-}
-
-fn build_rust_tests<'a>(words: &[String], environment: &'a Environment) -> Result<Option<BuiltTests<'a>>, Error> {
-    let no_output = &mut io::sink();
-    let Some((test, cargo_words)) = tool_flags::parse::<cargo::Test>(words, no_output)? else { return Ok(None) };
-    Ok(Some(BuiltTests {
-        binaries: build_cargo_tests(Path::new("."), &cargo_words, environment, no_output)?,
-        seed: test.options.seed_range().start,
-        scheduling: test.options.scheduling(),
-        // Tests are not optimised, unless the user asks for that.
-        variants: vec![Variant::Unoptimised, Variant::LinesOnly],
-        build: Box::new(move |name, variant| build_cargo_test_for_debugger(&cargo_words, name, variant, environment)),
-    }))
 }

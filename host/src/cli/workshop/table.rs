@@ -125,6 +125,7 @@ impl<'a> Table<'a> {
                 command,
                 property: finding.property.clone(),
                 program: None,
+                kept_file: None,
             };
             return failure.remember(self.environment, out);
         }

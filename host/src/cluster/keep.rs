@@ -1,0 +1,79 @@
+//! Turns a failing run of a cluster into a kept file. `raftbox_tools::keep` chooses and measures its situation.
+
+use super::inquiry::with_engine_factory;
+use super::{Built, Nodes};
+use crate::Error;
+use crate::cluster::Recipe;
+use crate::environment::Environment;
+use crate::kept::relative_path;
+use raftbox_check::Breach;
+use raftbox_scenario::Pace;
+use raftbox_scenario::kept::Kept;
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::situation::Situation;
+use raftbox_sim::engine::wasmtime::Wasmtime;
+use raftbox_tools::keep::cluster::{Candidate, Found, find_situation, measure_row};
+use raftbox_tools::keep::{Limits, Measured, Stop};
+use std::path::Path;
+use std::rc::Rc;
+
+impl Nodes {
+    /// Finds and measures the situation in which these nodes fail most often like a run.
+    pub(crate) fn find_situation(&self, run: (&Header, &Breach), limits: Limits<'_>) -> Result<Found, Stop> {
+        with_engine_factory!(self, |new_engine| find_situation(new_engine, run, limits))
+    }
+
+    /// Measures a shrunk walk. Returns `None` unless the nodes are a user's guests, which the built-in node can check.
+    pub(crate) fn measure_row(
+        &self,
+        run: (&Header, &Breach),
+        limits: Limits<'_>,
+        environment: &Environment,
+    ) -> Result<Option<Result<Measured<Candidate>, Stop>>, Error> {
+        let Self::Guests(guests, compiled) = self else { return Ok(None) };
+        let Some(reference) = guests.reference(run.0.plan.scenario.arena.0, environment)? else { return Ok(None) };
+        let reference = Rc::new(Wasmtime::new(&reference)?);
+        Ok(Some(measure_row(&|| Wasmtime::new(compiled).map(Rc::new), reference, run, limits)))
+    }
+}
+
+impl Built {
+    /// Returns the table of a kept file in `folder` that has these nodes, and its own scenario.
+    pub(crate) fn kept_nodes(&self, folder: &Path, situation: Situation) -> Kept {
+        let from_folder = |path: &Path| relative_path(folder, path).to_string_lossy().into_owned();
+        Kept {
+            guest: self.changes.guest.as_deref().map(from_folder),
+            old: self.changes.old.as_deref().map(from_folder),
+            situation: Some(situation),
+            ..Kept::default()
+        }
+    }
+
+    /// Returns the table of a kept file in `folder` that refers to this scenario, with the flags that change it.
+    pub(crate) fn kept_scenario(&self, folder: &Path, situation: Situation) -> Kept {
+        let changes = self.changes_to_repeat();
+        let mut kept = Kept {
+            arena: changes.arena,
+            nodes: changes.nodes,
+            profile: changes.profile,
+            duration: changes.duration.filter(|_| situation.duration.is_none()),
+            without: changes.without,
+            set: changes.set.into_iter().collect(),
+            ..self.kept_nodes(folder, situation)
+        };
+        kept.pace = kept.set.remove(Pace::KEY).and_then(|pace| pace.parse().ok());
+
+        // A cluster takes the parts of its schedule as settings too.
+        for (key, value) in changes.scheduling.overrides.settings() {
+            kept.set.insert(key.to_owned(), value);
+        }
+
+        let path = relative_path(folder, Path::new(&self.name)).to_string_lossy().into_owned();
+        if self.scenario.has_programs() {
+            kept.cluster = Some(path);
+        } else {
+            kept.scenario = Some(if Recipe::is_file(&self.name) { path } else { self.name.clone() });
+        }
+        kept
+    }
+}

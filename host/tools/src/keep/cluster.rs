@@ -1,0 +1,299 @@
+//! Finds the situation in which a cluster fails most often like one of its runs.
+//!
+//! It tries the cheapest and most readable candidates first:
+//!
+//! 1. Each move that began before the violation, alone. A move waits for states, so the right one fails in most seeds.
+//! 2. The kinds of faults without which the failing seed passes. They are few, so they can come much more often.
+//! 3. If the winner still fails rarely, one of its own failing seeds is reduced in the same way.
+//!
+//! A shrunk *walk* needs no such choice. It is a row of large steps, which wait for states and roles already.
+
+use super::sampler::{Entry, FIRST_RACE_SEED};
+use super::witness::{self, Witness};
+use super::{Limits, Measured, RunSeed, Sampler, Stop};
+use crate::hunt::judge_until;
+use crate::needed::Start;
+use crate::shrink::{minimize, without};
+use raftbox_check::{Breach, Caveat};
+use raftbox_event::Micros;
+use raftbox_event::units::Span;
+use raftbox_scenario::moves::EACH_LEADS;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::situation::Situation;
+use raftbox_scenario::swarm::mix;
+use raftbox_scenario::{FaultKind, NameRule, Scenario};
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
+use std::iter;
+use std::rc::Rc;
+use std::sync::atomic::AtomicBool;
+
+/// The most moves of a run that are tried alone. The latest ones are the likeliest.
+const MOVES_MAX: usize = 4;
+/// The seeds that look for a failing move, if the original run had none.
+const SEEDS_WITH_ALL_MOVES: u64 = 3;
+/// The rounds in which a move can win at once. Otherwise it races against the kinds of faults.
+const ROUNDS_OF_MOVES: u64 = 5;
+/// The factors by which the remaining kinds come more often. Beyond some factor, a cluster does no work any more.
+const DENSITIES: [u32; 3] = [2, 4, 10];
+/// A shortened fault window is a multiple of this.
+const WINDOW_UNIT: Micros = 100_000;
+
+/// A scenario that `keep` tries.
+#[derive(Clone, Debug)]
+pub struct Candidate {
+    /// Its situation.
+    pub situation: Situation,
+    scenario: Scenario,
+}
+
+/// The result of the search for a situation.
+#[derive(Debug)]
+pub enum Found {
+    /// This candidate was the best.
+    Best(Box<Measured<Candidate>>),
+    /// No candidate has failed in another seed.
+    Nothing,
+}
+
+/// Something that a reduction can remove from a failing run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ingredient {
+    Kind(FaultKind),
+    LossyNetwork,
+}
+
+/// The state of the search.
+struct Keeper<'s, 'a, 'b, 'c> {
+    sampler: &'s mut Sampler<'a, 'b, 'c, Candidate>,
+    /// The user's scenario.
+    scenario: &'s Scenario,
+}
+
+/// Runs `work` with a sampler that looks for a violation in the nodes of a header.
+fn with_sampler<E: Engine<Turn> + 'static, T>(
+    create_engine: Start<'_, E>,
+    (header, breach): (&Header, &Breach),
+    limits: Limits<'_>,
+    work: impl FnOnce(&mut Sampler<'_, '_, '_, Candidate>) -> T,
+) -> T {
+    let interrupted = limits.interrupted;
+    let start = || -> RunSeed<'_, Candidate> {
+        let engine = create_engine();
+        Box::new(move |candidate, seed| {
+            let plan = Plan { scenario: candidate.scenario.clone(), seed, interventions: Vec::new() };
+            let header = Header { plan, ..header.clone() };
+            witness::sample(engine.clone()?, &header, &candidate.situation, breach, interrupted)
+        })
+    };
+    Sampler::with(limits, &start, work)
+}
+
+/// Finds and measures the best situation for the violation of a run.
+///
+/// # Errors
+/// After an interrupt, or if an engine failed.
+pub fn find_situation<E: Engine<Turn> + 'static>(
+    create_engine: Start<'_, E>,
+    (header, breach): (&Header, &Breach),
+    limits: Limits<'_>,
+) -> Result<Found, Stop> {
+    let Plan { scenario, seed, .. } = &header.plan;
+    let mut situation = Situation::of_seed(scenario, *seed);
+    if breach.caveats.contains(&Caveat::PosixNames) {
+        situation.names = Some(NameRule::Posix);
+    }
+    let original = Candidate { situation, scenario: scenario.clone() };
+
+    with_sampler(create_engine, (header, breach), limits, |sampler| {
+        let mut keeper = Keeper { sampler, scenario };
+        let Some(winner) = keeper.choose(&original, *seed)? else { return Ok(Found::Nothing) };
+        let candidate = keeper.trim(&winner);
+        Ok(Found::Best(Box::new(keeper.sampler.measure(candidate)?)))
+    })
+}
+
+/// Measures a row of large steps. Its situation has the steps that the `reference`, a correct node, performs.
+///
+/// # Errors
+/// After an interrupt, or if an engine failed.
+pub fn measure_row<E: Engine<Turn> + 'static>(
+    create_engine: Start<'_, E>,
+    reference: Rc<E>,
+    (header, breach): (&Header, &Breach),
+    limits: Limits<'_>,
+) -> Result<Measured<Candidate>, Stop> {
+    let Plan { scenario, seed, .. } = &header.plan;
+    let steps = steps_performed_by(reference, header, limits.interrupted)?;
+    let situation = Situation { steps, ..Situation::of_seed(scenario, *seed) };
+    let candidate = Candidate::new(scenario, situation);
+    with_sampler(create_engine, (header, breach), limits, |sampler| sampler.measure(candidate))
+}
+
+/// Returns the numbers of the steps that have an effect in a run.
+fn steps_performed_by<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    interrupted: &AtomicBool,
+) -> Result<Vec<u32>, Abort> {
+    let scope = judge_until(engine, header, interrupted)?.map(|outcome| outcome.tally.scope()).unwrap_or_default();
+    let numbers = (1..).take(header.plan.scenario.step.len());
+    Ok(numbers.filter(|number| scope.has_step_happened(*number)).collect())
+}
+
+impl Candidate {
+    fn new(scenario: &Scenario, situation: Situation) -> Self {
+        let mut scenario = scenario.clone();
+        situation.apply(&mut scenario);
+        Self { situation, scenario }
+    }
+
+    /// Returns the ingredients of one of its seeds.
+    fn ingredients(&self, seed: u64) -> Vec<Ingredient> {
+        let faults = mix(&self.scenario, seed).faults;
+        let kinds = FaultKind::ALL.iter().copied().filter(|kind| faults.has(*kind)).map(Ingredient::Kind);
+        kinds.chain(self.situation.lossy.then_some(Ingredient::LossyNetwork)).collect()
+    }
+
+    /// Switches off those of `all` that are not `left`. In each seed, the remaining faults keep their times.
+    fn with_only(&self, left: &[Ingredient], all: &[Ingredient]) -> Self {
+        let mut reduced = self.clone();
+        for ingredient in all.iter().filter(|ingredient| !left.contains(ingredient)) {
+            match ingredient {
+                Ingredient::Kind(kind) => {
+                    reduced.scenario.faults.switch_off(kind.key()).expect("the kind exists");
+                    reduced.situation.faults.retain(|key| key != kind.key());
+                }
+                Ingredient::LossyNetwork => {
+                    reduced.scenario.network.make_reliable();
+                    reduced.situation.lossy = false;
+                }
+            }
+        }
+        reduced
+    }
+}
+
+impl Keeper<'_, '_, '_, '_> {
+    fn candidate(&self, situation: Situation) -> Candidate {
+        Candidate::new(self.scenario, situation)
+    }
+
+    /// Returns the best candidate for a failing seed.
+    fn choose(&mut self, original: &Candidate, seed: u64) -> Result<Option<Entry<Candidate>>, Stop> {
+        let Some((_, witness)) = self.sampler.first_failure(iter::once((original.clone(), seed)))? else {
+            return Ok(None);
+        };
+
+        let moves = self.single_moves(&original.situation, &witness)?;
+        let best_move = self.sampler.race(moves, ROUNDS_OF_MOVES)?;
+        if best_move.as_ref().is_some_and(Entry::has_won) {
+            return Ok(best_move);
+        }
+
+        let reduced = self.reduce(original, seed, witness)?;
+        let Some(winner) = self.race_densities(&reduced, best_move.map(|entry| entry.candidate))? else {
+            return Ok(None);
+        };
+
+        // The original seed has needed some kinds only for its timing. Another seed shows which.
+        let fails_mostly = 2 * winner.failures.len() as u64 > winner.runs;
+        if fails_mostly || !self.sampler.has_runs_left(2) {
+            return Ok(Some(winner));
+        }
+        let (seed, witness) = winner.failures[0].clone();
+        let reduced = self.reduce(&winner.candidate, seed, witness)?;
+        if reduced == winner.candidate.situation {
+            return Ok(Some(winner));
+        }
+        Ok(self.race_densities(&reduced, Some(winner.candidate.clone()))?.or(Some(winner)))
+    }
+
+    /// Returns a candidate for each move that may have caused a failure.
+    fn single_moves(&mut self, original: &Situation, witness: &Witness) -> Result<Vec<Candidate>, Stop> {
+        // A seed without `swarm` has all moves that the cluster allows.
+        let mut unmixed = self.scenario.clone();
+        unmixed.faults.swarm = false;
+        let Some(allowed) = mix(&unmixed, 0).faults.moves else { return Ok(Vec::new()) };
+
+        // Moves get the conditions that they have in a search: a steady cluster, and short round trips.
+        let with_moves = |moves| Situation {
+            moves,
+            faults: Vec::new(),
+            density: None,
+            lossy: false,
+            quick: allowed.vary,
+            client_slowdown: self.scenario.faults.client_slowdown.iter().max().copied(),
+            ..original.clone()
+        };
+
+        let is_last_move = |name: &String| name == EACH_LEADS.name;
+        let mut begun = witness.moves.clone();
+        if begun.iter().all(is_last_move) {
+            let all_moves = self.candidate(with_moves(allowed.only.clone()));
+            let seeds = FIRST_RACE_SEED..FIRST_RACE_SEED + SEEDS_WITH_ALL_MOVES;
+            let failure = self.sampler.first_failure(seeds.map(|seed| (all_moves.clone(), seed)))?;
+            begun = failure.map(|(_, witness)| witness.moves).unwrap_or_default();
+        }
+
+        // If the last move has shown the damage, each candidate needs it too.
+        let (last_move, others): (Vec<String>, Vec<String>) = begun.into_iter().partition(is_last_move);
+        let alone = others.into_iter().take(MOVES_MAX).map(|name| [vec![name], last_move.clone()].concat());
+        Ok(alone.map(|moves| self.candidate(with_moves(moves))).collect())
+    }
+
+    /// Removes the ingredients without which a seed still fails, and returns the situation that remains.
+    fn reduce(&mut self, start: &Candidate, seed: u64, mut witness: Witness) -> Result<Situation, Stop> {
+        let all = start.ingredients(seed);
+        let mut left = all.clone();
+        minimize(&mut left, |left, chunks| {
+            if !self.sampler.has_runs_left(1) {
+                return Ok(None);
+            }
+            let runs = chunks.iter().map(|chunk| (start.with_only(&without(left, chunk), &all), seed));
+            let Some((index, new_witness)) = self.sampler.first_failure(runs)? else { return Ok(None) };
+            witness = new_witness;
+            Ok::<_, Stop>(Some(index))
+        })?;
+
+        let mut situation = start.with_only(&left, &all).situation;
+        situation.faults.retain(|kind| witness.faults.contains(kind));
+        situation.moves = witness.moves;
+        situation.moves.reverse();
+        Ok(situation)
+    }
+
+    /// Races a situation in several densities, and an earlier winner.
+    fn race_densities(
+        &mut self,
+        situation: &Situation,
+        earlier_winner: Option<Candidate>,
+    ) -> Result<Option<Entry<Candidate>>, Stop> {
+        let densities = if situation.faults.is_empty() { vec![None] } else { DENSITIES.map(Some).into() };
+        let mut candidates = Vec::from_iter(earlier_winner);
+        for density in densities {
+            let denser = Situation { density, ..situation.clone() };
+            if candidates.iter().all(|candidate| candidate.situation != denser) {
+                candidates.push(self.candidate(denser));
+            }
+        }
+        self.sampler.race(candidates, u64::MAX)
+    }
+
+    /// Shortens the fault window of a winner that has failed early in each seed. The rest would only cost time.
+    fn trim(&self, winner: &Entry<Candidate>) -> Candidate {
+        let mut situation = winner.candidate.situation.clone();
+
+        // After the fix, the faults that have led to the violation need time to end. So the window is twice as long.
+        let begin = self.scenario.faults.from.0;
+        let latest_violation = winner.failures.iter().map(|(_, witness)| witness.at).max().unwrap_or(0);
+        let end = Span((begin + 2 * latest_violation.saturating_sub(begin)).next_multiple_of(WINDOW_UNIT));
+
+        let has_always_failed = winner.failures.len() as u64 == winner.runs;
+        let depends_on_times = !self.scenario.step.is_empty() || self.scenario.faults.once.is_some();
+        if has_always_failed && !depends_on_times && end.0 > begin && end < self.scenario.duration {
+            situation.duration = Some(end);
+        }
+        self.candidate(situation)
+    }
+}

@@ -1,0 +1,84 @@
+//! Judges one run of a cluster for `keep`: whether it fails like the original run, and what has led there.
+
+use super::{Sample, SampleResult};
+use crate::hunt::judge_and_observe;
+use crate::scope::Topic;
+use raftbox_check::{Breach, BreachKind, Caveat};
+use raftbox_event::{Event, Input, Micros, MoveStage, Operation};
+use raftbox_observe::Observed;
+use raftbox_scenario::judgement::{CauseKey, Failure};
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::situation::Situation;
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
+use std::rc::Rc;
+use std::sync::atomic::AtomicBool;
+
+/// The facts of a failing run from which `keep` derives further candidates.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Witness {
+    /// The time of the violation.
+    pub(super) at: Micros,
+    /// The moves that began before it, the latest first. Each stands once.
+    pub(super) moves: Vec<String>,
+    /// The kinds of random faults that had an effect.
+    pub(super) faults: Vec<String>,
+}
+
+/// Whether two violations can have the same cause. The message of a rule has details of its run, so it does not count.
+#[must_use]
+pub fn is_alike(original: &Breach, other: &Breach) -> bool {
+    let is_excusable = |breach: &Breach| breach.caveats.iter().any(|caveat| matches!(caveat, Caveat::Assumption(_)));
+
+    // Programs end for many reasons, which all violate one property.
+    let is_exit = matches!(original.kind, BreachKind::Exit { .. });
+    original.property == other.property
+        && original.library_bug() == other.library_bug()
+        && is_excusable(original) == is_excusable(other)
+        && (!is_exit || CauseKey::of(original) == CauseKey::of(other))
+}
+
+fn begun_move<'a>(observed: &Observed<'a>) -> Option<&'a str> {
+    let Event::Cause(cause) = observed.event else { return None };
+    match cause.input() {
+        Input::Operate { operation: Operation::Move(MoveStage::Begins, name), .. } => Some(name),
+        _ => None,
+    }
+}
+
+/// Runs a plan, and compares its failures with the original violation.
+pub(super) fn sample<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    situation: &Situation,
+    original: &Breach,
+    interrupted: &AtomicBool,
+) -> Result<Sample, Abort> {
+    let seed = header.plan.seed;
+    let mut begun_moves = Vec::new();
+    let outcome = judge_and_observe(engine, header, interrupted, |observed| {
+        begun_moves.extend(begun_move(observed).map(|name| (observed.at, name.to_owned())));
+    })?;
+    let Some(outcome) = outcome else { return Ok(Sample { seed, result: SampleResult::Undecided, events: 0 }) };
+
+    let scope = outcome.tally.scope();
+    let mut breaches = outcome.failures.iter().filter_map(|failure| failure.breach.as_ref());
+    let result = if let Some(breach) = breaches.find(|breach| is_alike(original, breach)) {
+        let mut moves = Vec::new();
+        for (began_at, name) in begun_moves.into_iter().rev() {
+            if began_at <= breach.at && !moves.contains(&name) {
+                moves.push(name);
+            }
+        }
+        let effective_kinds = scope.items(Topic::Fault).filter(|(_, item)| item.count > 0);
+        let faults = effective_kinds.map(|(kind, _)| kind.to_owned()).collect();
+        SampleResult::Fails(Witness { at: breach.at, moves, faults })
+    } else if outcome.failures.iter().any(Failure::is_violation) {
+        SampleResult::FailsOtherwise
+    } else if outcome.is_well() {
+        SampleResult::Passes { has_situation: scope.missing_part(situation).is_none() }
+    } else {
+        SampleResult::Undecided
+    };
+    Ok(Sample { seed, result, events: outcome.events })
+}
