@@ -22,7 +22,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `dispatch`, `words` | run a command line, also one that another command stands for |
-//! | `project` | finds the code that a bare `test` runs |
+//! | `project`, `batch` | find the code that a bare `test` runs, and join the results of its commands |
 //! | `last_failure` | remembers the failure that a bare `show`, `shrink`, `keep` or `replay` takes |
 //! | `last_test` | builds its Go or Rust tests again |
 //! | `cached_accounts` | keeps its account for `show` |
@@ -40,9 +40,9 @@
 //! | `cover`, `cover_tests` | print and write the lines that ran, and sum them over test programs |
 //! | `harm` | continues failing runs until a client sees harm |
 //! | `seeds` | the options and the progress of a search |
-//! | `findings`, `junit` | print the failures and the result of a search |
+//! | `findings`, `junit`, `annotation` | print the failures and the result of a search, for people and for CI |
 //! | `scope`, `conclusion` | print the limits of a result, and choose the exit code |
-//! | `programs` | `test`, and the flags of all commands that run programs |
+//! | `programs` | `test` of a module, and the flags of all commands that run programs |
 //! | `session` | the loop over test programs, for `test`, `go` and `cargo` |
 //! | `schedules`, `lanes` | print the interruptions that a failing test needs |
 //! | `tool_flags` | separates the flags of raftbox from those of Go and cargo |
@@ -51,6 +51,8 @@
 //! | `paint`, `deferred` | colours, line lengths, and an output that may fail |
 
 mod account;
+mod annotation;
+mod batch;
 mod brief;
 mod bug_report;
 mod cache;
@@ -113,6 +115,7 @@ mod show;
 mod shrink;
 mod site;
 mod state;
+mod test;
 mod tool_flags;
 mod waiting;
 mod watch;

@@ -10,6 +10,7 @@ use raftbox_scenario::kept::Kept;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
 
 /// The folder of a project in which `raftbox test` finds its kept files.
 pub(crate) const FOLDER: &str = "raftbox-kept";
@@ -34,6 +35,34 @@ impl KeptFile {
         let (kept, own_scenario) =
             Kept::read(&path.to_string_lossy(), &text).map_err(|mistake| wrong(mistake.to_string()))?;
         Ok(Self { path: path.to_owned(), kept, own_scenario: own_scenario.map(str::to_owned) })
+    }
+
+    /// Reads all files in a folder of kept files, in the order of their names. The folder need not exist.
+    pub(crate) fn read_all(folder: &Path) -> Result<Vec<Self>, Error> {
+        let unreadable = |error: io::Error| wrong(format!("{}: cannot read this folder: {error}", folder.display()));
+        let entries = match fs::read_dir(folder) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries.map_err(unreadable)?,
+        };
+
+        let mut paths = Vec::new();
+        for entry in entries {
+            let entry = entry.map_err(unreadable)?;
+            // Editors and macOS leave hidden files beside the real ones.
+            let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+            if !is_hidden && entry.path().extension().is_some_and(|extension| extension == "toml") {
+                paths.push(relative_path(Path::new("."), &entry.path()));
+            }
+        }
+        paths.sort();
+        paths.iter().map(|path| Self::read(path)).collect()
+    }
+
+    /// Whether it runs this cluster file or this guest.
+    pub(crate) fn refers_to(&self, path: &Path) -> bool {
+        let mut subjects = [&self.kept.cluster, &self.kept.guest].into_iter().flatten();
+        let wanted = relative_path(Path::new("."), without_variant(&path.to_string_lossy()));
+        subjects.any(|subject| self.resolve(&without_variant(subject).to_string_lossy()) == wanted)
     }
 
     /// Converts a path in the file into one from the current folder.
@@ -77,6 +106,11 @@ impl KeptFile {
             kept: Some(Box::new(KeptChanges { situation, flags: flags.clone() })),
         }
     }
+}
+
+/// Returns the file in a name such as `cluster.toml:VARIANT`.
+pub(crate) fn without_variant(name: &str) -> &Path {
+    Path::new(name.find(".toml:").map_or(name, |start| &name[..start + ".toml".len()]))
 }
 
 /// Returns the folder of a file. That of a bare name is `.`.

@@ -44,6 +44,11 @@ pub(crate) fn is_one(file: &Path) -> bool {
     files::starts_with(file, PACK_MARK)
 }
 
+/// Whether a file is a pack with a cluster, and not with tests.
+pub(crate) fn has_cluster(file: &Path) -> bool {
+    is_one(file) && matches!(read(file), Ok((Head::Cluster { .. }, _)))
+}
+
 /// Checks before the build whether a pack can be written.
 pub(crate) fn check(file: &Path) -> Result<(), Error> {
     files::check_new("--pack", file, PACK_MARK, "pack")

@@ -230,6 +230,13 @@ pub(super) fn debugger_command(run_flag: &str, breach: &Breach, failures: &[Fail
     format!("raftbox debug {run_flag}{property_flag}")
 }
 
+/// Returns the account of a cause, if it has one. That of a shrunk walk has another seed, but the same property.
+pub(super) fn account_of<'a>(cause: &Cause, accounts: &'a [SeedAccount]) -> Option<&'a FailureAccount> {
+    let of_property = || accounts.iter().filter(|one| one.account.property == cause.first.property);
+    let only = of_property().next().filter(|_| of_property().count() == 1 && accounts.len() == 1);
+    of_property().find(|one| one.seed == cause.seed).or(only).map(|one| &one.account)
+}
+
 /// Returns the title of the account of a seed.
 pub(super) fn title(seed: u64) -> String {
     format!("Account of seed {seed}")

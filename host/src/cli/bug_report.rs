@@ -80,8 +80,8 @@ fn write_sealed(file: &Path, mark: &str, text: &str) -> Result<(), Error> {
     files::write_new(FLAG, file, sealed(text).as_bytes()).map(drop)
 }
 
-/// Reads a source file that a stack names by its path in a Go module or Cargo workspace. Returns `None` if several files match.
-fn read_source(sources: &[&Path], file: &str) -> Option<String> {
+/// Finds a source file that a stack names by its path in a Go module or Cargo workspace. Returns `None` if several files match.
+pub(super) fn find_source(sources: &[&Path], file: &str) -> Option<PathBuf> {
     if !Path::new(file).components().all(|part| matches!(part, Component::Normal(_))) {
         return None;
     }
@@ -91,12 +91,21 @@ fn read_source(sources: &[&Path], file: &str) -> Option<String> {
         let is_root = |folder: &&Path| ["go.mod", "Cargo.toml"].iter().any(|name| folder.join(name).is_file());
         source.ancestors().filter(is_root).map(|root| root.join(file)).find(|path| path.is_file())
     };
-    let found = BTreeSet::from_iter(sources.iter().filter_map(find));
-    let bytes = if found.len() == 1 { fs::read(found.first()?).ok()? } else { return None };
+    let mut found = BTreeSet::from_iter(sources.iter().filter_map(find));
+    if found.len() == 1 { found.pop_first() } else { None }
+}
+
+fn read_source(sources: &[&Path], file: &str) -> Option<String> {
+    let bytes = fs::read(find_source(sources, file)?).ok()?;
     Some(String::from_utf8_lossy(&bytes).into())
 }
 
 impl BugReport {
+    /// Returns the flags that write only a report.
+    pub(super) fn of_file(file: &Path) -> Self {
+        Self { report: Some(file.to_owned()), width: PICTURE_WIDTH, no_source: false }
+    }
+
     /// Checks before the run whether the files can be written.
     pub(super) fn check(&self) -> Result<(), Error> {
         let Some(file) = &self.report else { return Ok(()) };
@@ -153,8 +162,17 @@ impl BugReport {
                 writeln!(out, "note: cannot add the report to {SUMMARY}, {}: {error}", file.display())?;
             }
         }
+        self.write_files(accounts, out)
+    }
+
+    /// Writes the report and its pictures, if the user wants them.
+    pub(super) fn write_files<'a>(
+        &self,
+        accounts: impl IntoIterator<Item = &'a FailureAccount>,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
         let (Some(file), mut text) = (&self.report, String::new()) else { return Ok(()) };
-        for (account, number) in accounts.zip(1..) {
+        for (account, number) in accounts.into_iter().zip(1..) {
             let picture = picture(file, number);
             write_sealed(&picture, PICTURE_MARK, &account.picture(self.width, false))?;
             text += &account.markdown(Some(&picture.file_name().unwrap_or_default().to_string_lossy()));

@@ -1,5 +1,6 @@
 //! `cargo test`: builds the tests of Rust packages with the user's cargo, and runs them.
 
+use super::batch::Batch;
 use super::deferred::DeferredErrors;
 use super::programs::Options;
 use super::schedules::Shrink;
@@ -61,6 +62,7 @@ pub fn wrap_rustc() -> Option<i32> {
 /// Runs the tests of Rust packages.
 pub(super) fn run(
     args: &Args,
+    batch: &Batch,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
@@ -69,6 +71,7 @@ pub(super) fn run(
         return Ok(code::SUCCESS);
     };
     options.execution.reports.verbose |= args.verbose;
+    options.join(batch);
 
     let mut session = Session::new(Tool::CargoTest, &options, &shrink, environment, err)?;
     let cargo_words = words.clone();

@@ -1,19 +1,19 @@
 //! Parses a command line, and runs its subcommand.
 
+use super::batch::Batch;
 use super::deferred::DeferredErrors;
 use super::last_failure::LastFailure;
 use super::paint::FAINT;
 use super::words::Words;
-use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs, project};
+use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs};
 use super::{
     cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, keep, lesson, lint,
     merge, new,
 };
-use super::{programs, replay, run, scenarios, serve, show, shrink, site, workshop};
+use super::{programs, replay, run, scenarios, serve, show, shrink, site, test, workshop};
 use clap::error::ErrorKind;
 use raftbox_scenario::GUIDE;
-use std::io::Write;
-use std::path::Path;
+use std::io::{self, Write};
 
 /// Runs a command line, and returns its exit code.
 pub(super) fn execute(
@@ -22,15 +22,23 @@ pub(super) fn execute(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    // `test` and `replay` pass their flags to the command that they stand for. So only that one can refuse a flag.
-    let flags = &words.without_verb();
-    let argument = words.first_argument().map(Path::new);
-    if words.has_verb("test") && argument.is_some_and(project::is_project) {
-        return project::test(argument, &flags.without_verb(), environment, out, err);
+    if words.has_verb("test") {
+        return test::run(words.without_verb(), environment, out, err);
     }
+    execute_in_batch(words, &Batch::default(), environment, out, err)
+}
 
+/// Runs a command line as a part of `raftbox test`, or alone. Here `test` stands only for the test of a program.
+pub(super) fn execute_in_batch(
+    words: &Words,
+    batch: &Batch,
+    environment: &Environment,
+    out: &mut DeferredErrors<'_>,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
+    let flags = &words.without_verb();
     match outputs::parse::<Cli>(words.arguments()) {
-        Ok(Cli { command: Some(command), .. }) => run_command(command, flags, environment, out, err),
+        Ok(Cli { command: Some(command), .. }) => run_command(command, flags, batch, environment, out, err),
         Ok(Cli { command: None, .. }) => {
             let exit_code = execute(&Words::new(&["run"]).with(flags), environment, out, err)?;
             if exit_code == code::SUCCESS {
@@ -43,10 +51,9 @@ pub(super) fn execute(
             Ok(code::SUCCESS)
         }
         Err(error) => {
-            let has_foreign_flag = error.kind() == ErrorKind::UnknownArgument && argument.is_none();
-            if has_foreign_flag && words.has_verb("test") {
-                return project::test(None, flags, environment, out, err);
-            }
+            // A bare `replay` passes its flags to the command that it stands for. So only that one can refuse a flag.
+            let has_argument = flags.clone().take_arguments() != Words::default();
+            let has_foreign_flag = error.kind() == ErrorKind::UnknownArgument && !has_argument;
             if has_foreign_flag
                 && words.has_verb("replay")
                 && let Ok(failure) = LastFailure::recall(environment)
@@ -59,15 +66,20 @@ pub(super) fn execute(
     }
 }
 
-/// Prints the command that the user's own one stands for, and runs it. The line goes to `err`, because `out` can be JSON.
+/// Prints a command that the user's own one stands for. The line goes to `err`, because `out` can be JSON.
+pub(super) fn print_command(words: &Words, out: &mut dyn Write, err: &mut dyn Write) -> io::Result<()> {
+    out.flush()?;
+    writeln!(err, "{FAINT}running{FAINT:#} {words}")
+}
+
+/// Prints such a command, and runs it.
 pub(super) fn execute_in_place(
     words: &Words,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    out.flush()?;
-    writeln!(err, "{FAINT}running{FAINT:#} {words}")?;
+    print_command(words, out, err)?;
     execute(words, environment, out, err)
 }
 
@@ -75,6 +87,7 @@ pub(super) fn execute_in_place(
 fn run_command(
     command: Command,
     flags: &Words,
+    batch: &Batch,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
@@ -86,22 +99,28 @@ fn run_command(
             None => LastFailure::recall(environment)?.repeat(flags, environment, out, err),
         },
         Command::Diff(args) => diff::run(&args, environment, out),
-        Command::Hunt(args) => hunt::hunt(&args, environment, out, err),
+        Command::Hunt(mut args) => {
+            args.flags.options.join(batch);
+            hunt::hunt(&args, environment, out, err)
+        }
         Command::Merge(args) => merge::run(&args, environment, out, err),
         Command::Conformance(args) => conformance::run(&args, environment, out, err),
         Command::Shrink(args) => shrink::run(&args, flags, environment, out, err),
         Command::Keep(args) => keep::run(&args, environment, out, err),
         Command::Check(args) => check::run(&args, environment, out),
-        Command::Test(args) => match &args.program {
-            Some(program) => programs::test(program, &args, environment, out, err),
-            None => project::test(None, flags, environment, out, err),
-        },
+        Command::Test(mut args) => {
+            args.options.join(batch);
+            programs::test(&args, environment, out, err)
+        }
         Command::Show(args) => show::run(&args, environment, out, err),
         Command::Debug(args) => debug::run(&args, environment, out, err),
         Command::Help(args) => help::run(&args, environment, out),
-        Command::Cargo(args) => cargo::run(&args, environment, out, err),
-        Command::Go(args) => go::run(&args, environment, out, err),
-        Command::Cluster(args) => cluster::run(&args, environment, out, err),
+        Command::Cargo(args) => cargo::run(&args, batch, environment, out, err),
+        Command::Go(args) => go::run(&args, batch, environment, out, err),
+        Command::Cluster(mut args) => {
+            args.flags.options.join(batch);
+            cluster::run(&args, environment, out, err)
+        }
         Command::New(args) => new::run(&args, out),
         Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, environment, out),
         Command::Lesson(args) => lesson::lesson(&args, environment, out),

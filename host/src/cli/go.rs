@@ -6,6 +6,7 @@
 //! The *schedule* is the set of rules by which a seed orders and interrupts goroutines. It has versions, so that the
 //! commands of earlier releases repeat. A *tap* is code that reports from inside a Raft library, for the rules of Raft.
 
+use super::batch::Batch;
 use super::course::Course;
 use super::cover::CoverFile;
 use super::cover_tests::BuildAgain;
@@ -88,6 +89,7 @@ impl Test {
 /// Runs the command, and returns its exit code.
 pub(super) fn run(
     args: &Args,
+    batch: &Batch,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
@@ -99,6 +101,7 @@ pub(super) fn run(
     let flags = own_flags.go_flags(go_words)?;
     let Test { mut options, schedule, shrink, course, .. } = own_flags;
     options.execution.reports.verbose |= args.verbose;
+    options.join(batch);
     let is_text = options.is_text();
 
     // The same seed always gives the same run, so `-count N` stands for N seeds.

@@ -1,7 +1,7 @@
 //! `help`: explains a command, or a word of the output. The file also has the texts of `raftbox --help`.
 
 use super::paint::{BOLD, FAINT, wrap};
-use super::{Cli, Environment, Error, cargo, code, go, wrong};
+use super::{Cli, Environment, Error, cargo, code, go, test, wrong};
 use clap::CommandFactory as _;
 use raftbox_scenario::mistake::nearest;
 use std::io::Write;
@@ -88,6 +88,10 @@ fn command(name: &str) -> Option<clap::Command> {
 pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let asked = args.words.join(" ");
     let name = normalized(&asked);
+    if name == "test" {
+        let is_long = true;
+        return test::help::print(&[], is_long, out);
+    }
     if let Some(mut command) = command(&name) {
         write!(out, "{}", command.render_long_help().ansi())?;
         return Ok(code::SUCCESS);

@@ -8,6 +8,12 @@
 //! | `known: NAME` | skipped if this known failure occurred |
 //! | each test that passed | success |
 //! | each test or property that failed | a failure that lists its seeds; an error if it was only inconclusive |
+//!
+//! One bug can fail ten properties, so the other [`Form`] has a case for each cause instead. See `causes`.
+
+mod causes;
+
+pub(super) use causes::suites_by_cause;
 
 use super::conclusion::{command_lacks_tests, describe_early_stop, ran_no_test};
 use crate::Summary;
@@ -18,6 +24,13 @@ use raftbox_tools::scope::Topic;
 use raftbox_tools::search::{Conclusion, Stop};
 use std::collections::BTreeMap;
 use std::ops::Range;
+
+/// The value of `--junit-by`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Form {
+    Property,
+    Cause,
+}
 
 /// Identifies the test case of some failures.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -32,26 +45,41 @@ struct FailedCase<'a> {
 type MessagesBySeed = BTreeMap<u64, Vec<String>>;
 
 /// Returns the report of a command as XML.
-pub(super) fn report(tool_name: &str, summaries: &[Summary]) -> String {
+pub(super) fn report(tool_name: &str, suites: Vec<TestSuite>) -> String {
     let mut report = Report::new(format!("raftbox {tool_name}"));
-    report.add_test_suites(summaries.iter().map(|summary| test_suite(summary, summaries)));
+    report.add_test_suites(suites);
     let xml = report.to_string().expect("a report of texts can be written");
 
     // XML has no form for these two characters.
     xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }
 
-/// Returns the suite for one of the `summaries`.
-fn test_suite(summary: &Summary, summaries: &[Summary]) -> TestSuite {
-    let about = &summary.about;
-    let scope = summary.scope();
+/// Returns a suite for each search of a command.
+pub(super) fn suites_by_property(summaries: &[Summary]) -> Vec<TestSuite> {
+    let suite = |summary: &Summary| {
+        let Range { start, end } = summary.about.seeds;
+        let mut cases = cases_without_failures(&format!("seeds {start}..{end}"), summary, summaries);
+        for (case, messages) in group_failures(summary) {
+            cases.push(TestCase::new(case.name, failure_status(&case, messages, summary.about.tested)));
+        }
+        test_suite(summary, cases)
+    };
+    summaries.iter().map(suite).collect()
+}
 
-    let Range { start, end } = about.seeds;
-    let mut search_case = TestCase::new(format!("seeds {start}..{end}"), search_status(summary, summaries));
+/// Returns the case of one of the `summaries` as a whole.
+fn search_case(name: &str, summary: &Summary, summaries: &[Summary]) -> TestCase {
+    let mut case = TestCase::new(name, search_status(summary, summaries));
     let mut lines = vec![format!("{} seeds ran, and {} failed", summary.seeds, summary.failures.len())];
-    lines.extend(scope.lines());
-    search_case.set_system_out(lines.join("\n"));
-    let mut cases = vec![search_case];
+    lines.extend(summary.scope().lines());
+    case.set_system_out(lines.join("\n"));
+    case
+}
+
+/// Returns the cases that both forms have: the search with this name, the known failures, and the passed tests.
+fn cases_without_failures(search_name: &str, summary: &Summary, summaries: &[Summary]) -> Vec<TestCase> {
+    let scope = summary.scope();
+    let mut cases = vec![search_case(search_name, summary, summaries)];
 
     for (name, known) in scope.items(Topic::Known) {
         let mut status = if known.count > 0 { TestCaseStatus::skipped() } else { TestCaseStatus::success() };
@@ -65,15 +93,17 @@ fn test_suite(summary: &Summary, summaries: &[Summary]) -> TestSuite {
             cases.push(TestCase::new(name, TestCaseStatus::success()));
         }
     }
-    for (case, messages) in failed_cases {
-        cases.push(TestCase::new(case.name, failure_status(&case, messages, about.tested)));
-    }
+    cases
+}
 
+fn test_suite(summary: &Summary, cases: Vec<TestCase>) -> TestSuite {
     // The flags distinguish several hunts in one job.
+    let about = &summary.about;
     let mut suite_name = about.name.clone();
     if Tool::of(about) == Some(Tool::Hunt) {
         suite_name += &about.flags;
     }
+
     let mut suite = TestSuite::new(&suite_name);
     suite.set_time(summary.wall);
     for mut case in cases {

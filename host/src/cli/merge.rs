@@ -7,7 +7,7 @@ use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
 use super::measure::Measuring;
 use super::seeds::ReportOptions;
-use super::{EXIT_CODES, Environment, Error, comparison, conclusion, files, output_if};
+use super::{EXIT_CODES, Environment, Error, annotation, comparison, conclusion, files, output_if};
 use crate::Summary;
 use clap::ValueHint;
 use raftbox_event::{names, printable};
@@ -90,6 +90,9 @@ pub(super) fn run(
             let subject = format!("{}{}", about.name, value.unwrap_or_default());
             writeln!(err, "warning: the ledgers of {subject} lack seeds; run the same command again for {shards}")?;
             note_different_flags(about, &summaries, err)?;
+        }
+        if reports.annotate {
+            annotation::print(&summary, &|_| None, err)?;
         }
         summaries.push(summary);
     }

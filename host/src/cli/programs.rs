@@ -4,10 +4,12 @@
 //! program: the order of its threads, their interruptions, and the timing of its clock. A flag can fix each part.
 //! A [`Session`] runs the seeds, as it does for `go test` and `cargo test`.
 
+use super::batch::Batch;
 use super::deferred::DeferredErrors;
 use super::schedules::Shrink;
 use super::seeds::Execution;
 use super::session::Session;
+use super::test::OwnFlags;
 use super::{EXIT_CODES, Environment, Error, parse_quantity, parse_range, wrong};
 use crate::environment::{quoted, spaced};
 use crate::test::{Scheduling, build};
@@ -24,9 +26,17 @@ use std::path::{Path, PathBuf};
 const EXAMPLES: &str = "\
 Examples:
   raftbox test
-      test the project in this folder
+      run the kept files of the project in this folder, and then search
   raftbox test --seeds 0..1000
       the same with more seeds
+  raftbox test --fresh-seeds --seeds 0..1000000 --budget 1h
+      search for an hour, with other seeds each time
+  raftbox test cluster.toml members.toml
+      test several cluster files
+  raftbox test raftbox-kept
+      run only the kept files
+  raftbox test chaos
+      run a built-in scenario, with the guest in this folder if there is one
   raftbox test app.wasm
       run a program once, on the usual schedule
   raftbox test app.wasm --seeds 0..1000
@@ -36,14 +46,14 @@ Examples:
   raftbox test queue.pack --seeds 0..1000
       run the tests that `raftbox go test --pack` has built
 
-For a project, raftbox prints the command that it stands for, and takes all
-flags of that command.";
+raftbox prints each command that `test` stands for, and takes all its flags.
+In the folder of a project, `raftbox help test` lists them.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// Folder of a guest or a cluster, a cluster file, a module for `wasm32-wasip1`, or a pack with tests [default: the project in this folder]
-    #[arg(value_name = "PROGRAM", value_hint = ValueHint::FilePath)]
+    /// Cluster files, kept files, scenarios, folders of guests or clusters, modules for `wasm32-wasip1`, or packs [default: the project in this folder]
+    #[arg(value_name = "FILES", value_hint = ValueHint::FilePath)]
     pub(super) program: Option<PathBuf>,
     /// Arguments of the program
     #[arg(last = true, value_name = "ARGS")]
@@ -55,7 +65,9 @@ pub(super) struct Args {
     #[arg(long, value_name = "NAME=VALUE", value_parser = super::parse_setting, help_heading = "Run options")]
     env: Vec<(String, String)>,
     #[command(flatten)]
-    options: Options,
+    pub(super) options: Options,
+    #[command(flatten)]
+    own_flags: OwnFlags,
     #[command(flatten)]
     shrink: Shrink,
     // The flags of clusters parse, so that the error can say why they do not apply.
@@ -111,6 +123,11 @@ pub(super) struct Options {
 }
 
 impl Options {
+    /// Makes the command a part of a batch.
+    pub(super) fn join(&mut self, batch: &Batch) {
+        self.execution.reports.batch = batch.clone();
+    }
+
     /// Whether the output is text for people.
     pub(super) fn is_text(&self) -> bool {
         self.execution.reports.is_text()
@@ -151,12 +168,12 @@ impl Options {
 
 /// Runs a WASI command or a pack of tests, and returns the exit code.
 pub(super) fn test(
-    program: &Path,
     args: &Args,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
+    let program = args.program.as_deref().ok_or_else(|| wrong("expected a program"))?;
     if !args.of_clusters.is_empty() {
         let why = "a test runs alone until it ends, without faults or events; its seed repeats it";
         return Err(wrong(format!("--for, --nodes, --without, --history, --out and --html are for clusters: {why}")));

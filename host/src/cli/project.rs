@@ -1,8 +1,7 @@
-//! A bare `test`: finds the user's project in the current folder or above it, and chooses its searches.
+//! Finds the user's project in the current folder or above it, and chooses its searches for `test`.
 
-use super::deferred::DeferredErrors;
 use super::words::Words;
-use super::{Environment, Error, code, execute_in_place, files, wrong};
+use super::{Error, files, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::scripts::is_script;
 use crate::environment::quoted;
@@ -16,7 +15,7 @@ use toml::{Table, Value};
 const CLUSTER_FILE: &str = "cluster.toml";
 
 /// The code that a folder has to test. The paths are relative to the current folder.
-enum Project {
+pub(super) enum Project {
     Cluster(PathBuf),
     Guest(PathBuf),
     GoTests,
@@ -24,11 +23,11 @@ enum Project {
 }
 
 impl Project {
-    /// Finds the nearest project, as cargo and Go do.
-    fn find() -> Result<Self, Error> {
+    /// Finds the nearest project, as cargo and Go do. Returns it with its folder.
+    pub(super) fn find() -> Result<(Self, PathBuf), Error> {
         for folder in enclosing_folders() {
             if let Some(project) = Self::in_folder(&folder)? {
-                return Ok(project);
+                return Ok((project, folder));
             }
         }
         Err(wrong(
@@ -37,7 +36,7 @@ impl Project {
         ))
     }
 
-    fn in_folder(folder: &Path) -> Result<Option<Self>, Error> {
+    pub(super) fn in_folder(folder: &Path) -> Result<Option<Self>, Error> {
         if let Some(file) = cluster_file(folder)? {
             return Ok(Some(Self::Cluster(file)));
         }
@@ -53,8 +52,8 @@ impl Project {
     }
 
     /// Returns its searches with the user's flags, which replace the choices made here.
-    fn searches(&self, flags: &Words) -> Vec<Words> {
-        let has_seeds = ["--seed", "--seeds", "-count"].iter().any(|flag| flags.has_flag(flag));
+    pub(super) fn searches(&self, flags: &Words) -> Vec<Words> {
+        let has_seeds = flags.has_seeds();
         let search = |command: &[&str], defaults: &[[&str; 2]]| {
             let defaults = defaults.iter().filter(|[flag, _]| !has_seeds && !flags.has_flag(flag));
             defaults.fold(Words::new(command), |words, pair| words.with(&Words::new(pair))).with(flags)
@@ -141,40 +140,14 @@ fn is_guest_crate(folder: &Path) -> bool {
         && dependencies.any(|(name, keys)| keys.get("package").and_then(Value::as_str).unwrap_or(name) == "raftbox-abi")
 }
 
-/// Whether the argument of `test` names a project, and not a program or a pack.
-pub(super) fn is_project(path: &Path) -> bool {
-    path.is_dir() || is_script(path) || path.extension().is_some_and(|extension| extension == "toml")
+/// Returns the guest in the current folder or above it.
+pub(super) fn enclosing_guest() -> Option<PathBuf> {
+    enclosing_folders().find_map(|folder| if is_guest_crate(&folder) { Some(folder) } else { script_in(&folder) })
 }
 
-/// Runs the searches of a project, up to the first one that does not pass. `path` is a folder, a cluster file or a script.
-pub(super) fn test(
-    path: Option<&Path>,
-    flags: &Words,
-    environment: &Environment,
-    out: &mut DeferredErrors<'_>,
-    err: &mut dyn Write,
-) -> Result<u8, Error> {
-    let project = match path.filter(|path| *path != Path::new(".")) {
-        None => Project::find()?,
-        Some(file) if is_script(file) => Project::Guest(file.to_owned()),
-        Some(file) if !file.is_dir() => Project::Cluster(file.to_owned()),
-        Some(folder) => match Project::in_folder(folder)? {
-            Some(project @ (Project::Cluster(_) | Project::Guest(_))) => project,
-            _ => {
-                let what =
-                    "this folder has no cluster.toml and no guest; for Go or Rust tests, run `raftbox test` in it";
-                return Err(wrong(format!("{}: {what}", folder.display())));
-            }
-        },
-    };
-
-    for search in project.searches(flags) {
-        let exit_code = execute_in_place(&search, environment, out, err)?;
-        if exit_code != code::SUCCESS {
-            return Ok(exit_code);
-        }
-    }
-    Ok(code::SUCCESS)
+/// Whether a file is a scenario of Raft guests, and no cluster file. A file with a mistake in its syntax is neither.
+pub(super) fn is_scenario_of_guests(file: &Path) -> bool {
+    read_toml(file).is_some_and(|table| !table.contains_key("program"))
 }
 
 /// Warns a user who works in the folder of a guest, and runs only the built-in node.
@@ -182,7 +155,6 @@ pub(super) fn warn_of_untested_guest(guests: Option<&Guests>, err: &mut dyn Writ
     if guests.is_none_or(|guests| guests.except_built_in().next().is_some()) {
         return Ok(());
     }
-    let guest_in = |folder: PathBuf| if is_guest_crate(&folder) { Some(folder) } else { script_in(&folder) };
-    let Some(guest) = enclosing_folders().find_map(guest_in) else { return Ok(()) };
+    let Some(guest) = enclosing_guest() else { return Ok(()) };
     writeln!(err, "warning: this runs the built-in node, not your guest; add `--guest {}`", guest.display())
 }

@@ -13,6 +13,7 @@
 //! and its steps replace the accounts. A *ledger* is a file with the result of each seed, also of earlier searches.
 
 use super::account::{Explainer, Questions, SeedAccount};
+use super::annotation::{self, Place};
 use super::bug_report::BugReport;
 use super::comparison::Comparison;
 use super::conclusion;
@@ -141,6 +142,10 @@ impl ClusterSearch<'_> {
     fn check_comparison(&self) -> Result<(), Error> {
         if self.execution.cover_file()?.is_some() {
             return Err(wrong("--cover counts the lines of one search, and a comparison has several"));
+        }
+
+        if self.execution.reports.annotate {
+            return Err(wrong("--annotate needs the accounts of one search, and a comparison has several"));
         }
 
         let writes_one_run = self.harm_file.is_some() || self.files_folder.is_some();
@@ -359,6 +364,7 @@ impl FinishedSearch<'_> {
         if !self.is_aborted {
             deferred_results.push(self.write_bug_report(&mut accounts, explainer, out));
         }
+        deferred_results.push(self.report_to_ci(&accounts, explainer.err));
         deferred_results.push(output_files.save(built, example.as_ref(), &accounts, &mut output_if(is_text, out)));
         deferred_results.push(self.save_written_files(out));
         deferred_results.push(self.print_link(out));
@@ -457,7 +463,7 @@ impl FinishedSearch<'_> {
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         let Self { request, built, summary, .. } = *self;
-        if accounts.is_empty() && request.bug_report.is_wanted() {
+        if accounts.is_empty() && (request.bug_report.is_wanted() || request.execution.reports.needs_accounts()) {
             *accounts = explainer.explain_search(built, summary, request.questions, &mut io::sink())?;
         }
         let cause_count = accounts.len();
@@ -479,6 +485,19 @@ impl FinishedSearch<'_> {
             .with_commands_and_code(accounts, built, &|seed| summary.about.reproduction_command(seed));
         let cause_accounts = accounts[..cause_count].iter().map(|seed_account| &seed_account.account);
         request.bug_report.write(cause_accounts, &mut output_if(request.is_text(), out))
+    }
+
+    /// Prints the annotations, and adds the accounts to the JUnit report.
+    fn report_to_ci(&self, accounts: &[SeedAccount], err: &mut dyn Write) -> Result<(), Error> {
+        let Self { request, built, summary, .. } = *self;
+        let reports = &request.execution.reports;
+        if reports.annotate {
+            annotation::print(summary, &|cause| Place::in_cluster(cause, accounts, built), err)?;
+        }
+        if accounts.is_empty() || !reports.needs_accounts() {
+            return Ok(());
+        }
+        reports.write_junit_with_accounts(&summary.about.tool, std::slice::from_ref(summary), accounts)
     }
 
     /// For `--save-files`: saves the files of all simulated machines, as they were at the first failure.
@@ -541,6 +560,7 @@ impl FinishedSearch<'_> {
             && let Some(last_failure) = LastFailure::of_search(self.summary, chosen_seed)
         {
             let last_failure = LastFailure { kept_file: self.built.kept_file(), ..last_failure };
+            self.request.execution.reports.batch.set_last_failure(&last_failure);
             last_failure.remember(environment, &mut output_if(is_brief, out))?;
             out.flush()?;
             last_events::keep(&self.built.nodes, &self.built.header(seed), failure, environment);

@@ -6,6 +6,8 @@
 //! A *shard* is one machine's part of the seeds: shard 2/4 of `0..10` has the seeds 1, 5 and 9. A *ledger* is a file
 //! with the result of each seed. A later search continues from it, and `merge` joins those of several shards.
 
+use super::account::SeedAccount;
+use super::batch::Batch;
 use super::cover::CoverFile;
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
@@ -82,6 +84,14 @@ pub(super) struct ReportOptions {
     /// Write a JUnit report, with a case for each test or failed property, and one for the search
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     junit: Option<PathBuf>,
+    /// Cases of the JUnit report: one for each failed property, or one for each cause and kept file, with its account
+    #[arg(long, value_enum, default_value_t = junit::Form::Property, value_name = "FORM", requires = "junit", help_heading = "Files to write")]
+    junit_by: junit::Form,
+    /// Print each cause to the error output as an annotation for GitHub Actions, with its source line
+    #[arg(long, help_heading = "Output")]
+    pub(super) annotate: bool,
+    #[arg(skip)]
+    pub(super) batch: Batch,
 }
 
 impl ReportOptions {
@@ -103,12 +113,30 @@ impl ReportOptions {
         Ok(())
     }
 
-    /// Writes the JUnit report of some searches, if the user wants one.
+    /// Whether a report for CI needs the accounts of the causes.
+    pub(super) fn needs_accounts(&self) -> bool {
+        self.annotate || self.junit_by == junit::Form::Cause
+    }
+
+    /// Writes the JUnit report of some searches, if the user wants one. It also has the earlier commands of the batch.
     pub(super) fn write_junit(&self, tool_name: &str, summaries: &[Summary]) -> Result<(), Error> {
-        if let Some(file) = &self.junit {
-            files::write_new("--junit", file, junit::report(tool_name, summaries).as_bytes())?;
-        }
-        Ok(())
+        self.write_junit_with_accounts(tool_name, summaries, &[])
+    }
+
+    /// Does the same with the accounts of the causes, as far as the form of the report has any.
+    pub(super) fn write_junit_with_accounts(
+        &self,
+        tool_name: &str,
+        summaries: &[Summary],
+        accounts: &[SeedAccount],
+    ) -> Result<(), Error> {
+        let Some(file) = &self.junit else { return Ok(()) };
+        let suites = match self.junit_by {
+            junit::Form::Property => junit::suites_by_property(summaries),
+            junit::Form::Cause => junit::suites_by_cause(summaries, accounts, self.batch.kept_file.as_deref()),
+        };
+        let report = junit::report(tool_name, self.batch.set_suites(suites));
+        files::write_new("--junit", file, report.as_bytes()).map(drop)
     }
 }
 

@@ -8,6 +8,7 @@
 //! watches. Each `command` here repeats a run. It has the words before the seed and those after it, such as
 //! `["go test ./queue", " -run TestPop"]`.
 
+use super::annotation::{self, Place};
 use super::conclusion::{self, NO_TESTS, any_command_lacks_tests, ran_no_test};
 use super::course::{self, Course};
 use super::cover_tests::TestCoverage;
@@ -221,9 +222,15 @@ impl<'a> Session<'a> {
             brief::search::print_ending(&printer, &summary, "", out)?;
         }
 
+        if execution.reports.annotate {
+            annotation::print(&summary, &|cause| Place::in_test(&cause.first, &runner.binary), err)?;
+        }
+
         if self.first_failure.is_none() {
             let kind = if runner.is_lab() { FailureKind::Lab } else { FailureKind::Test };
-            let complete = |failure| LastFailure { kind, program: Some(sha256(&runner.binary.module)), ..failure };
+            let kept_file = execution.reports.batch.kept_file.clone();
+            let complete =
+                |failure| LastFailure { kind, program: Some(sha256(&runner.binary.module)), kept_file, ..failure };
             self.first_failure = LastFailure::of_search(&summary, None).map(complete);
         }
         self.deferred_results.extend(results);
@@ -385,6 +392,7 @@ impl<'a> Session<'a> {
         let execution = &self.options.execution;
         if let Some(failure) = &self.first_failure {
             let wants_next_commands = execution.reports.is_brief() && !self.shrink.is_wanted();
+            execution.reports.batch.set_last_failure(failure);
             failure.remember(self.environment, &mut output_if(wants_next_commands, out))?;
         }
 

@@ -77,7 +77,7 @@ fn empty_folder(environment: &Environment) -> Result<PathBuf, Error> {
 }
 
 /// Runs a test again, with the flag that draws it. The user has seen its output, so that appears only if there is no file.
-fn draw_test(
+pub(super) fn draw_test(
     failure: &LastFailure,
     flag: &str,
     file: &Path,
@@ -102,17 +102,32 @@ fn draw_cluster(
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
+    let (built, header, seed_account) = explain_failure(failure, environment, err)?;
+    if has_page {
+        let paths = OutputPaths::of_page(file);
+        return OutputFiles::prepare(&paths, environment)?.save(
+            &built,
+            Some(&header),
+            &[seed_account],
+            &mut io::sink(),
+        );
+    }
+    files::write_new("show", file, seed_account.account.shrinking_picture(PICTURE_WIDTH).as_bytes()).map(drop)
+}
+
+/// Builds the cluster of a violation. Returns it with the run to draw, and its account with the user's code.
+pub(super) fn explain_failure(
+    failure: &LastFailure,
+    environment: &Environment,
+    err: &mut dyn Write,
+) -> Result<(Built, Header, SeedAccount), Error> {
     let (built, header) = failure.build(environment, err)?;
     let explainer = &mut Explainer { nodes: &built.nodes, threads: cores(), environment, err };
     let (header, seed_account) = explain(&built, header, &failure.property, explainer)?;
-    let accounts =
-        BugReport::default().with_commands_and_code(&[seed_account], &built, &|_| Some(failure.command.clone()));
 
-    if has_page {
-        let paths = OutputPaths::of_page(file);
-        return OutputFiles::prepare(&paths, environment)?.save(&built, Some(&header), &accounts, &mut io::sink());
-    }
-    files::write_new("show", file, accounts[0].account.shrinking_picture(PICTURE_WIDTH).as_bytes()).map(drop)
+    let command = &|_| Some(failure.command.clone());
+    let seed_account = BugReport::default().with_commands_and_code(&[seed_account], &built, command).remove(0);
+    Ok((built, header, seed_account))
 }
 
 /// Returns the run to draw, with its account. A search prints a walk in its shrunk form, so the picture has that too.

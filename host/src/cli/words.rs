@@ -40,9 +40,10 @@ impl Words {
         self.verb_index().is_some_and(|index| self.0[index] == verb)
     }
 
-    /// Returns the word right after the subcommand, unless that is a flag.
-    pub(super) fn first_argument(&self) -> Option<&OsString> {
-        self.0.get(self.verb_index()? + 1).filter(|word| !is_flag(word))
+    /// Removes the words before the first flag, and returns them.
+    pub(super) fn take_arguments(&mut self) -> Self {
+        let first_flag = self.0.iter().position(is_flag).unwrap_or(self.0.len());
+        Self(self.0.drain(..first_flag).collect())
     }
 
     /// Returns all words but the subcommand.
@@ -57,6 +58,11 @@ impl Words {
     /// Whether it has a long flag, with or without `=`.
     pub(super) fn has_flag(&self, flag: &str) -> bool {
         self.0.iter().any(|word| word.to_string_lossy().split('=').next() == Some(flag))
+    }
+
+    /// Whether it chooses seeds. In `go test`, `-count` does that too.
+    pub(super) fn has_seeds(&self) -> bool {
+        ["--seed", "--seeds", "-count"].iter().any(|flag| self.has_flag(flag))
     }
 
     /// Returns the index at which the arguments of a test program begin. They take the rest of the line.
@@ -89,6 +95,13 @@ impl Words {
             is_value || flags.contains(&word.split('=').next().unwrap_or_default())
         });
         Self(taken.collect())
+    }
+
+    /// Returns the last value among the words that [`Self::take_flags`] has removed.
+    pub(super) fn last_value(&self) -> Option<String> {
+        let word = self.0.last()?.to_string_lossy();
+        let value = if word.starts_with("--") { word.split_once('=')?.1 } else { &word };
+        Some(value.to_owned())
     }
 
     /// Returns the words as text.

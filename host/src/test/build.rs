@@ -26,7 +26,7 @@ use raftbox_tools::files;
 use raftbox_tools::scope::{Item, Scope, Topic};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The kind of file that an error asks for, if a module cannot be read.
 pub(crate) const WASI_COMMAND_DESCRIPTION: &str = "WASI command; `cargo build --target wasm32-wasip1` makes one";
@@ -101,6 +101,16 @@ pub(crate) struct Binary {
 }
 
 impl Binary {
+    /// Finds a source file that a test has printed. Go names it from the package's folder, and Rust from the workspace.
+    pub(crate) fn find_source(&self, file: &str) -> Option<PathBuf> {
+        let (_, folder) = self.settings.environment.iter().find(|(name, _)| name == "PWD")?;
+        let mut paths = Path::new(folder).ancestors().map(|folder| folder.join(file));
+        paths.find_map(|path| {
+            let on_host = |(inside, source): &(String, PathBuf)| Some(source.join(path.strip_prefix(inside).ok()?));
+            self.settings.mounts.iter().filter_map(on_host).find(|path| path.is_file())
+        })
+    }
+
     /// Returns a program whose tests run together and print their output.
     fn new(name: String, language: Language, module: Vec<u8>, settings: Settings) -> Self {
         Self {

@@ -116,6 +116,16 @@ impl FailureAccount {
         }
     }
 
+    /// Returns the call in the user's code that is nearest to the violation: that of the wrong step, or else the last one.
+    /// It needs the [excerpts](Self::add_excerpts).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn nearest_call(&self) -> Option<&Frame> {
+        let lines_with_code = self.chain.iter().filter(|line| line.excerpt.is_some());
+        let line = lines_with_code.max_by_key(|line| line.is_wrong())?;
+        line.excerpt.as_ref().map(|excerpt| &excerpt.frame)
+    }
+
     /// Puts each line about a packet before the lines whose events came after the call that sent it. A machine sends its
     /// packets only at the end of a turn, so the events alone would show a send after a later sync.
     fn move_sends_to_their_calls(&mut self, sources: &Sources) {

@@ -4,6 +4,7 @@ use super::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split};
 use crate::Error;
 use crate::cli::last_failure::PASSES_NOW;
 use crate::cli::last_test::LastTest;
+use crate::cli::project::Project;
 use crate::cli::words::Words;
 use crate::cli::wrong;
 use crate::kept::{folder_of, relative_path};
@@ -34,13 +35,14 @@ impl Keeping<'_> {
 
     fn draft_of(&self, KeptSchedule { measured, filter }: KeptSchedule) -> Draft {
         let (overrides, measured) = split(measured);
-        let project = Path::new(".");
-        let path = self.choose_path(project);
+        let current_folder = Path::new(".");
+        let project_folder = Project::find().map_or(current_folder.to_owned(), |(_, folder)| folder);
+        let path = self.choose_path(&project_folder);
 
         let schedule = overrides.settings().into_iter().map(|(key, value)| (key.replace('_', "-"), value)).collect();
         let kept = Kept {
             test: command_with_filter(self.failure.words(), &filter),
-            folder: Some(relative_path(folder_of(&path), project).to_string_lossy().into_owned()),
+            folder: Some(relative_path(folder_of(&path), current_folder).to_string_lossy().into_owned()),
             schedule,
             ..Kept::default()
         };

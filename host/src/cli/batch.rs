@@ -1,0 +1,58 @@
+//! The state that the commands of one `raftbox test` share: the kept files, and then the searches.
+//!
+//! Any other command is a batch of its own.
+
+use super::last_failure::LastFailure;
+use quick_junit::TestSuite;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+#[derive(Debug, Default)]
+struct Results {
+    command_count: usize,
+    suites: Vec<TestSuite>,
+    last_failure: Option<LastFailure>,
+}
+
+/// One command's access to its batch.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Batch {
+    results: Arc<Mutex<Results>>,
+    /// The number of JUnit suites that the earlier commands have.
+    earlier_suites: usize,
+    /// The kept file that the command runs.
+    pub(super) kept_file: Option<String>,
+}
+
+impl Batch {
+    fn results(&self) -> MutexGuard<'_, Results> {
+        self.results.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the access for a further command.
+    pub(super) fn next_command(&self, kept_file: Option<String>) -> Self {
+        let mut results = self.results();
+        results.command_count += 1;
+        Self { results: Arc::clone(&self.results), earlier_suites: results.suites.len(), kept_file }
+    }
+
+    pub(super) fn has_begun(&self) -> bool {
+        self.results().command_count > 0
+    }
+
+    /// Replaces the JUnit suites of this command, and returns those of all commands.
+    pub(super) fn set_suites(&self, suites: Vec<TestSuite>) -> Vec<TestSuite> {
+        let mut results = self.results();
+        results.suites.truncate(self.earlier_suites);
+        results.suites.extend(suites);
+        results.suites.clone()
+    }
+
+    pub(super) fn set_last_failure(&self, failure: &LastFailure) {
+        self.results().last_failure = Some(failure.clone());
+    }
+
+    /// Returns the last failure of these commands. The one in the cache can be from an earlier day.
+    pub(super) fn last_failure(&self) -> Option<LastFailure> {
+        self.results().last_failure.clone()
+    }
+}

@@ -1,0 +1,66 @@
+//! `--artifacts`: writes the files that a CI job uploads.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `junit.xml` | a case for each kept file and each cause |
+//! | `repeat.sh` | the command that repeats the last failure, in a checkout of the same commit |
+//! | `failure.svg` | its picture |
+//! | `failure.md` | its account; a Go or Rust test has none |
+//! | `failure.run` | the run of a cluster, which repeats without any sources |
+
+use crate::cli::bug_report::BugReport;
+use crate::cli::last_failure::{FailureKind, LastFailure};
+use crate::cli::words::Words;
+use crate::cli::{Environment, Error, files, show, wrong};
+use raftbox_event::trace::Keep;
+use std::fs;
+use std::io::{self, Write};
+use std::path::Path;
+
+const FLAG: &str = "--artifacts";
+const SCRIPT: &str = "repeat.sh";
+const PICTURE: &str = "failure.svg";
+const REPORT: &str = "failure.md";
+const RUN_FILE: &str = "failure.run";
+
+/// Creates the folder before the first build. Returns the flags with those for the JUnit report.
+pub(super) fn prepare(folder: &Path, mut flags: Words) -> Result<Words, Error> {
+    // Beside a new pass, the files of an old failure would mislead.
+    if let Some(name) = [SCRIPT, PICTURE, REPORT, RUN_FILE].into_iter().find(|name| folder.join(name).exists()) {
+        let why = format!("it has {name} from an earlier failure; remove this folder, or use another one");
+        return Err(wrong(format!("{FLAG} {}: {why}", folder.display())));
+    }
+    fs::create_dir_all(folder).map_err(|error| wrong(format!("{FLAG} {}: {error}", folder.display())))?;
+
+    if !flags.has_flag("--junit") {
+        if !flags.has_flag("--junit-by") {
+            flags = flags.with(&Words::new(&["--junit-by", "cause"]));
+        }
+        flags = flags.with(&Words(vec!["--junit".into(), folder.join("junit.xml").into()]));
+    }
+    Ok(flags)
+}
+
+/// Writes the files of a failure.
+pub(super) fn write(
+    folder: &Path,
+    failure: &LastFailure,
+    environment: &Environment,
+    err: &mut dyn Write,
+) -> Result<(), Error> {
+    let script =
+        format!("#!/bin/sh\n# Run this in the folder of the search, at the same commit.\n{}\n", failure.command);
+    files::write_new(FLAG, &folder.join(SCRIPT), script.as_bytes())?;
+
+    match failure.kind {
+        FailureKind::Test => show::draw_test(failure, "--svg", &folder.join(PICTURE), environment, err)?,
+        FailureKind::Lab => show::draw_test(failure, "--report", &folder.join(REPORT), environment, err)?,
+        FailureKind::Unexplained => {}
+        FailureKind::Violation => {
+            let (built, header, seed_account) = show::explain_failure(failure, environment, &mut io::sink())?;
+            BugReport::of_file(&folder.join(REPORT)).write_files([&seed_account.account], &mut io::sink())?;
+            files::write_run(&folder.join(RUN_FILE), &built.nodes.record(&header, Keep::All)?)?;
+        }
+    }
+    Ok(writeln!(err, "saved the files of the failure in {}", folder.display())?)
+}
