@@ -9,6 +9,7 @@ use raftbox_scenario::Pace;
 use raftbox_scenario::kept::Kept;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
+use raftbox_tools::scope::KeptGoal;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
@@ -88,6 +89,8 @@ impl KeptFile {
             situation.duration = None;
         }
 
+        let goal = KeptGoal { situation, property: kept.property.clone() };
+
         let mut set = Vec::from_iter(kept.set.clone());
         set.extend(kept.pace.map(|pace| (Pace::KEY.to_owned(), pace.to_string())));
         set.extend(flags.set.iter().cloned());
@@ -103,7 +106,7 @@ impl KeptFile {
             old: flags.old.clone().or(module(&kept.old)),
             arena: flags.arena.or(kept.arena),
             scheduling: flags.scheduling.clone(),
-            kept: Some(Box::new(KeptChanges { situation, flags: flags.clone() })),
+            kept: Some(Box::new(KeptChanges { goal, flags: flags.clone() })),
         }
     }
 }

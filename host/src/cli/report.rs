@@ -163,10 +163,10 @@ fn print_ruling(ruling: &Ruling, width: Option<usize>, out: &mut dyn Write) -> i
 impl Report<'_> {
     /// Adds the faults and checks that the scenario asks for to the scope. The run then passes only if they happened.
     pub(super) fn require_scope_of(&mut self, built: &Built) {
-        if let Some(situation) = built.situation() {
+        if let Some(goal) = built.kept_goal() {
             let has_violation = self.failures().iter().any(Failure::is_violation);
-            self.scope.add_situation(situation, has_violation);
-            self.counts.recorded.add_situation(situation, has_violation);
+            self.scope.add_situation(goal, has_violation);
+            self.counts.recorded.add_situation(goal, has_violation);
         }
         self.scope.merge(&built.scope);
         self.requires_scope = true;

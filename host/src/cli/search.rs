@@ -165,7 +165,7 @@ impl ClusterSearch<'_> {
                 self.name
             )));
         }
-        if self.execution.pack.is_some() && built.situation().is_some() {
+        if self.execution.pack.is_some() && built.kept_goal().is_some() {
             return Err(wrong("--pack: a kept file needs its cluster file; pack that one instead"));
         }
         if !built.scenario.has_programs() {

@@ -29,12 +29,11 @@ use raftbox_scenario::builds::is_module;
 use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
-use raftbox_scenario::situation::Situation;
 use raftbox_scenario::{
     OwnFile, PROFILES, Pace, Program, Scenario, Setting, Source, WrongKey, node_settings, profile_text,
 };
 use raftbox_tools::error::wrong;
-use raftbox_tools::scope::{Item, Scope, Topic};
+use raftbox_tools::scope::{Item, KeptGoal, Scope, Topic};
 use raftbox_tools::search::About;
 use raftbox_tools::{conformance, files};
 use std::io::Write;
@@ -63,7 +62,7 @@ pub(crate) struct Changes {
 /// The changes of a kept file that have no flag.
 #[derive(Clone, Debug)]
 pub(crate) struct KeptChanges {
-    pub(crate) situation: Situation,
+    pub(crate) goal: KeptGoal,
     /// The user's own flags. A command that names the kept file needs no others.
     pub(crate) flags: Changes,
 }
@@ -394,7 +393,7 @@ impl Recipe {
         }
         scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
         if let Some(kept) = &changes.kept {
-            kept.situation.apply(scenario);
+            kept.goal.situation.apply(scenario);
             flags.push("its situation".into());
         }
 

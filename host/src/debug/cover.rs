@@ -98,11 +98,11 @@ impl CountedCluster {
         searchable.create_worker = Box::new(move |twice| match nodes {
             ProbedNodes::Programs(kinds) => {
                 let new_engine = || Ok(Rc::new(Programs::new(kinds.clone())));
-                Searchable::cluster_worker(new_engine, header_of_seed, built.situation(), twice, &ENDS_SEEDS)
+                Searchable::cluster_worker(new_engine, header_of_seed, built.kept_goal(), twice, &ENDS_SEEDS)
             }
             ProbedNodes::Guests(compiled, take_probe) => {
                 let new_engine = || Ok(Rc::new(Wasmtime::with_probes(compiled, take_probe)?));
-                Searchable::cluster_worker(new_engine, header_of_seed, built.situation(), twice, &ENDS_SEEDS)
+                Searchable::cluster_worker(new_engine, header_of_seed, built.kept_goal(), twice, &ENDS_SEEDS)
             }
         });
 

@@ -46,6 +46,8 @@ pub use brief::Limit;
 pub use counter::{Counter, List, Numbers};
 pub use evidence::Examined;
 #[cfg(not(target_family = "wasm"))]
+pub use situation::KeptGoal;
+#[cfg(not(target_family = "wasm"))]
 pub(crate) use switched_off::check_run as check_switches;
 
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use super::{Sample, SampleResult};
 use crate::hunt::judge_and_observe;
-use crate::scope::Topic;
+use crate::scope::{KeptGoal, Topic};
 use raftbox_check::{Breach, BreachKind, Caveat};
 use raftbox_event::{Event, Input, Micros, MoveStage, Operation};
 use raftbox_observe::Observed;
@@ -76,7 +76,8 @@ pub(super) fn sample<E: Engine<Turn>>(
     } else if outcome.failures.iter().any(Failure::is_violation) {
         SampleResult::FailsOtherwise
     } else if outcome.is_well() {
-        SampleResult::Passes { has_situation: scope.missing_part(situation).is_none() }
+        let goal = KeptGoal { situation: situation.clone(), property: original.property.to_string() };
+        SampleResult::Passes { has_situation: scope.missing_part(&goal).is_none() }
     } else {
         SampleResult::Undecided
     };

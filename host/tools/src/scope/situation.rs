@@ -5,16 +5,27 @@
 use super::{Absence, Item, Scope, Topic};
 use raftbox_scenario::situation::Situation;
 
+/// The purpose of a kept file: to judge a property in a situation.
+#[derive(Clone, Debug)]
+pub struct KeptGoal {
+    /// The situation.
+    pub situation: Situation,
+    /// The property that the bug has violated.
+    pub property: String,
+}
+
 impl Scope {
     /// Whether an item has happened.
-    #[must_use]
-    pub fn has_happened(&self, topic: Topic, name: &str) -> bool {
+    fn has_happened(&self, topic: Topic, name: &str) -> bool {
         self.items(topic).any(|(other, item)| other == name && item.count > 0)
     }
 
-    /// Returns the first part of a situation that has not happened in a run, in words.
-    #[must_use]
-    pub fn missing_part(&self, situation: &Situation) -> Option<String> {
+    /// Returns the first part of a goal that a run lacks, in words.
+    pub(crate) fn missing_part(&self, KeptGoal { situation, property }: &KeptGoal) -> Option<String> {
+        if let Some((_, remedy)) = self.disabled_properties().find(|(name, _)| name == property) {
+            return Some(format!("{property} was not judged (add {remedy})"));
+        }
+
         let moves = situation.main_moves();
         if !moves.is_empty() && !moves.iter().any(|name| self.has_happened(Topic::Move, name)) {
             return Some(format!("the move {} did not complete", moves.join(" or ")));
@@ -27,16 +38,15 @@ impl Scope {
     }
 
     /// Whether the step with a number, from 1, has had an effect.
-    #[must_use]
-    pub fn has_step_happened(&self, number: u32) -> bool {
+    pub(crate) fn has_step_happened(&self, number: u32) -> bool {
         self.has_happened(Topic::Step, &format!("step {number}"))
     }
 
     /// Adds to the scope of one run whether it has reached a situation.
     ///
     /// A violation can end a run before its faults are complete. Such a run counts, because it has shown the bug.
-    pub fn add_situation(&mut self, situation: &Situation, has_violation: bool) {
-        let item = match self.missing_part(situation) {
+    pub fn add_situation(&mut self, goal: &KeptGoal, has_violation: bool) {
+        let item = match self.missing_part(goal) {
             Some(missing) if !has_violation => {
                 let why = format_args!(
                     "no seed reached the kept situation, for example because {missing}; \
@@ -46,6 +56,6 @@ impl Scope {
             }
             _ => Item::counted(1),
         };
-        self.add(Topic::Situation, &situation.to_string(), item);
+        self.add(Topic::Situation, &goal.situation.to_string(), item);
     }
 }

@@ -12,10 +12,9 @@ use crate::hunt::causes::Tested;
 use crate::hunt::ledger::Before;
 use crate::hunt::{Outcome, judge_twice_until, judge_until};
 use crate::measure::command_with_seed;
-use crate::scope::Scope;
+use crate::scope::{KeptGoal, Scope};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::situation::Situation;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
@@ -75,14 +74,14 @@ impl<'a> Searchable<'a> {
 
     /// Returns a worker that runs a cluster, and checks its properties. `interrupted` ends a run without a result.
     ///
-    /// For a kept file, each outcome also says whether its run has reached the `situation`.
+    /// For a kept file, each outcome also says whether its run has reached the situation.
     ///
     /// # Errors
     /// If `create_engine` fails.
     pub fn cluster_worker<E: Engine<Turn> + 'a>(
         create_engine: impl Fn() -> Result<Rc<E>, Abort>,
         header_for_seed: impl Fn(u64) -> Header + 'a,
-        situation: Option<&'a Situation>,
+        kept_goal: Option<&'a KeptGoal>,
         twice: bool,
         interrupted: &'a AtomicBool,
     ) -> Result<Worker<'a>, Abort> {
@@ -101,8 +100,8 @@ impl<'a> Searchable<'a> {
             }
 
             let mut outcome = outcome?;
-            if let (Some(outcome), Some(situation)) = (&mut outcome, situation) {
-                outcome.tally.recorded.add_situation(situation, outcome.failures.iter().any(Failure::is_violation));
+            if let (Some(outcome), Some(goal)) = (&mut outcome, kept_goal) {
+                outcome.tally.recorded.add_situation(goal, outcome.failures.iter().any(Failure::is_violation));
             }
             Ok(outcome)
         }))
