@@ -31,6 +31,8 @@ pub(crate) mod count;
 mod course;
 #[cfg(feature = "cli")]
 mod debug;
+#[cfg(feature = "cli")]
+mod excerpt;
 mod go;
 mod go_output;
 pub(crate) mod judge;
@@ -45,6 +47,8 @@ mod shrink;
 
 pub(crate) use build::{Binary, Language};
 pub(crate) use course::ShrunkFaults;
+#[cfg(feature = "cli")]
+pub(crate) use excerpt::Excerpt;
 #[cfg(feature = "cli")]
 pub(crate) use keep::KeptSchedule;
 pub(crate) use lab::FaultSteps;

@@ -2,8 +2,9 @@
 
 use super::json::Line;
 use super::paint::FAINT;
+use super::seeds::ReportOptions;
 use super::{Error, files, interrupts, lanes};
-use crate::test::{Language, Runner, ShrunkFailure};
+use crate::test::{Excerpt, Language, Runner, ShrunkFailure};
 use clap::ValueHint;
 use raftbox_scenario::judgement::Failure;
 use serde_json::json;
@@ -36,9 +37,10 @@ impl Shrink {
         runner: &Runner,
         seed: Option<u64>,
         threads: usize,
-        is_text: bool,
+        reports: &ReportOptions,
         out: &mut dyn Write,
     ) -> Result<Option<Runner>, Error> {
+        let is_text = reports.is_text();
         if let (None, Some(file), true) = (seed, &self.svg, is_text) {
             writeln!(out, "no seed failed, so there is nothing to draw in {}", file.display())?;
         }
@@ -55,6 +57,8 @@ impl Shrink {
             command,
         } = reduced;
         let word = if runner.binary.language == Language::Rust { "thread" } else { "goroutine" };
+        let excerpt = if reports.verbose { None } else { Excerpt::of(&story) };
+        let shown_steps = excerpt.as_ref().map_or(&story, |excerpt| &excerpt.steps);
         if is_text {
             let needed = match count {
                 0 => "fails without interruptions too".into(),
@@ -62,15 +66,35 @@ impl Shrink {
                 _ => format!("needs {count} of its {before} interruptions (shrunk in {runs} runs)"),
             };
             writeln!(out, "\nseed {seed}: {name} {needed}")?;
-            write!(out, "{}", lanes::text(&story, word))?;
+            write!(out, "{}", lanes::text(shown_steps, word))?;
             writeln!(out, "  ✗ {message}\n  {FAINT}{command}{FAINT:#}")?;
+            if let Some(excerpt) = &excerpt {
+                writeln!(out, "note: {}", describe_excerpt(excerpt, word))?;
+            }
         } else {
             let shrunk = json!({ "name": name, "message": message, "before": before, "after": count, "steps": story });
             Line::ShrunkTest { seed, command, shrunk }.print(out)?;
         }
         let draw = |file: &PathBuf| {
-            files::write_new("--svg", file, lanes::svg(&story, word, &format!("{name}: {message}")).as_bytes())
+            files::write_new("--svg", file, lanes::svg(shown_steps, word, &format!("{name}: {message}")).as_bytes())
         };
         self.svg.as_ref().map(draw).transpose().map(|_| None)
     }
+}
+
+/// Says what an excerpt leaves out. `word` is the name for a goroutine or a thread.
+fn describe_excerpt(excerpt: &Excerpt, word: &str) -> String {
+    let mut clauses = Vec::new();
+    if excerpt.races == 0 {
+        clauses.push(format!(
+            "no other {word} uses the lock or channel of an interrupted one, so look at the test's timing"
+        ));
+    }
+    match excerpt.omitted_interruptions {
+        0 => {}
+        1 => clauses.push("1 more interruption is needed".into()),
+        count => clauses.push(format!("{count} more interruptions are needed")),
+    }
+    clauses.push("--verbose prints all steps".into());
+    clauses.join("; ")
 }

@@ -255,8 +255,10 @@ impl<'a> Session<'a> {
     ) -> Result<(), Error> {
         let has_failed = summary.first().is_some();
 
-        // As in `go test`, the output of a passing test needs `-v`.
-        if has_failed || runner.binary.is_verbose {
+        // As in `go test`, the output of a passing test needs `-v`. So does that of a shrunk test, whose steps would
+        // scroll away behind its logs.
+        let shows_steps = self.shrink.is_wanted() && self.options.execution.reports.is_brief() && !runner.is_lab();
+        if (has_failed && !shows_steps) || runner.binary.is_verbose {
             let was_printed_live = runner.binary.is_verbose && self.seed_to_run_ahead().is_some();
             if !was_printed_live {
                 out.write_all(&run.output)?;
@@ -298,7 +300,8 @@ impl<'a> Session<'a> {
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         let is_text = self.options.is_text();
-        let shrunk_runner = self.shrink.run(runner, failed_seed, self.options.execution.threads(), is_text, out)?;
+        let execution = &self.options.execution;
+        let shrunk_runner = self.shrink.run(runner, failed_seed, execution.threads(), &execution.reports, out)?;
 
         let runner = shrunk_runner.as_ref().unwrap_or(runner);
         let seed = failed_seed.unwrap_or(self.options.seed_range().start);

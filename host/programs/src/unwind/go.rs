@@ -23,7 +23,7 @@ mod names;
 mod tables;
 mod wait_fields;
 
-pub(crate) use names::{is_standard, short_file};
+pub(crate) use names::{is_own_go_code, is_standard, short_file};
 pub(super) use tables::Tables;
 
 use super::{SourceFrame, shorten_stack};

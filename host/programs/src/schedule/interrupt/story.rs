@@ -3,7 +3,7 @@
 use super::Point;
 use crate::nanos::Nanos;
 use serde::Serialize;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The number of steps that are kept before an interruption or its end, and after it.
 const BEFORE: usize = 3;
@@ -44,6 +44,14 @@ pub struct Step {
     pub late_us: Option<u64>,
 }
 
+impl Step {
+    /// Whether it uses the lock, channel or value before which another goroutine is interrupted.
+    #[must_use]
+    pub fn overtakes(&self, interrupted: &Self) -> bool {
+        self.task != interrupted.task && self.object.is_some() && self.object == interrupted.object
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Story {
     kept: Vec<Step>,
@@ -54,6 +62,8 @@ pub(super) struct Story {
     wanted: usize,
     /// The step before which each goroutine was interrupted.
     pending: BTreeMap<u64, Step>,
+    /// The interrupted goroutines whose object another one has used since.
+    overtaken: BTreeSet<u64>,
     pub(super) names: BTreeMap<u64, String>,
 }
 
@@ -89,7 +99,16 @@ impl Story {
     fn push(&mut self, step: Step) {
         if step.kind != StepKind::Runs {
             self.wanted = AFTER + 1;
+            self.overtaken.remove(&step.task);
         }
+
+        // The first step that overtakes an interrupted one shows the race, however much later it comes.
+        for interrupted in self.pending.values() {
+            if step.overtakes(interrupted) && self.overtaken.insert(interrupted.task) {
+                self.wanted = self.wanted.max(1);
+            }
+        }
+
         self.recent.push_back(step);
         if self.wanted > 0 {
             self.wanted -= 1;

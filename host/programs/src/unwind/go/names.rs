@@ -23,6 +23,12 @@ const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "
 /// The version that Go gives a module that is replaced by a folder.
 const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
 
+/// Whether a call is in the user's own code, for a caller that does not know the main module. Only the files of
+/// dependencies have a version in their paths.
+pub(crate) fn is_own_go_code(function: &str, file: &str) -> bool {
+    file.ends_with(".go") && !file.contains('@') && !is_added_by_raftbox(file) && !is_standard(without_types(function))
+}
+
 /// Returns the frame for a call, unless it is generated, or lies in the standard library, a logger or raftbox's code.
 pub(super) fn source_frame(main_module: &str, function: &str, file: &str, line: u32) -> Option<SourceFrame> {
     let path = without_types(function);
