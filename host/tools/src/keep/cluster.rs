@@ -3,8 +3,9 @@
 //! It tries the cheapest and most readable candidates first:
 //!
 //! 1. Each move that began before the violation, alone. A move waits for states, so the right one fails in most seeds.
-//! 2. The kinds of faults without which the failing seed passes. They are few, so they can come much more often.
-//! 3. If the winner still fails rarely, one of its own failing seeds is reduced in the same way.
+//! 2. The kinds of faults without which the failing seed passes. They are few, so they can come much more often. They
+//!    race against all moves together, and against the whole mix of that seed.
+//! 3. If the winner still fails rarely, its own failing seeds suggest smaller candidates in the same way.
 //!
 //! A shrunk *walk* needs no such choice. It is a row of large steps, which wait for states and roles already.
 
@@ -141,6 +142,13 @@ fn steps_performed_by<E: Engine<Turn>>(
     Ok(numbers.filter(|number| scope.has_step_happened(*number)).collect())
 }
 
+/// Limits a situation to the faults that a failing run has had, and gives it the moves of that run.
+fn seen_in(witness: &Witness, mut situation: Situation) -> Situation {
+    situation.faults.retain(|kind| witness.faults.contains(kind));
+    situation.moves = witness.moves.iter().rev().cloned().collect();
+    situation
+}
+
 impl Candidate {
     fn new(scenario: &Scenario, situation: Situation) -> Self {
         let mut scenario = scenario.clone();
@@ -185,61 +193,92 @@ impl Keeper<'_, '_, '_, '_> {
             return Ok(None);
         };
 
-        let moves = self.single_moves(&original.situation, &witness)?;
-        let best_move = self.sampler.race(moves, ROUNDS_OF_MOVES)?;
-        if best_move.as_ref().is_some_and(Entry::has_won) {
-            return Ok(best_move);
+        let all_moves = self.all_moves(&original.situation);
+        let mut best_move = None;
+        if let Some(all_moves) = &all_moves {
+            let moves = self.suspect_moves(all_moves, &witness)?;
+            best_move = self.sampler.race(self.single_moves(all_moves, moves), ROUNDS_OF_MOVES)?;
+            if best_move.as_ref().is_some_and(Entry::has_won) {
+                return Ok(best_move);
+            }
         }
 
+        let mut rivals = Vec::from_iter(best_move.map(|entry| entry.candidate).into_iter().chain(all_moves));
+        rivals.push(self.candidate(seen_in(&witness, original.situation.clone())));
         let reduced = self.reduce(original, seed, witness)?;
-        let Some(winner) = self.race_densities(&reduced, best_move.map(|entry| entry.candidate))? else {
-            return Ok(None);
-        };
+        let Some(winner) = self.race_densities(&reduced, rivals)? else { return Ok(None) };
 
-        // The original seed has needed some kinds only for its timing. Another seed shows which.
         let fails_mostly = 2 * winner.failures.len() as u64 > winner.runs;
         if fails_mostly || !self.sampler.has_runs_left(2) {
             return Ok(Some(winner));
         }
-        let (seed, witness) = winner.failures[0].clone();
-        let reduced = self.reduce(&winner.candidate, seed, witness)?;
-        if reduced == winner.candidate.situation {
-            return Ok(Some(winner));
-        }
-        Ok(self.race_densities(&reduced, Some(winner.candidate.clone()))?.or(Some(winner)))
+        Ok(self.refine(&winner)?.or(Some(winner)))
     }
 
-    /// Returns a candidate for each move that may have caused a failure.
-    fn single_moves(&mut self, original: &Situation, witness: &Witness) -> Result<Vec<Candidate>, Stop> {
-        // A seed without `swarm` has all moves that the cluster allows.
+    /// Races a winner against the smaller candidates that its own failures suggest.
+    fn refine(&mut self, winner: &Entry<Candidate>) -> Result<Option<Entry<Candidate>>, Stop> {
+        let Entry { candidate, failures, .. } = winner;
+        if candidate.situation.faults.is_empty() && candidate.situation.main_moves().len() > 1 {
+            // Each failure names its latest move first.
+            let ranks = 0..MOVES_MAX;
+            let moves = ranks.flat_map(|rank| failures.iter().filter_map(move |(_, witness)| witness.moves.get(rank)));
+            let mut candidates = self.single_moves(candidate, moves.cloned().collect());
+            candidates.push(candidate.clone());
+            return self.sampler.race(candidates, u64::MAX);
+        }
+
+        // The original seed has needed some kinds only for its timing. Another seed shows which.
+        let (seed, witness) = failures[0].clone();
+        let reduced = self.reduce(candidate, seed, witness)?;
+        if reduced == candidate.situation {
+            return Ok(None);
+        }
+        self.race_densities(&reduced, vec![candidate.clone()])
+    }
+
+    /// Returns the candidate with all moves that the cluster allows, and no other fault.
+    fn all_moves(&self, original: &Situation) -> Option<Candidate> {
+        // Without `swarm`, each seed has them all.
         let mut unmixed = self.scenario.clone();
         unmixed.faults.swarm = false;
-        let Some(allowed) = mix(&unmixed, 0).faults.moves else { return Ok(Vec::new()) };
+        let allowed = mix(&unmixed, 0).faults.moves?;
 
         // Moves get the conditions that they have in a search: a steady cluster, and short round trips.
-        let with_moves = |moves| Situation {
-            moves,
+        Some(self.candidate(Situation {
+            moves: allowed.only,
             faults: Vec::new(),
             density: None,
             lossy: false,
             quick: allowed.vary,
             client_slowdown: self.scenario.faults.client_slowdown.iter().max().copied(),
             ..original.clone()
-        };
+        }))
+    }
 
-        let is_last_move = |name: &String| name == EACH_LEADS.name;
-        let mut begun = witness.moves.clone();
-        if begun.iter().all(is_last_move) {
-            let all_moves = self.candidate(with_moves(allowed.only.clone()));
-            let seeds = FIRST_RACE_SEED..FIRST_RACE_SEED + SEEDS_WITH_ALL_MOVES;
-            let failure = self.sampler.first_failure(seeds.map(|seed| (all_moves.clone(), seed)))?;
-            begun = failure.map(|(_, witness)| witness.moves).unwrap_or_default();
+    /// Returns the moves before a failure. If it had none, a few seeds look for a failure with moves.
+    fn suspect_moves(&mut self, all_moves: &Candidate, witness: &Witness) -> Result<Vec<String>, Stop> {
+        if witness.moves.iter().any(|name| name != EACH_LEADS.name) {
+            return Ok(witness.moves.clone());
         }
+        let seeds = FIRST_RACE_SEED..FIRST_RACE_SEED + SEEDS_WITH_ALL_MOVES;
+        let failure = self.sampler.first_failure(seeds.map(|seed| (all_moves.clone(), seed)))?;
+        Ok(failure.map(|(_, witness)| witness.moves).unwrap_or_default())
+    }
 
+    /// Returns a candidate for each of the first few moves of a list.
+    fn single_moves(&self, all_moves: &Candidate, moves: Vec<String>) -> Vec<Candidate> {
         // If the last move has shown the damage, each candidate needs it too.
-        let (last_move, others): (Vec<String>, Vec<String>) = begun.into_iter().partition(is_last_move);
-        let alone = others.into_iter().take(MOVES_MAX).map(|name| [vec![name], last_move.clone()].concat());
-        Ok(alone.map(|moves| self.candidate(with_moves(moves))).collect())
+        let (last_move, others): (Vec<_>, Vec<_>) = moves.into_iter().partition(|name| name == EACH_LEADS.name);
+
+        let mut candidates: Vec<Candidate> = Vec::new();
+        for name in others {
+            let is_new = candidates.iter().all(|candidate| !candidate.situation.moves.contains(&name));
+            if is_new && candidates.len() < MOVES_MAX {
+                let moves = iter::once(name).chain(last_move.first().cloned()).collect();
+                candidates.push(self.candidate(Situation { moves, ..all_moves.situation.clone() }));
+            }
+        }
+        candidates
     }
 
     /// Removes the ingredients without which a seed still fails, and returns the situation that remains.
@@ -256,21 +295,17 @@ impl Keeper<'_, '_, '_, '_> {
             Ok::<_, Stop>(Some(index))
         })?;
 
-        let mut situation = start.with_only(&left, &all).situation;
-        situation.faults.retain(|kind| witness.faults.contains(kind));
-        situation.moves = witness.moves;
-        situation.moves.reverse();
-        Ok(situation)
+        Ok(seen_in(&witness, start.with_only(&left, &all).situation))
     }
 
-    /// Races a situation in several densities, and an earlier winner.
+    /// Races a situation in several densities, and some rivals.
     fn race_densities(
         &mut self,
         situation: &Situation,
-        earlier_winner: Option<Candidate>,
+        rivals: Vec<Candidate>,
     ) -> Result<Option<Entry<Candidate>>, Stop> {
         let densities = if situation.faults.is_empty() { vec![None] } else { DENSITIES.map(Some).into() };
-        let mut candidates = Vec::from_iter(earlier_winner);
+        let mut candidates = rivals;
         for density in densities {
             let denser = Situation { density, ..situation.clone() };
             if candidates.iter().all(|candidate| candidate.situation != denser) {
