@@ -1,7 +1,7 @@
 //! Programs that start late, after a setup, or again after an exit; and warnings about a cluster file.
 
 use raftbox_test_support::folder::Folder;
-use raftbox_test_support::wasi::module;
+use raftbox_test_support::wasi::{module, with_file};
 
 /// Runs a cluster file among some modules. Each sleeps for its milliseconds, prints its line, and then exits or waits.
 fn run(toml: &str, flags: &str) -> (String, u8) {
@@ -143,5 +143,29 @@ fn a_mistake_in_a_later_step_has_its_own_line() {
     for (more, text) in [("", "c.toml:8:1: the step \"restart\" needs"), ("after = '1s'", "write `then`")] {
         let (said, code) = run(&format!("{first}{more}"), "");
         assert!(code == 2 && said.contains(text), "{said}");
+    }
+}
+
+#[test]
+fn a_server_that_gives_up_just_after_the_fault_window_restarts() {
+    // It syncs a write after 0.9 s. If that fails, it needs 0.2 s to exit.
+    let server = with_file(
+        "wal",
+        1,
+        "(call $sleep (i64.const 900000000))
+        (i32.store (i32.const 0) (i32.const 200)) (i32.store (i32.const 4) (i32.const 3))
+        (drop (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
+        (if (call $sync (local.get $fd)) (then (call $sleep (i64.const 200000000)) (call $exit (i32.const 1))))
+        (call $sleep (i64.const 3600000000000))",
+    );
+    let folder = Folder::new();
+    folder.write("server.wasm", module(&server));
+    folder.write("client.wasm", module(r#"(func (export "_start") (call $sleep (i64.const 3000000000)))"#));
+
+    let cluster = "nodes = 1\nfor = '1s'\nprogram.wasm = 'server.wasm'\nclient.wasm = 'client.wasm'\n";
+    for (steps, boots) in [("", 1), ("step = [{ at = '500ms', do = 'fail', node = 'S1' }]", 2)] {
+        folder.write("c.toml", format!("{cluster}{steps}"));
+        let (events, _) = folder.command("run @c.toml --events --node S1");
+        assert_eq!(events.matches("▲ boots").count(), boots, "{events}");
     }
 }

@@ -27,10 +27,11 @@ use super::rot_files::RotFiles;
 use super::script::{Script, StepId, StepResult, Targets};
 use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
+use crate::scheduler::queue::Item;
 pub(super) use direction::Direction;
 use failpoints::Failpoints;
 use operator::{Assignment, Context, Operator};
-use raftbox_event::{Micros, NodeId, Operation};
+use raftbox_event::{Micros, NodeId, Operation, is_server};
 use raftbox_observe::Observed;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::Scenario;
@@ -129,6 +130,13 @@ impl Programs {
         // The operator's program exits after each request, and a removed server is not needed any more.
         if !self.is_operator(node) && !self.roster().server(node).is_removed() {
             self.starts.observe_exit(at, node, code, nodes, timeline);
+        }
+
+        // Healing restarts the servers that have given up after a disk error. One that got its error just before that
+        // can still be on its way out. Without a restart, the fault would outlive its window.
+        let has_given_up = nodes[node].had_fault && !nodes[node].was_signalled;
+        if CAN_RUN && self.is_healed && has_given_up && is_server(node) && !self.starts.restarts_by_itself(node) {
+            timeline.schedule(at, Item::Boot(node));
         }
     }
 

@@ -91,6 +91,11 @@ impl Starts {
         if self.has_clients { self.restarts_proven_at } else { 0 }
     }
 
+    /// Whether a server starts again after each exit.
+    pub(super) fn restarts_by_itself(&self, node: NodeId) -> bool {
+        self.restart_delays.iter().any(|(server, _)| *server == node)
+    }
+
     /// Schedules the boots of the machines that need not wait any more.
     pub(super) fn schedule_ready_machines(&mut self, now: Micros, timeline: &mut Timeline) {
         let Some(facts) = &self.facts else { return };
