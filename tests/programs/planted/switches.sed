@@ -18,6 +18,7 @@ s/trans.SetHeartbeatHandler(r.processHeartbeat)/if planted("695") { & }/
 s/ setupLeaderState() {$/& if !planted("696") { r.setLeadershipTransferInProgress(false) }/
 s/if a.PrevLogEntry > 0 {/a = r.afterSnapshot(a); &/
 s/r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)/&; r.dropReplacedLog(req.LastLogIndex, req.LastLogTerm)/
+s/index <= lastLog.Index; index++ {$/index <= r.getLastIndex(); index++ {/
 s/r.setLastSnapshot(snapshot.Index, snapshot.Term)/&; r.dropReplacedLog(snapshot.Index, snapshot.Term)/
 
 # Repairs of findings in docs/reports/findings.md: two old snapshots that replace a newer one, and two sets of members that no log has.
