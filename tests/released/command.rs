@@ -41,10 +41,17 @@ fn every_flag_is_taken() {
     for line in KEPT.iter().flat_map(|release| release.flags.lines()) {
         let args: Vec<&str> = line.split(' ').collect();
         if let Some(flags) = line.strip_prefix("go test ").or(line.strip_prefix("cargo test ")) {
-            // Flags that raftbox does not know go to Go or cargo, so the help tells which are known.
-            let (help, err, code) = raftbox(&[args.as_slice(), &["--help"]].concat());
-            let is_known = |flag: &str| help.contains(&format!("  {flag}"));
-            assert!(flags.split(' ').filter(|word| word.starts_with("--")).all(is_known), "{line}: {help}{err}");
+            // Flags that raftbox does not know go to Go or cargo, so only its definitions tell which are known.
+            let name = args[..2].join(" ");
+            let command = raftbox::cli::definitions().into_iter().find(|command| command.get_name() == name).unwrap();
+            let aliases = command.get_arguments().flat_map(|flag| flag.get_all_aliases().unwrap_or_default());
+            let known = Vec::from_iter(command.get_arguments().filter_map(|flag| flag.get_long()).chain(aliases));
+            assert!(
+                flags.split(' ').filter_map(|word| word.strip_prefix("--")).all(|flag| known.contains(&flag)),
+                "{line}"
+            );
+
+            let (_, err, code) = raftbox(&[args.as_slice(), &["--help"]].concat());
             assert_eq!(code, 0, "{line}: {err}");
             continue;
         }
