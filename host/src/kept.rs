@@ -52,7 +52,7 @@ impl KeptFile {
             // Editors and macOS leave hidden files beside the real ones.
             let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
             if !is_hidden && entry.path().extension().is_some_and(|extension| extension == "toml") {
-                paths.push(relative_path(Path::new("."), &entry.path()));
+                paths.push(shortest_form(&entry.path()));
             }
         }
         paths.sort();
@@ -62,13 +62,13 @@ impl KeptFile {
     /// Whether it runs this cluster file or this guest.
     pub(crate) fn refers_to(&self, path: &Path) -> bool {
         let mut subjects = [&self.kept.cluster, &self.kept.guest].into_iter().flatten();
-        let wanted = relative_path(Path::new("."), without_variant(&path.to_string_lossy()));
-        subjects.any(|subject| self.resolve(&without_variant(subject).to_string_lossy()) == wanted)
+        let wanted = real_path(without_variant(&path.to_string_lossy()));
+        subjects.any(|subject| real_path(&folder_of(&self.path).join(without_variant(subject))) == wanted)
     }
 
     /// Converts a path in the file into one from the current folder.
     pub(crate) fn resolve(&self, path: &str) -> PathBuf {
-        relative_path(Path::new("."), &folder_of(&self.path).join(path))
+        shortest_form(&folder_of(&self.path).join(path))
     }
 
     /// Returns the name of its cluster file or scenario, as a command would have it.
@@ -134,6 +134,11 @@ fn real_path(path: &Path) -> PathBuf {
         None if path.ends_with("..") && path.parent().is_some() => folder_of(&real_path(folder_of(path))).to_owned(),
         None => path.to_owned(),
     }
+}
+
+/// Returns a path without detours such as `raftbox-kept/..`. It is absolute only if it was.
+pub(crate) fn shortest_form(path: &Path) -> PathBuf {
+    if path.is_absolute() { real_path(path) } else { relative_path(Path::new("."), path) }
 }
 
 /// Returns the way from a folder to a file or folder, such as `../cluster.toml`.

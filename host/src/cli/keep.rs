@@ -18,7 +18,7 @@ use super::seeds::Jobs;
 use super::waiting::Waiting;
 use super::{Environment, Error, code, files, interrupts, wrong};
 use crate::environment::quoted;
-use crate::kept::{FOLDER, folder_of, relative_path};
+use crate::kept::{FOLDER, folder_of, shortest_form};
 use clap::ValueHint;
 use raftbox_event::printable;
 use raftbox_scenario::kept::Kept;
@@ -148,7 +148,7 @@ impl Keeping<'_> {
         let words = Vec::from_iter(self.failure.property.split(is_separator).filter(|word| !word.is_empty()));
         let stem = if words.is_empty() { "failure".into() } else { words.join("-") };
 
-        let folder = relative_path(Path::new("."), &project.join(FOLDER));
+        let folder = shortest_form(&project.join(FOLDER));
         let mut path = folder.join(format!("{stem}.toml"));
         for number in 2.. {
             if !path.exists() {

@@ -226,16 +226,21 @@ impl<'a> Session<'a> {
             annotation::print(&summary, &|cause| Place::in_test(&cause.first, &runner.binary), err)?;
         }
 
-        if self.first_failure.is_none() {
-            let kind = if runner.is_lab() { FailureKind::Lab } else { FailureKind::Test };
-            let kept_file = execution.reports.batch.kept_file.clone();
-            let complete =
-                |failure| LastFailure { kind, program: Some(sha256(&runner.binary.module)), kept_file, ..failure };
-            self.first_failure = LastFailure::of_search(&summary, None).map(complete);
-        }
+        self.first_failure = self.first_failure.take().or_else(|| self.last_failure_of(runner, &summary));
         self.deferred_results.extend(results);
         self.summaries.push(summary);
         Ok(())
+    }
+
+    /// Returns the record of the first cause of a search.
+    fn last_failure_of(&self, runner: &Runner, summary: &Summary) -> Option<LastFailure> {
+        let failure = LastFailure::of_search(summary, None)?;
+        Some(LastFailure {
+            kind: if runner.is_lab() { FailureKind::Lab } else { FailureKind::Test },
+            program: Some(sha256(&runner.binary.module)),
+            kept_file: self.options.execution.reports.batch.kept_file.clone(),
+            ..failure
+        })
     }
 
     /// Returns the only seed, if it runs before the search, so that `-v` can print its output while it runs.

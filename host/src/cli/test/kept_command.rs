@@ -3,7 +3,7 @@
 use super::RUN_FILE_FLAGS;
 use crate::cli::words::Words;
 use crate::cli::{Error, wrong};
-use crate::kept::KeptFile;
+use crate::kept::{KeptFile, relative_path};
 use raftbox_tools::search::shard;
 use std::io;
 use std::path::Path;
@@ -51,7 +51,7 @@ fn test_command(file: &KeptFile, flags: &Words) -> Result<Words, Error> {
         }
     }
 
-    let folder = file.resolve(file.kept.folder.as_deref().unwrap_or("."));
+    let folder = relative_path(Path::new("."), &file.resolve(file.kept.folder.as_deref().unwrap_or(".")));
     if folder == Path::new(".") {
         return Ok(command);
     }

@@ -23,10 +23,11 @@ const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "
 /// The version that Go gives a module that is replaced by a folder.
 const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
 
-/// Whether a call is in the user's own code, for a caller that does not know the main module. Only the files of
-/// dependencies have a version in their paths.
+/// Whether a call is in the user's own code, for a caller that does not know the main module. The files of a
+/// dependency have a version in their paths, or lie in `vendor`.
 pub(crate) fn is_own_go_code(function: &str, file: &str) -> bool {
-    file.ends_with(".go") && !file.contains('@') && !is_added_by_raftbox(file) && !is_standard(without_types(function))
+    let is_dependency = file.contains("@v") || file.contains("/vendor/");
+    file.ends_with(".go") && !is_dependency && !is_added_by_raftbox(file) && !is_standard(function)
 }
 
 /// Returns the frame for a call, unless it is generated, or lies in the standard library, a logger or raftbox's code.
