@@ -32,10 +32,15 @@ use raftbox_test_support::command::{environment, streams};
 use std::error::Error;
 use std::fmt::Write as _;
 use std::fs;
+use std::sync::RwLock;
+
+/// The scripts change the folder of the process, so tests that depend on that folder wait for this lock.
+pub(crate) static CURRENT_FOLDER: RwLock<()> = RwLock::new(());
 
 /// The scripts run one after the other, since each has the process's folder for itself.
 #[test]
 fn scripts() {
+    let _folder = CURRENT_FOLDER.write().unwrap();
     for script in raftbox_test_support::scripts_in("cli", 1) {
         let folder = tempfile::tempdir().unwrap();
         std::env::set_current_dir(folder.path()).unwrap();

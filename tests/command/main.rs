@@ -8,6 +8,7 @@ mod builds;
 mod cli;
 mod clusters;
 mod hunt;
+mod kept;
 mod kinds;
 mod lessons;
 mod library;

@@ -167,13 +167,14 @@ fn merge_wants_the_seeds_of_all_ledgers_in_any_order_and_only_their_last_version
 fn a_damaged_pack_and_a_pack_of_the_other_kind_are_refused() {
     let folder = Folder::new();
     folder.command("hunt @servers.toml --pack @a.pack");
+    folder.command("test @server.wasm --pack @tests.pack");
     let pack = std::fs::read(folder.path("a.pack")).unwrap();
     folder.write("half.pack", &pack[..pack.len() / 2]);
     folder.write("new.pack", [b"{\"raftbox_pack\":9}", &pack[18..]].concat());
     for (line, why) in [
         ("hunt @half.pack", "damaged or incomplete"),
         ("hunt @new.pack", "a newer raftbox"),
-        ("test @a.pack", "run it with `raftbox hunt`"),
+        ("hunt @tests.pack", "run it with `raftbox test`"),
         ("hunt @servers.toml --pack @guests.toml", "this file exists"),
     ] {
         let (said, code) = folder.command(line);

@@ -1,0 +1,191 @@
+//! `keep`, and the way in which `test` runs kept files and several files. `tests/system/kept.rs` has real code.
+
+use crate::cli::CURRENT_FOLDER;
+use raftbox::cli::Environment;
+use raftbox_test_support::command::{brief_streams, environment};
+use raftbox_test_support::folder::Folder;
+use raftbox_test_support::wasi::{fails_after_a_restart, module};
+use std::path::Path;
+use std::sync::{PoisonError, RwLockReadGuard};
+
+/// Of these faults, only a crash restarts the server, which it does not survive.
+const CLUSTER: &str = "nodes = 3\nfor = '2s'\nprogram.wasm = 'server.wasm'\ndisk = { survive = '0', names = 'ext4' }
+[faults]
+swarm = true
+pause = { every = '500ms', lasts = '50ms' }
+crash = { every = '1s', lasts = '10ms' }
+clock = { every = '500ms', jump = '1s', drift = 0 }
+";
+const KEPT: &str = "raftbox-kept/programs-end-well.toml";
+
+/// A cluster with its own cache, and so with its own last failure.
+struct Project {
+    folder: Folder,
+    /// The last failure belongs to the folder of the process.
+    _current_folder: RwLockReadGuard<'static, ()>,
+}
+
+impl Project {
+    fn new() -> Self {
+        let folder = Folder::new();
+        folder.write("cluster.toml", CLUSTER);
+        folder.write("server.wasm", wat::parse_str(fails_after_a_restart()).unwrap());
+        Self { folder, _current_folder: CURRENT_FOLDER.read().unwrap_or_else(PoisonError::into_inner) }
+    }
+
+    fn with_kept_failure() -> Self {
+        let project = Self::new();
+        project.run("test @", 1);
+        project.run("keep", 0);
+        project
+    }
+
+    /// Runs a command, in which `@` stands for the folder, and checks its exit code. Returns its errors and its output.
+    fn run(&self, line: &str, expected_code: u8) -> String {
+        let words = Vec::from_iter(line.split(' ').map(|word| word.replace('@', &self.folder.path(""))));
+        let environment = Environment { cache: Some(self.folder.path("cache").into()), ..environment() };
+        let (out, err, code) = brief_streams(&environment, &Vec::from_iter(words.iter().map(String::as_str)));
+        let text = err + &out;
+        assert_eq!(code, expected_code, "{line}\n{text}");
+        text
+    }
+
+    fn fix_server(&self) {
+        self.folder.write("server.wasm", module(r#"(func (export "_start") (call $sleep (i64.const 3600000000000)))"#));
+    }
+}
+
+fn commands(text: &str) -> Vec<&str> {
+    text.lines().filter_map(|line| line.strip_prefix("running raftbox ")).collect()
+}
+
+#[test]
+fn a_kept_file_has_only_the_needed_fault_and_fails_until_the_fix() {
+    let project = Project::with_kept_failure();
+    let file = project.folder.read(KEPT);
+    assert!(file.contains("cluster = \"../cluster.toml\"\n") && file.contains("faults = [\"crash\"]\n"), "{file}");
+
+    // The file follows the cluster, and the search does not run after its failure.
+    project.folder.write("cluster.toml", CLUSTER.replace("nodes = 3", "nodes = 5"));
+    let failed = project.run("test @ --seeds 100..200 --budget 1us --without crash", 1);
+    assert!(matches!(commands(&failed)[..], [only] if only.ends_with(".toml --seeds 0..3")), "{failed}");
+    assert!(!failed.contains("raftbox keep") && project.run("keep", 2).contains("is kept already"), "{failed}");
+
+    project.fix_server();
+    let passed = project.run("test @", 0);
+    assert_eq!(commands(&passed).len(), 2, "{passed}");
+    assert!(
+        passed.contains("(the fault crash, ") && passed.contains("was reached in 3 of 3 seeds, and none failed"),
+        "{passed}"
+    );
+}
+
+#[test]
+fn a_kept_file_that_misses_its_situation_has_no_result() {
+    let project = Project::with_kept_failure();
+    project.folder.write("cluster.toml", CLUSTER.replace("crash = ", "# "));
+    let text = project.run("test @ --junit @report.xml --junit-by cause", 3);
+    assert!(
+        text.contains("no seed reached the kept situation, for example because the fault crash had no effect"),
+        "{text}"
+    );
+    assert!(project.folder.read("report.xml").contains("tests=\"2\" skipped=\"0\" failures=\"0\" errors=\"1\""));
+    project.run(&format!("run @{KEPT} --seed 1"), 3);
+}
+
+#[test]
+fn a_failure_that_other_seeds_hardly_repeat_gets_no_file() {
+    let project = Project::new();
+    let mut texts = vec![""; 14];
+    texts[0] = "panic: rare\n";
+    project.folder.server(&texts);
+    project.folder.write("cluster.toml", "nodes = 1\nfor = '1s'\nprogram.wasm = 'server.wasm'\n");
+    project.run("test @ --seeds 0..100", 1);
+
+    assert!(project.run("keep --runs 10", 3).contains("found no reliable file, and wrote none"));
+    assert!(!Path::new(&project.folder.path("raftbox-kept")).exists());
+    project.run("keep", 0);
+    project.run("test @raftbox-kept", 1);
+}
+
+#[test]
+fn keep_replaces_no_file() {
+    let project = Project::with_kept_failure();
+    assert!(project.run("keep", 0).contains("programs-end-well-2.toml"));
+    assert!(project.run("keep --out @cluster.toml", 2).contains("this file exists"));
+
+    project.run("keep --out @deeper/down/a.toml", 0);
+    assert!(project.folder.read("deeper/down/a.toml").contains("cluster = \"../../cluster.toml\""));
+    project.run("test @deeper/down/a.toml", 1);
+}
+
+#[test]
+fn a_cluster_file_runs_only_its_own_kept_files_and_one_seed_runs_none() {
+    let project = Project::with_kept_failure();
+    project.folder.write("calm.toml", "nodes = 1\nfor = '1s'\nprogram.wasm = 'server.wasm'\n");
+    for (line, code, has_kept_file) in [
+        ("test @calm.toml", 0, false),
+        ("test @calm.toml @cluster.toml", 1, true),
+        ("test @cluster.toml --shard 1/2", 1, true),
+        ("test @cluster.toml --shard 2/2 --without crash", 0, false),
+        ("test @cluster.toml --seed 1 --without crash", 0, false),
+    ] {
+        assert_eq!(project.run(line, code).contains(KEPT), has_kept_file, "{line}");
+    }
+
+    // A damaged file must not drop out of the tests unnoticed.
+    project.folder.write(KEPT, project.folder.read(KEPT).replace("[kept]", "[kept"));
+    assert!(project.run("test @", 2).contains(KEPT));
+}
+
+#[test]
+fn one_report_has_all_files_and_each_cause_once_with_its_account() {
+    let project = Project::new();
+    project.run("test @cluster.toml @guests.toml --seeds 0..8 --junit @report.xml --junit-by cause", 1);
+    let report = project.folder.read("report.xml");
+    let cases = Vec::from_iter(report.split("<testcase name=\"").skip(1).map(|rest| rest.split('"').next().unwrap()));
+    assert_eq!(cases, ["search", "programs-end-well", "search", "liveness"], "{report}");
+    assert_eq!(report.matches("    broken    ").count(), 2, "{report}");
+
+    assert!(project.run("test @cluster.toml @missing.toml", 2).ends_with("missing.toml: there is no such file\n"));
+}
+
+#[test]
+fn fresh_seeds_differ_each_time_and_the_output_has_them() {
+    let project = Project::new();
+    let searches = [0; 3].map(|_| commands(&project.run("test calm --for 1s --seeds 5..7 --fresh-seeds", 0)).concat());
+    assert!(searches[0] != searches[1] || searches[1] != searches[2], "{searches:?}");
+
+    let (start, end) = searches[0].strip_prefix("hunt calm --for 1s --seeds ").unwrap().split_once("..").unwrap();
+    assert_eq!(start.parse::<u64>().unwrap() + 2, end.parse::<u64>().unwrap());
+}
+
+#[test]
+fn hunt_takes_the_flags_of_cluster_and_guests_refuse_those_of_programs() {
+    let project = Project::new();
+    let flags = "--seeds 3 --late 0s --order queue --events --node S2";
+    let [hunt, cluster] =
+        ["hunt", "cluster"].map(|verb| project.folder.command(&format!("{verb} @servers.toml {flags}")).0);
+    let digest = |text: &str| text.lines().find(|line| line.starts_with("digest")).map(str::to_owned);
+    assert!(digest(&hunt).is_some() && digest(&hunt) == digest(&cluster), "{hunt}\n{cluster}");
+
+    let link = |line| project.run(line, 1).lines().find(|line| line.starts_with("link")).unwrap().to_owned();
+    assert_eq!(link("hunt @guests.toml --seeds 4..6 --share"), link("run @guests.toml --seed 4 --share"));
+    for flag in ["--late 0s", "--strict-raft", "--harm @harm.toml", "--save-files @files"] {
+        let refusal = project.run(&format!("hunt calm {flag}"), 2);
+        assert!(refusal.starts_with(&format!("error: {} is for ", flag.split(' ').next().unwrap())), "{refusal}");
+    }
+}
+
+#[test]
+fn the_help_of_test_has_the_flags_that_apply() {
+    let project = Project::new();
+    for (line, listed, unlisted) in [
+        ("test @ --help", ["--harm", "--late", "[default: 0..20]"], ["--guest", "--dir"]),
+        ("test chaos -h", ["--guest", "--fresh-seeds", "--compare"], ["--harm", "--late"]),
+    ] {
+        let help = project.run(line, 0);
+        assert!(listed.iter().all(|text| help.contains(text)), "{help}");
+        assert!(unlisted.iter().all(|flag| !help.contains(&format!("{flag} <"))), "{help}");
+    }
+}
