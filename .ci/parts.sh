@@ -69,6 +69,8 @@ costly=(
   # Slurm, real servers, and further versions of Go and of libraries.
   schedulers:: servers::the_example go::versions:: go::assertions::versions_of go::assertions::the_sdk_for_rust guests::the_raft_of_tikv
   go::modules::modules_in_the_cache go::gob::it_passes portable::a_rust_program
+  # A whole build of raftbox by its action.
+  action::without_an_archive
   # Delve and gdb.
   debugger::judges::
   # Changed copies of Go and Rust, and builds with full debug information.
@@ -140,13 +142,15 @@ each_part_runs_once() {
 
 script_lints() {
   each_part_runs_once
-  shellcheck .ci/*
+  shellcheck .ci/* .github/actions/*/*.sh
   bash .ci/javascript
   # conda-forge has it ready, which saves a minute.
   have actionlint || ! have micromamba || micromamba create --yes --quiet --prefix "$PWD/target/tools/conda" --channel conda-forge actionlint=1.7.12 || true
   have actionlint || GOBIN=$PWD/target/tools/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
   actionlint
-  # The workflow that the manual offers to users.
+  # The workflows that the manual offers to users. With the local path of the action, its inputs are checked too.
+  sed -n '/^name: raftbox/,/^$/p' docs/ci.md | sed '$d' | sed '$d; s|OWNER/raftbox/\(.*\)@VERSION|./\1|' |
+    actionlint -stdin-filename .github/workflows/raftbox.yml -
   sed -n '/^name: Hunt/,/^$/p' docs/many-machines.md | sed '$d' | sed '$d' | actionlint -
 }
 

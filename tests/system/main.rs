@@ -2,6 +2,7 @@
 //!
 //! `cargo test-system` runs them. A test that lacks a tool fails and names it.
 
+mod action;
 mod adapters;
 mod anchors;
 mod answer;
@@ -18,6 +19,7 @@ mod experiments;
 mod go;
 mod guests;
 mod guides;
+mod kept;
 mod lessons;
 mod long;
 mod mutants;

@@ -1,0 +1,112 @@
+//! Kept files of real code: they fail after edits that leave the bug, and pass after its fix. The guides keep more.
+
+use crate::tools::{brief_raftbox, folder_with, needs_go, output};
+use raftbox_test_support::in_checkout;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+/// Runs a command, checks its exit code, and returns its output.
+fn run(folder: &Path, line: &str, expected_code: i32) -> String {
+    let (text, code) = output(brief_raftbox(&Vec::from_iter(line.split(' '))).current_dir(folder));
+    assert_eq!(code, expected_code, "{line}\n{text}");
+    text
+}
+
+fn edit(file: &Path, old: &str, new: &str) {
+    let text = fs::read_to_string(file).unwrap();
+    assert!(text.contains(old), "{old}");
+    fs::write(file, text.replace(old, new)).unwrap();
+}
+
+#[test]
+fn a_server_with_facts_keeps_a_move() {
+    needs_go();
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path();
+    assert_eq!(output(Command::new("cp").arg("-R").arg(in_checkout("tests/programs/around/.")).arg(root)).1, 0);
+    let cluster_file = &root.join("cluster.toml");
+    edit(cluster_file, "node.mode = \"right\"", "node.mode = \"index-first\"");
+
+    run(root, "test --fail-fast --quiet --jobs 1", 1);
+    let kept = run(root, "keep", 0);
+    assert!(kept.contains("crash-in-apply"), "{kept}");
+
+    // Other requests give each seed another run.
+    edit(cluster_file, "timeout = \"400ms\"", "timeout = \"450ms\"\nkeys = 2");
+    assert!(run(root, "test --quiet", 1).contains("FAIL\traftbox-kept/linearizability.toml"));
+
+    edit(cluster_file, "node.mode = \"index-first\"", "node.mode = \"right-disk\"");
+    assert!(run(root, "test raftbox-kept", 0).contains("seeds, and none failed"));
+
+    // Without the tap, no move can wait for a state.
+    edit(cluster_file, "program = { go", "program = { tap = false, go");
+    assert!(run(root, "test raftbox-kept", 3).contains("no seed reached the kept situation"));
+}
+
+const COUNTER: &str = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+pub fn increment(counter: &AtomicU32) {
+    counter.store(counter.load(SeqCst) + 1, SeqCst);
+}
+#[test]
+fn counts() {
+    let counter = AtomicU32::new(0);
+    std::thread::scope(|scope| (0..2).for_each(|_| drop(scope.spawn(|| increment(&counter)))));
+    assert_eq!(counter.load(SeqCst), 2);
+}
+#[test]
+fn counts_nothing() {}
+";
+
+#[test]
+fn a_rust_test_keeps_its_schedule_and_has_no_result_after_a_rename() {
+    let manifest = "[package]\nname = 'counter'\nversion = '0.1.0'\nedition = '2024'\n[workspace]\n";
+    let folder = folder_with(&[("Cargo.toml", manifest), ("src/lib.rs", COUNTER)]);
+    let root = folder.path();
+    let source = &root.join("src/lib.rs");
+
+    run(root, "test", 1);
+    run(root, "keep", 0);
+    let file = fs::read_to_string(root.join("raftbox-kept/counts.toml")).unwrap();
+    assert!(
+        file.contains(r#"test = ["cargo", "test", "--", "--exact", "counts"]"#) && file.contains("interrupt = "),
+        "{file}"
+    );
+
+    edit(source, "    counter.store", "    counter.load(SeqCst);\n    counter.store");
+    let failed = run(&root.join("src"), "test --annotate", 1);
+    assert!(failed.contains("a kept file has failed") && failed.contains("::error file=lib.rs,line=10,"), "{failed}");
+    assert!(run(&root.join("src"), "keep", 2).contains("is kept already"));
+
+    edit(source, "counter.store(counter.load(SeqCst) + 1, SeqCst)", "counter.fetch_add(1, SeqCst)");
+    let passed = run(root, "test", 0);
+    assert!(passed.contains("counts ran with the kept schedule in") && passed.contains("100 seeds"), "{passed}");
+
+    edit(source, "fn counts()", "fn adds()");
+    run(root, "test raftbox-kept", 3);
+}
+
+#[test]
+fn the_steps_of_a_dependency_have_the_line_of_its_caller() {
+    needs_go();
+    let library = "package cell\nimport \"sync/atomic\"\nvar n atomic.Int32\n\
+        //go:noinline\nfunc Get() int32 { return n.Load() }\n//go:noinline\nfunc Set(v int32) { n.Store(v) }\n";
+    let test = "package app\nimport (\"example.com/cell\"; \"sync\"; \"testing\")\n\
+        func TestAdd(t *testing.T) {\nvar g sync.WaitGroup\nfor range 2 {\ng.Go(func() { cell.Set(cell.Get() + 1) })\n}\n\
+        g.Wait()\nif cell.Get() != 2 { t.Fatal(\"lost\") }\n}\n";
+    let folder = folder_with(&[
+        ("cell/go.mod", "module example.com/cell\ngo 1.26\n"),
+        ("cell/cell.go", library),
+        (
+            "go.mod",
+            "module example.com/app\ngo 1.26\nrequire example.com/cell v1.0.0\nreplace example.com/cell => ./cell\n",
+        ),
+        ("app_test.go", test),
+    ]);
+
+    assert_eq!(output(Command::new("go").args(["mod", "vendor"]).current_dir(folder.path())).1, 0);
+    run(folder.path(), "test", 1);
+    let shrunk = run(folder.path(), "shrink", 1);
+    let interruption = shrunk.lines().find(|line| line.contains('‖')).unwrap_or_default();
+    assert!(interruption.ends_with("app_test.go:6") && !shrunk.contains("cell.go"), "{shrunk}");
+}
