@@ -47,6 +47,21 @@ fn ending(kind: &str, seed: u64, quirk: impl Fn(u64, Action, &Reply) -> Option<R
 }
 
 #[test]
+fn a_standstill_fails_although_no_cas_has_succeeded() {
+    for seed in 0..10 {
+        let ending_with = |writes_until| {
+            let rejects = |step, action, _: &Reply| {
+                let is_rejected = matches!(action, Action::Cas(..)) || (step > writes_until && action != Action::Read);
+                is_rejected.then_some(Reply::Rejected)
+            };
+            ending("register", seed, rejects)
+        };
+        assert_eq!(ending_with(90), "write");
+        assert!(ending_with(u64::MAX).starts_with("no cas succeeded"));
+    }
+}
+
+#[test]
 fn a_server_that_begins_to_refuse_fails() {
     for seed in 0..10 {
         for (kind, write) in
