@@ -7,6 +7,7 @@ use crate::Error;
 use crate::cluster::{Changes, KeptChanges, Recipe};
 use raftbox_scenario::Pace;
 use raftbox_scenario::kept::Kept;
+use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::scope::KeptGoal;
@@ -32,13 +33,24 @@ impl KeptFile {
     }
 
     pub(crate) fn read(path: &Path) -> Result<Self, Error> {
-        let text = files::read_scenario(path)?;
-        let (kept, own_scenario) =
-            Kept::read(&path.to_string_lossy(), &text).map_err(|mistake| wrong(mistake.to_string()))?;
-        Ok(Self { path: path.to_owned(), kept, own_scenario: own_scenario.map(str::to_owned) })
+        let name = path.to_string_lossy();
+        let text = files::read_text(path, "kept file")?;
+        let (kept, own_scenario) = Kept::read(&name, &text).map_err(|mistake| wrong(mistake.to_string()))?;
+        let file = Self { path: path.to_owned(), kept, own_scenario: own_scenario.map(str::to_owned) };
+
+        let Kept { cluster, guest, old, folder, .. } = &file.kept;
+        for (key, value) in [("cluster", cluster), ("guest", guest), ("old", old), ("folder", folder)] {
+            if let Some(value) = value
+                && !folder_of(path).join(without_variant(value)).exists()
+            {
+                let what = format!("there is no {value}; the path is relative to this file");
+                return Err(wrong(Mistake::at(&name, &text, find(&text, &format!("kept.{key}")), what).to_string()));
+            }
+        }
+        Ok(file)
     }
 
-    /// Reads all files in a folder of kept files, in the order of their names. The folder need not exist.
+    /// Reads all files in a folder of kept files and below it, in the order of their paths. The folder need not exist.
     pub(crate) fn read_all(folder: &Path) -> Result<Vec<Self>, Error> {
         let unreadable = |error: io::Error| wrong(format!("{}: cannot read this folder: {error}", folder.display()));
         let entries = match fs::read_dir(folder) {
@@ -46,17 +58,22 @@ impl KeptFile {
             entries => entries.map_err(unreadable)?,
         };
 
-        let mut paths = Vec::new();
+        let mut kept_files = Vec::new();
         for entry in entries {
             let entry = entry.map_err(unreadable)?;
+            let path = entry.path();
             // Editors and macOS leave hidden files beside the real ones.
-            let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-            if !is_hidden && entry.path().extension().is_some_and(|extension| extension == "toml") {
-                paths.push(shortest_form(&entry.path()));
+            if entry.file_name().as_encoded_bytes().starts_with(b".") {
+                continue;
+            }
+            if entry.file_type().map_err(unreadable)?.is_dir() {
+                kept_files.extend(Self::read_all(&path)?);
+            } else if path.extension().is_some_and(|extension| extension == "toml") {
+                kept_files.push(Self::read(&shortest_form(&path))?);
             }
         }
-        paths.sort();
-        paths.iter().map(|path| Self::read(path)).collect()
+        kept_files.sort_by(|one, other| one.path.cmp(&other.path));
+        Ok(kept_files)
     }
 
     /// Whether it runs this cluster file or this guest.

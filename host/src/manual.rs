@@ -42,6 +42,7 @@ pages! {
         "properties-of-servers"
         "single-steps"
     ]
+    ci "ci.md" []
     clusters "clusters.md" [
         "administration"
         "compare-the-replicas"
@@ -92,6 +93,7 @@ pages! {
         "edits-that-keep-a-run"
         "bugs-in-go-tests"
         "figure-16-of-the-paper"
+        "kept-failures"
         "public-bugs"
         "raft-guests"
         "storage-engines"
@@ -126,6 +128,7 @@ pages! {
         "use-raftbox-as-a-library"
         "versions-of-go-and-rust"
     ]
+    kept_files "kept-files.md" []
     lab "lab.md" []
     machine "machine.md" [
         "c-code"

@@ -68,14 +68,14 @@ fn a_kept_file_has_only_the_needed_fault_and_fails_until_the_fix() {
     // The file follows the cluster, and the search does not run after its failure.
     project.folder.write("cluster.toml", CLUSTER.replace("nodes = 3", "nodes = 5"));
     let failed = project.run("test @ --seeds 100..200 --budget 1us --without crash", 1);
-    assert!(matches!(commands(&failed)[..], [only] if only.ends_with(".toml --seeds 0..3")), "{failed}");
+    assert!(matches!(commands(&failed)[..], [only] if only.ends_with(".toml --seeds 0..5")), "{failed}");
     assert!(!failed.contains("raftbox keep") && project.run("keep", 2).contains("is kept already"), "{failed}");
 
     project.fix_server();
     let passed = project.run("test @", 0);
     assert_eq!(commands(&passed).len(), 2, "{passed}");
     assert!(
-        passed.contains("(the fault crash, ") && passed.contains("was reached in 3 of 3 seeds, and none failed"),
+        passed.contains("(the fault crash, ") && passed.contains("was reached in 5 of 5 seeds, and none failed"),
         "{passed}"
     );
 }
@@ -91,6 +91,25 @@ fn a_kept_file_that_misses_its_situation_has_no_result() {
     );
     assert!(project.folder.read("report.xml").contains("tests=\"2\" skipped=\"0\" failures=\"0\" errors=\"1\""));
     project.run(&format!("run @{KEPT} --seed 1"), 3);
+    assert!(
+        project.run("test @raftbox-kept --annotate", 3).contains("programs-end-well.toml,title=raftbox%3A no result::")
+    );
+}
+
+#[test]
+fn a_wrong_property_or_path_is_no_pass() {
+    let project = Project::with_kept_failure();
+    let file = project.folder.read(KEPT);
+    project.fix_server();
+    for (old, new, code, why) in [
+        ("end-well", "end-wel", 3, "has no property programs-end-wel;"),
+        ("programs-end-well", "linearizability", 3, "linearizability was not judged"),
+        ("cluster.toml", "gone.toml", 2, "programs-end-well.toml:6:1: there is no ../gone.toml"),
+    ] {
+        project.folder.write(KEPT, file.replace(old, new));
+        let text = project.run("test @raftbox-kept", code);
+        assert!(text.contains(why), "{text}");
+    }
 }
 
 #[test]
@@ -114,9 +133,9 @@ fn keep_replaces_no_file() {
     assert!(project.run("keep", 0).contains("programs-end-well-2.toml"));
     assert!(project.run("keep --out @cluster.toml", 2).contains("this file exists"));
 
-    project.run("keep --out @deeper/down/a.toml", 0);
-    assert!(project.folder.read("deeper/down/a.toml").contains("cluster = \"../../cluster.toml\""));
-    project.run("test @deeper/down/a.toml", 1);
+    project.run("keep --out @raftbox-kept/down/a.toml", 0);
+    assert!(project.folder.read("raftbox-kept/down/a.toml").contains("cluster = \"../../cluster.toml\""));
+    assert_eq!(commands(&project.run("test @raftbox-kept", 1)).len(), 3);
 }
 
 #[test]

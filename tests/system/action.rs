@@ -226,8 +226,8 @@ fn a_kept_failure_fails_a_cold_job_and_its_fix_passes_with_the_caches() {
     assert!(replayed.contains("✗ saved-before-reply"), "{replayed}");
     let mut repeat = with_caches(Command::new("sh"));
     repeat.arg(repository.path("uploads/raftbox/repeat.sh")).current_dir(repository.path("workspace/server"));
-    let (repeated, code) =
-        output(repeat.env("PATH", format!("{}:{}", cold.read("temp/path").trim(), std::env::var("PATH").unwrap())));
+    let search_path = format!("{}:{}", cold.read("temp/path").trim(), std::env::var_os("PATH").unwrap().display());
+    let (repeated, code) = output(repeat.env("PATH", search_path));
     assert!(code == 1 && repeated.contains("✗ saved-before-reply"), "{repeated}");
 
     // Without the archive, only the cache can supply the command.

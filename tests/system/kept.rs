@@ -87,7 +87,7 @@ fn a_rust_test_keeps_its_schedule_and_has_no_result_after_a_rename() {
 }
 
 #[test]
-fn the_steps_of_a_dependency_have_the_line_of_its_caller() {
+fn a_go_test_is_shrunk_to_its_own_lines_and_only_it_can_pass_its_kept_file() {
     needs_go();
     let library = "package cell\nimport \"sync/atomic\"\nvar n atomic.Int32\n\
         //go:noinline\nfunc Get() int32 { return n.Load() }\n//go:noinline\nfunc Set(v int32) { n.Store(v) }\n";
@@ -109,4 +109,12 @@ fn the_steps_of_a_dependency_have_the_line_of_its_caller() {
     let shrunk = run(folder.path(), "shrink", 1);
     let interruption = shrunk.lines().find(|line| line.contains('‖')).unwrap_or_default();
     assert!(interruption.ends_with("app_test.go:6") && !shrunk.contains("cell.go"), "{shrunk}");
+
+    // Another test must not stand in for the kept one, with its filter or without.
+    run(folder.path(), "keep", 0);
+    let other_test = "package app\nimport \"testing\"\nfunc TestOther(t *testing.T) {}\n";
+    fs::write(folder.path().join("app_test.go"), other_test).unwrap();
+    assert!(run(folder.path(), "test raftbox-kept", 3).contains("no test ran"));
+    edit(&folder.path().join("raftbox-kept/TestAdd.toml"), r#", "-run", "^TestAdd$""#, "");
+    assert!(run(folder.path(), "test raftbox-kept", 3).contains("the kept test TestAdd did not run"));
 }

@@ -13,9 +13,9 @@
 //! It refers to the cluster file, so it follows each change of that. Only a shrunk walk is a scenario of its own, which
 //! then stands above `[kept]`. The manual is generated from the comments of the fields.
 
-use crate::mistake::{Checked, Mistake, WrongKey, find, wrong_key};
+use crate::mistake::{Checked, Mistake, WrongKey, describe_unknown, find, wrong_key};
 use crate::situation::Situation;
-use crate::{Pace, reader};
+use crate::{Pace, reader, schedule};
 use raftbox_event::units::{Size, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -71,7 +71,7 @@ pub struct Kept {
     /// The values of `--set`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub set: BTreeMap<String, String>,
-    /// For tests: The fixed parts of the schedule, by the names of their flags.
+    /// For tests: The pinned parts of the schedule, by the names of their flags.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub schedule: BTreeMap<String, String>,
     /// For clusters: The faults that replace those of the scenario.
@@ -158,6 +158,12 @@ impl Kept {
             return wrong_key("test", r#"expected a command that begins with "go", "test" or with "cargo", "test""#);
         }
 
+        let flags = schedule::KEYS.map(|key| key.replace('_', "-"));
+        if let Some(key) = self.schedule.keys().find(|key| !flags.contains(key)) {
+            let what = describe_unknown("part of the schedule", key, &flags.each_ref().map(String::as_str));
+            return wrong_key(format!("schedule.{key}"), what);
+        }
+
         let keys_of_tests = Self {
             property: self.property.clone(),
             seeds: self.seeds,
@@ -212,6 +218,7 @@ mod tests {
             ("moves = ['catch-up']", "faults = ['crsh']", 6, "did you mean crash?"),
             ("cluster = 'c.toml'", "test = ['rm', '-r']", 4, "begins with"),
             ("cluster = 'c.toml'", "test = ['go', 'test']", 4, "only the keys"),
+            ("cluster = 'c.toml'", "test = ['go', 'test']\nschedule.interupt = '1/2'", 5, "available: interrupt"),
             ("[kept]", "nodes = 3\n[kept]", 5, "exactly one"),
             ("[kept.situation]", "[disk]\n[kept.situation]", 1, "must follow"),
         ] {

@@ -25,10 +25,14 @@ pub struct Situation {
     /// The moves. A seed must complete one of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<String>,
-    /// The other kinds of random faults. Each must have an effect in a seed. All further kinds are left out.
+    /// The other kinds of random faults. Each must have an effect in a seed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
-    /// The numbers of the steps that must have an effect, from 1. A correct node refuses the other steps.
+    /// Further kinds, which some failing seeds have lacked. They need not have an effect. All other kinds are left out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub optional_faults: Vec<String>,
+    /// The numbers of the steps that must have an effect, from 1. A step that only the bug allows, such as the election
+    /// of a node with an old log, is not among them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<u32>,
     /// The faults come this many times as often as in the scenario.
@@ -123,7 +127,7 @@ impl Situation {
     fn has(&self, kind: FaultKind) -> bool {
         match kind {
             FaultKind::Moves => !self.moves.is_empty(),
-            _ => self.faults.iter().any(|key| key == kind.key()),
+            _ => self.faults.iter().chain(&self.optional_faults).any(|key| key == kind.key()),
         }
     }
 
@@ -142,11 +146,13 @@ impl Situation {
         if let Some(why) = self.moves.iter().find_map(|name| Move::named(name).err()) {
             return wrong_key("moves", why);
         }
-        for key in &self.faults {
-            match FaultKind::from_key(key) {
-                None => return wrong_key("faults", describe_unknown("random fault", key, Faults::KINDS)),
-                Some(FaultKind::Moves) => return wrong_key("faults", "name the moves in the key `moves` instead"),
-                Some(_) => {}
+        for (list, kinds) in [("faults", &self.faults), ("optional_faults", &self.optional_faults)] {
+            for key in kinds {
+                match FaultKind::from_key(key) {
+                    None => return wrong_key(list, describe_unknown("random fault", key, Faults::KINDS)),
+                    Some(FaultKind::Moves) => return wrong_key(list, "name the moves in the key `moves` instead"),
+                    Some(_) => {}
+                }
             }
         }
         Ok(())
@@ -163,6 +169,9 @@ impl fmt::Display for Situation {
                 [only] => parts.push(format!("the {noun} {only}")),
                 _ => parts.push(format!("the {noun}s {}", names(items))),
             }
+        }
+        if !self.optional_faults.is_empty() {
+            parts.push(format!("sometimes {}", names(&self.optional_faults)));
         }
         if let Some(factor @ 2..) = self.density {
             parts.push(format!("{factor} times as often"));

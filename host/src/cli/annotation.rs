@@ -55,17 +55,28 @@ fn escape_property(text: &str) -> String {
     escape_message(text).replace(':', "%3A").replace(',', "%2C")
 }
 
+fn file_property(file: &Path) -> String {
+    let root = std::env::var_os(WORKSPACE).map_or_else(|| ".".into(), PathBuf::from);
+    format!("file={}", escape_property(&relative_path(&root, file).to_string_lossy()))
+}
+
+/// Prints an annotation for a command that has no result, at its kept file if it has one.
+pub(super) fn print_no_result(command: &str, kept_file: Option<&Path>, out: &mut dyn Write) -> io::Result<()> {
+    let file = kept_file.map(|file| file_property(file) + ",").unwrap_or_default();
+    let message = escape_message(&format!("Something was not tested, and the log says what.\n\n{command}"));
+    writeln!(out, "::error {file}title={}::{message}", escape_property("raftbox: no result"))
+}
+
 /// Prints an annotation for each cause of a search. One that is only undecided is a warning.
 pub(super) fn print(
     summary: &Summary,
     find_place: &dyn Fn(&Cause) -> Option<Place>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let root = std::env::var_os(WORKSPACE).map_or_else(|| ".".into(), PathBuf::from);
     for cause in summary.causes_by_frequency() {
         let mut properties = Vec::new();
         if let Some(Place { file, line }) = find_place(cause) {
-            properties.push(format!("file={}", escape_property(&relative_path(&root, &file).to_string_lossy())));
+            properties.push(file_property(&file));
             properties.extend(line.map(|line| format!("line={line}")));
         }
         properties.push(format!("title={}", escape_property(&format!("raftbox: {}", cause.first.property))));

@@ -3,6 +3,7 @@
 //! Any other command is a batch of its own.
 
 use super::last_failure::LastFailure;
+use crate::kept::KeptFile;
 use quick_junit::TestSuite;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -21,6 +22,8 @@ pub(super) struct Batch {
     earlier_suites: usize,
     /// The kept file that the command runs.
     pub(super) kept_file: Option<String>,
+    /// The test or the property of that file.
+    pub(super) kept_property: Option<String>,
 }
 
 impl Batch {
@@ -29,10 +32,15 @@ impl Batch {
     }
 
     /// Returns the access for a further command.
-    pub(super) fn next_command(&self, kept_file: Option<String>) -> Self {
+    pub(super) fn next_command(&self, kept_file: Option<&KeptFile>) -> Self {
         let mut results = self.results();
         results.command_count += 1;
-        Self { results: Arc::clone(&self.results), earlier_suites: results.suites.len(), kept_file }
+        Self {
+            results: Arc::clone(&self.results),
+            earlier_suites: results.suites.len(),
+            kept_file: kept_file.map(|file| file.path.to_string_lossy().into_owned()),
+            kept_property: kept_file.map(|file| file.kept.property.clone()),
+        }
     }
 
     pub(super) fn has_begun(&self) -> bool {

@@ -30,7 +30,7 @@ use std::path::{Path, PathBuf};
 const DETAILS: &str = "\
 raftbox looks for the moves, faults or schedule with which many seeds fail in
 the same way. It measures that rate on fresh seeds, and writes enough seeds to
-miss the bug less than once in 100 runs. `raftbox test` runs the file first.
+bring the chance of a miss below 1 %. `raftbox test` runs the file first.
 
 Exit codes:
   0  the file is written
@@ -181,7 +181,7 @@ impl Keeping<'_> {
 
         let property = &self.failure.property;
         let kept = Kept { property: property.clone(), seeds, ..kept };
-        let promise = format!("{} miss the bug less than once in 100 runs", format_seed_count(seeds));
+        let promise = format!("the chance that all {} miss the bug is below 1 %", format_seed_count(seeds));
         let comment = format!("# A regression test from `raftbox keep`. With the bug, it {evidence}.\n# So {promise}.");
         write_file(&path, &format!("{own_scenario}{comment}\n{}", kept.to_toml()))?;
 
@@ -205,6 +205,9 @@ impl Keeping<'_> {
             &format!("{}, after {} runs; commit this file", path.display(), measured.total_runs),
             out,
         )?;
+        if !path.components().any(|part| part.as_os_str() == FOLDER) {
+            writeln!(out, "note: this file lies outside {FOLDER}, so `raftbox test` runs it only if you name it")?;
+        }
         print_next(
             &[(&format!("raftbox test {}", quoted(&path.to_string_lossy())), "fails until the bug is fixed")],
             out,
@@ -236,6 +239,6 @@ fn write_file(path: &Path, text: &str) -> Result<(), Error> {
 
 /// Separates a measurement from its candidate.
 fn split<C>(measured: Measured<C>) -> (C, Measured<()>) {
-    let Measured { candidate, rate, other_failures, total_runs } = measured;
-    (candidate, Measured { candidate: (), rate, other_failures, total_runs })
+    let Measured { candidate, rate, other_failures, witnesses, total_runs } = measured;
+    (candidate, Measured { candidate: (), rate, other_failures, witnesses, total_runs })
 }

@@ -15,12 +15,13 @@ use super::cover_tests::TestCoverage;
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
 use super::last_failure::{FailureKind, LastFailure};
-use super::paint::format_thousands;
+use super::paint::{DOUBT, format_thousands, print_marked};
 use super::programs::Options;
 use super::schedules::Shrink;
 use super::scope::status_line;
 use super::{Environment, Error, Signal, brief, code, files, interrupts, output_if, saved_files, wrong};
 use crate::environment::{ENDS_SEEDS, quoted};
+use crate::test::judge::WHOLE_PROGRAM;
 use crate::test::{Binary, Compiled, FailureCondition, Language, RunObserver, Runner, Scheduling, count};
 use crate::tool::Tool;
 use crate::{Summary, pack};
@@ -32,6 +33,7 @@ use raftbox_scenario::plan::sha256;
 use raftbox_toolchain::census::{Census, LeftOut};
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
+use raftbox_tools::scope::{Absence, Item, Topic};
 use raftbox_tools::search::About;
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -50,6 +52,8 @@ pub(super) struct Session<'a> {
     /// The failure of the first program that has one, for a later `show`, `shrink` or `replay`.
     first_failure: Option<LastFailure>,
     binaries_to_pack: Vec<Binary>,
+    /// Whether a program is a lab, whose failures need not have the names of tests.
+    has_lab: bool,
     /// The results of writing files. A failed write stops no other program, so its error waits for `finish`.
     deferred_results: Vec<Result<(), Error>>,
     /// The flags for a lab.
@@ -95,6 +99,7 @@ impl<'a> Session<'a> {
             summaries: Vec::new(),
             first_failure: None,
             binaries_to_pack: Vec::new(),
+            has_lab: false,
             deferred_results: Vec::new(),
             course: Course::default(),
             next_program: None,
@@ -141,6 +146,7 @@ impl<'a> Session<'a> {
         let remark = if !has_tests && binary.language == Language::Go { "[no test files]" } else { "" };
         match binary.compile(command.clone(), self.scheduling(), self.environment)? {
             Compiled::Tests(mut runner) => {
+                self.has_lab |= runner.is_lab();
                 let counter = self.coverage.begin(&mut runner, self.options.seed_range().start, self.environment)?;
                 self.search(&runner, counter.as_ref(), about, out, err)
             }
@@ -385,6 +391,23 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// Prevents a pass if this command runs a kept file, and only other tests than the kept one have run.
+    fn require_kept_test(&mut self, out: &mut dyn Write) -> Result<(), Error> {
+        let Some(test) = &self.options.execution.reports.batch.kept_property else { return Ok(()) };
+        let has_run = |summary: &Summary| summary.scope().items(Topic::TestName).any(|(name, _)| name == test);
+        let is_pass = conclusion::exit_code(&self.summaries) == code::SUCCESS;
+        if !is_pass || self.has_lab || test == WHOLE_PROGRAM || self.summaries.iter().any(has_run) {
+            return Ok(());
+        }
+
+        let why = format!("the kept test {} did not run; correct its name in the kept file", printable(test));
+        print_marked('?', DOUBT, &why, self.environment.width, out)?;
+        for summary in self.summaries.iter_mut().filter(|summary| !ran_no_test(summary)) {
+            summary.about.scope.add(Topic::Reached, test, Item::counted(0).if_absent(Absence::Certain, &why));
+        }
+        Ok(())
+    }
+
     /// Prints the last lines, writes the files of the whole command, and returns the exit code.
     pub(super) fn finish(mut self, out: &mut DeferredErrors<'_>) -> Result<u8, Error> {
         // A command without any program must not pass, so it counts as one program without tests.
@@ -394,6 +417,7 @@ impl<'a> Session<'a> {
             self.report_no_tests(about, LeftOut::new(), "", out)?;
         }
 
+        self.require_kept_test(&mut output_if(self.options.is_text(), out))?;
         self.deferred_results.push(self.coverage.report(self.options.is_text(), self.environment, out));
         conclusion::print_test_totals(&self.summaries, &mut output_if(self.options.is_text(), out))?;
         let exit_code = self.exit_code();

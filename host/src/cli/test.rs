@@ -20,7 +20,7 @@ use super::deferred::DeferredErrors;
 use super::dispatch::{execute_in_batch, print_command};
 use super::paint::{FAINT, format_seed_count};
 use super::words::Words;
-use super::{Cli, Command, Environment, Error, code, interrupts, parse_range, wrong};
+use super::{Cli, Command, Environment, Error, annotation, code, interrupts, parse_range, wrong};
 use crate::kept::KeptFile;
 use clap::{Parser as _, ValueHint};
 use raftbox_event::printable;
@@ -32,8 +32,7 @@ use std::path::PathBuf;
 use target::Target;
 
 /// The flags that save the first failing run.
-const RUN_FILE_FLAGS: [&str; 8] =
-    ["--out", "--history", "--html", "--perfetto", "--report", "--width", "--svg", "--harm"];
+const RUN_FILE_FLAGS: [&str; 6] = ["--out", "--history", "--html", "--perfetto", "--report", "--width"];
 
 /// The number of fresh seeds, if no flag and no project gives one.
 const USUAL_SEED_COUNT: u64 = 100;
@@ -43,7 +42,7 @@ const FRESH_SEED_BLOCK: u64 = 1_000_000;
 /// The flags of `test` itself.
 #[derive(clap::Args, Debug)]
 pub(super) struct OwnFlags {
-    /// Move the seeds of the search to a random start, which the output has; kept files run their own seeds
+    /// Begin the search at a random seed, and print it; kept files run their own seeds
     #[arg(long, help_heading = "Run options")]
     fresh_seeds: bool,
     /// Write a JUnit report into this folder, and for a failure its picture and the files that repeat it
@@ -155,6 +154,9 @@ fn take_seeds(words: &mut Words) -> Result<Option<Range<u64>>, Error> {
 /// Lets the seeds of a search begin at another seed. Their number stays.
 fn move_seeds(search: &mut Words, first_seed: u64) -> Result<(), Error> {
     let count = take_seeds(search)?.map_or(USUAL_SEED_COUNT, |seeds| seeds.end - seeds.start);
+    if count == 1 {
+        return Err(wrong("--fresh-seeds needs a range of seeds, such as --seeds 0..1000"));
+    }
     let seeds = format!("{first_seed}..{}", first_seed.saturating_add(count));
     *search = search.clone().with(&Words::new(&["--seeds", &seeds]));
     Ok(())
@@ -176,9 +178,20 @@ fn wants_kept_files(flags: &Words) -> Result<bool, Error> {
 impl Runner<'_, '_> {
     /// Runs all kept files, also after one has failed, so that a report has the result of each.
     fn run_kept_files(&mut self, targets: &[Target], flags: &Words) -> Result<(), Error> {
+        let has_only_folders_of_kept_files =
+            targets.iter().all(|target| target.searches.is_empty() && !target.is_kept_file);
+        let unused = kept_command::unshared_flags(flags);
+        if has_only_folders_of_kept_files && !unused.is_empty() {
+            writeln!(self.err, "note: these kept files run their own seeds and settings, and ignore {unused}")?;
+        }
+
         let mut finished = Vec::new();
         for target in targets {
             if !target.kept_files.is_empty() && !target.searches.is_empty() && !wants_kept_files(flags)? {
+                writeln!(
+                    self.err,
+                    "note: no kept file runs with a single seed, --pack, --compare, or in a later shard"
+                )?;
                 continue;
             }
             for file in &target.kept_files {
@@ -194,15 +207,14 @@ impl Runner<'_, '_> {
     }
 
     fn run_kept_file(&mut self, file: &KeptFile, flags: &Words) -> Result<(), Error> {
-        let name = file.path.to_string_lossy().into_owned();
         let command = kept_command::of(file, flags)?;
         if file.kept.is_of_test() {
             // The command of a test does not name its file.
             self.out.flush()?;
-            writeln!(self.err, "{FAINT}kept{FAINT:#} {}", printable(&name))?;
+            writeln!(self.err, "{FAINT}kept{FAINT:#} {}", printable(&file.path.to_string_lossy()))?;
         }
 
-        let exit_code = self.run_command(command, Some(name), true)?;
+        let exit_code = self.run_command(command, Some(file), true)?;
         if file.kept.is_of_test() && exit_code == code::SUCCESS && !flags.has_seeds() {
             let seeds = format_seed_count(file.kept.seeds);
             let test = printable(&file.kept.property);
@@ -232,10 +244,11 @@ impl Runner<'_, '_> {
         Ok(())
     }
 
-    fn run_command(&mut self, mut words: Words, kept_file: Option<String>, is_printed: bool) -> Result<u8, Error> {
+    fn run_command(&mut self, mut words: Words, kept_file: Option<&KeptFile>, is_printed: bool) -> Result<u8, Error> {
         // The files of the first failure must stay.
         if self.exit_code == code::FAILURE {
             words.take_flags(&RUN_FILE_FLAGS);
+            words.take_flags(&["--svg", "--harm"]);
         }
         if is_printed {
             print_command(&words, self.out, self.err)?;
@@ -243,6 +256,11 @@ impl Runner<'_, '_> {
 
         let batch = self.batch.next_command(kept_file);
         let exit_code = execute_in_batch(&words, &batch, self.environment, self.out, self.err)?;
+
+        // A failure has annotations of its own. Without this one, a pull request would be red for no visible reason.
+        if exit_code == code::NO_RESULT && words.has_flag("--annotate") {
+            annotation::print_no_result(&words.to_string(), kept_file.map(|file| file.path.as_path()), self.err)?;
+        }
 
         // The codes are ordered from the worst to the mildest, except for that of a pass.
         if self.exit_code == code::SUCCESS || (code::FAILURE..self.exit_code).contains(&exit_code) {

@@ -65,6 +65,14 @@ impl IsolatedTests {
         Some(test.pattern.clone())
     }
 
+    /// Returns the pattern of a test, if the program has no other one today.
+    pub(super) fn pattern_of_only_test(&self, name: &str) -> Option<String> {
+        match self.tests.as_slice() {
+            [test] if test.name == name => Some(test.pattern.clone()),
+            _ => None,
+        }
+    }
+
     /// Whether a seed also runs all tests in one instance, after they have passed alone in a total of `elapsed_nanos`.
     ///
     /// Only in one instance can parallel tests overlap, a test disturb a later one, and `-timeout` apply to the total.

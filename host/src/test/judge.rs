@@ -44,7 +44,7 @@ impl Judge for OutputJudge {
 }
 
 /// The name of a failure that belongs to no test.
-pub(super) const WHOLE_PROGRAM: &str = "program";
+pub(crate) const WHOLE_PROGRAM: &str = "program";
 
 /// Describes the end of a failed run; `None` if it passed. An exit code comes with the last printed line, which often has the reason.
 pub(super) fn describe_failed_exit(run: &Run) -> Option<String> {

@@ -37,7 +37,7 @@ impl Runner {
     ) -> Result<Option<KeptSchedule>, Stop> {
         // The file leaves out the other tests, but only if this one also fails without them.
         let mut runner = self;
-        let mut filter = Vec::new();
+        let mut filter = self.filter_for_only_test(test);
         let single_test_runner = self.with_single_test(test);
         if let Some(single) = &single_test_runner
             && matches!(single.sample(test, &self.scheduling.overrides, seed)?.result, SampleResult::Fails(_))
@@ -51,6 +51,12 @@ impl Runner {
             let Some(best) = sampler.choose(self.candidates(test, seed)?)? else { return Ok(None) };
             Ok(Some(KeptSchedule { measured: sampler.measure(best)?, filter }))
         })
+    }
+
+    /// The only test needs a filter too, because others can join it later.
+    fn filter_for_only_test(&self, test: &str) -> Vec<String> {
+        let Isolation::PerGoTest(tests) = &self.isolation else { return Vec::new() };
+        tests.pattern_of_only_test(test).map(|pattern| vec!["-run".into(), pattern]).unwrap_or_default()
     }
 
     fn filter_for(&self, test: &str) -> Vec<String> {
@@ -101,6 +107,6 @@ impl Runner {
         } else {
             SampleResult::FailsOtherwise
         };
-        Ok(Sample { seed, result, events: judged.run.clock_reads })
+        Ok(Sample { seed, result })
     }
 }

@@ -12,12 +12,16 @@ use crate::cli::bug_report::BugReport;
 use crate::cli::last_failure::{FailureKind, LastFailure};
 use crate::cli::words::Words;
 use crate::cli::{Environment, Error, files, show, wrong};
+use raftbox_event::printable;
 use raftbox_event::trace::Keep;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
 const FLAG: &str = "--artifacts";
+/// The variables in which GitHub and GitLab name the commit of a job.
+const COMMIT_VARIABLES: [&str; 2] = ["GITHUB_SHA", "CI_COMMIT_SHA"];
+
 const SCRIPT: &str = "repeat.sh";
 const PICTURE: &str = "failure.svg";
 const REPORT: &str = "failure.md";
@@ -48,8 +52,13 @@ pub(super) fn write(
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
-    let script =
-        format!("#!/bin/sh\n# Run this in the folder of the search, at the same commit.\n{}\n", failure.command);
+    // For a pull request, GitHub tests a merge that no branch has.
+    let commit = COMMIT_VARIABLES.iter().find_map(std::env::var_os);
+    let commit =
+        commit.map_or("the same commit".into(), |hash| format!("commit {}", printable(&hash.to_string_lossy())));
+    let version = env!("CARGO_PKG_VERSION");
+    let advice = format!("Run this with raftbox {version} in the folder of the search, at {commit}.");
+    let script = format!("#!/bin/sh\n# {advice}\n{}\n", failure.command);
     files::write_new(FLAG, &folder.join(SCRIPT), script.as_bytes())?;
 
     match failure.kind {
@@ -61,6 +70,11 @@ pub(super) fn write(
             BugReport::of_file(&folder.join(REPORT)).write_files([&seed_account.account], &mut io::sink())?;
             files::write_run(&folder.join(RUN_FILE), &built.nodes.record(&header, Keep::All)?)?;
         }
+    }
+
+    // Drawing a test has run it again, and has replaced its record by one without the kept file.
+    if matches!(failure.kind, FailureKind::Test | FailureKind::Lab) {
+        failure.remember(environment, &mut io::sink())?;
     }
     Ok(writeln!(err, "saved the files of the failure in {}", folder.display())?)
 }

@@ -8,17 +8,31 @@ use raftbox_tools::search::shard;
 use std::io;
 use std::path::Path;
 
-/// Returns those flags of a search that the kept files before it get too. The others would change what a file tests.
+/// Removes the flags that all kept files get too, and returns them.
+fn take_general_flags(flags: &mut Words) -> Words {
+    let switches = flags.take_switches(&["--verbose", "--twice", "--annotate"]);
+    switches.with(&flags.take_flags(&["--jobs", "--format", "--junit", "--junit-by"]))
+}
+
+/// Does the same for the further flags that those of clusters get.
+fn take_flags_of_clusters(flags: &mut Words) -> Words {
+    let switches = flags.take_switches(&["-v", "--quiet", "-q", "--no-source"]);
+    switches.with(&flags.take_flags(&RUN_FILE_FLAGS))
+}
+
+/// Returns those flags of a search that a kept file gets too. The others would change what it tests.
 pub(super) fn shared_flags(file: &KeptFile, flags: &Words) -> Words {
     let mut flags = flags.clone();
-    let mut shared = flags.take_switches(&["--verbose", "--twice", "--annotate"]);
-    shared = shared.with(&flags.take_flags(&["--jobs", "--format", "--junit", "--junit-by"]));
-    if file.kept.is_of_test() {
-        return shared;
-    }
+    let general = take_general_flags(&mut flags);
+    if file.kept.is_of_test() { general } else { general.with(&take_flags_of_clusters(&mut flags)) }
+}
 
-    flags.take_flags(&["--svg", "--harm"]);
-    shared.with(&flags.take_switches(&["-v", "--quiet", "-q", "--no-source"])).with(&flags.take_flags(&RUN_FILE_FLAGS))
+/// Returns the flags that no kept file gets, as text.
+pub(super) fn unshared_flags(flags: &Words) -> String {
+    let mut flags = flags.clone();
+    take_general_flags(&mut flags);
+    take_flags_of_clusters(&mut flags);
+    flags.to_strings().join(" ")
 }
 
 /// Returns the command of a kept file, with more flags.

@@ -47,6 +47,8 @@ impl Target {
         if path == Path::new(".") {
             let (project, folder) = Project::find()?;
             Self::of_project(&project, &folder, flags)
+        } else if path == Path::new(FOLDER) && !path.exists() {
+            Self::of_folder(&Project::find()?.1.join(FOLDER), flags)
         } else if path.is_dir() {
             Self::of_folder(path, flags)
         } else if KeptFile::is_one(path) {
@@ -68,7 +70,7 @@ impl Target {
             let kept_files = KeptFile::read_all(folder)?;
             if kept_files.is_empty() {
                 return Err(wrong(format!(
-                    "{}: this folder has no kept file; `raftbox keep` writes one",
+                    "{}: there is no kept file here; `raftbox keep` writes one",
                     folder.display()
                 )));
             }

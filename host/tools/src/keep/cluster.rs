@@ -110,8 +110,19 @@ pub fn find_situation<E: Engine<Turn> + 'static>(
         let mut keeper = Keeper { sampler, scenario };
         let Some(winner) = keeper.choose(&original, *seed)? else { return Ok(Found::Nothing) };
         let candidate = keeper.trim(&winner);
-        Ok(Found::Best(Box::new(keeper.sampler.measure(candidate)?)))
+        let mut measured = keeper.sampler.measure(candidate)?;
+        demand_only_needed_kinds(&mut measured);
+        Ok(Found::Best(Box::new(measured)))
     })
+}
+
+/// Makes the kinds optional that a failing seed has lacked. That changes no run.
+///
+/// With many kinds, hardly any seed has them all. The file would then have no result after the fix.
+fn demand_only_needed_kinds(measured: &mut Measured<Candidate>) {
+    let Measured { candidate: Candidate { situation, .. }, witnesses, .. } = measured;
+    let is_needed = |kind: &String| witnesses.iter().all(|witness| witness.faults.contains(kind));
+    (situation.faults, situation.optional_faults) = situation.faults.drain(..).partition(is_needed);
 }
 
 /// Measures a row of large steps. Its situation has the steps that the `reference`, a correct node, performs.
@@ -203,10 +214,11 @@ impl Keeper<'_, '_, '_, '_> {
             }
         }
 
-        let mut rivals = Vec::from_iter(best_move.map(|entry| entry.candidate).into_iter().chain(all_moves));
-        rivals.push(self.candidate(seen_in(&witness, original.situation.clone())));
+        let whole_mix = self.candidate(seen_in(&witness, original.situation.clone()));
         let reduced = self.reduce(original, seed, witness)?;
-        let Some(winner) = self.race_densities(&reduced, rivals)? else { return Ok(None) };
+        let best_move = best_move.map(|entry| entry.candidate);
+        let candidates = best_move.into_iter().chain(self.densities(&reduced)).chain(all_moves).chain([whole_mix]);
+        let Some(winner) = self.race_distinct(candidates)? else { return Ok(None) };
 
         let fails_mostly = 2 * winner.failures.len() as u64 > winner.runs;
         if fails_mostly || !self.sampler.has_runs_left(2) {
@@ -233,7 +245,7 @@ impl Keeper<'_, '_, '_, '_> {
         if reduced == candidate.situation {
             return Ok(None);
         }
-        self.race_densities(&reduced, vec![candidate.clone()])
+        self.race_distinct(self.densities(&reduced).into_iter().chain([candidate.clone()]))
     }
 
     /// Returns the candidate with all moves that the cluster allows, and no other fault.
@@ -298,21 +310,21 @@ impl Keeper<'_, '_, '_, '_> {
         Ok(seen_in(&witness, start.with_only(&left, &all).situation))
     }
 
-    /// Races a situation in several densities, and some rivals.
-    fn race_densities(
-        &mut self,
-        situation: &Situation,
-        rivals: Vec<Candidate>,
-    ) -> Result<Option<Entry<Candidate>>, Stop> {
+    /// Returns a situation in several densities.
+    fn densities(&self, situation: &Situation) -> Vec<Candidate> {
         let densities = if situation.faults.is_empty() { vec![None] } else { DENSITIES.map(Some).into() };
-        let mut candidates = rivals;
-        for density in densities {
-            let denser = Situation { density, ..situation.clone() };
-            if candidates.iter().all(|candidate| candidate.situation != denser) {
-                candidates.push(self.candidate(denser));
+        densities.into_iter().map(|density| self.candidate(Situation { density, ..situation.clone() })).collect()
+    }
+
+    /// Races some candidates, each only once. Of those with equal results, the first one wins.
+    fn race_distinct(&mut self, candidates: impl Iterator<Item = Candidate>) -> Result<Option<Entry<Candidate>>, Stop> {
+        let mut distinct: Vec<Candidate> = Vec::new();
+        for candidate in candidates {
+            if distinct.iter().all(|other| other.situation != candidate.situation) {
+                distinct.push(candidate);
             }
         }
-        self.sampler.race(candidates, u64::MAX)
+        self.sampler.race(distinct, u64::MAX)
     }
 
     /// Shortens the fault window of a winner that has failed early in each seed. The rest would only cost time.
@@ -330,5 +342,32 @@ impl Keeper<'_, '_, '_, '_> {
             situation.duration = Some(end);
         }
         self.candidate(situation)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::keep::Rate;
+
+    #[test]
+    fn a_kind_that_a_failing_seed_has_lacked_stays_on_but_is_not_demanded() {
+        let kinds = |keys: &[&str]| Vec::from_iter(keys.iter().map(ToString::to_string));
+        let chaos = Scenario::built_in("chaos", None).unwrap();
+        let situation = Situation { faults: kinds(&["crash", "pause", "rot"]), ..Situation::default() };
+        let witnesses = [&["crash", "rot"][..], &["crash", "pause"]]
+            .map(|keys| Witness { faults: kinds(keys), ..Witness::default() });
+        let mut measured = Measured {
+            candidate: Candidate::new(&chaos, situation),
+            rate: Rate::default(),
+            other_failures: 0,
+            witnesses: witnesses.into(),
+            total_runs: 0,
+        };
+
+        demand_only_needed_kinds(&mut measured);
+        let Candidate { situation, scenario } = measured.candidate;
+        assert_eq!(situation.to_string(), "the fault crash, sometimes pause and rot");
+        assert_eq!(Candidate::new(&chaos, situation).scenario, scenario);
     }
 }

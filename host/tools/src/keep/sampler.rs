@@ -56,8 +56,6 @@ pub struct Sample {
     pub seed: u64,
     /// Its end.
     pub result: SampleResult,
-    /// Its number of events, which stands for its cost.
-    pub events: u64,
 }
 
 /// The reason why the work has ended without a result.
@@ -84,6 +82,8 @@ pub struct Measured<C> {
     pub rate: Rate,
     /// The number of those seeds that have failed only in another way, or have left a property undecided.
     pub other_failures: u64,
+    /// The witness of each failure in `rate`.
+    pub witnesses: Vec<Witness>,
     /// The number of all runs, also those that chose the candidate.
     pub total_runs: u64,
 }
@@ -94,7 +94,6 @@ pub(super) struct Entry<C> {
     /// The seeds that have failed.
     pub(super) failures: Vec<(u64, Witness)>,
     pub(super) runs: u64,
-    events: u64,
     passes_without_situation: u64,
     has_passed_with_situation: bool,
     is_undecided: bool,
@@ -106,7 +105,6 @@ impl<C> Entry<C> {
             candidate,
             failures: Vec::new(),
             runs: 0,
-            events: 0,
             passes_without_situation: 0,
             has_passed_with_situation: false,
             is_undecided: false,
@@ -115,7 +113,6 @@ impl<C> Entry<C> {
 
     fn add(&mut self, sample: Sample) {
         self.runs += 1;
-        self.events += sample.events;
         match sample.result {
             SampleResult::Fails(witness) => self.failures.push((sample.seed, witness)),
             SampleResult::Passes { has_situation: true } => self.has_passed_with_situation = true,
@@ -209,7 +206,7 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
     }
 
     /// Runs all candidates on the same seeds, for at most some rounds. Returns the one with the most failures, and of
-    /// several the cheapest. Returns `None` if none has failed.
+    /// several the first, so list the simplest ones first. Returns `None` if none has failed.
     pub(super) fn race(&mut self, candidates: Vec<C>, rounds_max: u64) -> Result<Option<Entry<C>>, Stop> {
         let mut entries = Vec::from_iter(candidates.into_iter().map(Entry::new));
         for round in 0..rounds_max {
@@ -232,7 +229,7 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
         }
 
         entries.retain(|entry| !entry.failures.is_empty());
-        Ok(entries.into_iter().min_by_key(|entry| (Reverse(entry.failure_count()), entry.events)))
+        Ok(entries.into_iter().min_by_key(|entry| Reverse(entry.failure_count())))
     }
 
     /// Returns the candidate that fails most often, or `None` if none has failed.
@@ -250,11 +247,13 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
     pub fn measure(&mut self, candidate: C) -> Result<Measured<C>, Stop> {
         let mut rate = Rate::default();
         let mut other_failures = 0;
+        let mut witnesses = Vec::new();
         let runs = (0..self.limits.runs).map(|seed| (candidate.clone(), seed));
         self.run(runs, |sample| {
             rate.runs += 1;
             match sample.result {
-                SampleResult::Fails(_) => {
+                SampleResult::Fails(witness) => {
+                    witnesses.push(witness);
                     rate.failures += 1;
                     rate.first_failing_seed.get_or_insert(sample.seed);
                 }
@@ -263,7 +262,7 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
             }
             if rate.failures == MEASURED_FAILURES { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
-        Ok(Measured { candidate, rate, other_failures, total_runs: self.total_runs })
+        Ok(Measured { candidate, rate, other_failures, witnesses, total_runs: self.total_runs })
     }
 }
 
@@ -280,7 +279,7 @@ mod tests {
                     (_, 0) => SampleResult::Fails(Witness::default()),
                     _ => SampleResult::Passes { has_situation: *period != 5 },
                 };
-                Ok(Sample { seed, result, events: 1 })
+                Ok(Sample { seed, result })
             })
         };
         let limits = Limits { threads, runs: 100, progress: &mut |_| (), interrupted: &AtomicBool::new(false) };

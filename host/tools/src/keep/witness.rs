@@ -59,7 +59,7 @@ pub(super) fn sample<E: Engine<Turn>>(
     let outcome = judge_and_observe(engine, header, interrupted, |observed| {
         begun_moves.extend(begun_move(observed).map(|name| (observed.at, name.to_owned())));
     })?;
-    let Some(outcome) = outcome else { return Ok(Sample { seed, result: SampleResult::Undecided, events: 0 }) };
+    let Some(outcome) = outcome else { return Ok(Sample { seed, result: SampleResult::Undecided }) };
 
     let scope = outcome.tally.scope();
     let mut breaches = outcome.failures.iter().filter_map(|failure| failure.breach.as_ref());
@@ -81,5 +81,5 @@ pub(super) fn sample<E: Engine<Turn>>(
     } else {
         SampleResult::Undecided
     };
-    Ok(Sample { seed, result, events: outcome.events })
+    Ok(Sample { seed, result })
 }

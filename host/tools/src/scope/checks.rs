@@ -22,6 +22,9 @@ use raftbox_scenario::step::Step;
 use raftbox_scenario::swarm::mix;
 use raftbox_scenario::{Admin, FaultKind, Program, Scenario};
 
+/// These properties only report what raftbox cannot parse or run, so they do not count as judged.
+pub(super) const NEVER_JUDGED: [&str; 3] = [LOG_RULES, MACHINE_LIMITS, REPLIES];
+
 const SNAPSHOTS: &str = "snapshots installed";
 /// The actions of programs that no key asks for.
 const OPTIONAL_ACTIONS: [&str; 3] = ["changes of leader", SNAPSHOTS, WATCH_REQUEST];
@@ -78,8 +81,7 @@ impl Scope {
         let mut rulings = Vec::from_iter(rulings);
         // Each failure of a program has a ruling of its own, but the property counts once.
         rulings.dedup_by_key(|ruling| ruling.property);
-        // These properties only report what raftbox cannot parse or run, so they do not count as judged.
-        rulings.retain(|ruling| ![LOG_RULES, MACHINE_LIMITS, REPLIES].contains(&ruling.property));
+        rulings.retain(|ruling| !NEVER_JUDGED.contains(&ruling.property));
 
         for ruling in rulings {
             let property = ruling.property;

@@ -2,6 +2,7 @@
 //!
 //! Only faults and steps count, and no symptom of the bug. So a repaired node reaches the same situation.
 
+use super::checks::NEVER_JUDGED;
 use super::{Absence, Item, Scope, Topic};
 use raftbox_scenario::situation::Situation;
 
@@ -24,6 +25,10 @@ impl Scope {
     pub(crate) fn missing_part(&self, KeptGoal { situation, property }: &KeptGoal) -> Option<String> {
         if let Some((_, remedy)) = self.disabled_properties().find(|(name, _)| name == property) {
             return Some(format!("{property} was not judged (add {remedy})"));
+        }
+        let is_checked = self.items(Topic::Property).any(|(name, _)| name == property);
+        if !is_checked && !NEVER_JUDGED.contains(&property.as_str()) {
+            return Some(format!("this cluster has no property {property}"));
         }
 
         let moves = situation.main_moves();
