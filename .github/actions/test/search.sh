@@ -4,15 +4,19 @@ set -euo pipefail
 root=$RUNNER_TEMP/raftbox
 echo "$root/bin" >> "$GITHUB_PATH"
 
-# The user's files must come before the first flag. No shell reads these words.
-read -r -d '' -a words <<< "$ARGUMENTS" || true
-words+=(--budget "$BUDGET" --annotate --artifacts "$root/artifacts")
-[[ " $ARGUMENTS" == *[[:space:]]--seed* ]] || words+=(--seeds 0..1000000)
+flags=(--budget "$BUDGET" --annotate --artifacts "$root/artifacts")
+[[ " $ARGUMENTS" == *[[:space:]]--seed* ]] || flags+=(--seeds 0..1000000000)
 case $FRESH_SEEDS in
-  true) words+=(--fresh-seeds) ;;
+  true) flags+=(--fresh-seeds) ;;
   false) ;;
   *) echo '::error title=raftbox::the input "fresh-seeds" must be true or false'; exit 2 ;;
 esac
+
+# No shell reads the user's words. The flags go behind the files, and before the arguments of a test program.
+read -r -d '' -a words <<< "$ARGUMENTS" || true
+end=0
+while [[ $end -lt ${#words[@]} && ! ${words[end]} =~ ^(--|--?args)$ ]]; do end=$((end + 1)); done
+words=("${words[@]:0:end}" "${flags[@]}" "${words[@]:end}")
 
 # An earlier use of the action in this job has uploaded its files already.
 rm -rf "$root/artifacts"
@@ -21,6 +25,8 @@ rm -rf "$root/artifacts"
 status=0
 XDG_CACHE_HOME=$root/cache "$root/bin/raftbox" test "${words[@]}" || status=$?
 
-# Exit code 2 stands for a wrong input or a failed build. A cache cannot be replaced, so it must not get half a build.
-[ $status = 2 ] || echo has-built=true >> "$GITHUB_OUTPUT"
+# A cache cannot be replaced, so it must not get half a build. A pass or a failing seed shows that the build has ended.
+if [ $status = 0 ] || [ -e "$root/artifacts/repeat.sh" ]; then
+  echo has-built=true >> "$GITHUB_OUTPUT"
+fi
 exit $status
