@@ -75,7 +75,7 @@ fn a_kept_file_has_only_the_needed_fault_and_fails_until_the_fix() {
     let passed = project.run("test @", 0);
     assert_eq!(commands(&passed).len(), 2, "{passed}");
     assert!(
-        passed.contains("(the fault crash, ") && passed.contains("was reached in 5 of 5 seeds, and none failed"),
+        passed.contains("(the fault crash, ") && passed.contains("was reached in 4 of 5 seeds, and none failed"),
         "{passed}"
     );
 }

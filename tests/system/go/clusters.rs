@@ -9,7 +9,7 @@ use std::fs;
 fn the_manual_shows_the_account_of_the_register() {
     needs_go();
     let manual = fs::read_to_string(in_checkout("docs/failures.md")).unwrap();
-    let session = block_with(&manual, "$ raftbox cluster careless.toml");
+    let session = block_with(&manual, "$ raftbox test careless.toml");
     let (command, account) = session.trim_start_matches("$ raftbox ").split_once("\n ...\n").unwrap();
     let failure_of = |command: &str| {
         let (said, code) = output(raftbox_in(in_checkout("tests/programs/register"), command).envs(OPTIMIZING));
