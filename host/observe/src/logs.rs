@@ -39,6 +39,7 @@ use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Event, NodeId, Operation, node_index};
 pub use rule::has_unreadable_value;
 use rule::{Values, find, find_in_line};
+use std::collections::BTreeMap;
 
 /// The meaning of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -256,6 +257,20 @@ struct RuleMatch<'a> {
     is_custom: bool,
 }
 
+/// The machine of each name that the user has given to one.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct HostNames(pub BTreeMap<String, NodeId>);
+
+impl HostNames {
+    /// Returns the machine of a name, or of an address such as `alpha:7000`.
+    #[must_use]
+    pub fn machine(&self, address: &str) -> Option<NodeId> {
+        let name = address.split_once(':').map_or(address, |(name, _port)| name);
+        self.0.get(name).copied()
+    }
+}
+
 /// Follows the logs of all servers.
 #[derive(Clone, Debug, Default)]
 pub struct Logs {
@@ -263,6 +278,7 @@ pub struct Logs {
     has_only_custom_rules: bool,
     /// The cluster file's rules for lines that have only a term.
     term_rules: Vec<String>,
+    host_names: HostNames,
     /// The servers from S1 on.
     servers: Vec<ServerLog>,
     /// Whether a server has started a second group in one boot.
@@ -291,6 +307,13 @@ impl Logs {
     #[must_use]
     pub fn with_term_rules(self, term_rules: Vec<String>) -> Self {
         Self { term_rules, ..self }
+    }
+
+    /// Adds the user's own names of the machines.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_host_names(self, host_names: HostNames) -> Self {
+        Self { host_names, ..self }
     }
 
     /// Returns the term in a line that matches a rule with the key `term`.
@@ -384,7 +407,7 @@ impl Logs {
         self.custom_rules.iter().map(|rule| rule.pattern.as_str())
     }
 
-    /// Returns the server with this name or alias.
+    /// Returns the server with this name, alias or host name.
     ///
     /// If there is none, the number at the end of the name counts, as in `2`, `s2` and `10.0.0.2`.
     fn resolve_name(&self, name: &str) -> Option<NodeId> {
@@ -395,6 +418,10 @@ impl Logs {
             if log.name == name || log.alias == name {
                 return Some(node);
             }
+        }
+
+        if let Some(node) = self.host_names.machine(name) {
+            return Some(node);
         }
 
         let trailing_digits = name.rsplit(|letter: char| !letter.is_ascii_digit()).next()?;

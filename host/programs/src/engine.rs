@@ -183,7 +183,7 @@ impl ProgramNode {
             command = Some(words);
         }
 
-        let addresses = Addresses::new(node, &voters, scenario.operated.clone(), roster);
+        let addresses = Addresses::new(node, &voters, scenario.operated.clone(), roster, scenario.hosts.clone());
         settings.hosts = addresses.hosts_file();
         let hosts = addresses.machines.clone();
         let mut schedule = Schedule::for_cluster(scenario.seed).with_overrides(&scenario.schedule);

@@ -29,6 +29,9 @@ pub struct Settings {
     pub environment: Vec<(String, String)>,
     /// The real folders and files that the program sees: the path in the program, and the path on the user's machine.
     pub mounts: Vec<(String, PathBuf)>,
+    /// Further folders that exist at the start.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub folders: Vec<String>,
     /// The source of the mounts: the user's machine, or a recording of it.
     #[serde(skip)]
     pub disk: Disk,
@@ -128,6 +131,7 @@ impl Settings {
             args: vec![name],
             environment,
             mounts: Vec::new(),
+            folders: Vec::new(),
             disk: Disk::default(),
             hosts: String::new(),
             host_name: "localhost".into(),
@@ -181,7 +185,7 @@ impl Settings {
         for (path, source) in &self.mounts {
             files.mount(path, source, created_at)?;
         }
-        for folder in ["/tmp", Self::HOME] {
+        for folder in ["/tmp", Self::HOME].into_iter().chain(self.folders.iter().map(String::as_str)) {
             files.create_folders(folder, created_at)?;
         }
         files.provide("/etc/hosts", format!("127.0.0.1 localhost\n{}", self.hosts).as_bytes(), created_at)?;

@@ -3,7 +3,7 @@
 //! The world passes the argument of a boot to its engine as bytes. They are in no event, so their form can change.
 
 use crate::schedule::Overrides;
-use crate::{NameRule, Scenario};
+use crate::{Hosts, NameRule, Scenario};
 use raftbox_event::units::Size;
 use raftbox_event::{Micros, NodeId};
 use serde::{Deserialize, Serialize};
@@ -40,6 +40,8 @@ pub struct ProgramBoot {
     pub join: (Vec<String>, Option<String>),
     /// The machines whose servers the operator can change.
     pub operated: Vec<NodeId>,
+    /// The user's own names for the machines of the servers.
+    pub hosts: Option<Hosts>,
 }
 
 /// The time of the random faults. The keys of [`Faults`](crate::Faults) describe it.
@@ -97,6 +99,7 @@ impl ProgramBoot {
                 .map(|operator| (operator.join.clone(), operator.member.clone()))
                 .unwrap_or_default(),
             operated: scenario.main_group().iter().filter(|_| operator.is_some()).collect(),
+            hosts: scenario.hosts.clone(),
         }
     }
 

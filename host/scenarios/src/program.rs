@@ -22,6 +22,7 @@
 //! | file | content |
 //! |---|---|
 //! | `machines` | the numbers of the machines, and the programs that each one runs |
+//! | `hosts` | the user's own names for those machines |
 //! | `check` | the mistakes in any table |
 //! | `client` | the keys of the built-in client |
 //! | `placeholder` | texts such as `{node}` in arguments and requests |
@@ -32,6 +33,7 @@
 
 mod check;
 mod client;
+mod hosts;
 mod judging;
 mod machines;
 mod operator;
@@ -42,6 +44,7 @@ pub mod placeholder;
 mod start;
 
 pub use client::{Admin, Protocol, Workload};
+pub use hosts::Hosts;
 pub use operator::{DEFAULT_REPLY_TIMEOUT, Operator, Replacement};
 pub use orders::DEFAULT_KEYS;
 pub use pace::Pace;
@@ -85,6 +88,9 @@ pub struct Program {
     /// `{ "/etc/app.toml" = "conf/{node}.toml" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
+    /// Folders that exist at the first start, as a container's volumes do, with placeholders: `["/data"]`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub folders: Vec<String>,
     /// For servers: The log rules.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub log: BTreeMap<String, String>,
@@ -126,7 +132,7 @@ pub struct Program {
     /// For the built-in client: How long it waits for a reply. Default: `"1500ms"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// Each `[[program.other]]` or `[[client.other]]` gives some machines another program. It inherits no key.
+    /// Each `[[program.other]]` or `[[client.other]]` gives some machines another program, or other arguments.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other: Vec<Self>,
     /// For other programs: The machines that run it, such as `["S3"]`. If several tables name one at the same `boot`,
@@ -304,6 +310,36 @@ impl Program {
         self.protocol == Some(Protocol::Adapter)
     }
 
+    /// Completes each `other` table that names no program, so that it runs this one.
+    ///
+    /// `args` and `start` are the usual reasons for such a table, as for the founder of a cluster. So they stay out.
+    pub(crate) fn pass_on_keys(&mut self) {
+        for other in self.other.iter_mut().filter(|other| other.sources().next().is_none()) {
+            other.go.clone_from(&self.go);
+            other.go_test.clone_from(&self.go_test);
+            other.rust.clone_from(&self.rust);
+            other.wasm.clone_from(&self.wasm);
+
+            // A value in the `other` table replaces the inherited one.
+            for (own, inherited) in [(&mut other.flags, &self.flags), (&mut other.without, &self.without)] {
+                if own.is_empty() {
+                    own.clone_from(inherited);
+                }
+            }
+            other.restart = other.restart.take().or_else(|| self.restart.clone());
+            other.tap = other.tap.or(self.tap);
+            other.syncs = other.syncs.or(self.syncs);
+
+            // Its variables, files and folders add to the inherited ones.
+            for (own, inherited) in [(&mut other.env, &self.env), (&mut other.files, &self.files)] {
+                for (name, value) in inherited {
+                    own.entry(name.clone()).or_insert_with(|| value.clone());
+                }
+            }
+            other.folders.splice(..0, self.folders.iter().cloned());
+        }
+    }
+
     /// Replaces each path on the host, also in the `other` tables.
     fn map_host_paths(&mut self, new_path: &dyn Fn(&Path) -> PathBuf) {
         for path in [&mut self.go, &mut self.go_test, &mut self.rust, &mut self.wasm].into_iter().flatten() {
@@ -392,9 +428,9 @@ impl Scenario {
         }
 
         let placeholder = format!("{{{name}}}");
-        let program_texts = self
-            .programs()
-            .flat_map(|(_, program)| program.args.iter().chain(program.env.values()).chain(program.files.values()));
+        let program_texts = self.programs().map(|(_, program)| program).flat_map(|program| {
+            program.args.iter().chain(program.env.values()).chain(program.files.values()).chain(&program.folders)
+        });
         let join_args = self.operator.iter().flat_map(|operator| &operator.join);
         program_texts.chain(join_args).any(|text| text.contains(&placeholder))
     }

@@ -36,7 +36,7 @@ use crate::expectation::Expect;
 use crate::judgement::Known;
 use crate::limits::Limits;
 use crate::step::{Act, Step};
-use crate::{Clients, Clocks, Disk, Faults, Network, Operator, Program, Setting, Version, variant};
+use crate::{Clients, Clocks, Disk, Faults, Hosts, Network, Operator, Program, Setting, Version, variant};
 use raftbox_event::units::{Size, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -128,6 +128,10 @@ pub struct Scenario {
     /// For programs: The most memory, tasks, descriptors and disk space that a server may have when a run ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limits: Option<Limits>,
+    /// For programs: Your own names for the machines of the servers: `"node{node}"`, or a list such as
+    /// `["alpha", "beta", "gamma"]`. Spaces separate several names of one machine.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hosts: Option<Hosts>,
 }
 
 impl Scenario {
@@ -176,6 +180,7 @@ impl Default for Scenario {
             operator: None,
             known: Vec::new(),
             limits: None,
+            hosts: None,
         }
     }
 }

@@ -99,6 +99,7 @@ pub(super) fn build(
         move_sources(&mut settings, &module);
     }
     settings.mounts.extend(source.files.iter().map(|(path, source)| (path.clone(), source.into())));
+    settings.folders.clone_from(&source.folders);
 
     if source.is_adapter() {
         return Ok(([built_in_client(source, scenario, operations), module].concat(), settings));

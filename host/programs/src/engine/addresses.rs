@@ -8,6 +8,7 @@ use crate::net::tcp::Ip;
 use raftbox_event::datagram::Packet;
 use raftbox_event::{Endpoint, NodeId, is_client, is_server};
 use raftbox_observe::roster::{NUMBER_STEP, NUMBERS_MAX, Roster, Server};
+use raftbox_scenario::Hosts;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
@@ -19,6 +20,8 @@ pub(crate) struct Addresses {
     /// The machines that can get a server with another number.
     operated: Vec<NodeId>,
     roster: Roster,
+    /// The user's own names for the machines of the servers.
+    hosts: Option<Hosts>,
     /// For a client: the address to which each of its ports has last sent, for each server.
     dialed: BTreeMap<(NodeId, u16), Ip>,
     /// The names that its program has, if they are outdated.
@@ -29,10 +32,26 @@ fn current(roster: &Roster, node: NodeId) -> Ip {
     Ip::from_be_bytes(if is_server(node) { roster.server(node).address() } else { super::address(node) })
 }
 
+/// Returns the names of a machine whose server has this number. The first one is its host name.
+pub(super) fn server_names(hosts: Option<&Hosts>, node: NodeId, number: u32) -> Vec<String> {
+    let mut names = hosts.map(|hosts| hosts.names(node, number)).unwrap_or_default();
+    let usual_name = format!("s{number}");
+    if !names.contains(&usual_name) {
+        names.push(usual_name);
+    }
+    names
+}
+
 impl Addresses {
-    pub(super) fn new(own: NodeId, all: &[NodeId], operated: Vec<NodeId>, roster: Roster) -> Self {
+    pub(super) fn new(
+        own: NodeId,
+        all: &[NodeId],
+        operated: Vec<NodeId>,
+        roster: Roster,
+        hosts: Option<Hosts>,
+    ) -> Self {
         let machines = all.iter().map(|node| Host { node: *node, ip: current(&roster, *node) }).collect();
-        Self { own, machines, operated, roster, dialed: BTreeMap::new(), stale_names: None }
+        Self { own, machines, operated, roster, hosts, dialed: BTreeMap::new(), stale_names: None }
     }
 
     pub(super) fn own_ip(&self) -> Ip {
@@ -51,17 +70,30 @@ impl Addresses {
     /// Returns the lines of `/etc/hosts`. Go keeps that file for 5 s, so the names of later servers are there from the start.
     pub(super) fn hosts_file(&self) -> String {
         let mut text = String::new();
-        let mut add =
-            |ip: Ip, name: &str| writeln!(text, "{} {name}", Ipv4Addr::from(ip)).expect("a string takes everything");
+        let mut add = |ip: Ip, names: Vec<String>| {
+            writeln!(text, "{} {}", Ipv4Addr::from(ip), names.join(" ")).expect("a string takes everything");
+        };
         for Host { node, ip } in &self.machines {
-            if !self.operated.contains(node) {
-                add(*ip, &Endpoint::of_node(*node).to_string().to_lowercase());
+            if !is_server(*node) {
+                add(*ip, vec![Endpoint::of_node(*node).to_string().to_lowercase()]);
                 continue;
             }
+            if !self.operated.contains(node) {
+                add(*ip, server_names(self.hosts.as_ref(), *node, *node));
+                continue;
+            }
+
             let server = self.roster.server(*node);
+            let current_names = server_names(self.hosts.as_ref(), *node, server.number.into());
             for number in (0..=NUMBERS_MAX).map(|count| server.number % NUMBER_STEP + count * NUMBER_STEP) {
-                let moves = if number == server.number { server.moves } else { 0 };
-                add(Ip::from_be_bytes(Server { number, moves, ..server }.address()), &format!("s{number}"));
+                let mut names = server_names(self.hosts.as_ref(), *node, number.into());
+                let mut moves = server.moves;
+                if number != server.number {
+                    // A name without a number passes from one server of the machine to the next.
+                    names.retain(|name| !current_names.contains(name));
+                    moves = 0;
+                }
+                add(Ip::from_be_bytes(Server { number, moves, ..server }.address()), names);
             }
         }
         text
@@ -112,7 +144,7 @@ mod tests {
     #[test]
     fn only_clients_reach_a_machine_at_its_old_addresses() {
         let (mut roster, client) = (Roster::default(), SERVERS_MAX + 1);
-        let mut views = [1, client].map(|own| Addresses::new(own, &[1, 2, client], vec![1, 2], roster));
+        let mut views = [1, client].map(|own| Addresses::new(own, &[1, 2, client], vec![1, 2], roster, None));
         roster.apply(0, 2, Operation::Installs { number: 12, joins_as: None, program: None });
         views.iter_mut().for_each(|view| view.update(&roster));
         assert_eq!(views[0].take_hosts_change(), None);
@@ -125,5 +157,14 @@ mod tests {
         assert_eq!(views.each_ref().map(reached), [[None, None, Some(2), None], [Some(2), Some(2), Some(2), None]]);
         let [old, new] = views[0].take_hosts_change().unwrap();
         assert!(old.contains("\n10.0.0.12 s12\n") && new.contains("\n10.1.0.12 s12\n"));
+    }
+
+    #[test]
+    fn a_name_without_a_number_follows_a_replacement() {
+        let mut roster = Roster::default();
+        roster.apply(0, 2, Operation::Installs { number: 12, joins_as: None, program: None });
+        let hosts = Hosts::List(vec!["alpha".into(), "beta node{node}".into()]);
+        let text = Addresses::new(1, &[1, 2], vec![2], roster, Some(hosts)).hosts_file();
+        assert!(text.starts_with("10.0.0.1 alpha s1\n10.0.0.2 node2 s2\n10.0.0.12 beta node12 s12\n"), "{text}");
     }
 }

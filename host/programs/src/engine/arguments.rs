@@ -1,5 +1,6 @@
 //! Fills in the arguments, variables and files of a program for one start.
 
+use super::addresses::server_names;
 use crate::settings::Settings;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::roster::{Roster, Server};
@@ -44,8 +45,9 @@ pub(super) fn fill(common: &Settings, node: NodeId, starts: u32, boot: &ProgramB
     settings.args = common.args.iter().chain(&joining(node, starts, boot, roster)).map(filled).collect();
     settings.environment.iter_mut().for_each(|(_, value)| *value = filled(value));
     settings.mounts.iter_mut().for_each(|(_, source)| *source = filled(&source.to_string_lossy().into()).into());
+    settings.folders = common.folders.iter().map(filled).collect();
     settings.host_name = match Endpoint::of_node(node) {
-        Endpoint::Node(_) => format!("s{number}"),
+        Endpoint::Node(_) => server_names(boot.hosts.as_ref(), node, number).remove(0),
         Endpoint::Client(_) => format!("c{number}"),
     };
     settings

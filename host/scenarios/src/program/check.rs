@@ -16,9 +16,10 @@ use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
 /// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
-const TOP_LEVEL_KEYS: [&str; 24] = [
-    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "known", "learners", "limits",
-    "name", "network", "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step", "voters",
+const TOP_LEVEL_KEYS: [&str; 25] = [
+    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "hosts", "known", "learners",
+    "limits", "name", "network", "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step",
+    "voters",
 ];
 
 /// The placeholders that a log rule can have, without their braces.
@@ -99,6 +100,9 @@ impl Scenario {
         for (table, program) in self.programs() {
             program.check(table, self).map_err(|mistake| mistake.in_table(table))?;
         }
+        if let Some(hosts) = &self.hosts {
+            hosts.check(self.nodes)?;
+        }
         if let Some(client) = &self.client {
             client.check_shared_keys().map_err(|mistake| mistake.in_table(ProgramKey::Client))?;
         }
@@ -120,6 +124,8 @@ impl Scenario {
             wrong_key("operator", what)
         } else if self.limits.is_some() {
             wrong_key("limits", what)
+        } else if self.hosts.is_some() {
+            wrong_key("hosts", what)
         } else if self.learners.is_some() {
             wrong_key("learners", "only programs have `learners`; use the step \"members\"")
         } else {
@@ -290,11 +296,13 @@ impl Program {
             return wrong_key("without", describe_unknown("machine fault", kind, &machine_faults));
         }
 
-        if let Some(path) = self.files.keys().find(|path| !path.starts_with('/')) {
-            return wrong_key(
-                "files",
-                format!("{path:?} is the path in the program; expected an absolute one, for example \"/etc/app.toml\""),
-            );
+        let paths = self.files.keys().map(|path| ("files", path, "/etc/app.toml"));
+        for (key, path, example) in paths.chain(self.folders.iter().map(|path| ("folders", path, "/data"))) {
+            if !path.starts_with('/') {
+                let what =
+                    format!("{path:?} is the path in the program; expected an absolute one, for example {example:?}");
+                return wrong_key(key, what);
+            }
         }
         Ok(())
     }

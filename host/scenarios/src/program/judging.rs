@@ -20,7 +20,7 @@ use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
 use raftbox_check::programs::{Clients, OperatorSettings, Programs, Starts};
 use raftbox_event::{Endpoint, Lever, NodeId};
 use raftbox_observe::logs::progress::{self, Progress};
-use raftbox_observe::logs::{self, Logs};
+use raftbox_observe::logs::{self, HostNames, Logs};
 use std::collections::BTreeMap;
 
 impl Plan {
@@ -94,7 +94,16 @@ impl Scenario {
                 term_rules.push(rule.clone());
             }
         }
-        Logs::new(self.nodes, rules).with_built_in_rules(self.has_built_in_rules()).with_term_rules(term_rules)
+        Logs::new(self.nodes, rules)
+            .with_built_in_rules(self.has_built_in_rules())
+            .with_term_rules(term_rules)
+            .with_host_names(self.host_names())
+    }
+
+    /// Returns the names of `hosts`, by which a log can refer to a server.
+    #[must_use]
+    pub fn host_names(&self) -> HostNames {
+        HostNames(self.hosts.as_ref().map(|hosts| hosts.machines(self.nodes)).unwrap_or_default())
     }
 
     /// Whether raftbox's own log rules apply. Any one program can switch them off for all.

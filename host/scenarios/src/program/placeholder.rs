@@ -188,7 +188,8 @@ impl Program {
         let args = self.args.iter().enumerate().map(|(index, text)| (format!("args.{index}"), text));
         let env = self.env.values().map(|text| ("env".to_owned(), text));
         let file_sources = self.files.values().map(|text| ("files".to_owned(), text));
-        for (key, text) in args.chain(env).chain(file_sources) {
+        let folders = self.folders.iter().map(|text| ("folders".to_owned(), text));
+        for (key, text) in args.chain(env).chain(file_sources).chain(folders) {
             if let Some(name) = known.iter().find(|name| text.contains(&format!("${name}"))) {
                 let what = format!("${name} would keep its $; write {name} for the value, or '$\\{name}' for the text");
                 return wrong_key(key, what);

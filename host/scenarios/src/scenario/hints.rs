@@ -4,9 +4,9 @@ use crate::reader::{Kind, Misfit, Part, tables};
 use crate::{Scenario, node_settings, seed};
 
 /// `[program]` and `[client]` have the same type. In hints, these keys belong to `[program]`, and the others to `[client]`.
-const OF_SERVERS: [&str; 14] = [
-    "go", "go_test", "wasm", "rust", "flags", "args", "env", "files", "log", "without", "other", "start", "restart",
-    "group",
+const OF_SERVERS: [&str; 15] = [
+    "go", "go_test", "wasm", "rust", "flags", "args", "env", "files", "folders", "log", "without", "other", "start",
+    "restart", "group",
 ];
 
 pub(super) fn describe(misfit: &Misfit) -> String {

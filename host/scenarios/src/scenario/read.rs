@@ -151,6 +151,9 @@ impl Scenario {
         let seed = seed::taken(&mut table)?;
         let mut scenario: Self = reader::read(&table.into())?;
         scenario.fill_operator_defaults();
+        if let Some(program) = &mut scenario.program {
+            program.pass_on_keys();
+        }
         Ok((scenario, seed))
     }
 
@@ -209,6 +212,20 @@ mod tests {
             let mistake = read(&format!("program.go = '.'\n{line}"), None).unwrap_err();
             assert!(mistake.lines().next().unwrap().contains(wanted), "{mistake}");
         }
+    }
+
+    #[test]
+    fn another_program_inherits_only_if_it_names_no_program() {
+        let program = "[program]\ngo = '.'\nflags = ['-tags=a']\nargs = ['-join']\nstart = '1s'\nrestart = '2s'\n\
+            env = { A = '1', B = '2' }\nfiles.'/a' = 'a'\nfolders = ['/data']\n[[program.other]]\nnodes = ['S1']\n";
+        let other = |keys: &str| read(&format!("{program}{keys}"), None).unwrap().program.unwrap().other.remove(0);
+
+        let written_out = "go = '.'\nflags = ['-tags=a']\nrestart = '2s'\nenv = { A = '1', B = '3' }\n\
+            files = { '/a' = 'a', '/b' = 'b' }\nfolders = ['/data']";
+        assert_eq!(other("env.B = '3'\nfiles.'/b' = 'b'"), other(written_out));
+
+        let with_program = other("go = '.'");
+        assert!(with_program.env.is_empty() && with_program.flags.is_empty() && with_program.restart.is_none());
     }
 
     #[test]

@@ -59,14 +59,14 @@ macro_rules! keys {
 /// the end.
 fn later_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
     vec![
-        keys!(scenario: excuses learners operator known limits),
+        keys!(scenario: excuses learners operator known limits hosts),
         keys!(scenario.faults: walk upgrade unsafe_replace rare lag moves comebacks read_fails open_fails density client_slowdown),
     ]
 }
 
 /// The keys of a program's table after release 0.1.3. A new one goes to the end here too.
 fn later_keys_of_program(program: &mut Program) -> Vec<TableFields<'_>> {
-    vec![keys!(program: missing group version upgrade tap syncs request delete stale_reads)]
+    vec![keys!(program: missing group version upgrade tap syncs request delete stale_reads folders)]
 }
 
 /// The keys of release 0.1.3. [`AddedKeys`] reads the same JSON, so this list cannot grow.

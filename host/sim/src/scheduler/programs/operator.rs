@@ -37,6 +37,7 @@ use calls::{Call, Errand};
 use plan::Job;
 use raftbox_event::{Cause, Change, Event, Micros, NodeId, Operation, SERVERS_MAX, Standing};
 use raftbox_observe::Observed;
+use raftbox_observe::logs::HostNames;
 use raftbox_observe::logs::progress::{Progress, Report, STANDINGS};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
@@ -138,6 +139,7 @@ pub(super) struct Operator {
     roster: Roster,
     /// The applied indexes that the servers have printed.
     progress: Progress,
+    host_names: HostNames,
     reports: Reports,
 
     // Work that has not begun.
@@ -205,6 +207,7 @@ impl Operator {
             heals_at: scenario.duration.0,
             announces_faults,
             progress,
+            host_names: scenario.host_names(),
             reports: Reports::new(scenario.first_standings().collect()),
             job_node: 1,
             ..Self::default()
@@ -320,7 +323,7 @@ impl Operator {
 
         if let Some((printer, Report::Member { name, standing })) = self.progress.observe(observed.event) {
             let subject = match name {
-                Some(name) => reports::machine_named(&self.roster, &name),
+                Some(name) => self.host_names.machine(&name).or_else(|| reports::machine_named(&self.roster, &name)),
                 None => Some(printer),
             };
             if let Some(node) = subject {
