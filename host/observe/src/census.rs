@@ -5,6 +5,7 @@
 
 use raftbox_event::{Effect, Event, NodeId};
 use serde::{Deserialize, Serialize};
+use std::net::SocketAddr;
 
 /// The kind of the note, whose body is JSON. Run files store it.
 pub const NOTE: u32 = 0x4345_0001;
@@ -79,6 +80,9 @@ pub struct Census {
     pub task_origin: Option<Origin>,
     /// The origin of its descriptors.
     pub descriptor_origin: Option<Origin>,
+    /// The addresses at which it accepts TCP connections.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub listeners: Vec<SocketAddr>,
 }
 
 impl Census {

@@ -14,6 +14,7 @@ use ip::is_loopback;
 use raftbox_event::NodeId;
 use sockets::Table;
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use tcp::{Address, Ip, LOCALHOST, SocketId, SocketOption, Sockets};
 use udp::Udp;
 
@@ -82,6 +83,15 @@ impl Stack {
     /// Creates the sockets of a machine with an address, in one of its boots.
     pub(crate) fn new(own: Ip, boot: u32) -> Self {
         Self { own, tcp: Sockets::new(own, boot), udp: Udp::new(own), table: Table::default() }
+    }
+
+    /// Returns the addresses at which the machine accepts TCP connections, by their ports.
+    pub(crate) fn listeners(&self) -> Vec<SocketAddr> {
+        let shown = |Address { ip, port }| SocketAddr::new(ip::shown(ip, ip == ip::LOCALHOST_6), port);
+        let mut addresses = Vec::from_iter(self.tcp.listening_addresses().map(shown));
+        addresses.sort_by_key(SocketAddr::port);
+        addresses.dedup();
+        addresses
     }
 
     /// Fails if a machine without a cluster wants to reach another one.

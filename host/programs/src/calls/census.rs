@@ -81,6 +81,7 @@ fn record(process: &mut Process, mut census: Census) {
     census.descriptor_origin = most_frequent(descriptors.visible().filter_map(|fd| taker.descriptor_lines.get(&fd)));
     let Kernel { machine, files, .. } = &mut **kernel;
     if let Some(machine) = machine {
+        census.listeners = machine.network().stack().map(|stack| stack.listeners()).unwrap_or_default();
         machine.record_census(files, census);
     }
 }

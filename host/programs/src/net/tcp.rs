@@ -206,6 +206,10 @@ impl Sockets {
         Ok(id)
     }
 
+    pub(super) fn listening_addresses(&self) -> impl Iterator<Item = Address> {
+        self.listener_by_address.keys().copied()
+    }
+
     /// Sets how many connections may wait for a listener.
     pub(super) fn set_backlog(&mut self, listener: SocketId, backlog: usize) {
         self.listeners.entry(listener).and_modify(|listener| listener.backlog = backlog);
