@@ -40,6 +40,7 @@
 //! | `cover`, `cover_tests` | print and write the lines that ran, and sum them over test programs |
 //! | `harm` | continues failing runs until a client sees harm |
 //! | `seeds` | the options and the progress of a search |
+//! | `cost` | the note on the cost of a seed |
 //! | `findings`, `junit`, `annotation` | print the failures and the result of a search, for people and for CI |
 //! | `scope`, `conclusion` | print the limits of a result, and choose the exit code |
 //! | `programs` | `test` of a module, and the flags of all commands that run programs |
@@ -64,6 +65,7 @@ mod comparison;
 mod completions;
 mod conclusion;
 mod conformance;
+mod cost;
 mod course;
 mod cover;
 mod cover_tests;

@@ -53,6 +53,8 @@ pub struct Start<'a> {
     pub queues_replies: bool,
     /// Whether it is a tap, which reports all kinds of facts.
     pub is_tap: bool,
+    /// The name of that tap, such as `etcd`.
+    pub tap: Option<&'a str>,
     /// The levers of that tap.
     pub levers: Levers,
     /// The library of that tap, if raftbox recognises some of its bugs.
@@ -231,6 +233,7 @@ impl<'a> Fields<'a> {
             ends_with_committed_change: self.choice("committed-change", &["false", "true"])? == 1,
             queues_replies: self.choice("replies", &["sent", "queued"])? == 1,
             is_tap: tap.is_some(),
+            tap,
             levers: Levers::read(self.text("levers").unwrap_or_default()),
             library: (tap == Some("hashicorp")).then_some(Library::HashicorpRaft),
         })

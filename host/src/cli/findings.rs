@@ -19,6 +19,7 @@
 //! seed, from which a later search continues.
 
 use super::conclusion::{NO_TESTS, describe_early_stop, ran_no_test};
+use super::cost::SeedLength;
 use super::paint::{
     BAD, BOLD, DOUBT, FAINT, GOOD, format_seed_count, format_thousands, per_second, print_marked, wrap,
 };
@@ -75,6 +76,8 @@ pub(super) struct SearchPrinter<'a> {
     pub(super) has_outcome: bool,
     /// Whether the command prints a table of measurements.
     pub(super) has_table: bool,
+    /// The length of a seed of servers.
+    pub(super) seed_length: Option<SeedLength>,
     pub(super) environment: &'a Environment,
 }
 
@@ -103,6 +106,7 @@ impl<'a> SearchPrinter<'a> {
             shows_run: false,
             has_outcome: false,
             has_table: false,
+            seed_length: None,
             environment,
         }
     }

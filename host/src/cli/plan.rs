@@ -131,6 +131,7 @@ fn prepare_link(
         nodes,
         scope: Default::default(),
         chosen_pace: None,
+        election_setting: None,
     };
     Ok(PreparedRun { built, header, link: Some(written), script })
 }

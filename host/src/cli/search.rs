@@ -17,6 +17,7 @@ use super::annotation::{self, Place};
 use super::bug_report::BugReport;
 use super::comparison::Comparison;
 use super::conclusion;
+use super::cost::SeedLength;
 use super::cover::{self, CoverFile};
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
@@ -237,6 +238,7 @@ impl ClusterSearch<'_> {
             shows_run: printed_run.is_some(),
             has_outcome,
             has_table: self.measuring.is_wanted(),
+            seed_length: SeedLength::of(built),
             ..SearchPrinter::new(about, &execution.reports, explainer.environment)
         };
         let (mut summary, search_result) = execution.search(searchable, seeds, printer, out, explainer.err)?;

@@ -8,10 +8,11 @@
 
 use super::account::SeedAccount;
 use super::batch::Batch;
+use super::cost::{CostNote, Speed};
 use super::cover::CoverFile;
 use super::deferred::DeferredErrors;
 use super::findings::SearchPrinter;
-use super::paint::{format_seed_count, format_thousands};
+use super::paint::{format_seed_count, format_thousands, wrap};
 use super::{Error, Format, VERBOSE, files, interrupts, junit, parse_quantity};
 use crate::environment::ENDS_SEEDS;
 use crate::progress::LineSchedule;
@@ -230,6 +231,8 @@ impl Execution {
             has_result_file: self.ledger.is_some() || self.reports.junit.is_some(),
             line_schedule: PROGRESS_LINES,
             has_handled_wait: false,
+            cost_note: printer.seed_length.map(CostNote::new),
+            execution: self,
             out,
             err,
         };
@@ -290,6 +293,8 @@ struct Progress<'a, 'b> {
     line_schedule: LineSchedule,
     /// Whether `handle_wait` has run.
     has_handled_wait: bool,
+    cost_note: Option<CostNote>,
+    execution: &'a Execution,
     out: &'a mut DeferredErrors<'b>,
     err: &'a mut dyn Write,
 }
@@ -346,11 +351,30 @@ impl Progress<'_, '_> {
         self.bar.set_message(status.clone());
 
         let has_bar = self.printer.environment.progress;
-        let wants_lines = self.printer.reports.is_text() && !self.printer.is_quiet && !has_bar && summary.wanted > 1;
-        if self.line_schedule.take_due(summary.wall) && wants_lines {
+        let wants_lines = self.printer.reports.is_text() && !self.printer.is_quiet && summary.wanted > 1;
+        if wants_lines && summary.stopped.is_none() {
+            self.show_cost(summary);
+        }
+        if self.line_schedule.take_due(summary.wall) && wants_lines && !has_bar {
             let ran = format_thousands(summary.seeds);
             let wanted = format_seed_count(summary.wanted);
             drop(writeln!(self.err, "after {} s: {ran} of {wanted} ran, {status}", summary.wall.as_secs()));
+        }
+    }
+
+    fn show_cost(&mut self, summary: &Summary) {
+        let speed = Speed {
+            elapsed: summary.wall,
+            finished_seeds: summary.seeds,
+            wanted_seeds: summary.wanted,
+            threads: self.execution.threads() as u64,
+            budget: self.execution.budget.map(|Span(micros)| Duration::from_micros(micros)),
+        };
+        if let Some(text) = self.cost_note.as_mut().and_then(|note| note.take_due(speed)) {
+            let line = format!("after {} s: {text}", summary.wall.as_secs());
+            let environment = self.printer.environment;
+            let line = if environment.progress { wrap(&line, 0, environment.width) } else { line };
+            self.bar.suspend(|| drop(writeln!(self.err, "{line}")));
         }
     }
 

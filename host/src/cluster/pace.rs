@@ -23,8 +23,9 @@ use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_abi::note::Role;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::{Span, seconds};
-use raftbox_event::{Cause, Event, Micros};
+use raftbox_event::{Cause, Effect, Event, Micros, printable};
 use raftbox_observe::facts::{self, Change, RaftFact};
+use raftbox_observe::host_line::HostLine;
 use raftbox_programs::{Disk, Questions};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
@@ -64,8 +65,10 @@ fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error>
 }
 
 /// The things that faults can aim at or ask for in these servers.
-#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 struct Abilities {
+    /// The name of their tap.
+    tap: Option<String>,
     has_facts: bool,
     can_snapshot: bool,
     can_transfer: bool,
@@ -76,6 +79,7 @@ impl Abilities {
     fn observe(&mut self, event: &Event<'_>) {
         if let Some((_, RaftFact { change: Change::Start(start), .. })) = RaftFact::of(event) {
             self.has_facts = true;
+            self.tap = start.tap.map(str::to_owned).or(self.tap.take());
             self.can_snapshot |= start.levers.snapshot;
             self.can_transfer |= start.levers.transfer;
             self.can_stall |= start.levers.stall;
@@ -84,7 +88,7 @@ impl Abilities {
 
     /// Switches off the faults of `chaos` that these servers cannot have. Otherwise the seeds with moves would have
     /// hardly any fault. A kind that the file names stays, so that the result reports its absence.
-    fn fit(self, scenario: &mut Scenario, file: OwnFile<'_>) -> Result<(), Error> {
+    fn fit(&self, scenario: &mut Scenario, file: OwnFile<'_>) -> Result<(), Error> {
         for (kind, is_possible) in [
             (FaultKind::Moves, self.has_facts),
             (FaultKind::Compact, self.can_snapshot),
@@ -118,8 +122,42 @@ enum Succession {
     },
 }
 
+/// Names each loop that never waits, as soon as a probe meets it. Such a loop can make the probes take minutes.
+struct BusyLoops<'a> {
+    locations: Vec<String>,
+    notes: &'a mut dyn Write,
+}
+
+impl BusyLoops<'_> {
+    fn observe(&mut self, event: &Event<'_>) {
+        if let Event::Effect(Effect::Printed { line, .. }) = event
+            && let Some(HostLine::Loop(location)) = HostLine::parse(&String::from_utf8_lossy(line))
+        {
+            self.report(location);
+        }
+    }
+
+    fn report(&mut self, location: &str) {
+        if self.locations.iter().any(|known| known == location) {
+            return;
+        }
+        self.locations.push(location.to_owned());
+
+        // The next line of the notes reports a failed write.
+        let advice = "so each simulated second costs about a real one, or more. Let it sleep, or wait for a channel";
+        drop(writeln!(self.notes, "warning: the loop at {} never waits, {advice}", printable(location)));
+        drop(self.notes.flush());
+    }
+}
+
 /// Runs one probe, in which the first leader crashes `reign` after its election.
-fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Succession, Error> {
+fn run_probe(
+    built: &Built,
+    disk: &Disk,
+    reign: Micros,
+    seed: u64,
+    loops: &mut BusyLoops<'_>,
+) -> Result<Succession, Error> {
     let Engine::Programs(engine) = built.nodes.engine_on(disk)? else { return Ok(Succession::Unseen) };
     let scenario = probe_scenario(&built.scenario, reign)?;
     let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
@@ -142,6 +180,7 @@ fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
                 crashed_at.get_or_insert(observed.at);
             }
             abilities.observe(observed.event);
+            loops.observe(observed.event);
             let line = logs.observe(observed.event);
             if line.is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader)) {
                 by_facts |= facts::text(observed.event).is_some();
@@ -172,6 +211,7 @@ fn measure_successions(
     probe_count: u64,
     needs_successor: bool,
     environment: &Environment,
+    notes: &mut dyn Write,
 ) -> Result<Vec<Succession>, Error> {
     let Nodes::Programs(servers) = &built.nodes else { return Ok(Vec::new()) };
 
@@ -181,9 +221,12 @@ fn measure_successions(
     let cache_key =
         format!("{} {:?} {probe_count} {needs_successor}", servers.key(), probe_scenario(&built.scenario, 0)?);
     let memo = Memo::new(&cache_folder, &cache_key);
-    if let Some(((successions, questions, answers_hash), _)) = memo.as_ref().and_then(Memo::read::<(_, Questions, u64)>)
+    let mut loops = BusyLoops { locations: Vec::new(), notes };
+    let cached = memo.as_ref().and_then(Memo::read::<(_, Vec<String>, Questions, u64)>);
+    if let Some(((successions, locations, questions, answers_hash), _)) = cached
         && servers.disk.answers_to(&questions).hash() == answers_hash
     {
+        locations.iter().for_each(|location| loops.report(location));
         return Ok(successions);
     }
 
@@ -191,9 +234,9 @@ fn measure_successions(
     let disk = servers.disk.recorder();
     let mut successions = Vec::new();
     for seed in 0..probe_count {
-        let mut succession = run_probe(built, &disk, REIGN, seed)?;
+        let mut succession = run_probe(built, &disk, REIGN, seed, &mut loops)?;
         if needs_successor && matches!(succession, Succession::Missing { .. }) {
-            succession = run_probe(built, &disk, LONG_REIGN, seed)?;
+            succession = run_probe(built, &disk, LONG_REIGN, seed, &mut loops)?;
         }
         let is_measured = matches!(succession, Succession::Measured { .. });
         successions.push(succession);
@@ -208,7 +251,7 @@ fn measure_successions(
         && disk.check().is_ok()
     {
         let answers = disk.take_recording();
-        memo.write(&(&successions, answers.questions(), answers.hash()), &[]);
+        memo.write(&(&successions, &loops.locations, answers.questions(), answers.hash()), &[]);
     }
     Ok(successions)
 }
@@ -233,7 +276,7 @@ pub(super) fn fit(
 
     let mut paces = Vec::new();
     let mut abilities = Abilities::default();
-    for succession in measure_successions(built, probe_count, needs_successor, environment)? {
+    for succession in measure_successions(built, probe_count, needs_successor, environment, notes)? {
         match succession {
             Succession::Measured { start, election, abilities: found } => {
                 // Only the first probe counts, so that a run with the key gets the same faults.
@@ -260,25 +303,32 @@ pub(super) fn fit(
     }
 
     if fixed_pace.is_none() {
-        built.chosen_pace = choose_pace(&paces, &built.scenario, notes)?;
+        built.chosen_pace = choose_pace(&paces, &built.scenario, scenario_for, notes)?;
     }
     if let Some(pace) = fixed_pace.or(built.chosen_pace) {
         built.scenario = scenario_for(pace)?;
     }
+    built.election_setting = Some(election_setting(abilities.tap.as_deref()));
     abilities.fit(&mut built.scenario, file)
 }
 
 /// Returns the pace for the measured ones, and says which it is. Returns `None` if the faults keep their usual times.
-fn choose_pace(measured: &[Pace], scenario: &Scenario, notes: &mut dyn Write) -> Result<Option<Pace>, Error> {
+fn choose_pace(
+    measured: &[Pace],
+    scenario: &Scenario,
+    scenario_for: &dyn Fn(Pace) -> Result<Scenario, Error>,
+    notes: &mut dyn Write,
+) -> Result<Option<Pace>, Error> {
     if !measured.is_empty() {
         let start = median(measured.iter().map(|pace| pace.start).collect());
         let election = median(measured.iter().map(|pace| pace.election).collect());
         let pace = Pace { start, election }.rounded();
         writeln!(
             notes,
-            "chaos: the servers replace a leader in {}, so {} is \"{pace}\"",
+            "chaos: the servers replace a leader in {}, so {} is \"{pace}\", and `for` is {}",
             seconds(election),
-            Pace::KEY
+            Pace::KEY,
+            scenario_for(pace)?.duration
         )?;
         return Ok(Some(pace));
     }
@@ -292,6 +342,18 @@ fn choose_pace(measured: &[Pace], scenario: &Scenario, notes: &mut dyn Write) ->
     };
     writeln!(notes, "warning: no log shows a new leader after a crash, so the faults of chaos {consequence}")?;
     Ok(pace)
+}
+
+/// Returns the setting that decides the time of an election, for the library of a tap.
+fn election_setting(tap: Option<&str>) -> &'static str {
+    match tap {
+        Some("hashicorp") => "HeartbeatTimeout, ElectionTimeout and LeaderLeaseTimeout",
+        Some("etcd") => "ElectionTick, or the time between two ticks",
+        Some("dragonboat") => "RTTMillisecond or ElectionRTT",
+        Some("raft-rs") => "election_tick, or the time between two ticks",
+        Some("openraft") => "election_timeout_min, election_timeout_max and heartbeat_interval",
+        _ => "election timeout",
+    }
 }
 
 /// Adds a gap to the scope, the list of what the search has tested. This gap prevents a pass.

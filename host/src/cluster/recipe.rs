@@ -451,7 +451,8 @@ impl Recipe {
                 Nodes::compile_guests(guests, &scenario, environment)?
             }
         };
-        let mut built = Built { name, changes, scenario, seed, nodes, scope, chosen_pace: None };
+        let mut built =
+            Built { name, changes, scenario, seed, nodes, scope, chosen_pace: None, election_setting: None };
         built.leave_out_refused_switches()?;
 
         let Some(file) = file else { return Ok(built) };
