@@ -81,6 +81,7 @@ mod go;
 mod harm;
 mod help;
 mod hunt;
+mod init;
 mod interrupts;
 mod json;
 mod junit;
@@ -241,6 +242,8 @@ struct Cli {
 enum Command {
     /// Create a small Raft node, or a cluster of real servers
     New(new::Args),
+    /// Write the cluster file for the servers in this folder
+    Init(init::Args),
     /// Test the cluster, guest, or Go or Rust tests in this folder
     Test(programs::Args),
     /// Open the picture of the last failure

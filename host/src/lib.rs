@@ -66,6 +66,8 @@ mod compat;
 mod debug;
 #[cfg(feature = "run")]
 mod environment;
+#[cfg(feature = "cli")]
+mod init;
 #[cfg(feature = "run")]
 mod inputs;
 #[cfg(feature = "run")]

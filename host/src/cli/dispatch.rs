@@ -7,8 +7,8 @@ use super::paint::FAINT;
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs};
 use super::{
-    cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, keep, lesson, lint,
-    merge, new,
+    cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, init, keep, lesson,
+    lint, merge, new,
 };
 use super::{programs, replay, run, scenarios, serve, show, shrink, site, test, workshop};
 use clap::error::ErrorKind;
@@ -122,6 +122,7 @@ fn run_command(
             cluster::run(&args, environment, out, err)
         }
         Command::New(args) => new::run(&args, out),
+        Command::Init(args) => init::run(&args, environment, out),
         Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, environment, out),
         Command::Lesson(args) => lesson::lesson(&args, environment, out),
         Command::Workshop(args) => workshop::run(&args, environment, out, err),

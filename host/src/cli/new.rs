@@ -145,6 +145,9 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     let failed = |error: io::Error| wrong(format!("{}: cannot create this folder: {error}", folder.display()));
     fs::create_dir_all(folder.parent().unwrap_or(Path::new(""))).map_err(failed)?;
     fs::create_dir(folder).map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists if folder == Path::new(".") => {
+            wrong("`raftbox new` needs a new folder; for the servers in this one, run `raftbox init`")
+        }
         ErrorKind::AlreadyExists => wrong(format!("{}: this exists already; choose another name", folder.display())),
         _ => failed(error),
     })?;

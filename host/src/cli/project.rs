@@ -11,8 +11,8 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use toml::{Table, Value};
 
-/// The name of the cluster file that `raftbox new` writes.
-const CLUSTER_FILE: &str = "cluster.toml";
+/// The name of the cluster file that `raftbox new` and `raftbox init` write.
+pub(super) const CLUSTER_FILE: &str = "cluster.toml";
 
 /// The code that a folder has to test. The paths are relative to the current folder.
 pub(super) enum Project {

@@ -79,6 +79,20 @@ pub fn fill_node(text: &str, number: u32) -> String {
     fill(text, NODES, [number, number - 1].map(u64::from))
 }
 
+/// Protects the braces in a text that a run would take for placeholders. [`unescape`] undoes this.
+#[must_use]
+pub fn escape(text: &str) -> String {
+    let mut escaped = text.to_owned();
+    // From the end, so that the earlier positions stay valid.
+    for pair in Vec::from_iter(brace_pairs(text)).into_iter().rev() {
+        let is_foreign = pair.before.ends_with(['$', '%', '{']) && !NODES.contains(&pair.text);
+        if encloses_name(pair.text) && !is_foreign {
+            escaped.insert(pair.before.len(), '\\');
+        }
+    }
+    escaped
+}
+
 /// Turns `\{name}` into `{name}`.
 #[must_use]
 pub fn unescape(text: &str) -> String {

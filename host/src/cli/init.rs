@@ -1,0 +1,167 @@
+//! `init`: writes the first cluster file of a project, and reports what its servers do without faults.
+//!
+//! It replaces no file. So a second call only repeats the report, after the user has edited the file.
+
+mod findings;
+
+use super::brief::print_next;
+use super::paint::{BAD, DOUBT, FAINT, GOOD, print_marked, wrap};
+use super::project::CLUSTER_FILE;
+use super::{Environment, Error, code, files, wrong};
+use crate::cluster::Recipe;
+use crate::init::Draft;
+use crate::init::calm_run::CalmRun;
+use crate::init::text::{self, ClusterText};
+use crate::init::workflow::{self, Workflow};
+use crate::kept::folder_of;
+use clap::ValueHint;
+use findings::State;
+use raftbox_event::printable;
+use raftbox_event::units::seconds;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+const DETAILS: &str = "\
+raftbox finds the server among the Go or Rust packages in this folder. It takes
+the servers from a compose file and its Dockerfile, but runs none of their
+commands, and reads neither .env nor secrets. A line with TODO marks each thing
+that it cannot know. It then runs the servers once without faults, and reports
+what they do.
+
+It replaces no file. After an edit of cluster.toml, run it again for the report.
+
+Exit codes:
+  0  cluster.toml exists, and its servers have run; this is no verdict on them
+  2  there is no server here, a file has a mistake, or the server did not build
+  3  a file could not be written";
+
+#[derive(clap::Args, Debug)]
+#[command(after_help = DETAILS)]
+pub(super) struct Args {
+    /// Take the servers from this compose file [default: the nearest one that has a cluster]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    compose: Option<PathBuf>,
+    /// Also write a workflow for GitHub Actions
+    #[arg(long)]
+    ci: bool,
+}
+
+/// A marked line of a new file.
+struct MarkedLine {
+    file: PathBuf,
+    line: usize,
+    text: String,
+}
+
+/// Runs the command, and returns its exit code.
+pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let mut marked_lines = write_cluster_file(args, environment, out)?;
+    if args.ci {
+        marked_lines.extend(write_workflow(environment, out)?);
+    }
+    out.flush()?;
+
+    // After a failed build, the marked lines can name its cause.
+    let result = CalmRun::of(CLUSTER_FILE, environment, out);
+    let is_ready = match &result {
+        Ok(run) => print_calm_run(run, environment, out)?,
+        Err(_) => false,
+    };
+
+    if !marked_lines.is_empty() {
+        writeln!(out, "\nLines marked TODO:")?;
+    }
+    for MarkedLine { file, line, text } in &marked_lines {
+        print_marked('·', DOUBT, &format!("{}:{line}: {text}", file.display()), environment.width, out)?;
+    }
+    result?;
+
+    writeln!(out)?;
+    let test = ("raftbox test", "runs the servers under faults");
+    if is_ready {
+        print_next(&[test], out)?;
+    } else {
+        let lines = ("raftbox cluster cluster.toml --profile calm --events", "prints all their output");
+        print_next(&[("raftbox init", "repeats this report after your edits"), lines, test], out)?;
+    }
+    Ok(code::SUCCESS)
+}
+
+fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<Vec<MarkedLine>, Error> {
+    let path = Path::new(CLUSTER_FILE);
+    if path.symlink_metadata().is_ok() {
+        if args.compose.is_some() {
+            return Err(wrong(format!(
+                "--compose: {CLUSTER_FILE} exists, and `init` replaces no file; remove it first"
+            )));
+        }
+        print_row("unchanged", &format!("{CLUSTER_FILE} exists already"), environment, out)?;
+        return Ok(Vec::new());
+    }
+
+    let progress = environment.show_progress("listing the packages of the project");
+    let draft = Draft::of_current_folder(args.compose.as_deref())?;
+    drop(progress);
+    let file = ClusterText::of(&draft);
+    write_new(path, &file.text())?;
+
+    let package = &draft.server.package;
+    let library = package.library.as_ref().map(|library| format!(", on {library}")).unwrap_or_default();
+    print_row(
+        "server",
+        &format!("{} in {}{library}", package.name, text::relative(&package.folder)),
+        environment,
+        out,
+    )?;
+    let origin = match &draft.deployment {
+        Some(deployment) if deployment.server_count == 1 => format!("the server of {}", deployment.file.display()),
+        Some(deployment) => format!("the {} servers of {}", deployment.server_count, deployment.file.display()),
+        None => "examples for the arguments, because no compose file has this server".into(),
+    };
+    print_row("wrote", &format!("{CLUSTER_FILE}, with {origin}"), environment, out)?;
+
+    Ok(file.questions.into_iter().map(|(line, text)| MarkedLine { file: path.into(), line, text }).collect())
+}
+
+fn write_workflow(environment: &Environment, out: &mut dyn Write) -> Result<Option<MarkedLine>, Error> {
+    let is_file = true;
+    let scenario = Recipe::read(CLUSTER_FILE, is_file, &Default::default())?.scenario;
+    let needs_go = scenario.programs().any(|(_, program)| program.go.is_some() || program.go_test.is_some());
+
+    let Workflow { path, text, marked_line } = Workflow::of_current_folder(needs_go)?;
+    if path.symlink_metadata().is_ok() {
+        print_row("unchanged", &format!("{} exists already", path.display()), environment, out)?;
+        return Ok(None);
+    }
+    write_new(&path, &text)?;
+    print_row("wrote", &path.to_string_lossy(), environment, out)?;
+    Ok(Some(MarkedLine { file: path, line: marked_line, text: workflow::QUESTION.into() }))
+}
+
+/// Prints the findings of a run, and returns whether none is a problem.
+fn print_calm_run(run: &CalmRun, environment: &Environment, out: &mut dyn Write) -> io::Result<bool> {
+    writeln!(out, "\nOne seed without faults, for {}:", seconds(run.duration))?;
+    let findings = findings::of(run);
+    for (state, sentence) in &findings {
+        let (mark, style) = match state {
+            State::Works => ('✓', GOOD),
+            State::Unknown => ('·', DOUBT),
+            State::Problem => ('✗', BAD),
+        };
+        print_marked(mark, style, sentence, environment.width, out)?;
+    }
+    Ok(findings.iter().all(|(state, _)| *state != State::Problem))
+}
+
+fn print_row(label: &str, text: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "{FAINT}{label:<12}{FAINT:#}{}", wrap(&printable(text), 12, environment.width))
+}
+
+fn write_new(path: &Path, text: &str) -> Result<(), Error> {
+    let write = || {
+        fs::create_dir_all(folder_of(path))?;
+        fs::File::create_new(path)?.write_all(text.as_bytes())
+    };
+    write().map_err(|error| files::unwritten("init", path, &error))
+}

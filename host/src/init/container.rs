@@ -1,0 +1,328 @@
+//! Works out how a service starts its program: the arguments, variables and files that its container would have.
+//!
+//! A service overrides its image, as in Docker. If the command is a script such as `sleep 5 && ./server -v`, its last
+//! command is the program. raftbox understands a few commands before that one, and asks about the others.
+
+use super::compose::Service;
+use super::dockerfile::Image;
+use super::{Question, base_name, shell, text};
+use raftbox_event::Micros;
+use raftbox_event::units::Span;
+use std::collections::BTreeMap;
+use std::path::{Component, Path};
+
+/// The value that stands in for a password. All servers get the same one, so they still accept each other.
+const STAND_IN: &str = "not-the-real-one";
+/// The variables of an image that describe its system or its compiler, and not the server.
+const SYSTEM_VARIABLES: [&str; 10] = [
+    "CARGO_HOME",
+    "CGO_ENABLED",
+    "DEBIAN_FRONTEND",
+    "GO111MODULE",
+    "GOARCH",
+    "GOFLAGS",
+    "GOOS",
+    "GOPATH",
+    "GOPROXY",
+    "PATH",
+];
+
+/// The keys of a program's table that a container decides.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Launch {
+    pub(super) args: Vec<String>,
+    pub(super) env: BTreeMap<String, String>,
+    pub(super) files: BTreeMap<String, String>,
+    pub(super) folders: Vec<String>,
+    pub(super) restarts: bool,
+    /// The time of its first start.
+    pub(super) start: Micros,
+}
+
+/// A service with its image.
+#[derive(Clone, Debug)]
+pub(super) struct Container {
+    pub(super) service: Service,
+    pub(super) image: Image,
+    /// The name of its executable, if that is known.
+    pub(super) program: Option<String>,
+    pub(super) launch: Launch,
+    pub(super) questions: Vec<Question>,
+}
+
+impl Container {
+    /// `programs` are the names of the project's executables.
+    pub(super) fn new(service: Service, image: Option<Image>, programs: &[String]) -> Self {
+        let launch = Launch { restarts: service.restarts, ..Launch::default() };
+        let has_image = image.is_some();
+        let mut container =
+            Self { service, image: image.unwrap_or_default(), program: None, launch, questions: Vec::new() };
+
+        container.launch.env.clone_from(&container.image.env);
+        container.launch.env.retain(|name, _| !SYSTEM_VARIABLES.contains(&name.as_str()));
+        container.launch.env.extend(container.service.env.clone());
+
+        let words = container.command_line();
+        container.find_program(&words, programs, has_image);
+        container.add_files(programs);
+        container.hide_secrets();
+        container.ask_for_variables();
+        container
+    }
+
+    fn ask(&mut self, text: impl Into<String>, example: impl Into<String>) {
+        self.questions.push(Question::new(text, example));
+    }
+
+    /// Returns the words that start the program, without a shell around them.
+    fn command_line(&mut self) -> Vec<String> {
+        // A new entry point also cancels the command of the image.
+        let Self { service, image, .. } = self;
+        let entrypoint = service.entrypoint.as_ref().unwrap_or(&image.entrypoint);
+        let command = service.command.as_ref().or(service.entrypoint.is_none().then_some(&image.command));
+        let words = Vec::from_iter(entrypoint.iter().chain(command.into_iter().flatten()).cloned());
+
+        match &words[..] {
+            [shell, flag, script, ..] if is_shell(shell) && flag.starts_with('-') && flag.ends_with('c') => {
+                self.read_script(script)
+            }
+            _ => words,
+        }
+    }
+
+    /// Notes the effects of the first commands of a script, and returns its last one.
+    fn read_script(&mut self, script: &str) -> Vec<String> {
+        let host_name = self.service.host_names.first().cloned();
+        let lookup =
+            |name: &str| self.launch.env.get(name).cloned().or(host_name.clone().filter(|_| name == "HOSTNAME"));
+        let script = shell::expand(script, &lookup).replace("$(hostname)", host_name.as_deref().unwrap_or_default());
+        let mut commands = shell::commands(&script).unwrap_or_default();
+        let last = commands.pop().unwrap_or_default();
+
+        let mut is_understood = !last.is_empty() && !script.contains("$(") && !script.contains('`');
+        for command in &commands {
+            match Vec::from_iter(command.iter().map(String::as_str))[..] {
+                ["sleep", time] if let Ok(Span(pause)) = format!("{}s", time.trim_end_matches('s')).parse() => {
+                    self.launch.start = self.launch.start.saturating_add(pause);
+                }
+                ["mkdir", ref paths @ ..] if paths.iter().all(|path| path.starts_with(['-', '/'])) => {
+                    self.launch
+                        .folders
+                        .extend(paths.iter().filter(|path| path.starts_with('/')).map(|path| (*path).to_owned()));
+                }
+                ["echo" | "set", ..] => {}
+                _ => is_understood = false,
+            }
+        }
+        if !is_understood {
+            self.ask(
+                "The containers start through a script. raftbox has taken only its last command, so check `args`.",
+                "",
+            );
+        }
+
+        let assignments = Vec::from_iter(last.iter().map_while(|word| shell::assignment(word)));
+        self.launch.env.extend(assignments.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        last.iter().skip(assignments.len()).skip_while(|word| *word == "exec").cloned().collect()
+    }
+
+    /// Splits a command line into the program and its arguments.
+    fn find_program(&mut self, words: &[String], programs: &[String], has_image: bool) {
+        let names = Vec::from_iter(words.iter().map(|word| base_name(word)));
+        let built = self.image.builds.iter().filter_map(|build| build.name.as_ref());
+        let known = Vec::from_iter(programs.iter().chain(built).cloned());
+        let is_known = |name: &&str| known.iter().any(|known| known == *name);
+
+        // A wrapper such as tini has the real command after `--`, and `cargo run` has the arguments there.
+        let after_dashes = words.iter().position(|word| word == "--").map_or(words.len(), |index| index + 1);
+        let (program, first_arg) = match names[..] {
+            [first, ..] if is_known(&first) => (Some(first), 1),
+            ["go", "run", package, ..] => (Some(package), 3),
+            ["cargo", "run", ..] => (names[..after_dashes].iter().copied().find(is_known), after_dashes),
+            _ if names.get(after_dashes).is_some_and(is_known) => (Some(names[after_dashes]), after_dashes + 1),
+            [first, ..] if first.ends_with(".sh") || is_shell(first) => {
+                let script_count = if is_shell(first) { 2 } else { 1 }.min(words.len());
+                let script = &words[script_count - 1];
+                self.ask(format!("The containers start through {script}, which raftbox does not run. Add the arguments that it passes."), "");
+                let program = names.get(script_count).copied().filter(is_known);
+                (program, script_count + usize::from(program.is_some()))
+            }
+            // Without the Dockerfile, the entry point is unknown, and the words are its arguments.
+            [first, ..] if !words[0].starts_with('-') && (has_image || words[0].contains('/')) => (Some(first), 1),
+            _ => (None, 0),
+        };
+        self.program = program.map(str::to_owned);
+        self.launch.args = words[first_arg..].to_vec();
+    }
+
+    fn add_files(&mut self, programs: &[String]) {
+        let Self { service, image, launch, .. } = self;
+
+        // The image's copies of executables and scripts are of no use here.
+        let is_data = |source: &Path| {
+            let name = source.file_name().unwrap_or_default().to_string_lossy();
+            source.is_dir() || !(name.ends_with(".sh") || programs.contains(&name.into_owned()))
+        };
+        let copies = image.files.iter().filter(|(target, source)| is_data(source) && *target != "/");
+        launch.files.extend(copies.map(|(target, source)| (target.clone(), source.to_string_lossy().into_owned())));
+        launch.folders.extend(image.folders.iter().cloned());
+
+        let mut outside = Vec::new();
+        for (target, source) in &service.mounts {
+            launch.files.retain(|path, _| !Path::new(path).starts_with(target));
+            match source {
+                Some(source) if !is_in_project(source) => outside.push(target.clone()),
+                Some(source) if source.exists() => {
+                    drop(launch.files.insert(target.clone(), source.to_string_lossy().into_owned()))
+                }
+                // Docker creates a missing source as an empty folder.
+                _ => launch.folders.push(target.clone()),
+            }
+        }
+
+        // A relative path needs the container's working folder. Otherwise the program starts in its package.
+        let working_folder = service.working_folder.as_deref().or(image.working_folder.as_deref()).unwrap_or("/");
+        if launch.files.keys().any(|path| {
+            Path::new(path).starts_with(working_folder) && (working_folder != "/" || !path.starts_with("/etc/"))
+        }) {
+            launch.env.insert("PWD".into(), working_folder.into());
+        }
+
+        launch.folders.retain(|folder| !launch.files.contains_key(folder) && !folder.contains('$'));
+        launch.folders.sort();
+        launch.folders.dedup();
+        for target in outside {
+            let example = format!("files.{} = \"path/in/project\"", text::key(&target));
+            self.ask(
+                format!(
+                    "The containers mount {target} from outside the project. Give it a source if the server needs it."
+                ),
+                example,
+            );
+        }
+    }
+
+    /// Replaces each password in the variables and the arguments, and asks for the secrets that are files.
+    fn hide_secrets(&mut self) {
+        let mut hidden = Vec::new();
+        for (name, value) in self.launch.env.iter_mut().filter(|(name, value)| is_secret(name, value)) {
+            STAND_IN.clone_into(value);
+            hidden.push(name.clone());
+        }
+
+        let mut previous = String::new();
+        for word in &mut self.launch.args {
+            let original = word.clone();
+            let (flag, value) =
+                original.split_once('=').filter(|_| word.starts_with('-')).unwrap_or((&previous, &original));
+            if flag.starts_with('-') && !value.starts_with('-') && is_secret(flag, value) {
+                word.replace_range(word.len() - value.len().., STAND_IN);
+                hidden.push(flag.to_owned());
+            }
+            previous = if original.contains('=') { String::new() } else { original };
+        }
+
+        for name in hidden {
+            self.ask(
+                format!("{name} looks like a secret, so it has another value here. Check that the server accepts it."),
+                "",
+            );
+        }
+        for name in self.service.secrets.clone() {
+            let example = format!("files.{} = \"testdata/secret\"", text::key(&format!("/run/secrets/{name}")));
+            self.ask(format!("raftbox does not copy the secret {name}. Give the servers a file for tests."), example);
+        }
+    }
+
+    /// Asks for the values that come from `.env` or the user's shell.
+    fn ask_for_variables(&mut self) {
+        for file in self.service.env_files.clone() {
+            self.ask(
+                format!("raftbox does not read {file}. Add the variables from it that the server needs."),
+                "env.NAME = \"value\"",
+            );
+        }
+
+        let env = std::mem::take(&mut self.launch.env);
+        for (name, value) in env {
+            let Some(variable) = shell::unknown_variables(&value).next() else {
+                self.launch.env.insert(name, value);
+                continue;
+            };
+            let example = format!("env.{} = \"value\"", text::key(&name));
+            self.ask(format!("{variable} comes from .env or your shell. Write a value for tests."), example);
+        }
+
+        let unknown =
+            Vec::from_iter(self.launch.args.iter().flat_map(|word| shell::unknown_variables(word)).map(str::to_owned));
+        for variable in unknown {
+            self.ask(
+                format!("{variable} comes from .env or your shell. In `args`, replace it by a value for tests."),
+                "",
+            );
+        }
+    }
+}
+
+fn is_shell(program: &str) -> bool {
+    matches!(base_name(program), "sh" | "ash" | "bash" | "dash")
+}
+
+fn is_in_project(path: &Path) -> bool {
+    let is_plain = |part: Component<'_>| match part {
+        Component::Normal(name) => !name.to_string_lossy().contains(['~', '$']),
+        other => other == Component::CurDir,
+    };
+    path.components().all(is_plain)
+}
+
+/// Whether a variable or a flag seems to have a password as its value, and not the path of one.
+fn is_secret(name: &str, value: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let has_secret_name =
+        ["password", "passwd", "pass", "secret", "token", "key"].iter().any(|word| name.ends_with(word));
+    let is_path = value.starts_with(['/', '.']) || value.ends_with(".pem") || value.ends_with(".key");
+    has_secret_name && !is_path && !value.is_empty() && shell::unknown_variables(value).next().is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn container(line: &str) -> Container {
+        let env = BTreeMap::from([("ID".to_owned(), "7".to_owned())]);
+        let service = Service { command: shlex::split(line), env, host_names: vec!["n1".into()], ..Service::default() };
+        Container::new(service, Some(Image::default()), &["kv".into()])
+    }
+
+    #[test]
+    fn the_program_is_found_behind_shells_and_wrappers() {
+        for (line, program, args, question_count) in [
+            ("/bin/kv -a -- b", Some("kv"), "-a -- b", 0),
+            ("./renamed serve", Some("renamed"), "serve", 0),
+            ("tini -- kv -a", Some("kv"), "-a", 0),
+            ("go run ./cmd/kv -a", Some("kv"), "-a", 0),
+            ("cargo run --bin kv -- -a", Some("kv"), "-a", 0),
+            ("sh -c 'echo a; A=1 exec kv $ID $HOSTNAME'", Some("kv"), "7 n1", 0),
+            ("sh -ec 'rm -r /data && kv -a'", Some("kv"), "-a", 1),
+            ("/start.sh -a", None, "-a", 1),
+            ("kv --join ${PEER}", Some("kv"), "--join ${PEER}", 1),
+        ] {
+            let Container { program: found, launch, questions, .. } = container(line);
+            assert_eq!(
+                (found.as_deref(), &*launch.args.join(" "), questions.len()),
+                (program, args, question_count),
+                "{line}"
+            );
+        }
+
+        let launch = container("sh -c 'sleep 2 && mkdir -p /data && kv'").launch;
+        assert_eq!((launch.start, launch.folders), (2_000_000, vec!["/data".into()]));
+    }
+
+    #[test]
+    fn a_password_is_replaced_and_its_path_is_not() {
+        let args = container("kv --password=a b --api-token c --tls-key /k --secret --v").launch.args.join(" ");
+        assert_eq!(args, format!("--password={STAND_IN} b --api-token {STAND_IN} --tls-key /k --secret --v"));
+    }
+}

@@ -1,0 +1,292 @@
+//! Chooses a project's compose file, and the services in it that are its servers.
+//!
+//! Servers are services that run the same program from the same image. A compose file can have other services too, such
+//! as a dashboard. So the largest group wins that has an image of this project.
+
+use super::compose::{self, Service};
+use super::container::Container;
+use super::dockerfile::{Build, Image};
+use super::grouping::{self, Group};
+use super::packages::Package;
+use super::{Question, base_name, find_files};
+use crate::Error;
+use crate::kept::folder_of;
+use raftbox_event::Micros;
+use raftbox_scenario::{Hosts, NODES_MAX};
+use raftbox_tools::error::wrong;
+use std::path::{Path, PathBuf};
+
+/// The time between the start of a container and that of one which depends on it.
+const START_DELAY: Micros = 100_000;
+/// The same if the second one waits for a health check, which raftbox does not run.
+const HEALTHY_DELAY: Micros = 3_000_000;
+
+/// The servers of a compose file.
+pub(crate) struct Deployment {
+    pub(crate) file: PathBuf,
+    pub(crate) server_count: usize,
+    pub(super) hosts: Option<Hosts>,
+    /// The largest group is the first.
+    pub(super) groups: Vec<Group>,
+    /// The name of their executable, and the builds of their Dockerfile.
+    pub(super) program: Option<String>,
+    pub(super) builds: Vec<Build>,
+    /// The ports that could be for clients, the likeliest first.
+    pub(super) ports: Vec<u16>,
+    /// The names of the other services.
+    pub(super) left_out: Vec<String>,
+    pub(super) questions: Vec<Question>,
+}
+
+/// The evidence that an image is one of this project, from the weakest to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Evidence {
+    /// Enough services run it for a Raft cluster, and the project has a Dockerfile.
+    Count,
+    /// It has the name of a program.
+    Name,
+    /// The compose file builds it.
+    Build,
+}
+
+/// The services of one file that run the same program.
+struct Candidate {
+    file: PathBuf,
+    containers: Vec<Container>,
+    evidence: Evidence,
+    left_out: Vec<String>,
+}
+
+impl Deployment {
+    /// Reads the user's compose file, or else the one in the project that has the most servers.
+    pub(super) fn find(chosen_file: Option<&Path>, packages: &[Package]) -> Result<Option<Self>, Error> {
+        let files = chosen_file.map_or_else(|| find_files(&is_compose_file), |file| vec![file.to_owned()]);
+        let mut candidates = Vec::new();
+        let mut first_error = None;
+        for file in &files {
+            match Candidate::all_in(file, packages) {
+                Ok(found) => candidates.extend(found),
+                Err(error) => first_error = first_error.or(Some((file, error))),
+            }
+        }
+
+        // Of equal ones, `max_by_key` takes the last, and the nearest file is the first.
+        let best = candidates.into_iter().rev().max_by_key(Candidate::rank);
+        match (best, first_error, chosen_file) {
+            // A broken file must not leave the choice to one that is further away.
+            (best, Some((file, error)), _) if best.is_none() || *file == files[0] => Err(error),
+            (None, _, Some(file)) => {
+                Err(wrong(format!("{}: no service of this file runs a program of this project", file.display())))
+            }
+            (best, ..) => best.map(Self::of).transpose(),
+        }
+    }
+
+    fn of(Candidate { file, mut containers, evidence, left_out }: Candidate) -> Result<Self, Error> {
+        let server_count = containers.len();
+        if server_count > NODES_MAX as usize {
+            return Err(wrong(format!(
+                "{}: this file has {server_count} servers, and a cluster has at most {NODES_MAX}",
+                file.display()
+            )));
+        }
+
+        // `node1` should be S1, wherever it stands in the file.
+        if containers.iter().all(|container| number_in(&container.service.name).is_some()) {
+            containers.sort_by_key(|container| number_in(&container.service.name));
+        }
+        delay_dependent_servers(&mut containers);
+
+        let mut questions = Vec::new();
+        if evidence == Evidence::Count {
+            let image = containers[0].service.image.as_deref().unwrap_or_default();
+            questions.push(Question::new(format!("Check that the image {image} is the server of this project."), ""));
+        }
+        if folder_of(&file).join(".env").exists() {
+            questions.push(Question::new(
+                "raftbox does not read .env, so variables have the defaults of the compose file.",
+                "",
+            ));
+        }
+        questions.extend(replace_fixed_addresses(&mut containers));
+        for question in containers.iter().flat_map(|container| &container.questions) {
+            if !questions.contains(question) {
+                questions.push(question.clone());
+            }
+        }
+
+        let host_names = Vec::from_iter(containers.iter().map(|container| container.service.host_names.join(" ")));
+        let launches = Vec::from_iter(containers.iter().map(|container| container.launch.clone()));
+        Ok(Self {
+            file,
+            server_count,
+            hosts: grouping::hosts(host_names),
+            groups: grouping::groups(&launches),
+            program: containers[0].program.clone(),
+            builds: containers[0].image.builds.clone(),
+            ports: client_ports(&containers),
+            left_out,
+            questions,
+        })
+    }
+}
+
+fn is_compose_file(name: &str) -> bool {
+    name.contains("compose") && !name.contains(".override.") && (name.ends_with(".yml") || name.ends_with(".yaml"))
+}
+
+impl Candidate {
+    fn all_in(file: &Path, packages: &[Package]) -> Result<Vec<Self>, Error> {
+        let programs = Vec::from_iter(packages.iter().map(|package| package.name.clone()));
+        let project_image = Image::of_project().ok().flatten();
+        let mut services = compose::read(file)?;
+        if services.iter().any(|service| !service.has_profiles) {
+            services.retain(|service| !service.has_profiles || service.build.is_some());
+        }
+
+        let mut groups: Vec<Vec<Container>> = Vec::new();
+        for service in &services {
+            // One service can build the image that the others name.
+            let builder = services
+                .iter()
+                .find(|other| other.build.is_some() && other.image.is_some() && other.image == service.image);
+            let build = service.build.clone().or_else(|| builder?.build.clone());
+            let image = match &build {
+                Some(build) if build.dockerfile.is_file() => Some(Image::read(build)?),
+                Some(_) => None,
+                None => project_image.clone(),
+            };
+
+            for replica in replicas(&Service { build, ..service.clone() }) {
+                let container = Container::new(replica, image.clone(), &programs);
+                match groups.iter_mut().find(|group| runs_same_program(&group[0], &container)) {
+                    Some(group) => group.push(container),
+                    None => groups.push(vec![container]),
+                }
+            }
+        }
+
+        let candidate = |containers: Vec<Container>| {
+            let evidence = evidence_of(&containers, &programs, project_image.is_some())?;
+            let is_server = |name: &String| containers.iter().any(|container| container.service.name == *name);
+            let left_out =
+                services.iter().map(|service| service.name.clone()).filter(|name| !is_server(name)).collect();
+            Some(Self { file: file.to_owned(), containers, evidence, left_out })
+        };
+        Ok(groups.into_iter().filter_map(candidate).collect())
+    }
+
+    /// A cluster beats a single server, whatever its evidence.
+    fn rank(&self) -> (bool, Evidence, usize) {
+        // Three servers show as much as five, and cost less.
+        (self.containers.len() > 1, self.evidence, self.containers.len().min(3))
+    }
+}
+
+/// Returns a service once for each of its containers. Compose numbers their names.
+fn replicas(service: &Service) -> Vec<Service> {
+    if service.replicas == 1 {
+        return vec![service.clone()];
+    }
+    // One more than the limit suffices for its error.
+    let numbers = 1..=service.replicas.min(NODES_MAX as usize + 1);
+    numbers
+        .map(|number| Service { host_names: vec![format!("{}-{number}", service.name)], ..service.clone() })
+        .collect()
+}
+
+fn runs_same_program(one: &Container, other: &Container) -> bool {
+    let origin = |Container { service, .. }: &Container| match &service.build {
+        Some(build) => (Some(build.context.clone()), None),
+        None => (None, service.image.clone()),
+    };
+    origin(one) == origin(other) && one.program == other.program
+}
+
+fn evidence_of(containers: &[Container], programs: &[String], has_dockerfile: bool) -> Option<Evidence> {
+    let service = &containers[0].service;
+    let image_name =
+        base_name(service.image.as_deref().unwrap_or_default()).split([':', '@']).next().unwrap_or_default();
+    let runs_own_program = service
+        .command
+        .iter()
+        .chain(&service.entrypoint)
+        .flatten()
+        .any(|word| programs.iter().any(|name| name == base_name(word)));
+
+    if service.build.is_some() {
+        Some(Evidence::Build)
+    } else if runs_own_program || programs.iter().any(|name| name == image_name) {
+        Some(Evidence::Name)
+    } else {
+        (has_dockerfile && containers.len() >= 3).then_some(Evidence::Count)
+    }
+}
+
+/// Returns the last number in a name.
+fn number_in(name: &str) -> Option<u64> {
+    name.rsplit(|letter: char| !letter.is_ascii_digit()).find(|digits| !digits.is_empty())?.parse().ok()
+}
+
+/// Lets each server start after those that it depends on.
+fn delay_dependent_servers(containers: &mut [Container]) {
+    // A chain of dependencies has at most one link for each server. That also ends a cycle.
+    let mut container_starts = vec![0; containers.len()];
+    for _ in 1..containers.len() {
+        for (index, container) in containers.iter().enumerate() {
+            for dependency in &container.service.dependencies {
+                let Some(other) = containers.iter().position(|other| other.service.name == dependency.service) else {
+                    continue;
+                };
+                let delay = if dependency.must_be_healthy {
+                    containers[other].launch.start.saturating_add(HEALTHY_DELAY)
+                } else {
+                    START_DELAY
+                };
+                container_starts[index] = container_starts[index].max(delay.saturating_add(container_starts[other]));
+            }
+        }
+    }
+
+    for (container, container_start) in containers.iter_mut().zip(container_starts) {
+        container.launch.start = container.launch.start.saturating_add(container_start);
+    }
+}
+
+/// Replaces the fixed addresses of the servers by those of their machines. Returns a question if there are any.
+fn replace_fixed_addresses(containers: &mut [Container]) -> Option<Question> {
+    let addresses = Vec::from_iter(containers.iter().map(|container| container.service.fixed_address.clone()));
+    addresses.iter().flatten().next()?;
+
+    let is_in_address = |letter: char| letter.is_ascii_digit() || letter == '.';
+    let replace = |piece: &str| {
+        let address = piece.trim_end_matches(|letter| !is_in_address(letter));
+        match addresses.iter().position(|known| known.as_deref() == Some(address)) {
+            Some(index) => format!("10.0.0.{}{}", index + 1, &piece[address.len()..]),
+            None => piece.to_owned(),
+        }
+    };
+    for Container { launch, .. } in containers {
+        for text in launch.args.iter_mut().chain(launch.env.values_mut()) {
+            *text = text.split_inclusive(|letter| !is_in_address(letter)).map(replace).collect();
+        }
+    }
+    Some(Question::new(
+        "The servers have the addresses 10.0.0.1, 10.0.0.2 and so on here. Check that no file has their fixed ones.",
+        "",
+    ))
+}
+
+/// Returns the port of the health check, the published ones, and those of the Dockerfile.
+fn client_ports(containers: &[Container]) -> Vec<u16> {
+    let Container { service, image, .. } = &containers[0];
+    let port_of_url = |word: &str| word.rsplit_once(':')?.1.split('/').next()?.parse().ok();
+    let words = service.health_check.iter().chain(&image.health_check).flat_map(|line| line.split([' ', '"', '\'']));
+    if let Some(port) = words.filter_map(port_of_url).next() {
+        return vec![port];
+    }
+
+    let mut ports = if service.ports.is_empty() { image.ports.clone() } else { service.ports.clone() };
+    ports.dedup();
+    ports
+}

@@ -1,0 +1,354 @@
+//! Finds the programs of a Go or Rust project, and chooses the one that is its server.
+//!
+//! Go and cargo list the packages. Neither command builds anything, or changes a file of the project.
+
+use super::dockerfile::Build;
+use super::{base_name, find_files, normalize};
+use crate::Error;
+use crate::kept::folder_of;
+use raftbox_scenario::Source;
+use raftbox_tools::error::wrong;
+use serde::Deserialize;
+use std::cmp::Reverse;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// A program of the project.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Package {
+    pub(crate) language: Source,
+    /// Its folder, relative to the current one.
+    pub(crate) folder: PathBuf,
+    /// The name of its executable.
+    pub(crate) name: String,
+    /// The flags with which its compiler builds only this program.
+    pub(crate) flags: Vec<String>,
+    /// The Raft library that it uses. That can be a part of the project.
+    pub(crate) library: Option<String>,
+}
+
+/// The program that is taken for the server.
+pub(crate) struct Choice {
+    pub(crate) package: Package,
+    /// The other programs that could be the server, if the choice is a guess.
+    pub(crate) alternatives: Vec<Package>,
+}
+
+/// Whether a Go package or a crate is named after Raft. `draft` and `minecraft` are not.
+fn is_named_after_raft(name: &str) -> bool {
+    let mut words = name.split(|letter: char| !letter.is_ascii_alphanumeric());
+    words.any(|word| matches!(word, "raft" | "openraft" | "dragonboat"))
+}
+
+/// Returns the shortest name of a Raft library. The longer ones are its parts and its stores.
+fn raft_library<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
+    names.filter(|name| is_named_after_raft(name)).min_by_key(|name| (name.len(), *name)).map(str::to_owned)
+}
+
+/// Returns the Raft library that the manifest or the lock file in a folder names. It runs no compiler, so it is quick.
+pub(crate) fn required_raft_library(folder: &Path) -> Option<String> {
+    let read = |name| fs::read_to_string(folder.join(name)).unwrap_or_default();
+
+    // A requirement of Go is a module's path, followed by its version.
+    let go_mod = read("go.mod");
+    let modules = go_mod.lines().filter(|line| !line.contains("// indirect")).filter_map(|line| {
+        let mut words = line.split_whitespace().skip_while(|word| *word == "require");
+        let (path, version) = (words.next()?, words.next()?);
+        version.starts_with('v').then_some(path)
+    });
+
+    // The lock file also has the dependencies of a workspace's members. Only those have a source.
+    let [manifest, lock_file] =
+        ["Cargo.toml", "Cargo.lock"].map(|name| read(name).parse::<toml::Table>().unwrap_or_default());
+    let direct = manifest.get("dependencies").and_then(toml::Value::as_table).into_iter().flat_map(toml::Table::keys);
+    let locked = lock_file.get("package").and_then(toml::Value::as_array).into_iter().flatten();
+    let locked =
+        locked.filter(|package| package.get("source").is_some()).filter_map(|package| package.get("name")?.as_str());
+
+    raft_library(modules.chain(direct.map(String::as_str)).chain(locked))
+}
+
+impl Package {
+    /// Returns the programs in the current folder and below it.
+    ///
+    /// It reads the nearest manifests first, and stops at one that has a program with Raft.
+    pub(super) fn find_all() -> Result<Vec<Self>, Error> {
+        let root = std::env::current_dir()?.canonicalize()?;
+        let mut packages = Vec::new();
+        let mut first_error = None;
+        for manifest in find_files(&|name| matches!(name, "go.mod" | "Cargo.toml")) {
+            let listed =
+                if manifest.ends_with("go.mod") { list_go(&manifest) } else { list_rust(&root.join(manifest)) };
+            let listed = listed.unwrap_or_else(|error| {
+                first_error.get_or_insert(error);
+                Vec::new()
+            });
+
+            // A workspace can have members outside this folder.
+            for package in listed {
+                let folder = package.folder.canonicalize()?;
+                let Ok(relative) = folder.strip_prefix(&root) else { continue };
+                let package = Self { folder: normalize(relative), ..package };
+                if !packages.contains(&package) {
+                    packages.push(package);
+                }
+            }
+            if packages.iter().any(|package| package.library.is_some()) {
+                return Ok(packages);
+            }
+        }
+        first_error.filter(|_| packages.is_empty()).map_or(Ok(packages), Err)
+    }
+
+    /// Whether a command of a Dockerfile builds this program.
+    fn is_built_by(&self, build: &Build) -> bool {
+        if build.language != self.language {
+            return false;
+        }
+        match (&build.folder, self.language) {
+            // The command can name the package by its import path.
+            (Some(folder), Source::Go) => {
+                *folder == self.folder || (self.folder != Path::new(".") && folder.ends_with(&self.folder))
+            }
+            _ => build.name.as_ref().is_some_and(|name| *name == self.name || self.folder.ends_with(name)),
+        }
+    }
+
+    /// Orders the programs by how much they resemble a server. This only chooses a default, which the file marks.
+    fn rank(&self) -> impl Ord + use<> {
+        let mentions = |words: &[&str]| words.iter().any(|word| self.name.contains(word));
+        (
+            Reverse(self.library.is_some()),
+            mentions(&["bench", "cli", "ctl", "test"]),
+            self.flags.iter().any(|flag| flag == "--example"),
+            Reverse(mentions(&["server", "node"])),
+            self.folder.components().count(),
+        )
+    }
+}
+
+impl Choice {
+    /// Chooses among at least one package. `program` is the executable that a container starts, and `builds` are the
+    /// commands of its Dockerfile.
+    pub(super) fn of(mut packages: Vec<Package>, program: Option<&str>, builds: &[Build]) -> Self {
+        let has_program = |name: Option<&str>| name.is_some() && name == program;
+        let builds_program = |package: &Package| {
+            builds.iter().any(|build| has_program(build.name.as_deref()) && package.is_built_by(build))
+        };
+
+        // Each kind of evidence narrows the choice, unless no package has it.
+        let evidence: [&dyn Fn(&Package) -> bool; 4] = [
+            &builds_program,
+            &|package| has_program(Some(&package.name)),
+            &|package| builds.iter().any(|build| package.is_built_by(build)),
+            &|package| package.library.is_some(),
+        ];
+        for fits in evidence {
+            if packages.iter().any(fits) {
+                packages.retain(fits);
+            }
+        }
+        packages.sort_by_key(Package::rank);
+
+        // A command that names no package builds them all.
+        let mut package = packages.remove(0);
+        let builds_all =
+            |build: &&Build| build.language == package.language && build.folder.is_none() && build.name.is_none();
+        let build = builds.iter().find(|build| package.is_built_by(build)).or_else(|| builds.iter().find(builds_all));
+        package.flags.extend(build.into_iter().flat_map(|build| build.flags.clone()));
+        Self { package, alternatives: packages }
+    }
+}
+
+/// Runs Go or cargo for a manifest, and returns its output.
+fn output_of(command: &mut Command, manifest: &Path) -> Result<Vec<u8>, Error> {
+    let tool = command.get_program().to_string_lossy().into_owned();
+    let output = command.output().map_err(|error| {
+        wrong(format!(
+            "{}: raftbox needs `{tool}` to read this project, and cannot run it: {error}",
+            manifest.display()
+        ))
+    })?;
+    if !output.status.success() {
+        let message = String::from_utf8_lossy(&output.stderr);
+        return Err(wrong(format!("{}: {tool} cannot list its packages\n{}", manifest.display(), message.trim_end())));
+    }
+    Ok(output.stdout)
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "PascalCase")]
+struct GoPackage {
+    dir: PathBuf,
+    import_path: String,
+    name: String,
+    deps: Vec<String>,
+    module: GoModule,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "PascalCase")]
+struct GoModule {
+    path: String,
+}
+
+fn list_go(manifest: &Path) -> Result<Vec<Package>, Error> {
+    let mut command = Command::new("go");
+    command.args(["list", "-e", "-json=Dir,ImportPath,Name,Deps,Module", "./..."]).current_dir(folder_of(manifest));
+    let json = output_of(command.env("GOOS", "linux").env("CGO_ENABLED", "0"), manifest)?;
+
+    let mut packages = Vec::new();
+    for listed in serde_json::Deserializer::from_slice(&json).into_iter::<GoPackage>() {
+        let listed = listed.map_err(|error| wrong(format!("{}: `go list`: {error}", manifest.display())))?;
+        if listed.name != "main" {
+            continue;
+        }
+
+        // If the module itself is named after Raft, only the rest of a path says something about its own packages.
+        let (own, foreign): (Vec<&str>, _) =
+            listed.deps.iter().map(String::as_str).partition(|path| Path::new(path).starts_with(&listed.module.path));
+        let own = own.into_iter().filter(|path| is_named_after_raft(base_name(path)));
+        let library = raft_library(foreign.into_iter()).or_else(|| raft_library(own));
+
+        let name = executable_of_go(&listed.import_path).to_owned();
+        packages.push(Package { language: Source::Go, folder: listed.dir, name, flags: Vec::new(), library });
+    }
+    Ok(packages)
+}
+
+/// Returns the name that Go gives to the executable of a package: the last part of its path, unless that is a version.
+fn executable_of_go(import_path: &str) -> &str {
+    let is_version = |part: &&str| part.strip_prefix('v').is_some_and(|number| number.parse::<u32>().is_ok());
+    import_path.rsplit('/').find(|part| !is_version(part)).unwrap_or(import_path)
+}
+
+#[derive(Deserialize)]
+struct Workspace {
+    packages: Vec<Crate>,
+}
+
+#[derive(Deserialize)]
+struct Crate {
+    name: String,
+    manifest_path: PathBuf,
+    dependencies: Vec<Dependency>,
+    targets: Vec<Target>,
+}
+
+#[derive(Deserialize)]
+struct Dependency {
+    name: String,
+}
+
+#[derive(Deserialize)]
+struct Target {
+    name: String,
+    kind: Vec<String>,
+    #[serde(default, rename = "required-features")]
+    required_features: Vec<String>,
+}
+
+fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
+    // In another folder, rustup does not look for the toolchain that the project pins.
+    let mut command = Command::new("cargo");
+    command.args(["metadata", "--no-deps", "--format-version=1", "--manifest-path"]).arg(manifest);
+    let json = output_of(command.current_dir(std::env::temp_dir()), manifest)?;
+    let workspace: Workspace = serde_json::from_slice(&json)
+        .map_err(|error| wrong(format!("{}: `cargo metadata`: {error}", manifest.display())))?;
+
+    let mut packages = Vec::new();
+    for member in &workspace.packages {
+        let library = workspace.raft_library_of(member);
+        let binary_count = member.targets.iter().filter(|target| target.kind == ["bin"]).count();
+        for target in &member.targets {
+            let mut flags = match target.kind.concat().as_str() {
+                "bin" if binary_count == 1 => Vec::new(),
+                "bin" => vec!["--bin".to_owned(), target.name.clone()],
+                "example" => vec!["--example".to_owned(), target.name.clone()],
+                _ => continue,
+            };
+            if !target.required_features.is_empty() {
+                flags.push(format!("--features={}", target.required_features.join(",")));
+            }
+            let folder = folder_of(&member.manifest_path).to_owned();
+            packages.push(Package {
+                language: Source::Rust,
+                folder,
+                name: target.name.clone(),
+                flags,
+                library: library.clone(),
+            });
+        }
+    }
+    Ok(packages)
+}
+
+impl Workspace {
+    /// Returns the Raft library of a member, which can use it through other members.
+    fn raft_library_of(&self, member: &Crate) -> Option<String> {
+        let mut used_members = vec![member];
+        let mut foreign = Vec::new();
+        let mut next = 0;
+        while let Some(user) = used_members.get(next).copied() {
+            for dependency in &user.dependencies {
+                match self.packages.iter().find(|other| other.name == dependency.name) {
+                    Some(other) if used_members.iter().all(|used| used.name != other.name) => used_members.push(other),
+                    Some(_) => {}
+                    None => foreign.push(dependency.name.as_str()),
+                }
+            }
+            next += 1;
+        }
+        raft_library(foreign.into_iter())
+            .or_else(|| raft_library(used_members[1..].iter().map(|used| used.name.as_str())))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn library_in(name: &str, text: &str) -> Option<String> {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join(name), text).unwrap();
+        required_raft_library(folder.path())
+    }
+
+    #[test]
+    fn only_a_library_of_raft_counts() {
+        let go_mod = "module a/raft\nrequire (\n\tgithub.com/hashicorp/raft-boltdb/v2 v2.3.0\n\tgithub.com/hashicorp/raft v1.7.3\n)\n";
+        assert_eq!(library_in("go.mod", go_mod).unwrap(), "github.com/hashicorp/raft");
+        assert_eq!(
+            library_in("go.mod", "module a/raft\nrequire a/draft v1.0.0\nrequire b/raft v1.0.0 // indirect\n"),
+            None
+        );
+        assert_eq!(library_in("Cargo.toml", "[dependencies]\nopenraft = '0.9'").unwrap(), "openraft");
+        assert_eq!(library_in("Cargo.lock", "[[package]]\nname = 'my-raft'"), None);
+    }
+
+    #[test]
+    fn a_dockerfile_decides_and_a_guess_has_alternatives() {
+        let package = |name: &str| Package {
+            language: Source::Go,
+            folder: Path::new("cmd").join(name),
+            name: name.into(),
+            flags: Vec::new(),
+            library: Some("raft".into()),
+        };
+        let packages = || vec![package("kvctl"), package("kv")];
+
+        let guess = Choice::of(packages(), None, &[]);
+        assert_eq!((guess.package, guess.alternatives), (package("kv"), vec![package("kvctl")]));
+
+        let flags = vec!["-tags=a".to_owned()];
+        let build = Build {
+            language: Source::Go,
+            folder: Some("cmd/kvctl".into()),
+            name: Some("app".into()),
+            flags: flags.clone(),
+        };
+        let known = Choice::of(packages(), Some("app"), &[build]);
+        assert_eq!((known.package, known.alternatives), (Package { flags, ..package("kvctl") }, Vec::new()));
+    }
+}

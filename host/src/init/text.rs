@@ -1,0 +1,216 @@
+//! Writes the text of a new cluster file, with its comments. A line that needs the user begins with [`MARK`].
+
+use super::container::Launch;
+use super::deployment::Deployment;
+use super::grouping::Group;
+use super::packages::{Choice, Package};
+use super::{Draft, Question};
+use raftbox_event::units::Span;
+use raftbox_event::{names, one_line, printable};
+use raftbox_scenario::Hosts;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+const MARK: &str = "# TODO: ";
+/// A longer list gets a line for each item.
+const LINE_WIDTH: usize = 100;
+/// The number of servers without a compose file.
+const USUAL_SERVER_COUNT: usize = 3;
+/// The port in the example of a client.
+const USUAL_PORT: u16 = 8080;
+
+/// A cluster file.
+#[derive(Default)]
+pub(crate) struct ClusterText {
+    lines: Vec<String>,
+    /// The text of each marked line, with its number from 1.
+    pub(crate) questions: Vec<(usize, String)>,
+}
+
+impl ClusterText {
+    pub(crate) fn of(draft: &Draft) -> Self {
+        let mut file = Self::default();
+        file.add_head(draft.deployment.as_ref());
+
+        file.add("");
+        file.add("[program]");
+        file.add_server(&draft.server);
+        match &draft.deployment {
+            Some(deployment) => file.add_launches(deployment, &draft.server.package),
+            None => file.add_launch_example(),
+        }
+
+        file.add("");
+        file.add_client(draft.deployment.as_ref().map_or(&[], |deployment| &deployment.ports));
+        file
+    }
+
+    pub(crate) fn text(&self) -> String {
+        self.lines.iter().map(|line| format!("{line}\n")).collect()
+    }
+
+    fn add(&mut self, line: impl Into<String>) {
+        self.lines.push(line.into());
+    }
+
+    /// Adds a comment. The user's names in it cannot end its line.
+    fn comment(&mut self, text: &str) {
+        self.add(format!("# {}", printable(&one_line(text))));
+    }
+
+    fn ask(&mut self, Question { text, example }: &Question) {
+        let text = printable(&one_line(text)).into_owned();
+        self.add(format!("{MARK}{text}"));
+        self.questions.push((self.lines.len(), text));
+        example.lines().for_each(|line| self.comment(line));
+    }
+
+    fn add_list(&mut self, key: &str, items: &[String]) {
+        let line = format!("{key} = [{}]", Vec::from_iter(items.iter().map(|item| quoted(item))).join(", "));
+        if line.len() > LINE_WIDTH {
+            self.add(format!("{key} = ["));
+            items.iter().for_each(|item| self.add(format!("    {},", quoted(item))));
+            self.add("]");
+        } else if !items.is_empty() {
+            self.add(line);
+        }
+    }
+
+    fn add_head(&mut self, deployment: Option<&Deployment>) {
+        let origin = deployment.map(|deployment| format!(", from {}", deployment.file.display())).unwrap_or_default();
+        self.comment(&format!("The servers that `raftbox test` runs{origin}. `raftbox help KEY` explains a key."));
+        if let Some(deployment) = deployment.filter(|deployment| !deployment.left_out.is_empty()) {
+            self.comment(&format!("These services do not run here: {}.", names(&deployment.left_out)));
+        }
+
+        let server_count = deployment.map_or(USUAL_SERVER_COUNT, |deployment| deployment.server_count);
+        if server_count == 1 {
+            self.ask(&Question::new(
+                "The compose file has one server. For a cluster, write 3 here, and put {node} into `hosts` and `args`.",
+                "",
+            ));
+        }
+        self.add(format!("nodes = {server_count}"));
+        match deployment.and_then(|deployment| deployment.hosts.as_ref()) {
+            Some(Hosts::Pattern(pattern)) => self.add(format!("hosts = {}", quoted(pattern))),
+            Some(Hosts::List(names)) => self.add_list("hosts", names),
+            None => {}
+        }
+        self.add("profile = \"chaos\"     # crashes, splits and disk faults, at the pace of your elections");
+    }
+
+    fn add_server(&mut self, Choice { package, alternatives }: &Choice) {
+        if !alternatives.is_empty() {
+            let describe = |other: &Package| format!("{} in {}", other.name, relative(&other.folder));
+            let others = names(alternatives.iter().take(3).map(describe));
+            self.ask(&Question::new(format!("Check that this is the server. The project also has {others}."), ""));
+        }
+        self.add_package(package);
+    }
+
+    fn add_package(&mut self, package: &Package) {
+        self.add(format!("{} = {}", package.language, quoted(&relative(&package.folder))));
+        self.add_list("flags", &package.flags);
+    }
+
+    fn add_launches(&mut self, deployment: &Deployment, package: &Package) {
+        let [main, others @ ..] = &deployment.groups[..] else { return };
+        self.add_launch(&main.launch, &Launch::default());
+        deployment.questions.iter().for_each(|question| self.ask(question));
+
+        let mut others = Vec::from_iter(others);
+        others.sort_by_key(|group| &group.nodes);
+        for Group { nodes, launch } in others {
+            self.add("");
+            self.add("[[program.other]]");
+            self.add_list("nodes", &Vec::from_iter(nodes.iter().map(|node| format!("S{node}"))));
+            if can_inherit(launch, &main.launch) {
+                self.add_launch(launch, &main.launch);
+            } else {
+                self.add_package(package);
+                self.add_launch(launch, &Launch::default());
+            }
+        }
+    }
+
+    /// Adds the keys of a launch, except those that it inherits.
+    fn add_launch(&mut self, launch: &Launch, inherited: &Launch) {
+        self.add_list("args", &launch.args);
+        self.add_table("env", &launch.env, &inherited.env);
+        self.add_table("files", &launch.files, &inherited.files);
+        let own_folders = launch.folders.iter().filter(|folder| !inherited.folders.contains(folder));
+        self.add_list("folders", &Vec::from_iter(own_folders.cloned()));
+
+        if launch.start > 0 {
+            self.add(format!("start = \"{}\"", Span(launch.start)));
+        }
+        if launch.restarts && !inherited.restarts {
+            self.add("restart = \"1s\"");
+        }
+    }
+
+    fn add_table(&mut self, table: &str, entries: &BTreeMap<String, String>, inherited: &BTreeMap<String, String>) {
+        for (name, value) in entries.iter().filter(|(name, value)| inherited.get(*name) != Some(value)) {
+            self.add(format!("{table}.{} = {}", key(name), quoted(value)));
+        }
+    }
+
+    fn add_launch_example(&mut self) {
+        self.ask(&Question::new(
+            "Write the arguments of a server. {node} is 1, 2 or 3, and the machines are s1, s2 and s3.",
+            "args = [\"--id={node}\", \"--listen=s{node}:7000\", \"--peers=s1:7000,s2:7000,s3:7000\"]",
+        ));
+        self.add("restart = \"1s\"        # after an exit, as under systemd");
+
+        self.add("");
+        self.comment("If the first server founds the cluster, give it its own arguments:");
+        for line in ["[[program.other]]", "nodes = [\"S1\"]", "args = [\"--id=1\", \"--bootstrap\"]"] {
+            self.comment(line);
+        }
+    }
+
+    fn add_client(&mut self, ports: &[u16]) {
+        self.add("[client]");
+        self.add("protocol = \"http\"     # or \"redis\" or \"etcd\"; gRPC and other APIs need an \"adapter\"");
+        match ports {
+            [] => self.ask(&Question::new("Write the port of your API. It must be the same for all servers.", "")),
+            [_] => {}
+            _ => self.ask(&Question::new(
+                format!("Check that this is the port of your API. The containers have {}.", names(ports)),
+                "",
+            )),
+        }
+        self.add(format!("port = {}", ports.first().unwrap_or(&USUAL_PORT)));
+        self.ask(&Question::new(
+            "Write the requests that read and write a key: the method, the path and the body.",
+            "read = \"GET /kv/{key}\"\nwrite = 'PUT /kv/{key} {\"value\": \"{value}\"}'",
+        ));
+        self.comment("If a read returns JSON, name the field with the value:");
+        self.comment("answer = \"value\"");
+    }
+}
+
+/// Whether a launch has all that it would inherit from another one.
+fn can_inherit(launch: &Launch, main: &Launch) -> bool {
+    main.env.keys().all(|name| launch.env.contains_key(name))
+        && main.files.keys().all(|path| launch.files.contains_key(path))
+        && (launch.restarts || !main.restarts)
+}
+
+/// Returns a text as a value of TOML, in one line.
+fn quoted(text: &str) -> String {
+    // The strings of JSON are valid in TOML, except for one control character.
+    serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f")
+}
+
+/// Returns a name as a key of TOML.
+pub(super) fn key(name: &str) -> String {
+    let is_bare =
+        !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
+    if is_bare { name.to_owned() } else { quoted(name) }
+}
+
+/// Returns the path of a package as Go writes it, such as `./cmd/server`.
+pub(crate) fn relative(folder: &Path) -> String {
+    if folder == Path::new(".") { ".".into() } else { format!("./{}", folder.display()) }
+}
