@@ -18,7 +18,7 @@ mod target;
 use super::batch::Batch;
 use super::deferred::DeferredErrors;
 use super::dispatch::{execute_in_batch, print_command};
-use super::paint::{FAINT, format_seed_count};
+use super::paint::{FAINT, format_seed_count, wrap};
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, annotation, code, interrupts, parse_range, wrong};
 use crate::kept::KeptFile;
@@ -110,6 +110,14 @@ pub(super) fn run(
     runner.run_searches(&targets)?;
 
     let Runner { exit_code, batch, out, err, .. } = runner;
+    if let Some(library) = targets.iter().find_map(|target| target.unused_raft_library.as_ref()) {
+        out.flush()?;
+        let note = format!(
+            "note: only tests ran, and no cluster. This project uses {}; `raftbox init` writes a cluster.toml for its servers",
+            printable(library)
+        );
+        writeln!(err, "{}", wrap(&note, 0, environment.width))?;
+    }
     if let Some(folder) = &own_flags.artifacts
         && let Some(failure) = batch.last_failure()
         && interrupts::received().is_none()

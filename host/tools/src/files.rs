@@ -45,12 +45,23 @@ pub fn read_scenario(file: &Path) -> Result<String, Error> {
                 return Err(wrong(format!("{}: {what}", file.display())));
             }
             let text = text(file, bytes, "scenario file")?;
+            if is_yaml(file) && text.parse::<toml::Table>().is_err() {
+                let what =
+                    "this is YAML, and a cluster file is TOML; `raftbox init` writes cluster.toml from a compose file";
+                return Err(wrong(format!("{}: {what}", file.display())));
+            }
             match without_keys(&text) {
                 Some(what) => Err(wrong(format!("{}: {what}", file.display()))),
                 None => Ok(text),
             }
         }
     }
+}
+
+/// Whether a file has the name of one in YAML, as a compose file does.
+#[must_use]
+pub fn is_yaml(file: &Path) -> bool {
+    file.extension().is_some_and(|extension| extension == "yml" || extension == "yaml")
 }
 
 /// Returns an error text if a file is empty or has only comments. It would parse as a scenario with all defaults, which is

@@ -2,9 +2,10 @@
 
 use crate::cli::project::{self, Project};
 use crate::cli::words::Words;
-use crate::cli::{Error, wrong};
+use crate::cli::{Error, files, wrong};
 use crate::cluster::Recipe;
 use crate::cluster::scripts::is_script;
+use crate::init::packages::required_raft_library;
 use crate::kept::{FOLDER, KeptFile, folder_of, without_variant};
 use crate::pack;
 use std::path::{Path, PathBuf};
@@ -17,6 +18,8 @@ pub(super) struct Target {
     pub(super) is_kept_file: bool,
     /// The commands that search for new failures, with the user's flags.
     pub(super) searches: Vec<Words>,
+    /// The Raft library of a project that has only its tests to run, because it has no cluster file.
+    pub(super) unused_raft_library: Option<String>,
 }
 
 impl Target {
@@ -52,12 +55,12 @@ impl Target {
         } else if path.is_dir() {
             Self::of_folder(path, flags)
         } else if KeptFile::is_one(path) {
-            Ok(Self { kept_files: vec![KeptFile::read(path)?], is_kept_file: true, searches: Vec::new() })
+            Ok(Self { kept_files: vec![KeptFile::read(path)?], is_kept_file: true, ..Self::default() })
         } else if is_script(path) {
             Self::of_file(&Project::Guest(path.to_owned()), path, flags)
         } else if is_built_in_name(&name) || (is_toml && project::is_scenario_of_guests(file)) {
             Ok(Self::of_scenario(path, flags))
-        } else if is_toml {
+        } else if is_toml || files::is_yaml(file) {
             Self::of_file(&Project::Cluster(path.to_owned()), path, flags)
         } else {
             let verb = if pack::has_cluster(path) { "hunt" } else { "test" };
@@ -89,7 +92,9 @@ impl Target {
 
     fn of_project(project: &Project, folder: &Path, flags: &Words) -> Result<Self, Error> {
         let kept_files = KeptFile::read_all(&folder.join(FOLDER))?;
-        Ok(Self { kept_files, is_kept_file: false, searches: project.searches(flags) })
+        let has_only_tests = matches!(project, Project::GoTests | Project::RustTests);
+        let unused_raft_library = has_only_tests.then(|| required_raft_library(folder)).flatten();
+        Ok(Self { kept_files, is_kept_file: false, searches: project.searches(flags), unused_raft_library })
     }
 
     /// A cluster file or a script has only the kept files that refer to it.
