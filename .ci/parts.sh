@@ -144,6 +144,7 @@ script_lints() {
   each_part_runs_once
   shellcheck .ci/* .github/actions/*/*.sh
   bash .ci/javascript
+  bash .ci/schema
   # conda-forge has it ready, which saves a minute.
   have actionlint || ! have micromamba || micromamba create --yes --quiet --prefix "$PWD/target/tools/conda" --channel conda-forge actionlint=1.7.12 || true
   have actionlint || GOBIN=$PWD/target/tools/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12

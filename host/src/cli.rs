@@ -527,6 +527,9 @@ struct Scenarios {
     /// Print the guide to writing scenarios: every key, step and fact, with examples
     #[arg(long, conflicts_with = "name")]
     guide: bool,
+    /// Print the JSON Schema of scenarios and cluster files, for your editor
+    #[arg(long, conflicts_with_all = ["name", "guide"])]
+    schema: bool,
 }
 
 fn parse_seeds(text: &str) -> Result<Seeds, String> {

@@ -11,7 +11,7 @@ use raftbox_scenario::{LIBRARY, PROFILES, Scenario, variants};
 use std::collections::{BTreeMap, BTreeSet};
 use toml::{Table, Value};
 
-fn source(file: &str) -> String {
+pub(crate) fn source(file: &str) -> String {
     read(&format!("host/scenarios/src/{file}.rs"))
 }
 
@@ -21,7 +21,7 @@ fn entries(source: &str, opening: &str) -> Vec<Member> {
 }
 
 /// Returns the values of an enum of keywords.
-fn words(file: &str, opening: &str) -> Vec<Member> {
+pub(crate) fn words(file: &str, opening: &str) -> Vec<Member> {
     let word = |value: Member| Member { name: format!("{:?}", value.code.split('"').nth(1).unwrap()), ..value };
     members(&source(file), opening).into_iter().map(word).collect()
 }
@@ -36,7 +36,7 @@ fn forms(file: &str, opening: &str) -> Vec<Member> {
 }
 
 /// Returns the fields of a kind of fault, by the name of its type.
-fn fault_fields(name: &str) -> Vec<Member> {
+pub(crate) fn fault_fields(name: &str) -> Vec<Member> {
     let source = source("faults");
     match members(&source, "kinds! {").iter().find(|kind| kind.name == name) {
         Some(kind) => [fields(&source, "$name"), members(&kind.code, "{")].concat(),
@@ -45,7 +45,7 @@ fn fault_fields(name: &str) -> Vec<Member> {
 }
 
 /// Returns the keys of a table.
-fn keys(table: &str) -> Vec<Member> {
+pub(crate) fn keys(table: &str) -> Vec<Member> {
     let of = |file, name| fields(&source(file), name);
     let kinds = || members(&source("faults"), "faults! {").into_iter();
     let log_rules = |file, list| entries(&read(&format!("host/observe/src/{file}.rs")), list);
@@ -222,16 +222,19 @@ fn assert_documented(parsed: &BTreeSet<Vec<String>>, count: usize, pages: &str) 
     }
 }
 
-#[test]
-fn every_key_of_a_scenario_or_a_cluster_has_one_row() {
-    let parsed = parsed_tables(|mut file| {
+pub(crate) fn scenario_tables() -> BTreeSet<Vec<String>> {
+    parsed_tables(|mut file| {
         // The parser looks at the log rules only if there is a program to run.
         if let Some(Value::Table(program)) = file.get_mut("program") {
             program.entry("go").or_insert(".".into());
         }
         Scenario::read("file", &file.to_string(), None).err().map(|mistake| mistake.to_string())
-    });
-    assert_documented(&parsed, 15, &(read("docs/scenarios.md") + &read("docs/clusters.md")));
+    })
+}
+
+#[test]
+fn every_key_of_a_scenario_or_a_cluster_has_one_row() {
+    assert_documented(&scenario_tables(), 15, &(read("docs/scenarios.md") + &read("docs/clusters.md")));
 }
 
 fn lesson_tables() -> BTreeSet<Vec<String>> {

@@ -10,6 +10,7 @@ mod keys;
 mod machine;
 mod outline;
 mod properties;
+mod schema;
 mod source;
 mod tables;
 mod tidy;

@@ -137,6 +137,7 @@ fn run_command(
             paragraphs.try_for_each(|text| out.write_all(text.as_bytes()))?;
             Ok(code::SUCCESS)
         }
+        Command::Scenarios(Scenarios { schema: true, .. }) => scenarios::print_schema(out),
         Command::Scenarios(Scenarios { name, .. }) => scenarios::list(name.as_deref(), environment, out),
     }
 }

@@ -30,3 +30,9 @@ pub(super) fn list(name: Option<&str>, environment: &Environment, out: &mut dyn 
     writeln!(out, "`raftbox scenarios --guide` prints the guide to writing scenarios, with an example of every step.")?;
     Ok(code::SUCCESS)
 }
+
+/// Prints the JSON Schema, which `tests/rules/schema.rs` generates.
+pub(super) fn print_schema(out: &mut dyn Write) -> Result<u8, Error> {
+    out.write_all(include_bytes!("../../schema.json"))?;
+    Ok(code::SUCCESS)
+}
