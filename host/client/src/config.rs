@@ -6,6 +6,7 @@
 use crate::dialect::Dialect;
 use crate::protocol::Protocol;
 use crate::{REPLY_BYTES_MAX, adapter};
+use raftbox_event::NodeId;
 use raftbox_observe::client_line::UnsentOperations;
 use raftbox_programs::native::Nanos;
 use raftbox_scenario::Workload;
@@ -22,6 +23,9 @@ pub struct Config {
     pub protocol: Protocol,
     /// The port of the servers.
     pub port: u16,
+    /// The port of each server from S1 on, if they differ.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ports: Vec<u16>,
     /// The numbers of the servers that it uses. It uses all if there are none.
     pub servers: Vec<u32>,
     /// The number of operations at a time.
@@ -75,9 +79,15 @@ impl Config {
         Some(config)
     }
 
-    /// Returns the IP address and the port to which a worker connects, to reach the server with this address.
-    pub(crate) fn destination(&self, server_ip: u32) -> (u32, u16) {
-        if self.protocol.is_adapter() { adapter::ADDRESS } else { (server_ip, self.port) }
+    /// Returns the port of a server.
+    pub(crate) fn port_of(&self, server: NodeId) -> u16 {
+        let index = (server as usize).saturating_sub(1);
+        self.ports.get(index).copied().unwrap_or(self.port)
+    }
+
+    /// Returns the IP address and the port to which a worker connects, to reach a server with this address.
+    pub(crate) fn destination(&self, server: NodeId, server_ip: u32) -> (u32, u16) {
+        if self.protocol.is_adapter() { adapter::ADDRESS } else { (server_ip, self.port_of(server)) }
     }
 
     /// Returns the time for which a worker waits for a reply.

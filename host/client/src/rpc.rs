@@ -24,8 +24,9 @@ impl Rpc {
         Host { node: server, ip }: Host,
         request: &str,
     ) -> SyscallResult<Self> {
-        let socket = process.connect(ip, config.port)?;
-        let host = &format!("s{server}:{}", config.port);
+        let port = config.port_of(server);
+        let socket = process.connect(ip, port)?;
+        let host = &format!("s{server}:{port}");
         let unsent = config.protocol.encode(request, Envelope { host, ids: None, dialect: &config.dialect });
         let deadline = process.now().saturating_add(Nanos::new(config.timeout));
         Ok(Self { server, deadline, received: Vec::new(), end: None, socket, unsent })

@@ -219,7 +219,7 @@ impl Client<'_> {
         let now = self.process.now();
         if !matches!(reply, Reply::Value(_) | Reply::Done) && worker.task != Task::TryDelete {
             let server = self.plan.servers[worker.server].node;
-            self.last_error = format!("s{server}:{}: {text}", self.config.port);
+            self.last_error = format!("s{server}:{}: {text}", self.config.port_of(server));
             if self.is_healed() && !self.config.dialect.quirks.reports_only_last_error {
                 self.errors_by_server.insert(server, text);
             }
@@ -274,7 +274,7 @@ impl Client<'_> {
                     if let Some(closed) = worker.idle.take_if(|socket| self.process.is_readable(*socket)) {
                         self.process.close(closed);
                     }
-                    let (ip, port) = self.config.destination(ip);
+                    let (ip, port) = self.config.destination(number, ip);
                     let dial = || self.process.connect(ip, port);
                     worker.stage = Stage::Connecting(worker.idle.take().map_or_else(dial, Ok)?);
                     let is_reader = matches!(worker.task, Task::Reader(_));
@@ -298,7 +298,8 @@ impl Client<'_> {
                         }
                     };
                     self.print(worker, "invoke", operation, &self.workload.name_and_argument(operation).1, "")?;
-                    let Config { port, dialect, .. } = &self.config;
+                    let port = self.config.port_of(number);
+                    let dialect = &self.config.dialect;
                     let protocol = protocol_for(&self.config, worker.task);
                     let text = &|value| self.workload.value_text(value);
                     self.last_request_id += 1;

@@ -160,6 +160,7 @@ impl Program {
         if self.protocol.is_none() {
             let keys = [
                 ("port", self.port.is_some()),
+                ("ports", !self.ports.is_empty()),
                 ("servers", !self.servers.is_empty()),
                 ("workers", self.workers.is_some()),
                 ("keys", self.keys.is_some()),
@@ -172,6 +173,7 @@ impl Program {
             refuse_keys_of("a program of your own", &keys)?;
         }
 
+        self.check_ports(scenario.nodes)?;
         check_names("servers", &self.servers, Machines::Servers(scenario.nodes))?;
         if self.timeout == Some(Span(0)) {
             return wrong_key("timeout", "timeout is 0s; expected a longer time");
@@ -187,6 +189,19 @@ impl Program {
         self.check_operations(workload.unwrap_or_default())
     }
 
+    fn check_ports(&self, nodes: u32) -> Checked {
+        let count = self.ports.len();
+        if count == 0 {
+            Ok(())
+        } else if self.port.is_some() {
+            wrong_key("ports", "this table has both `port` and `ports`; remove one of them")
+        } else if count < nodes as usize || self.ports.contains(&0) {
+            wrong_key("ports", format!("expected a port from 1 to 65535 for each of the {nodes} servers"))
+        } else {
+            Ok(())
+        }
+    }
+
     /// Checks what a table with the protocol `adapter` needs.
     pub(super) fn check_adapter(&self, table: ProgramKey) -> Checked {
         if table.top_level() != ProgramKey::Client {
@@ -195,7 +210,7 @@ impl Program {
         if !matches!(Vec::from_iter(self.sources())[..], [(Source::Go | Source::Rust, _)]) {
             return wrong_key("protocol", "an adapter needs one of `go` and `rust`: the folder of its package");
         }
-        if self.port.is_none() {
+        if self.port.is_none() && self.ports.is_empty() {
             return wrong_key("protocol", "an adapter needs `port`: the port of the servers");
         }
         Ok(())

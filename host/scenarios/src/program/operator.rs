@@ -216,16 +216,24 @@ impl Scenario {
         // Both talk to the servers as the built-in client does, unless the file says otherwise. An adapter has no
         // function for their requests.
         let client = self.built_in_clients().find(|client| !client.is_adapter());
-        let Some(&Program { protocol, port, .. }) = client else { return };
+        let Some(Program { protocol, port, ports, .. }) = client.cloned() else { return };
         if let Some(operator) = &mut self.operator {
-            operator.program.get_or_insert_with(|| Program { protocol, port, ..Program::default() });
+            operator.program.get_or_insert_with(|| Program {
+                protocol,
+                port,
+                ports: ports.clone(),
+                ..Program::default()
+            });
         }
         if let Some(setup) = &mut self.setup
             && setup.request.is_some()
             && setup.protocol.is_none()
         {
             setup.protocol = protocol;
-            setup.port = setup.port.or(port);
+            if setup.port.is_none() && setup.ports.is_empty() {
+                setup.port = port;
+                setup.ports = ports;
+            }
         }
     }
 

@@ -254,6 +254,8 @@ mod tests {
             ("clock.date = '2027-02-30'", "expected a day"),
             ("client = { go = '.', answer = 'value' }", "only a client for http"),
             ("client = { protocol = 'http', headers = { 'a b' = 'c' } }", "is no header"),
+            ("client = { protocol = 'http', ports = [1, 2] }", "for each of the"),
+            ("client = { protocol = 'http', port = 1, ports = [1, 2] }", "both `port` and `ports`"),
             ("program.state = 'GET /'", "only [client] has `state`"),
         ] {
             let mistake = read(&format!("program.go = '.'\n{keys}"), None).unwrap_err();

@@ -44,7 +44,9 @@ fn without_idle(steps: &[Step], misses: &[Miss]) -> Vec<Step> {
 fn can_send(scenario: &Scenario) -> bool {
     let own = scenario.operator.as_ref().and_then(|operator| operator.program.as_ref());
     let is_alike = |client: &raftbox_scenario::Program| {
-        !client.admin.is_empty() && own.is_none_or(|own| (own.protocol, own.port) == (client.protocol, client.port))
+        !client.admin.is_empty()
+            && own
+                .is_none_or(|own| (own.protocol, own.port, &own.ports) == (client.protocol, client.port, &client.ports))
     };
     scenario.client.as_ref().is_some_and(is_alike)
 }
