@@ -10,6 +10,8 @@ use std::time::Duration;
 
 /// A search that ends sooner needs no note. If no seed has ended by then, that is worth a note itself.
 const SHORT_SEARCH: Duration = Duration::from_secs(10);
+/// Seeds differ in their cost, so the note waits this long for more of them.
+const SAMPLE_TIME: Duration = Duration::from_secs(5);
 
 /// The parts of a seed's cost that are known before the search.
 #[derive(Clone, Copy)]
@@ -61,7 +63,7 @@ impl CostNote {
         }
 
         // While some threads are still in their first seed, their time would count against the finished ones.
-        if self.is_done || finished_seeds < threads.min(wanted_seeds).max(1) {
+        if self.is_done || elapsed < SAMPLE_TIME || finished_seeds < threads.min(wanted_seeds).max(1) {
             return None;
         }
         self.is_done = true;
@@ -83,7 +85,7 @@ impl CostNote {
             }
             None => format!("all {wanted_seeds} take about {}", HumanDuration(total)),
         };
-        Some(self.text(&format!("it costs {seed_cost} on one core, so {forecast}")))
+        Some(self.text(&format!("so far it costs {seed_cost} on one core, so {forecast}")))
     }
 
     fn text(&self, cost: &str) -> String {
@@ -114,20 +116,20 @@ mod tests {
 
     #[test]
     fn only_a_long_search_gets_a_note_and_only_one() {
-        assert_eq!(note().take_due(speed(1, 2, 10)), None);
+        assert_eq!(note().take_due(speed(5, 8, 10)), None);
 
         let mut long = note();
-        assert_eq!(long.take_due(speed(2, 1, 200)), None);
-        let text = long.take_due(speed(3, 2, 200)).unwrap();
+        assert_eq!(long.take_due(speed(3, 2, 200)), None);
+        let text = long.take_due(speed(6, 4, 200)).unwrap();
         assert!(
             text.starts_with("a seed simulates 40s of faults") && text.contains("the servers' ElectionTick"),
             "{text}"
         );
         assert!(text.contains("it costs 3.000 s on one core, so all 200 take about 5 minutes"), "{text}");
-        assert_eq!(long.take_due(speed(6, 4, 200)), None);
+        assert_eq!(long.take_due(speed(9, 6, 200)), None);
 
         let budget = Some(Duration::from_secs(60));
-        assert!(note().take_due(Speed { budget, ..speed(3, 2, 200) }).unwrap().contains("room for about 40."));
+        assert!(note().take_due(Speed { budget, ..speed(6, 4, 200) }).unwrap().contains("room for about 40."));
     }
 
     #[test]
