@@ -17,6 +17,7 @@
 //! | `compose`, `dockerfile` | read those files |
 //! | `shell` | the variables and the simple commands in both |
 //! | `container` | the way in which one service starts its program |
+//! | `secrets` | recognises passwords, and replaces them |
 //! | `deployment` | chooses the compose file, and its services that are servers |
 //! | `grouping` | joins the servers that differ only in their number |
 //! | `text` | writes the cluster file |
@@ -30,6 +31,7 @@ mod deployment;
 mod dockerfile;
 mod grouping;
 pub(crate) mod packages;
+mod secrets;
 mod shell;
 pub(crate) mod text;
 pub(crate) mod workflow;
@@ -80,7 +82,7 @@ impl Draft {
         let deployment = Deployment::find(compose_file, &packages)?;
         let server = match &deployment {
             Some(deployment) => Choice::of(packages, deployment.program.as_deref(), &deployment.builds),
-            None => Choice::of(packages, None, &Image::of_project()?.unwrap_or_default().builds),
+            None => Choice::of(packages, None, &Image::in_folder(Path::new("."))?.unwrap_or_default().builds),
         };
         Ok(Self { server, deployment })
     }
@@ -98,8 +100,8 @@ fn find_files(is_wanted: &dyn Fn(&str) -> bool) -> Vec<PathBuf> {
         for entry in entries {
             let name = entry.file_name().to_string_lossy().into_owned();
             // These folders have the code of others, or the results of builds.
-            let is_foreign =
-                name.starts_with('.') || matches!(&*name, "node_modules" | "target" | "testdata" | "vendor");
+            let is_hidden = name.starts_with('.') && !name.contains("docker") && !name.contains("deploy");
+            let is_foreign = is_hidden || matches!(&*name, "node_modules" | "target" | "testdata" | "vendor");
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 folders.extend((!is_foreign).then(|| entry.path()));
             } else if is_wanted(&name) {

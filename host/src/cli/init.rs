@@ -117,7 +117,9 @@ fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Writ
     let origin = match &draft.deployment {
         Some(deployment) if deployment.server_count == 1 => format!("the server of {}", deployment.file.display()),
         Some(deployment) => format!("the {} servers of {}", deployment.server_count, deployment.file.display()),
-        None => "examples for the arguments, because no compose file has this server".into(),
+        None => format!(
+            "examples for the arguments. If a compose file has them, remove {CLUSTER_FILE}, and add --compose FILE"
+        ),
     };
     print_row("wrote", &format!("{CLUSTER_FILE}, with {origin}"), environment, out)?;
 

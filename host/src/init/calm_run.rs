@@ -6,7 +6,7 @@ use crate::Error;
 use crate::cluster::{Changes, Engine, Recipe};
 use crate::environment::Environment;
 use raftbox_abi::note::Role;
-use raftbox_check::programs::entry_in;
+use raftbox_check::programs::{Programs, entry_in};
 use raftbox_event::trace::Keep;
 use raftbox_event::{Connection, Effect, Event, Micros, NodeId, is_server};
 use raftbox_observe::Observed;
@@ -106,7 +106,7 @@ impl CalmRun {
         while simulation.step(|observed| run.observe(observed, &mut logs))? {}
 
         let record = simulation.record();
-        for (node, census) in record.checkers.programs().into_iter().flat_map(|programs| programs.censuses()) {
+        for (node, census) in record.checkers.programs().into_iter().flat_map(Programs::censuses) {
             run.servers.entry(node).or_default().listeners = Some(census.listeners.clone());
         }
         run.duration = record.trace.at();

@@ -35,6 +35,7 @@ pub(super) struct Service {
     pub(super) secrets: Vec<String>,
     /// The source of each path in the container. A volume has none.
     pub(super) mounts: BTreeMap<String, Option<PathBuf>>,
+    pub(super) read_only_mounts: Vec<String>,
 
     pub(super) dependencies: Vec<Dependency>,
     pub(super) restarts: bool,
@@ -102,6 +103,7 @@ impl Service {
             env_files: names(&keys["env_file"], "path"),
             secrets: names(&keys["secrets"], "source"),
             mounts: mounts(keys, document, folder),
+            read_only_mounts: items(&keys["volumes"]).filter_map(read_only_target).collect(),
             dependencies: dependencies(&keys["depends_on"]),
             restarts: policy.is_some_and(|policy| !matches!(&*policy, "no" | "none" | "false")),
             ports: ports.filter_map(container_port).collect(),
@@ -178,8 +180,7 @@ fn build_settings(build: &Yaml, folder: &Path) -> Option<BuildSettings> {
 fn mounts(keys: &Yaml, document: &Yaml, folder: &Path) -> BTreeMap<String, Option<PathBuf>> {
     let mut mounts = BTreeMap::new();
     let mut add = |target: &str, source: Option<String>| {
-        let target = normalize(&Path::new("/").join(target)).to_string_lossy().into_owned();
-        mounts.insert(target, source.map(|source| normalize(&folder.join(source))));
+        mounts.insert(absolute(target), source.map(|source| normalize(&folder.join(source))));
     };
 
     for volume in items(&keys["volumes"]) {
@@ -205,6 +206,20 @@ fn mounts(keys: &Yaml, document: &Yaml, folder: &Path) -> BTreeMap<String, Optio
         }
     }
     mounts
+}
+
+/// Returns the path in the container of an item of `volumes`, if the container cannot write there.
+fn read_only_target(volume: &Yaml) -> Option<String> {
+    let Some(line) = text(volume) else {
+        let target = text(&volume["target"])?;
+        return volume["read_only"].as_bool()?.then(|| absolute(&target));
+    };
+    let [_, target, options] = Vec::from_iter(line.split(':'))[..] else { return None };
+    options.split(',').any(|option| option == "ro").then(|| absolute(target))
+}
+
+fn absolute(target: &str) -> String {
+    normalize(&Path::new("/").join(target)).to_string_lossy().into_owned()
 }
 
 fn dependencies(value: &Yaml) -> Vec<Dependency> {
@@ -243,7 +258,7 @@ mod tests {
             ("environment: [A=1, B]", "environment: {A: '${X:-1}', B: null}"),
             (
                 "volumes: ['./c:/c:ro', 'v:/v']",
-                "volumes: [{type: bind, source: c, target: /c}, {source: v, target: /v}]",
+                "volumes: [{type: bind, source: c, target: /c, read_only: true}, {source: v, target: /v}]",
             ),
             ("volumes: ['$PWD/c.yml:/c']", "configs: [c]"),
             ("depends_on: [b]", "depends_on: {b: {condition: service_started}}"),

@@ -5,14 +5,12 @@
 
 use super::compose::Service;
 use super::dockerfile::Image;
-use super::{Question, base_name, shell, text};
+use super::{Question, base_name, secrets, shell, text};
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
-/// The value that stands in for a password. All servers get the same one, so they still accept each other.
-const STAND_IN: &str = "not-the-real-one";
 /// The variables of an image that describe its system or its compiler, and not the server.
 const SYSTEM_VARIABLES: [&str; 10] = [
     "CARGO_HOME",
@@ -64,6 +62,9 @@ impl Container {
 
         let words = container.command_line();
         container.find_program(&words, programs, has_image);
+        if !has_image && container.service.entrypoint.is_none() {
+            container.ask("raftbox has found no Dockerfile. Add the arguments and files that the image has.", "");
+        }
         container.add_files(programs);
         container.hide_secrets();
         container.ask_for_variables();
@@ -168,12 +169,16 @@ impl Container {
         launch.folders.extend(image.folders.iter().cloned());
 
         let mut outside = Vec::new();
+        let mut writable = Vec::new();
         for (target, source) in &service.mounts {
             launch.files.retain(|path, _| !Path::new(path).starts_with(target));
             match source {
                 Some(source) if !is_in_project(source) => outside.push(target.clone()),
                 Some(source) if source.exists() => {
-                    drop(launch.files.insert(target.clone(), source.to_string_lossy().into_owned()))
+                    launch.files.insert(target.clone(), source.to_string_lossy().into_owned());
+                    if source.is_dir() && !service.read_only_mounts.contains(target) {
+                        writable.push(target.clone());
+                    }
                 }
                 // Docker creates a missing source as an empty folder.
                 _ => launch.folders.push(target.clone()),
@@ -182,15 +187,21 @@ impl Container {
 
         // A relative path needs the container's working folder. Otherwise the program starts in its package.
         let working_folder = service.working_folder.as_deref().or(image.working_folder.as_deref()).unwrap_or("/");
-        if launch.files.keys().any(|path| {
-            Path::new(path).starts_with(working_folder) && (working_folder != "/" || !path.starts_with("/etc/"))
-        }) {
+        let is_used = match working_folder {
+            "/" => launch.files.keys().any(|path| !path.starts_with("/etc/")),
+            _ => launch.files.keys().chain(&launch.folders).any(|path| Path::new(path).starts_with(working_folder)),
+        };
+        if is_used {
             launch.env.insert("PWD".into(), working_folder.into());
         }
 
         launch.folders.retain(|folder| !launch.files.contains_key(folder) && !folder.contains('$'));
         launch.folders.sort();
         launch.folders.dedup();
+        for target in writable {
+            let advice = "If that has the data of an earlier run, list the path in `folders` instead of `files`.";
+            self.ask(format!("The servers start with a copy of your folder in {target}. {advice}"), "");
+        }
         for target in outside {
             let example = format!("files.{} = \"path/in/project\"", text::key(&target));
             self.ask(
@@ -204,25 +215,7 @@ impl Container {
 
     /// Replaces each password in the variables and the arguments, and asks for the secrets that are files.
     fn hide_secrets(&mut self) {
-        let mut hidden = Vec::new();
-        for (name, value) in self.launch.env.iter_mut().filter(|(name, value)| is_secret(name, value)) {
-            STAND_IN.clone_into(value);
-            hidden.push(name.clone());
-        }
-
-        let mut previous = String::new();
-        for word in &mut self.launch.args {
-            let original = word.clone();
-            let (flag, value) =
-                original.split_once('=').filter(|_| word.starts_with('-')).unwrap_or((&previous, &original));
-            if flag.starts_with('-') && !value.starts_with('-') && is_secret(flag, value) {
-                word.replace_range(word.len() - value.len().., STAND_IN);
-                hidden.push(flag.to_owned());
-            }
-            previous = if original.contains('=') { String::new() } else { original };
-        }
-
-        for name in hidden {
+        for name in secrets::hide(&mut self.launch) {
             self.ask(
                 format!("{name} looks like a secret, so it has another value here. Check that the server accepts it."),
                 "",
@@ -276,15 +269,6 @@ fn is_in_project(path: &Path) -> bool {
     path.components().all(is_plain)
 }
 
-/// Whether a variable or a flag seems to have a password as its value, and not the path of one.
-fn is_secret(name: &str, value: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    let has_secret_name =
-        ["password", "passwd", "pass", "secret", "token", "key"].iter().any(|word| name.ends_with(word));
-    let is_path = value.starts_with(['/', '.']) || value.ends_with(".pem") || value.ends_with(".key");
-    has_secret_name && !is_path && !value.is_empty() && shell::unknown_variables(value).next().is_none()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -318,11 +302,5 @@ mod tests {
 
         let launch = container("sh -c 'sleep 2 && mkdir -p /data && kv'").launch;
         assert_eq!((launch.start, launch.folders), (2_000_000, vec!["/data".into()]));
-    }
-
-    #[test]
-    fn a_password_is_replaced_and_its_path_is_not() {
-        let args = container("kv --password=a b --api-token c --tls-key /k --secret --v").launch.args.join(" ");
-        assert_eq!(args, format!("--password={STAND_IN} b --api-token {STAND_IN} --tls-key /k --secret --v"));
     }
 }

@@ -31,8 +31,8 @@ pub(crate) struct Deployment {
     /// The name of their executable, and the builds of their Dockerfile.
     pub(super) program: Option<String>,
     pub(super) builds: Vec<Build>,
-    /// The ports that could be for clients, the likeliest first.
-    pub(super) ports: Vec<u16>,
+    /// The ports of each server that could be for clients, the likeliest first.
+    pub(super) ports: Vec<Vec<u16>>,
     /// The names of the other services.
     pub(super) left_out: Vec<String>,
     pub(super) questions: Vec<Question>,
@@ -60,7 +60,10 @@ struct Candidate {
 impl Deployment {
     /// Reads the user's compose file, or else the one in the project that has the most servers.
     pub(super) fn find(chosen_file: Option<&Path>, packages: &[Package]) -> Result<Option<Self>, Error> {
-        let files = chosen_file.map_or_else(|| find_files(&is_compose_file), |file| vec![file.to_owned()]);
+        let mut files = chosen_file.map_or_else(|| find_files(&is_compose_file), |file| vec![file.to_owned()]);
+        // A longer name is that of a variant, such as `compose.test.yml`.
+        files.sort_by_key(|file| (file.components().count(), file.as_os_str().len()));
+
         let mut candidates = Vec::new();
         let mut first_error = None;
         for file in &files {
@@ -83,6 +86,7 @@ impl Deployment {
     }
 
     fn of(Candidate { file, mut containers, evidence, left_out }: Candidate) -> Result<Self, Error> {
+        let mut questions = Vec::from_iter(remove_job(&mut containers));
         let server_count = containers.len();
         if server_count > NODES_MAX as usize {
             return Err(wrong(format!(
@@ -97,7 +101,6 @@ impl Deployment {
         }
         delay_dependent_servers(&mut containers);
 
-        let mut questions = Vec::new();
         if evidence == Evidence::Count {
             let image = containers[0].service.image.as_deref().unwrap_or_default();
             questions.push(Question::new(format!("Check that the image {image} is the server of this project."), ""));
@@ -124,7 +127,7 @@ impl Deployment {
             groups: grouping::groups(&launches),
             program: containers[0].program.clone(),
             builds: containers[0].image.builds.clone(),
-            ports: client_ports(&containers),
+            ports: containers.iter().map(client_ports).collect(),
             left_out,
             questions,
         })
@@ -138,7 +141,8 @@ fn is_compose_file(name: &str) -> bool {
 impl Candidate {
     fn all_in(file: &Path, packages: &[Package]) -> Result<Vec<Self>, Error> {
         let programs = Vec::from_iter(packages.iter().map(|package| package.name.clone()));
-        let project_image = Image::of_project().ok().flatten();
+        let project_image =
+            [folder_of(file), Path::new(".")].into_iter().find_map(|folder| Image::in_folder(folder).ok()?);
         let mut services = compose::read(file)?;
         if services.iter().any(|service| !service.has_profiles) {
             services.retain(|service| !service.has_profiles || service.build.is_some());
@@ -223,6 +227,24 @@ fn evidence_of(containers: &[Container], programs: &[String], has_dockerfile: bo
     }
 }
 
+/// Removes a service that has the servers' program, but seems to be a command for them: it waits for a server, and its
+/// name breaks their pattern. Returns a question about it.
+fn remove_job(containers: &mut Vec<Container>) -> Option<Question> {
+    let stem = |container: &Container| container.service.name.replace(|letter: char| letter.is_ascii_digit(), "");
+    let is_job = |job: &Container| {
+        let others = Vec::from_iter(containers.iter().filter(|other| stem(other) != stem(job)));
+        let has_pattern = others.len() >= 3 && others.iter().all(|other| stem(other) == stem(others[0]));
+        let waits_for = |other: &&Container| job.service.dependencies.iter().any(|it| it.service == other.service.name);
+        has_pattern && others.len() == containers.len() - 1 && others.iter().any(waits_for)
+    };
+
+    let index = containers.iter().position(is_job)?;
+    let name = containers.remove(index).service.name;
+    let text =
+        format!("The service {name} seems to be no server, and does not run. If it forms the cluster, add [setup].");
+    Some(Question::new(text, ""))
+}
+
 /// Returns the last number in a name.
 fn number_in(name: &str) -> Option<u64> {
     name.rsplit(|letter: char| !letter.is_ascii_digit()).find(|digits| !digits.is_empty())?.parse().ok()
@@ -278,15 +300,16 @@ fn replace_fixed_addresses(containers: &mut [Container]) -> Option<Question> {
 }
 
 /// Returns the port of the health check, the published ones, and those of the Dockerfile.
-fn client_ports(containers: &[Container]) -> Vec<u16> {
-    let Container { service, image, .. } = &containers[0];
+fn client_ports(Container { service, image, .. }: &Container) -> Vec<u16> {
     let port_of_url = |word: &str| word.rsplit_once(':')?.1.split('/').next()?.parse().ok();
     let words = service.health_check.iter().chain(&image.health_check).flat_map(|line| line.split([' ', '"', '\'']));
-    if let Some(port) = words.filter_map(port_of_url).next() {
-        return vec![port];
-    }
+    let published = if service.ports.is_empty() { &image.ports } else { &service.ports };
 
-    let mut ports = if service.ports.is_empty() { image.ports.clone() } else { service.ports.clone() };
-    ports.dedup();
+    let mut ports = Vec::new();
+    for port in words.filter_map(port_of_url).take(1).chain(published.iter().copied()) {
+        if !ports.contains(&port) {
+            ports.push(port);
+        }
+    }
     ports
 }

@@ -63,9 +63,10 @@ struct StageReader<'a> {
 }
 
 impl Image {
-    /// Reads the Dockerfile in the current folder, if there is one.
-    pub(super) fn of_project() -> Result<Option<Self>, Error> {
-        let settings = BuildSettings { context: ".".into(), dockerfile: USUAL_NAME.into(), ..BuildSettings::default() };
+    /// Reads the Dockerfile in a folder of the project, if there is one. It copies from the project's root.
+    pub(super) fn in_folder(folder: &Path) -> Result<Option<Self>, Error> {
+        let dockerfile = normalize(&folder.join(USUAL_NAME));
+        let settings = BuildSettings { context: ".".into(), dockerfile, ..BuildSettings::default() };
         settings.dockerfile.is_file().then(|| Self::read(&settings)).transpose()
     }
 
@@ -235,10 +236,10 @@ impl StageReader<'_> {
                     self.image.folders.extend(paths);
                 }
                 ["go", "build" | "install", ref arguments @ ..] => {
-                    self.image.builds.push(self.go_build(arguments, &folder))
+                    self.image.builds.push(self.go_build(arguments, &folder));
                 }
                 ["cargo", "build" | "install" | "zigbuild", ref arguments @ ..] => {
-                    self.image.builds.push(cargo_build(arguments))
+                    self.image.builds.push(cargo_build(arguments));
                 }
                 _ => {}
             }

@@ -65,7 +65,8 @@ pub(super) fn unknown_variables(text: &str) -> impl Iterator<Item = &str> {
     text.split("${").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0))
 }
 
-/// Splits a script into its commands, and each command into its words. It leaves out redirections.
+/// Splits a script into its commands, and each command into its words. It leaves out redirections, and the
+/// commands that read from a pipe.
 ///
 /// Returns `None` if a quotation mark has no partner.
 pub(super) fn commands(script: &str) -> Option<Vec<Vec<String>>> {
@@ -75,15 +76,17 @@ pub(super) fn commands(script: &str) -> Option<Vec<Vec<String>>> {
     let mut commands = vec![Vec::new()];
     let mut is_redirection = false;
     for word in shlex::split(&script)? {
+        let is_pipe = word == "|";
         let ends_command = word.ends_with(';') || matches!(&*word, "&&" | "||" | "|" | "&");
         let word = if ends_command { word.trim_end_matches([';', '&', '|']) } else { &word };
         is_redirection |= word.trim_start_matches(['1', '2', '&']).starts_with(['<', '>']);
-        if !is_redirection && !(ends_command && word.is_empty()) {
+        let is_separator = ends_command && word.is_empty();
+        if !is_redirection && !is_separator {
             commands.last_mut()?.push(word.to_owned());
         }
         if ends_command {
             commands.push(Vec::new());
-            is_redirection = false;
+            is_redirection = is_pipe;
         }
     }
     commands.retain(|command| !command.is_empty());
@@ -126,6 +129,7 @@ mod tests {
         let expected =
             [&["sleep", "2"][..], &["mkdir", "-p", "/data"], &["exec", "./kv", "--name", "a b", ""], &["echo", "x"]];
         assert_eq!(commands(script).unwrap(), expected);
+        assert_eq!(commands("kv -a 2>&1 | tee log").unwrap(), [["kv", "-a"]]);
         assert_eq!(commands("echo 'a"), None);
     }
 

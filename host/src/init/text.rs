@@ -115,6 +115,10 @@ impl ClusterText {
 
     fn add_launches(&mut self, deployment: &Deployment, package: &Package) {
         let [main, others @ ..] = &deployment.groups[..] else { return };
+        if !others.is_empty() {
+            let servers = names(main.nodes.iter().map(|node| format!("S{node}")));
+            self.comment(&format!("For {servers}. The tables below inherit all of this, except `args` and `start`."));
+        }
         self.add_launch(&main.launch, &Launch::default());
         deployment.questions.iter().for_each(|question| self.ask(question));
 
@@ -169,18 +173,32 @@ impl ClusterText {
         }
     }
 
-    fn add_client(&mut self, ports: &[u16]) {
-        self.add("[client]");
-        self.add("protocol = \"http\"     # or \"redis\" or \"etcd\"; gRPC and other APIs need an \"adapter\"");
-        match ports {
-            [] => self.ask(&Question::new("Write the port of your API. It must be the same for all servers.", "")),
+    /// Adds the port of the API. `candidates` has the ports of each server.
+    fn add_port(&mut self, candidates: &[Vec<u16>]) {
+        let known = candidates.iter().find(|ports| !ports.is_empty()).map_or(&[][..], Vec::as_slice);
+        match known {
+            [] => self.ask(&Question::new("Write the port of your API.", "")),
             [_] => {}
             _ => self.ask(&Question::new(
-                format!("Check that this is the port of your API. The containers have {}.", names(ports)),
+                format!("Check that this is the port of your API. A container has {}.", names(known)),
                 "",
             )),
         }
-        self.add(format!("port = {}", ports.first().unwrap_or(&USUAL_PORT)));
+
+        // Often only one service publishes its port, and the others have the same one.
+        let usual_port = known.first().copied().unwrap_or(USUAL_PORT);
+        let ports = Vec::from_iter(candidates.iter().map(|ports| ports.first().copied().unwrap_or(usual_port)));
+        if ports.iter().all(|port| *port == usual_port) {
+            self.add(format!("port = {usual_port}"));
+        } else {
+            self.add(format!("ports = {ports:?}"));
+        }
+    }
+
+    fn add_client(&mut self, ports: &[Vec<u16>]) {
+        self.add("[client]");
+        self.add("protocol = \"http\"     # or \"redis\" or \"etcd\"; gRPC and other APIs need an \"adapter\"");
+        self.add_port(ports);
         self.ask(&Question::new(
             "Write the requests that read and write a key: the method, the path and the body.",
             "read = \"GET /kv/{key}\"\nwrite = 'PUT /kv/{key} {\"value\": \"{value}\"}'",
