@@ -19,6 +19,7 @@ mod experiments;
 mod go;
 mod guests;
 mod guides;
+mod init;
 mod kept;
 mod lessons;
 mod long;
