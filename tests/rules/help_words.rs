@@ -7,7 +7,7 @@ use std::fs;
 const FILE: &str = "host/src/cli/help/words.tsv";
 
 /// The generated references: the name of each, the kind of its words, and its page.
-const REFERENCES: [[&str; 3]; 14] = [
+const REFERENCES: [[&str; 3]; 21] = [
     ["properties of guests", "a property", "docs/checkers.md"],
     ["properties of single steps", "a rule for each step", "docs/checkers.md"],
     ["properties of servers", "a property of servers", "docs/checkers.md"],
@@ -18,6 +18,13 @@ const REFERENCES: [[&str; 3]; 14] = [
     ["keys faults.KIND", "a key of a random fault", "docs/scenarios.md"],
     ["keys network", "a key of [network]", "docs/scenarios.md"],
     ["keys node", "a setting of the built-in node", "docs/scenarios.md"],
+    ["keys scenario", "a key of a scenario or a cluster file", "docs/scenarios.md"],
+    ["keys scenario for programs", "a key of a cluster file", "docs/clusters.md"],
+    ["keys program", "a key of a program", "docs/clusters.md"],
+    ["keys program for servers", "a key of [program]", "docs/clusters.md"],
+    ["keys program for other programs", "a key of [[program.other]]", "docs/clusters.md"],
+    ["keys program for the built-in client", "a key of [client]", "docs/clusters.md"],
+    ["keys program for all built-in clients", "a key of [client]", "docs/clusters.md"],
     ["profiles", "a profile", "docs/scenarios.md"],
     ["keys verbs", "a step", "raftbox scenarios --guide"],
     ["keys verbs for large steps", "a large step", "raftbox scenarios --guide"],
