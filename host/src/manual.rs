@@ -147,6 +147,7 @@ pages! {
         "write-a-lesson"
     ]
     scenarios "scenarios.md" [
+        "keys-in-your-editor"
         "reusing-the-number-of-a-node"
         "situations-that-teach-raft"
         "tests-of-raft-courses"
@@ -161,8 +162,10 @@ pages! {
         "tests"
     ]
     workshop "workshop.md" []
+    your_project "your-project.md" []
     your_raft "your-raft.md" []
     your_servers "your-servers.md" [
+        "find-deeper-bugs"
         "judge-each-step"
     ]
     your_tests "your-tests.md" []

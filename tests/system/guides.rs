@@ -3,7 +3,7 @@
 //! | a block | does |
 //! |---|---|
 //! | `console` | runs each command behind `$ `. Its output must have the lines below it, in which `...` skips text |
-//! | `go`, `rust,ignore`, `c` or `toml`, whose first line is a comment with only a path | is written to that file, with the comment |
+//! | `go`, `rust,ignore`, `c`, `toml`, `yaml` or `dockerfile`, whose first line is a comment with only a path | is written to that file, with the comment |
 //! | `diff`, whose first line is `--- PATH` | edits that file; it has one hunk, without `@@` |
 //!
 //! Other blocks are only for the reader.
@@ -49,7 +49,7 @@ impl Session {
                 "console" => self.console(text),
                 "diff" => self.edit(text),
                 "go" | "rust,ignore" | "c" => self.write(text, "// "),
-                "toml" => self.write(text, "# "),
+                "toml" | "yaml" | "dockerfile" => self.write(text, "# "),
                 _ => {}
             }
         }
@@ -97,6 +97,10 @@ impl Session {
             }
             ["mkdir", folder] | ["mkdir", "-p", folder] => {
                 fs::create_dir_all(self.folder.join(folder)).unwrap();
+                return (String::new(), 0);
+            }
+            ["rm", ref files @ ..] => {
+                files.iter().for_each(|file| fs::remove_file(self.folder.join(file)).unwrap());
                 return (String::new(), 0);
             }
             // A reader of the README works in the checkout.
@@ -177,6 +181,12 @@ fn experiments() {
 #[test]
 fn workshop() {
     Session { has_zig: true, ..Session::new() }.follow_page("workshop.md");
+}
+
+#[test]
+fn your_project() {
+    needs_go();
+    Session::new().follow_page("your-project.md");
 }
 
 #[test]

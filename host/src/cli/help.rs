@@ -11,6 +11,7 @@ pub(super) const START: &str = "\
 Start here:
   raftbox               watch five nodes survive three faults
   raftbox new my-raft   create a Raft node; with --servers etcd, real servers
+  raftbox init          describe the servers of the project in this folder
   raftbox test          test the project in this folder";
 
 /// The first commands of each guide, for `raftbox --help`.
@@ -18,9 +19,9 @@ pub(super) const USES: &str = "\
 Your Raft (docs/your-raft.md):
   raftbox new my-raft                  create a crate with a Raft node
   raftbox test my-raft                 check Raft's rules under faults
-Your servers, in Go or Rust (docs/your-servers.md):
-  raftbox new my-etcd --servers etcd   create an example of a cluster file
-  raftbox test my-etcd                 check exits, leaders and answers
+Your servers, in Go or Rust (docs/your-project.md):
+  raftbox init                         write the cluster file of this project
+  raftbox test                         check exits, leaders and answers
 Your tests (docs/your-tests.md):
   raftbox go test --seeds 0..1000      run Go tests under 1000 schedules
   raftbox cargo test --seeds 0..1000   the same for Rust, with threads or tokio
