@@ -42,7 +42,7 @@ const PATCHES: [Patch; 18] = [
     Patch { package: "num_cpus", versions: ["1.0.0", "1.17.0"], edits: "num-cpus.edits" },
     Patch { package: "parking_lot", versions: ["0.11.0", "0.13.0"], edits: "parking-lot.edits" },
     Patch { package: "parking_lot_core", versions: ["0.8.1", "0.10.0"], edits: "parking-core.edits" },
-    Patch { package: "mio", versions: ["1.2.1", "1.2.6"], edits: "mio.edits" },
+    Patch { package: "mio", versions: ["1.2.0", "1.2.6"], edits: "mio.edits" },
     Patch { package: "tokio", versions: ["1.51.0", "1.55.1"], edits: "tokio.edits" },
     Patch { package: "hyper-util", versions: ["0.1.0", "0.1.23"], edits: "hyper-util.edits" },
     Patch { package: "reqwest", versions: ["0.12.0", "0.13.6"], edits: "reqwest.edits" },
