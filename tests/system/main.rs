@@ -22,6 +22,7 @@ mod guides;
 mod init;
 mod kept;
 mod lessons;
+mod lock_files;
 mod long;
 mod mutants;
 mod page;

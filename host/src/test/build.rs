@@ -263,13 +263,14 @@ pub(crate) fn find_cargo_workspace(
             return Err(wrong(format!("{refused}: {reason}")));
         }
     }
-    let workspace = Cargo::find(folder, flags, &environment.builds()).map_err(|failure| wrong(failure.0))?;
+    let mut workspace = Cargo::find(folder, flags, &environment.builds()).map_err(|failure| wrong(failure.0))?;
+    let limits = workspace.resolve(for_tests);
     for warning in workspace.warnings() {
         writeln!(out, "warning: {warning}")?;
     }
 
     // Report the parts of the workspace that cannot work in raftbox, before a long build starts.
-    let Limits { errors, warnings } = workspace.limits(for_tests).map_err(|failure| wrong(failure.0))?;
+    let Limits { errors, warnings } = limits.map_err(|failure| wrong(failure.0))?;
     for warning in warnings {
         writeln!(out, "warning: {warning}")?;
     }

@@ -46,6 +46,14 @@ impl BuildNote {
         }
     }
 
+    /// Returns the note on the crates whose versions are not those of the user's lock file.
+    pub(crate) fn other_versions(differences: &str) -> Self {
+        Self {
+            summary: format!("other crates than Cargo.lock has: {differences}"),
+            warning: format!("raftbox builds with an updated copy of Cargo.lock, which has {differences}"),
+        }
+    }
+
     pub(crate) fn store_in(&self, module: &mut Vec<u8>) {
         store(&self.summary, module);
     }

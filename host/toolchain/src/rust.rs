@@ -11,13 +11,14 @@
 //! A caller, such as `raftbox cargo test`, takes these steps:
 //!
 //! 1. [`Cargo::find`] chooses the Rust, and compiles the wrapper.
-//! 2. [`Cargo::limits`] reports dependencies and code that cannot work, before the slow build.
+//! 2. [`Cargo::resolve`] chooses the versions of the crates, and reports what cannot work, before the slow build.
 //! 3. [`Cargo::build`] runs cargo. Then [`raftbox_programs::lower`] rewrites each program for raftbox's scheduler.
 //! 4. [`Cargo::settings`] gives the files and environment with which a program runs.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `installation` | chooses the user's Rust, or a tested one in its place |
+//! | `resolution`, `lock_file` | choose the user's lock file, or a private one with versions that raftbox can patch |
 //! | `limits` | finds what cannot work, before the build |
 //! | `symptoms` | recognises a limit in a failed test or build |
 //! | `sources`, `tokens` | find the tests that a program lacks |
@@ -39,7 +40,9 @@ pub mod debugger;
 pub mod harness;
 mod installation;
 mod limits;
+mod lock_file;
 mod native;
+mod resolution;
 mod sources;
 mod symptoms;
 mod sysroot;
@@ -91,7 +94,7 @@ const METADATA_FLAGS: [&str; 5] = ["--manifest-path=", "--locked", "--offline", 
 #[derive(Debug)]
 pub struct Cargo {
     rust: Rust,
-    /// The ways in which builds with this Rust differ from the usual ones.
+    /// The ways in which its builds differ from the usual ones.
     notes: Vec<BuildNote>,
     /// The compiler for the C code of crates, if the user has it.
     zig: Option<Zig>,
@@ -100,6 +103,8 @@ pub struct Cargo {
     /// The root folder of the workspace.
     workspace: PathBuf,
     build_folder: PathBuf,
+    /// The lock file that takes the place of the user's, if that does not fit.
+    private_lock_file: Option<PathBuf>,
     /// The kind of build, if it is one with variables for the debugger.
     debug_variant: Option<Variant>,
     /// Keeps other processes from removing the build folder from the cache.
@@ -119,30 +124,34 @@ impl Cargo {
         let zig = Zig::find().map_err(Failure)?;
 
         let build_folder = cache.join(build_folder::name(&workspace, &rust, zig.as_ref()));
-        let cargo =
-            Self { rust, notes, zig, flags, workspace, build_folder, debug_variant: None, _cache_lock: cache_lock };
+        let cargo = Self {
+            rust,
+            notes,
+            zig,
+            flags,
+            workspace,
+            build_folder,
+            private_lock_file: None,
+            debug_variant: None,
+            _cache_lock: cache_lock,
+        };
         cargo.prepare_wrapper()?;
         cache::mark_used(&cargo.build_folder);
         Ok(cargo)
     }
 
-    /// Returns the warnings about the Rust that it builds with.
+    /// Returns the warnings about the Rust and the versions of crates that it builds with.
     pub fn warnings(&self) -> impl Iterator<Item = &str> {
         self.notes.iter().map(|note| note.warning.as_str())
     }
 
-    /// Finds the parts of the packages, or of their tests, that cannot work on the simulated machine.
+    /// Chooses the versions of the crates. Returns the parts of the packages, or of their tests, that cannot work on
+    /// the simulated machine.
     ///
     /// # Errors
-    /// If cargo cannot resolve the dependencies.
-    pub fn limits(&self, for_tests: bool) -> Result<Limits, Failure> {
-        // Procedural macros and build dependencies run on the user's machine, so they are left out.
-        let mut cargo = self.command("tree");
-        cargo.args(["--prefix=depth", "--color=never", "--edges=normal,no-proc-macro"]);
-        if for_tests {
-            cargo.arg("--edges=dev");
-        }
-        let tree = run(cargo.args(select_flags(&self.flags, &TREE_FLAGS)))?;
+    /// If cargo cannot resolve the dependencies, or a manifest forbids each version of a crate that raftbox can patch.
+    pub fn resolve(&mut self, for_tests: bool) -> Result<Limits, Failure> {
+        let tree = self.choose_lock_file(for_tests)?;
         Ok(Limits::find(&tree, &self.workspace, for_tests, self.has_c_compiler()))
     }
 
@@ -242,6 +251,13 @@ impl Cargo {
 
     /// Returns a command of cargo that works for the simulated machine, through the wrapper.
     fn command(&self, subcommand: &str) -> Command {
+        let mut cargo = self.unlocked_command(subcommand);
+        self.use_chosen_lock_file(&mut cargo);
+        cargo
+    }
+
+    /// Returns the same without a lock file. The caller must name one, or cargo can change that of the user.
+    fn unlocked_command(&self, subcommand: &str) -> Command {
         let mut cargo = self.rust.command("cargo");
         cargo.args([subcommand, "--target", TARGET]);
         cargo.env("RUSTC_WRAPPER", self.wrapper_path()).env(wrapper::BUILD_FOLDER_VARIABLE, &self.build_folder);
@@ -282,6 +298,7 @@ impl Cargo {
     fn metadata(&self) -> Option<Value> {
         let mut cargo = self.rust.command("cargo");
         cargo.args(["metadata", "--format-version=1"]);
+        self.use_chosen_lock_file(&mut cargo);
         let output = run(cargo.args(select_flags(&self.flags, &METADATA_FLAGS))).ok()?;
         serde_json::from_str(&output).ok()
     }

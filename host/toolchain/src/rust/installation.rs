@@ -113,7 +113,7 @@ impl Rust {
     }
 
     /// Returns its number, such as `1.95.0` or `1.97.0-nightly`.
-    fn release(&self) -> Option<Version> {
+    pub(super) fn release(&self) -> Option<Version> {
         self.version.split_whitespace().nth(1)?.parse().ok()
     }
 

@@ -4,7 +4,7 @@
 //! works around some of these *limits*. It *patches* crates such as tokio, by editing a copy, which works only for
 //! certain versions. It *empties* some crates with native code: it compiles an empty library in their place.
 //!
-//! `Cargo::limits` passes the output of `cargo tree --prefix=depth`, in which each line begins with its depth.
+//! `Cargo::resolve` passes the output of `cargo tree --prefix=depth`, in which each line begins with its depth.
 //! For example, without a C compiler:
 //!
 //! ```text
@@ -16,12 +16,12 @@
 //! 2rustls v0.23.1 (*)       error: "rustls 0.23.1, which db uses, needs C code"
 //! ```
 
+use super::lock_file::Release;
 use super::zig::INSTALL_ADVICE;
 use crate::c::{AVOID_ADVICE, NO_CXX};
 use crate::edit::files_below;
 use crate::patches::{OPENSSL, Patch, TAPS, Tap, ZSTD, is_emptied};
 use crate::tested::{self, parse_release};
-use semver::VersionReq;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -60,27 +60,12 @@ impl Limits {
         limits
     }
 
-    /// Checks each package once. The search is breadth-first, so a message names the dependent nearest to a root.
+    /// Checks each package that the build compiles.
     fn check_dependencies(&mut self, graph: &DependencyGraph<'_>, lock_file: &str, has_c_compiler: bool) {
-        let mut queue: VecDeque<_> =
-            graph.roots.iter().map(|&root| Edge { dependent: root.name, package: root }).collect();
-        let mut visited = BTreeSet::new();
-        while let Some(edge) = queue.pop_front() {
-            // A disabled edge does not count as a visit, because another dependent may really need the package.
-            let package = edge.package;
-            if edge.is_disabled(has_c_compiler) || !visited.insert(package) {
-                continue;
-            }
-
-            // One error is enough for a crate whose native code cannot build, so its dependencies are skipped.
-            if let Some(problem) = native_code_problem(package.name, has_c_compiler) {
-                self.errors.push(edge.describe(&problem, lock_file));
-                continue;
-            }
-
-            self.check_package(edge, lock_file);
-            for &dependency in graph.dependencies.get(&package).into_iter().flatten() {
-                queue.push_back(Edge { dependent: package.name, package: dependency });
+        for edge in graph.first_uses(has_c_compiler) {
+            match native_code_problem(edge.package.name, has_c_compiler) {
+                Some(problem) => self.errors.push(edge.describe(&problem, lock_file)),
+                None => self.check_package(edge, lock_file),
             }
         }
     }
@@ -89,12 +74,7 @@ impl Limits {
     fn check_package(&mut self, edge: Edge<'_>, lock_file: &str) {
         let Package { name, version } = edge.package;
         if let Some(patch) = Patch::of(name) {
-            let [oldest, _] = patch.versions;
-            if parse_release(version) < parse_release(oldest) {
-                let advice = upgrade_advice(name, version, oldest);
-                let problem = format!("is too old; raftbox needs {oldest} or later: {advice}");
-                self.errors.push(edge.describe(&problem, lock_file));
-            } else if let Some(untested) = tested::warning(version, patch.versions) {
+            if let Some(untested) = tested::warning(version, patch.versions) {
                 self.warnings.push(edge.describe(&untested, lock_file));
             }
         } else if let Some(Tap { patch, .. }) = TAPS.iter().find(|tap| tap.patch.package == name) {
@@ -130,10 +110,58 @@ impl Limits {
     }
 }
 
+/// A package of the build that is older than its patch allows.
+pub(super) struct Outdated {
+    pub(super) release: Release,
+    /// The name of a package that depends on it. A root has its own name here.
+    dependent: String,
+    pub(super) patch: &'static Patch,
+}
+
+impl Outdated {
+    /// Whether its dependent is another package with one of these names.
+    pub(super) fn is_used_by(&self, names: &BTreeSet<String>) -> bool {
+        self.dependent != self.release.name && names.contains(&self.dependent)
+    }
+
+    /// Returns the error for a package that cannot be updated. It points at the entry in the text of `lock_file`.
+    pub(super) fn refusal(&self, cause: &str, lock_file: &str) -> String {
+        let [oldest, _] = self.patch.versions;
+        let package = Package { name: &self.release.name, version: &self.release.version };
+        let problem = format!("is too old; raftbox needs {oldest} or later, and cannot update it: {cause}");
+        Edge { dependent: &self.dependent, package }.describe(&problem, lock_file)
+    }
+}
+
+/// Returns the outdated packages in the output of `cargo tree`. Those nearest to a root come first.
+pub(super) fn outdated(tree: &str, has_c_compiler: bool) -> Vec<Outdated> {
+    let mut outdated = Vec::new();
+    for Edge { dependent, package } in DependencyGraph::parse(tree).first_uses(has_c_compiler) {
+        if let Some(patch) = Patch::of(package.name)
+            && let [oldest, _] = patch.versions
+            && parse_release(package.version) < parse_release(oldest)
+        {
+            outdated.push(Outdated { release: package.release(), dependent: dependent.into(), patch });
+        }
+    }
+    outdated
+}
+
+/// Returns all dependencies in the output of `cargo tree`.
+pub(super) fn packages(tree: &str) -> BTreeSet<Release> {
+    DependencyGraph::parse(tree).dependencies.into_values().flatten().map(Package::release).collect()
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Package<'a> {
     name: &'a str,
     version: &'a str,
+}
+
+impl Package<'_> {
+    fn release(self) -> Release {
+        Release { name: self.name.into(), version: self.version.into() }
+    }
 }
 
 /// The parsed output of `cargo tree`.
@@ -171,6 +199,29 @@ impl<'a> DependencyGraph<'a> {
             ancestors.push(package);
         }
         graph
+    }
+
+    /// Returns one use of each package. The search is breadth-first, so that has the dependent nearest to a root.
+    fn first_uses(&self, has_c_compiler: bool) -> Vec<Edge<'a>> {
+        let mut queue: VecDeque<_> =
+            self.roots.iter().map(|&root| Edge { dependent: root.name, package: root }).collect();
+        let mut visited = BTreeSet::new();
+        let mut uses = Vec::new();
+        while let Some(edge) = queue.pop_front() {
+            // A disabled edge does not count as a visit, because another dependent may really need the package.
+            let package = edge.package;
+            if edge.is_disabled(has_c_compiler) || !visited.insert(package) {
+                continue;
+            }
+            uses.push(edge);
+
+            // One error is enough for a crate whose native code cannot build, so its dependencies are skipped.
+            if native_code_problem(package.name, has_c_compiler).is_none() {
+                let dependencies = self.dependencies.get(&package).into_iter().flatten();
+                queue.extend(dependencies.map(|&dependency| Edge { dependent: package.name, package: dependency }));
+            }
+        }
+        uses
     }
 }
 
@@ -217,18 +268,6 @@ fn native_code_problem(name: &str, has_c_compiler: bool) -> Option<String> {
     }
 }
 
-/// Says how to get a newer version. `cargo update` only chooses a compatible one: 1.51 for 1.9, but not 1.2 for 0.8.
-fn upgrade_advice(name: &str, current_version: &str, wanted_version: &str) -> String {
-    if let Ok(compatible) = VersionReq::parse(current_version)
-        && let Some(wanted) = parse_release(wanted_version)
-        && compatible.matches(&wanted)
-    {
-        format!("cargo update {name}")
-    } else {
-        "raise the version in Cargo.toml, or that of the crate that uses it".into()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -251,14 +290,21 @@ mod tests {
         );
         write_if_changed(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
         let Limits { errors, warnings } =
-            Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root, false, false);
+            Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)"), root, false, false);
         assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
-        assert!(errors.len() == 2 && errors[1].ends_with("needs 1.51.0 or later: cargo update tokio"), "{errors:?}");
-        assert!(upgrade_advice("mio", "0.8.11", "1.2.0").starts_with("raise the version in Cargo.toml"));
+        assert_eq!(errors.len(), 1, "{errors:?}");
         assert!(
             matches!(&warnings[..], [one] if one.starts_with("src/main.rs:2: the code with `target_f")),
             "{warnings:?}"
         );
+    }
+
+    #[test]
+    fn only_a_package_that_is_compiled_can_be_outdated() {
+        let tree = "0app v0.1.0\n1reqwest v0.13.5\n2rustls-platform-verifier v0.5.0\n2tokio v1.9.0\n3mio v1.2.0";
+        let specs = |has_c| Vec::from_iter(outdated(tree, has_c).iter().map(|outdated| outdated.release.spec()));
+        assert_eq!(specs(false), ["tokio@1.9.0"]);
+        assert_eq!(specs(true), ["rustls-platform-verifier@0.5.0", "tokio@1.9.0"]);
     }
 
     #[test]
