@@ -73,6 +73,8 @@ costly=(
   action::without_an_archive
   # Delve and gdb.
   debugger::judges::
+  # badger, with its many dependencies.
+  go::mappings::several_badger
   # Changed copies of Go and Rust, and builds with full debug information.
   anchors:: steady::names_and_debug
   # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.
@@ -172,7 +174,7 @@ program_lints() {
     cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --workspace --all-targets -- -D warnings
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
-  for name in around reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed \
+  for name in around mappings reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed \
     debugger/go debugger/cluster resources covered/go; do
     go vet -C "tests/programs/$name" ./...
   done

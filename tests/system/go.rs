@@ -12,6 +12,7 @@ mod gob;
 mod liars;
 mod linux;
 mod looking;
+mod mappings;
 mod members;
 mod modules;
 mod moves;

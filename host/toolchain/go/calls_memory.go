@@ -59,6 +59,10 @@ var raftboxFree []raftboxRange
 
 // raftboxTake returns the address of unused memory, or 0.
 func raftboxTake(length uintptr) uintptr {
+	// Only a large mapping gets the memory of an empty window. Small ones would split it, and no second window fits.
+	if length >= 1<<30 {
+		raftboxReleaseWindow()
+	}
 	for place := range raftboxFree {
 		if free := &raftboxFree[place]; free.end-free.start >= length {
 			free.start += length
@@ -149,6 +153,12 @@ func raftboxMemoryCall(trap uintptr, a *raftboxArgs) (int, error) {
 	default:
 		return 0, raftboxLacks
 	}
+	if trap != SYS_MMAP && trap != SYS_MREMAP && raftboxIsInWindow(address) {
+		if trap == SYS_MUNMAP {
+			return 0, errnoErr(raftboxUnmapWide(address, size))
+		}
+		size = raftboxOwnedSize(address, size)
+	}
 	switch {
 	case trap == SYS_MMAP:
 		return raftboxMmap(a, size)
@@ -188,6 +198,13 @@ func raftboxMmap(a *raftboxArgs, size uintptr) (int, error) {
 		raftboxLacksAddresses()
 		return 0, ENOMEM
 	}
+	if flags&(MAP_SHARED|MAP_FIXED|MAP_ANON) == MAP_SHARED && size > raftboxWideMin && size <= raftboxWideMax {
+		return raftboxMapWide(int32(a[4]), size, uint64(offset), writes)
+	}
+	if flags&MAP_FIXED != 0 && raftboxIsInWindow(address) && raftboxWindow.overlaps {
+		raftboxLacksAddresses()
+		return 0, ENOMEM
+	}
 	if flags&MAP_FIXED != 0 {
 		if errno := raftboxUnmap(uint32(address), uint32(size)); errno != 0 {
 			return 0, errno
@@ -215,6 +232,8 @@ func raftboxMremap(address, size, length, flags uintptr) (int, error) {
 		return 0, raftboxLacks
 	case newSize == size:
 		return int(address), nil
+	case raftboxIsInWindow(address) && flags == mayMove && newSize >= length && (newSize <= raftboxSlotRoom || newSize > size):
+		return raftboxLeaveWindow(address, size, newSize)
 	case newSize < size:
 		return int(address), munmap(address+newSize, size-newSize)
 	case flags != mayMove || newSize < length:

@@ -127,6 +127,7 @@ fn access_mode(process: &mut Process, fd: u32) -> SyscallResult<u32> {
 }
 
 /// Defines the calls behind `mmap`, `munmap`, `mremap`, `mprotect`, `madvise` and `msync`, in that order.
+/// `overlap_mapping` belongs to `mmap`.
 ///
 /// The program allocates the memory of a mapping, and the host copies the file into it.
 fn define_mapping_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
@@ -137,6 +138,7 @@ fn define_mapping_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             let options = MapOptions { offset, is_cut, writes: writes != 0, is_shared: is_shared != 0 };
             process.map(memory, fd, Buffer::new(ptr, buf_len), options)
         };
+        to_errno overlap_mapping(ptr: GuestPtr, len: u32) => process.overlap_mapping(memory, Buffer::new(ptr, len));
         to_errno unmap(ptr: GuestPtr, len: u32) => process.unmap(memory, Buffer::new(ptr, len));
         to_errno move_mapping(old_ptr: GuestPtr, old_len: u32, ptr: GuestPtr, len: u32) =>
             process.move_mapping(memory, Buffer::new(old_ptr, old_len), Buffer::new(ptr, len));

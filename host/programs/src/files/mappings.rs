@@ -21,6 +21,10 @@ pub(crate) struct Mapping {
     pub(crate) offset: usize,
     /// Whether the program has asked for a larger mapping than fits into memory, so that only its start is mapped.
     pub(crate) is_cut: bool,
+    /// The further bytes of the file that the program has mapped, if their addresses overlap those of other mappings.
+    pub(crate) tail: Range<usize>,
+    /// Whether the file has data in its tail.
+    pub(crate) is_outgrown: bool,
     pub(crate) writes: bool,
     pub(crate) is_shared: bool,
     /// The bytes of the file that have changed since they were copied.
@@ -55,6 +59,11 @@ impl Mapping {
     /// Returns its place in the file.
     pub(crate) fn bytes(&self) -> Range<usize> {
         self.offset..self.offset + self.addresses.len()
+    }
+
+    /// Returns the address after its tail, which must not be empty.
+    pub(crate) fn end_of_tail(&self) -> usize {
+        self.addresses.start + (self.tail.end - self.offset)
     }
 
     /// Returns the part of it that is selected.
@@ -99,6 +108,35 @@ impl Mappings {
     /// Returns the selected parts of the mappings of a process.
     pub(crate) fn select(&self, pid: u32, part: MappedRange) -> Vec<Mapping> {
         self.all.iter().filter(|mapping| mapping.pid == pid).filter_map(|mapping| mapping.part(part)).collect()
+    }
+
+    /// Returns the mappings of a process that have a tail.
+    pub(crate) fn with_tails(&self, pid: u32) -> impl Iterator<Item = &Mapping> {
+        self.all.iter().filter(move |mapping| mapping.pid == pid && !mapping.tail.is_empty())
+    }
+
+    /// Lets the tail of the mapping at the start of some addresses reach to their end. Returns its file and that tail.
+    pub(crate) fn set_tail(&mut self, pid: u32, addresses: Range<usize>) -> Option<(InodeId, Range<usize>)> {
+        let mapping = self.all.iter_mut().find(|one| one.pid == pid && one.addresses.start == addresses.start)?;
+        mapping.tail = mapping.bytes().end..mapping.offset + addresses.len();
+        Some((mapping.inode, mapping.tail.clone()))
+    }
+
+    /// Returns the bytes of files that have changed in the tails of a process.
+    pub(crate) fn stale_tails(&self, pid: u32) -> Vec<(InodeId, Range<usize>)> {
+        let mut parts = Vec::new();
+        for mapping in self.with_tails(pid) {
+            let in_tail = mapping.stale.iter().filter_map(|bytes| common(bytes, &mapping.tail));
+            parts.extend(in_tail.map(|bytes| (mapping.inode, bytes)));
+        }
+        parts
+    }
+
+    /// Notes that a file has data in the tail of a mapping.
+    pub(crate) fn mark_outgrown(&mut self, pid: u32, inode: InodeId) {
+        for mapping in self.all.iter_mut().filter(|mapping| mapping.pid == pid && mapping.inode == inode) {
+            mapping.is_outgrown = true;
+        }
     }
 
     /// Whether the memory of a process has all changes of its mapped files.

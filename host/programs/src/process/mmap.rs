@@ -5,6 +5,7 @@
 //! process ends, and from time to time. Only then is it an unsynced write on the disk. So a kill loses no dirty page, and a loss of
 //! power any of them.
 
+mod overlap;
 mod touched;
 
 use super::Process;
@@ -55,6 +56,9 @@ impl Process {
 
     /// Copies the changes of mapped files into the memory.
     pub(crate) fn refresh_mmaps(&mut self, memory: &mut Memory<'_>) {
+        for (inode, bytes) in self.kernel.files.mappings.stale_tails(self.pid) {
+            self.check_file_in_tail(inode, bytes);
+        }
         for part in self.kernel.files.mappings.take_stale(self.pid) {
             self.load(memory, &part);
         }
@@ -62,6 +66,7 @@ impl Process {
 
     /// Writes the dirty pages of a part to their files.
     pub(crate) fn write_back(&mut self, memory: &mut Memory<'_>, part: MappedRange) -> SyscallResult {
+        self.check_tails(memory, part)?;
         for mapping in self.mapped(part) {
             if mapping.is_cut && matches!(part, MappedRange::All | MappedRange::File(_, 0, u64::MAX)) {
                 self.check_room(&mapping)?;
@@ -131,7 +136,19 @@ impl Process {
         self.write_back(memory, MappedRange::File(inode, offset as u64, offset as u64 + u64::from(buffer.len)))?;
         self.add_mapping(
             memory,
-            Mapping { pid: self.pid, inode, open_id, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
+            Mapping {
+                pid: self.pid,
+                inode,
+                open_id,
+                addresses,
+                offset,
+                is_cut,
+                tail: 0..0,
+                is_outgrown: false,
+                writes,
+                is_shared,
+                stale: Vec::new(),
+            },
         )
     }
 
@@ -172,7 +189,7 @@ impl Process {
         let mapping = self.mapped(old.into()).into_iter().next();
         let has_own_bytes = mapping.as_ref().is_none_or(|mapping| !mapping.is_shared);
         if let Some(mapping) = mapping {
-            self.add_mapping(memory, Mapping { addresses: buffer.addresses(), ..mapping })?;
+            self.add_mapping(memory, Mapping { addresses: buffer.addresses(), tail: 0..0, ..mapping })?;
         }
         if has_own_bytes {
             memory.0.copy_within(old.addresses(), buffer.addresses().start);

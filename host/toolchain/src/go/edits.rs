@@ -101,7 +101,7 @@ pub(super) const COURSE_FILES: [(&str, &str); 6] = [
 ];
 
 /// The name and text of each of raftbox's Go files that the verb `add` can name.
-const ADDED_FILES: [(&str, &str); 36] = [
+const ADDED_FILES: [(&str, &str); 37] = [
     ("antithesis.go", embed!("antithesis.go")),
     ("calls.go", embed!("calls.go")),
     ("calls_events.go", embed!("calls_events.go")),
@@ -111,6 +111,7 @@ const ADDED_FILES: [(&str, &str); 36] = [
     ("calls_process.go", embed!("calls_process.go")),
     ("calls_sockets.go", embed!("calls_sockets.go")),
     ("calls_streams.go", embed!("calls_streams.go")),
+    ("calls_window.go", embed!("calls_window.go")),
     ("census.go", embed!("census.go")),
     ("children.go", embed!("children.go")),
     ("collect.go", embed!("collect.go")),
