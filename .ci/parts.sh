@@ -73,8 +73,8 @@ costly=(
   action::without_an_archive
   # Delve and gdb.
   debugger::judges::
-  # badger, with its many dependencies.
-  go::mappings::several_badger
+  # badger and opentelemetry, each with many dependencies.
+  go::mappings::several_badger crates::opentelemetry
   # Changed copies of Go and Rust, and builds with full debug information.
   anchors:: steady::names_and_debug
   # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.

@@ -10,6 +10,7 @@ mod c;
 mod captions;
 mod challenges;
 mod cover;
+mod crates;
 mod data;
 mod debugger;
 mod deployed;

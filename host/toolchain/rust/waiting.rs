@@ -79,9 +79,17 @@ extern "C" fn raftbox_pipe(ends: &mut [i32; 2]) {
     *ends = [both as i32, (both >> 32) as i32];
 }
 
-/// From now on a thread calls a function at each SIGTERM.
+/// From now on a thread calls a function at each SIGTERM. tokio and signal-hook can each have one.
 #[unsafe(no_mangle)]
 extern "C" fn raftbox_handle_sigterm(handle: extern "C" fn()) {
+    static HANDLERS: std::sync::Mutex<Vec<extern "C" fn()>> = std::sync::Mutex::new(Vec::new());
+    let mut handlers = HANDLERS.lock().unwrap();
+    handlers.push(handle);
+    if handlers.len() > 1 {
+        return;
+    }
+    drop(handlers);
+
     let mut ends = [0; 2];
     raftbox_pipe(&mut ends);
     on_sigterm(ends[1]);
@@ -90,7 +98,8 @@ extern "C" fn raftbox_handle_sigterm(handle: extern "C" fn()) {
             wait(&[(ends[0], POLLIN)], NEVER);
             // SAFETY: There is room for one byte.
             unsafe { sockets::__real_read(ends[0], &mut 0, 1) };
-            handle();
+            let handlers = HANDLERS.lock().unwrap().clone();
+            handlers.into_iter().for_each(|handle| handle());
         }
     };
     #[allow(clippy::disallowed_methods, reason = "the host schedules this thread")]

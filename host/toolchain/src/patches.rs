@@ -36,7 +36,7 @@ pub(crate) struct Patch {
     edits: &'static str,
 }
 
-const PATCHES: [Patch; 18] = [
+const PATCHES: [Patch; 21] = [
     Patch { package: "socket2", versions: ["0.4.0", "0.6.7"], edits: "socket2.edits" },
     Patch { package: "actix-server", versions: ["2.5.0", "2.10.0"], edits: "actix-server.edits" },
     Patch { package: "num_cpus", versions: ["1.0.0", "1.17.0"], edits: "num-cpus.edits" },
@@ -55,6 +55,9 @@ const PATCHES: [Patch; 18] = [
     Patch { package: "mimalloc", versions: ["0.1.12", "3.7.3"], edits: "allocator.edits" },
     Patch { package: "rustls-native-certs", versions: ["0.7.0", "0.8.5"], edits: "roots.edits" },
     Patch { package: "rustls-platform-verifier", versions: ["0.6.0", "0.7.1"], edits: "roots.edits" },
+    Patch { package: "signal-hook", versions: ["0.3.6", "0.4.7"], edits: "signal-hook.edits" },
+    Patch { package: "signal-hook-registry", versions: ["1.4.0", "1.4.9"], edits: "signal-hook-registry.edits" },
+    Patch { package: "opentelemetry-http", versions: ["0.1.0", "0.33.1"], edits: "opentelemetry-http.edits" },
 ];
 
 /// A file of a library, and a text in it. They tell the library and its forks from other packages.

@@ -36,7 +36,7 @@ const LIBC_SOURCES: [(&str, &str); 11] = [
 ];
 
 /// The name and text of each source of the wrapper, and of each file that it reads.
-const WRAPPER_SOURCES: [(&str, &str); 34] = [
+const WRAPPER_SOURCES: [(&str, &str); 38] = [
     (
         "main.rs",
         "mod c;\nmod edit;\nmod edit_list;\nmod overlay;\nmod patches;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
@@ -57,6 +57,10 @@ const WRAPPER_SOURCES: [(&str, &str); 34] = [
     ("roots.rs", include_str!("../../rust/roots.rs")),
     ("socket2.edits", include_str!("../../rust/socket2.edits")),
     ("hyper-util.edits", include_str!("../../rust/hyper-util.edits")),
+    ("opentelemetry-http.edits", include_str!("../../rust/opentelemetry-http.edits")),
+    ("signal-hook.edits", include_str!("../../rust/signal-hook.edits")),
+    ("signal-hook-registry.edits", include_str!("../../rust/signal-hook-registry.edits")),
+    ("signal-hook/libc.rs", include_str!("../../rust/signal-hook/libc.rs")),
     ("reqwest.edits", include_str!("../../rust/reqwest.edits")),
     ("antithesis.edits", include_str!("../../rust/antithesis.edits")),
     ("antithesis/catalog.rs", include_str!("../../rust/antithesis/catalog.rs")),

@@ -1,0 +1,51 @@
+//! Rust projects with crates or constants that do not compile for WASI as they are.
+
+use crate::tools::{command_in, folder_with};
+use tempfile::TempDir;
+
+/// Returns a project with these dependencies and files.
+fn project(dependencies: &str, files: &[(&str, &str)]) -> TempDir {
+    let manifest = format!("[package]\nname = 'app'\nedition = '2024'\n[workspace]\n[dependencies]\n{dependencies}");
+    folder_with(&[&[("Cargo.toml", manifest.as_str())], files].concat())
+}
+
+#[test]
+fn signal_hook_and_tokio_both_get_sigterm() {
+    const SERVER: &str = r#"
+        use tokio::signal::unix::{SignalKind, signal};
+
+        fn main() {
+            let mut signals = signal_hook::iterator::Signals::new([signal_hook::consts::SIGTERM]).unwrap();
+            let waiter = std::thread::spawn(move || signals.forever().next());
+
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+            runtime.block_on(async { signal(SignalKind::terminate()).unwrap().recv().await });
+            println!("both have got signal {}", waiter.join().unwrap().unwrap());
+        }"#;
+    const CLUSTER: &str =
+        "nodes = 1\nfor = '1s'\nprogram.rust = '.'\nstep = [{ at = '100ms', do = 'terminate', node = 'S1' }]\n";
+    let dependencies = "signal-hook = '0.3'\ntokio = { version = '1', features = ['rt', 'signal'] }\n";
+    let project = project(dependencies, &[("src/main.rs", SERVER), ("c.toml", CLUSTER)]);
+
+    let (said, code) = command_in(&project, "cluster c.toml");
+    assert!(code == 0 && said.contains("S1: both have got signal 15"), "{said}");
+}
+
+#[test]
+fn a_raised_signal_reaches_the_handlers_of_signal_hook() {
+    let test = include_str!("../programs/newest/tests/signal-hook.rs");
+    let project = project("signal-hook = '0.4'\n", &[("src/lib.rs", test)]);
+
+    let (said, code) = command_in(&project, "cargo test --seeds 0..20 --twice");
+    assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn opentelemetry_exports_a_span_with_its_default_features() {
+    let test = include_str!("../programs/newest/tests/opentelemetry-http.rs");
+    let dependencies = "opentelemetry = '0.33'\nopentelemetry-otlp = '0.33'\nopentelemetry_sdk = '0.33'\n";
+    let project = project(dependencies, &[("src/lib.rs", test)]);
+
+    let (said, code) = command_in(&project, "cargo test --seeds 0..5 --twice");
+    assert_eq!(code, 0, "{said}");
+}
