@@ -1,6 +1,6 @@
 //! Rust projects with crates or constants that do not compile for WASI as they are.
 
-use crate::tools::{command_in, folder_with};
+use crate::tools::{command_in, folder_with, write_files};
 use tempfile::TempDir;
 
 /// Returns a project with these dependencies and files.
@@ -48,4 +48,23 @@ fn opentelemetry_exports_a_span_with_its_default_features() {
 
     let (said, code) = command_in(&project, "cargo test --seeds 0..5 --twice");
     assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn a_constant_that_needs_64_bits_is_named_with_its_line() {
+    // rustc accepts a cast, which silently loses the high bits.
+    const CAST: &str = "#[test]\nfn passes() {\n    std::hint::black_box((5_u64 << 30) as usize);\n}\n";
+    let project = project("", &[("src/lib.rs", CAST)]);
+    let (said, code) = command_in(&project, "cargo test");
+    assert!(code == 0 && said.contains("warning: src/lib.rs:3: the constant 5368709120 needs 64 bits"), "{said}");
+
+    // Only rustc knows the types and the values of these.
+    const ERRORS: &str = "const GIB: usize = 1 << 30;\npub const CACHE: usize = 8 * GIB;\n\
+        pub fn is_large(bytes: &[u8]) -> bool {\n    bytes.len() > 1 << 32\n}\n";
+    for (source, line) in [(ERRORS, 2), (&ERRORS.replace("8 * GIB", "GIB"), 4)] {
+        write_files(project.path(), &[("src/lib.rs", source)]);
+        let (said, code) = command_in(&project, "cargo test");
+        let note = said.lines().find(|line| line.contains("this constant needs 64 bits")).expect(&said);
+        assert!(code == 1 && note.contains(&format!("src/lib.rs:{line}")), "{said}");
+    }
 }

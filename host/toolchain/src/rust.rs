@@ -21,6 +21,7 @@
 //! | `resolution`, `lock_file` | choose the user's lock file, or a private one with versions that raftbox can patch |
 //! | `limits` | finds what cannot work, before the build |
 //! | `symptoms` | recognises a limit in a failed test or build |
+//! | `wide_constants` | finds the constants that need a 64-bit `usize` |
 //! | `sources`, `tokens` | find the tests that a program lacks |
 //! | `sysroot` | builds the standard library |
 //! | `zig`, `native` | find the compiler of C code, and report on that code |
@@ -48,6 +49,7 @@ mod symptoms;
 mod sysroot;
 mod tokens;
 mod variables;
+mod wide_constants;
 mod zig;
 
 pub use adapter::Adapter;
@@ -200,6 +202,7 @@ impl Cargo {
 
         let limit = symptoms::diagnose_native_build(errors, self.has_c_compiler())
             .or_else(|| symptoms::diagnose_missing_dependency(errors, &|| self.metadata()))
+            .or_else(|| wide_constants::diagnose_errors(errors))
             .or_else(|| symptoms::diagnose_compile_errors(errors).map(Into::into));
         match limit {
             Some(limit) => Failure(format!("{}\nnote: perhaps no bug: {limit}", failure.0)),

@@ -17,6 +17,7 @@
 //! ```
 
 use super::lock_file::Release;
+use super::wide_constants;
 use super::zig::INSTALL_ADVICE;
 use crate::c::{AVOID_ADVICE, NO_CXX};
 use crate::edit::files_below;
@@ -92,8 +93,12 @@ impl Limits {
         }
     }
 
-    /// Warns of the first use of each of [`TARGET_CONDITIONS`] in a file, outside of `//` comments.
+    /// Warns of the constants in a file that need 64 bits, and of the first use of each of [`TARGET_CONDITIONS`].
+    /// `//` comments do not count.
     fn check_source(&mut self, file: &Path, source: &str, for_tests: bool) {
+        let constants = wide_constants::find_in_source(source);
+        self.warnings.extend(constants.iter().map(|warning| format!("{}:{warning}", file.display())));
+
         let is_test_code = for_tests || file.iter().any(|component| component == "tests");
         for condition in TARGET_CONDITIONS {
             // A build of tests makes `target_family = "wasm"` false, as on Linux, so it needs no warning there.

@@ -19,7 +19,7 @@ use crate::c::{AVOID_ADVICE, CXX, NO_CXX};
 use crate::wrapper::TARGET;
 use serde_json::Value;
 
-const USIZE_LIMIT: &str = "a limit of raftbox is its 32-bit `usize`";
+pub(super) const USIZE_LIMIT: &str = "a limit of raftbox is its 32-bit `usize`";
 const MEMORY_LIMIT: &str = "a limit of raftbox is its 32-bit `usize`, with at most 4 GiB of memory";
 const CHILDREN_LIMIT: &str = "a limit of raftbox is that Rust cannot start child processes";
 const SOCKETS_LIMIT: &str = "a limit of raftbox is that Rust has only plain Unix sockets, and no pipes or `AsyncFd`";
