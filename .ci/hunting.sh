@@ -64,3 +64,12 @@ reject() {
   status=1
   { cat "$scratch/errors"; failures || true; echo "error: $1"; } >&2
 }
+
+# Prints the name, the oldest and the newest tested version of each `Patch` in a list of raftbox.
+patches() {
+  local list rows
+  list=$(sed -n "/const $2: /,/^];/p" "$root/host/toolchain/src/$1" | tr -d ' \n')
+  rows=$(grep -o 'Patch{[a-z]*:"[^"]*",versions:\["[^"]*","[^"]*"' <<< "$list" | cut -d '"' -f 2,4,6 | tr '"' ' ')
+  [[ $list = *"[Patch;$(wc -l <<< "$rows")]"* ]] || { echo "error: cannot read each row of $2 in $1" >&2; exit 2; }
+  echo "$rows"
+}

@@ -200,6 +200,8 @@ taps() {
   done
 }
 
+oldest_crates() { RAFTBOX=$results/raftbox RAFTBOX_ZIG=$zig sharing bash .ci/oldest; }
+
 native_findings() { bash .ci/findings --native; }
 
 features() { bash .ci/features; }

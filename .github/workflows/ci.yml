@@ -34,7 +34,7 @@ jobs:
             parts: format_and_licences script_lints program_lints rust_lints documentation
           - job: installations
             tier: release
-            parts: all_installations features same_guest
+            parts: all_installations features same_guest oldest_crates
           - job: costly
             tier: release
             parts: costly_tests
