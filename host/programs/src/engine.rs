@@ -252,7 +252,11 @@ impl ProgramNode {
             Ending::Exit(code) => machine.exit(code, &kernel.console.take(), kernel.clock.now),
             Ending::Crash => Err(Stop::Down),
             Ending::Interrupted => return Err(Abort("the run was interrupted".into())),
-            other => Err(Stop::Forbidden(other.describe().unwrap_or_default())),
+            other => {
+                // A limit can end the program at once. The checkers need its line, or they would blame the program.
+                let printed = if kernel.console.limit.is_some() { kernel.console.take() } else { Vec::new() };
+                machine.record_output(&printed).and(Err(Stop::Forbidden(other.describe().unwrap_or_default())))
+            }
         };
 
         // The machine stays up only after an exit.

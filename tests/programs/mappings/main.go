@@ -96,6 +96,10 @@ func main() {
 	case "has-grown":
 		openStore().memory[farOffset] = 1
 		openStore()
+	case "outgrows-a-huge-mapping":
+		file := must(os.CreateTemp("", ""))
+		must(syscall.Mmap(int(file.Fd()), 0, 10<<30, syscall.PROT_READ, syscall.MAP_SHARED))
+		check(file.Truncate(300 << 20))
 	case "too-many":
 		openStores(8)
 	}

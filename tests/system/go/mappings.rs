@@ -27,6 +27,12 @@ fn a_server_that_outgrows_its_wide_mappings_has_no_result() {
 }
 
 #[test]
+fn a_file_that_outgrows_a_mapping_of_more_than_4_gib_gives_no_result() {
+    let (said, code) = run("outgrows-a-huge-mapping");
+    assert!(code == 3 && said.contains("can have only 256 MiB"), "{said}");
+}
+
+#[test]
 fn several_badger_stores_run_with_their_default_options() {
     needs_go();
     let source = in_checkout("tests/programs/engines/badgers");

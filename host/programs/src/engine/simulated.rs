@@ -268,7 +268,7 @@ impl SimulatedMachine {
     }
 
     /// Records the lines that some printed bytes complete.
-    fn record_output(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
+    pub(crate) fn record_output(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
         for line in self.lines.add(bytes) {
             self.record_line(&line)?;
         }
