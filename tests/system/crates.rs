@@ -51,6 +51,38 @@ fn opentelemetry_exports_a_span_with_its_default_features() {
 }
 
 #[test]
+fn an_old_socket2_sets_the_probes_of_keepalive() {
+    // Before 0.6, socket2 can read these options only on the systems that it knows.
+    const TEST: &str = r#"
+        use socket2::{Domain, Socket, TcpKeepalive, Type};
+        use std::os::fd::AsRawFd;
+
+        unsafe extern "C" {
+            fn getsockopt(fd: i32, level: i32, name: i32, value: &mut i32, len: &mut u32) -> i32;
+        }
+
+        #[test]
+        fn passes() {
+            let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+            let keepalive = TcpKeepalive::new().with_interval(std::time::Duration::from_secs(7)).with_retries(3);
+            socket.set_tcp_keepalive(&keepalive).unwrap();
+
+            const IPPROTO_TCP: i32 = 6;
+            const TCP_KEEPINTVL: i32 = 5;
+            const TCP_KEEPCNT: i32 = 6;
+            for (name, expected) in [(TCP_KEEPINTVL, 7), (TCP_KEEPCNT, 3)] {
+                let mut value = 0;
+                assert_eq!(unsafe { getsockopt(socket.as_raw_fd(), IPPROTO_TCP, name, &mut value, &mut 4) }, 0);
+                assert_eq!(value, expected);
+            }
+        }"#;
+    let project = project("socket2 = { version = '0.5', features = ['all'] }\n", &[("src/lib.rs", TEST)]);
+
+    let (said, code) = command_in(&project, "cargo test");
+    assert_eq!(code, 0, "{said}");
+}
+
+#[test]
 fn a_constant_that_needs_64_bits_is_named_with_its_line() {
     // rustc accepts a cast, which silently loses the high bits.
     const CAST: &str = "#[test]\nfn passes() {\n    std::hint::black_box((5_u64 << 30) as usize);\n}\n";
