@@ -4,9 +4,11 @@
 
 mod lists;
 mod printed;
+mod tap_limit;
 
 pub use lists::ids;
 pub use printed::{in_line, in_line_of_0_1_5};
+pub use tap_limit::TapLimit;
 
 use lists::{is_plain_id, without_brackets, words};
 use raftbox_abi::note::{EntryKind, Role};
@@ -134,7 +136,8 @@ pub enum Change<'a> {
     Apply { index: u64, hash: Option<u64> },
     /// `override`: before a user replaces the node's state, against the rules of Raft. It needs no `start`, and a tapped server can print it too.
     ///
-    /// The tap of openraft adds `cause=ids` if the node's ID does not fit into its terms.
+    /// A tap adds a `cause` if it gives up on the node, for example for its ID. That sets `is_for_id`, and
+    /// [`TapLimit::in_fact`] reads the cause.
     Override { is_for_id: bool },
     /// `race term= higher=`: never. The tap of hashicorp/raft reports that one goroutine saves `term`, although another one has begun to
     /// save a `higher` term that the first has not seen.
@@ -275,7 +278,7 @@ impl<'a> Fields<'a> {
             }
             "commit" => Change::Commit { index: self.number("index")? },
             "apply" => Change::Apply { index: self.number("index")?, hash: self.hash() },
-            "override" => Change::Override { is_for_id: self.choice("cause", &["user", "ids"])? == 1 },
+            "override" => Change::Override { is_for_id: self.choice("cause", &tap_limit::CAUSES)? > 0 },
             "race" => Change::Race { term: self.number("term")?, higher: self.number("higher")? },
             "race-ends" => Change::RaceEnds { term: self.number("term")? },
             _ => return Err("its third word is no kind of fact".into()),

@@ -20,7 +20,7 @@ use super::{FactLine, RaftFacts, UnreadableFact, past, replies, twins};
 use crate::quorum::Configuration;
 use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, node_index};
 use raftbox_observe::EventRef;
-use raftbox_observe::facts::{Change, RaftFact, Start, ids};
+use raftbox_observe::facts::{Change, RaftFact, Start, TapLimit, ids};
 use std::collections::BTreeMap;
 
 /// The thing that raftbox needs to judge a group after an override.
@@ -169,7 +169,16 @@ impl<'a> DeclaredFacts<'a> {
     /// Adds the life that begins with the fact `start` in this line, and returns its index.
     fn begin_life(&mut self, line: &FactLine, id: &'a str, start: Start<'a>) -> usize {
         let FactLine { moment, machine, boot, .. } = *line;
-        self.lives.push(Life { id, machine, boot, began: moment, start, last: EventNumber::FIRST, term: start.term });
+        self.lives.push(Life {
+            id,
+            machine,
+            boot,
+            began: moment,
+            start,
+            last: EventNumber::FIRST,
+            term: start.term,
+            tap_limit: None,
+        });
         self.lives.len() - 1
     }
 
@@ -309,7 +318,7 @@ fn parse_lines(facts: &RaftFacts) -> Result<ParsedRun<'_>, UnreadableFact<'_>> {
         let declared = DeclaredGroup { server_group: server_group.copied().unwrap_or(0), name: fact.group_name() };
 
         // The tool that replaces a state runs no node, so this fact has no life. With `is_for_id`, the fact is
-        // something else: a running node reports that its ID is too large for its tap.
+        // something else: the tap of a running node gives up.
         if let Change::Override { is_for_id: false } = fact.change {
             run.overrides.push(ReportedOverride { declared, node: fact.node, moment: line.moment });
             continue;
@@ -323,6 +332,9 @@ fn parse_lines(facts: &RaftFacts) -> Result<ParsedRun<'_>, UnreadableFact<'_>> {
         let Some(&life_index) = current_lives.get(&node_in_process) else {
             return Err(UnreadableFact { line, reason: "the node has not printed `start` since its boot".into() });
         };
+        if let Change::Override { .. } = fact.change {
+            declared_facts.lives[life_index].tap_limit = TapLimit::in_fact(&line.text);
+        }
         declared_facts.add(line.moment, life_index, fact.change);
     }
     Ok(run)

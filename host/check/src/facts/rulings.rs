@@ -16,7 +16,7 @@ use super::{JudgedFacts, RaftFacts, clues, source, twins};
 use crate::ruling::add_ruling;
 use crate::{Breach, Caveat, Ruling, Sight, Status, durable_state_monotonic, notes};
 use raftbox_event::{Endpoint, EventNumber, NodeId, SERVERS_MAX, printable};
-use raftbox_observe::facts::{Change, Start};
+use raftbox_observe::facts::{Change, Start, TapLimit};
 use std::collections::BTreeSet;
 
 /// The rules that need the clients or the disks of guests.
@@ -81,8 +81,8 @@ struct FactCoverage<'a> {
     sight: Sight,
     /// Set if the syncs of some node are not judged.
     needed_to_judge_syncs: Option<&'static str>,
-    /// Whether the tap of openraft has met an ID that does not fit into the terms that it reports.
-    has_large_ids: bool,
+    /// Set if the tap of some node has given up.
+    tap_limit: Option<TapLimit>,
     /// Whether any fact lists the members in an entry.
     shows_members_in_log: bool,
 }
@@ -97,7 +97,7 @@ impl<'a> FactCoverage<'a> {
             group,
             sight: infer_sight(group),
             needed_to_judge_syncs: starts.find_map(|step| facts.needed_to_judge_syncs(step.life.machine)),
-            has_large_ids: group.steps.iter().any(|step| step.change == Change::Override { is_for_id: true }),
+            tap_limit: group.steps.iter().find_map(|step| step.life.tap_limit),
             shows_members_in_log,
         }
     }
@@ -118,8 +118,8 @@ impl<'a> FactCoverage<'a> {
     fn missing_for_violation(&self, property: &str, needs: Sight) -> Option<&'static str> {
         // Votes alone can break the rule on replies.
         let votes_suffice = property == "saved-before-reply" && self.sight.covers(Sight::HARD_STATE);
-        if self.has_large_ids {
-            Some("IDs below 1000 for openraft, or its feature `single-term-leader`")
+        if let Some(limit) = self.tap_limit {
+            Some(limit.remedy())
         } else if !votes_suffice && let Some(facts) = self.missing_facts(needs) {
             Some(facts)
         } else if SINGLE_NODE_RULES.contains(&property) {

@@ -2,7 +2,7 @@
 
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
-use raftbox_observe::facts::{Change, Start};
+use raftbox_observe::facts::{Change, Start, TapLimit};
 
 /// One life of a Raft node: from a fact `start` until the node stops or starts again.
 #[derive(Clone, Copy, Debug)]
@@ -15,6 +15,8 @@ pub(super) struct Life<'a> {
     /// The event of its last fact, and its last term.
     pub(super) last: EventNumber,
     pub(super) term: u64,
+    /// Set if its tap has given up. The node then runs on without facts.
+    pub(super) tap_limit: Option<TapLimit>,
 }
 
 /// A fact of a node, or the departure of its reply.

@@ -326,6 +326,8 @@ fn a_rule_that_is_off_is_named_and_does_not_hold() {
         (&format!("{} 1 override; 2 leader term=2", led()), &[], "election-safety", "replaces the state"),
         ("1 start term=0 index=0 log-term=0; 1 leader term=1; 1 sync", &[], "log-matching", "the fact `append`"),
         ("1 start term=0 index=0 log-term=0; 1 override cause=ids", &[], "log-matching", "IDs below 1000"),
+        ("1 start term=0 index=0 log-term=0; 1 override cause=leader-ids", &[], "log-matching", "leader_id_std"),
+        (&format!("{} 1 override cause=quorums; 2 leader term=2", led()), &[], "election-safety", "majorities"),
         (twins, &[], "election-safety", "cannot tell their groups apart"),
     ] {
         let JudgedFacts { rulings, disabled_rules: off, .. } = judged(script, unsynced);
