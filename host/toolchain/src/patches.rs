@@ -72,10 +72,15 @@ pub(crate) struct Tap {
     pub(crate) fingerprint: Fingerprint,
 }
 
-pub(crate) const TAPS: [Tap; 2] = [
+/// The first fingerprint that matches decides, and that of openraft 0.9 also matches later versions.
+pub(crate) const TAPS: [Tap; 3] = [
     Tap {
         patch: Patch { package: "raft", versions: ["0.7.0", "0.7.0"], edits: "raft.edits" },
         fingerprint: Fingerprint { file: "src/raw_node.rs", text: "pub struct RawNode<" },
+    },
+    Tap {
+        patch: Patch { package: "openraft", versions: ["0.10.0-alpha.16", "0.10.2"], edits: "openraft-0.10.edits" },
+        fingerprint: Fingerprint { file: "src/vote/raft_vote.rs", text: "pub trait RaftVote" },
     },
     Tap {
         patch: Patch { package: "openraft", versions: ["0.9.26", "0.9.26"], edits: "openraft.edits" },
@@ -90,6 +95,14 @@ pub(crate) const TAP_FEATURE: &str = "its tap";
 /// Returns the file in the build folder that lists the features which a package lacks, one on each line.
 pub(crate) fn lost_features_file(build_folder: &Path, package: &str, version: &str) -> PathBuf {
     build_folder.join(format!("{package}-{version}.lost"))
+}
+
+impl Tap {
+    /// Returns the tap for the minor version of a package, or else its first tap.
+    pub(crate) fn of(package: &str, version: &str) -> Option<&'static Self> {
+        let mut taps = TAPS.iter().filter(|tap| tap.patch.package == package);
+        taps.clone().find(|tap| tap.patch.has_minor_version_of(version)).or_else(|| taps.next())
+    }
 }
 
 impl Patch {
@@ -185,6 +198,15 @@ pub(crate) fn adjust_features(args: Vec<String>, package: &str, has_c: bool) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_minor_version_of_openraft_has_its_own_tap() {
+        let edits = |version| Tap::of("openraft", version).map(|tap| tap.patch.edits);
+        assert_eq!(edits("0.9.15"), Some("openraft.edits"));
+        for version in ["0.10.0-alpha.20", "0.10.2", "0.11.0"] {
+            assert_eq!(edits(version), Some("openraft-0.10.edits"), "{version}");
+        }
+    }
 
     #[test]
     fn only_criterion_loses_rayon() {

@@ -59,7 +59,7 @@ pub use limits::Limits;
 use crate::build_notes::BuildNote;
 use crate::debug::Variant;
 use crate::edit_list::Miss;
-use crate::patches::{Patch, TAPS};
+use crate::patches::{Patch, Tap};
 use crate::wrapper::{self, TARGET};
 use crate::{c, edit, surroundings};
 use command::{run, select_flags};
@@ -345,8 +345,7 @@ pub(crate) fn misses_in_crate(folder: &Path) -> Option<(String, Vec<Miss>)> {
     let name = package.get("name")?.as_str()?;
     let version = package.get("version")?.as_str()?;
 
-    let mut tap_patches = TAPS.iter().map(|tap| &tap.patch);
-    let patch = Patch::of(name).or_else(|| tap_patches.find(|patch| patch.package == name))?;
+    let patch = Patch::of(name).or_else(|| Tap::of(name, version).map(|tap| &tap.patch))?;
     let (_, misses) = patch.edit(folder, version, &build_folder::wrapper_file)?;
     Some((format!("{name} {version}"), misses))
 }

@@ -4,7 +4,7 @@ use std::fmt::{Arguments, Display};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 #[link(wasm_import_module = "raftbox")]
-extern "C" {
+unsafe extern "C" {
     /// Unless `data_size` is negative, the host adds the hash of the data.
     fn fact(text: *const u8, size: usize, data: *const u8, data_size: i32);
     /// Switches interruptions off and on.

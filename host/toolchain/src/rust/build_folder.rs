@@ -36,7 +36,7 @@ const LIBC_SOURCES: [(&str, &str); 11] = [
 ];
 
 /// The name and text of each source of the wrapper, and of each file that it reads.
-const WRAPPER_SOURCES: [(&str, &str); 38] = [
+const WRAPPER_SOURCES: [(&str, &str); 41] = [
     (
         "main.rs",
         "mod c;\nmod edit;\nmod edit_list;\nmod overlay;\nmod patches;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
@@ -72,8 +72,11 @@ const WRAPPER_SOURCES: [(&str, &str); 38] = [
     ("parking-lot.edits", include_str!("../../rust/parking-lot.edits")),
     ("raft.edits", include_str!("../../rust/raft.edits")),
     ("openraft.edits", include_str!("../../rust/openraft.edits")),
+    ("openraft-0.10.edits", include_str!("../../rust/openraft-0.10.edits")),
     ("taps/reporter.rs", include_str!("../../rust/taps/reporter.rs")),
     ("taps/openraft.rs", include_str!("../../rust/taps/openraft.rs")),
+    ("taps/openraft_0_10.rs", include_str!("../../rust/taps/openraft_0_10.rs")),
+    ("taps/openraft_0_10_terms.rs", include_str!("../../rust/taps/openraft_0_10_terms.rs")),
     ("taps/raft.rs", include_str!("../../rust/taps/raft.rs")),
     ("mio.edits", include_str!("../../rust/mio.edits")),
     ("tokio/options.rs", include_str!("../../rust/tokio/options.rs")),

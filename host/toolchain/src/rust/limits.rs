@@ -21,7 +21,7 @@ use super::wide_constants;
 use super::zig::INSTALL_ADVICE;
 use crate::c::{AVOID_ADVICE, NO_CXX};
 use crate::edit::files_below;
-use crate::patches::{OPENSSL, Patch, TAPS, Tap, ZSTD, is_emptied};
+use crate::patches::{OPENSSL, Patch, Tap, ZSTD, is_emptied};
 use crate::tested::{self, parse_release};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
@@ -78,7 +78,7 @@ impl Limits {
             if let Some(untested) = tested::warning(version, patch.versions) {
                 self.warnings.push(edge.describe(&untested, lock_file));
             }
-        } else if let Some(Tap { patch, .. }) = TAPS.iter().find(|tap| tap.patch.package == name) {
+        } else if let Some(Tap { patch, .. }) = Tap::of(name, version) {
             // The wrapper leaves other minor versions without a tap, and says so.
             if patch.has_minor_version_of(version)
                 && let Some(untested) = tested::warning(version, patch.versions)
