@@ -154,6 +154,18 @@ fn a_leader_may_resume_its_term_but_still_needs_copies() {
 }
 
 #[test]
+fn a_promise_to_a_resumed_leader_outlasts_a_restart() {
+    let acknowledged = format!(
+        "{} 1 boot; 1 start tap=a term=2 index=1 log-term=2; 1 members voters=1,2,3; 1 leader term=2; {COPIED}
+         1 append index=2 term=2; 1 sync; 2 append index=2 term=2; 2 sync; 2 ack term=2 index=2; 1 heard from=2 term=2 index=2;
+         2 boot; 2 start tap=a term=2 log-term=2",
+        led()
+    );
+    assert_eq!(first(&format!("{acknowledged} index=2; 1 commit index=2")), "");
+    assert!(first(&format!("{acknowledged} index=1")).starts_with("durable-state-monotonic: S2"));
+}
+
+#[test]
 fn a_founder_may_commit_the_first_join_alone_but_not_two_at_once() {
     let founder = started("").replace("1,2,3", "1")
         + "1 term term=2 vote=1; 1 candidate term=2; 1 sync; 1 leader term=2; 1 append index=1 term=2; 1 sync; 1 commit index=1;";
