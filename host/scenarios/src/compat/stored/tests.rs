@@ -39,6 +39,7 @@ const CLUSTER: &str = r#"
 
     [client]
     protocol = "http"
+    ports = [81, 82, 83, 84, 85, 86]
     count = 2
     write = "PUT /lock {value}"
     headers = { a = "\"b\"" }
