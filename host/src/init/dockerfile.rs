@@ -318,7 +318,7 @@ mod tests {
         let image = parse(
             "ARG TAGS=a\nFROM golang AS build\nENV CGO_ENABLED 0\nWORKDIR /src\nCOPY . .\n\
              RUN cd cmd && GOOS=linux go build -tags $TAGS \\\n -ldflags '-s -w' -o /out/app kv/main.go\n\
-             FROM alpine\nWORKDIR /app\nENV DATA=/data LOG=\"$DATA/a b\"\nCOPY --from=build /out/app .\n\
+             FROM alpine\nWORKDIR /app\nENV DATA=/data\nENV LOG=\"$DATA/a b\"\nCOPY --from=build /out/app .\n\
              COPY --from=build /src/Cargo.toml conf/\nRUN mkdir -p $DATA\nEXPOSE 80/tcp 53/udp\nCMD ./app -v\n",
         );
 
