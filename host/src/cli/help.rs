@@ -11,8 +11,7 @@ pub(super) const START: &str = "\
 Start here:
   raftbox               watch five nodes survive three faults
   raftbox new my-raft   create a Raft node; with --servers etcd, real servers
-  raftbox init          describe the servers of the project in this folder
-  raftbox test          test the project in this folder";
+  raftbox test          test this folder's project; servers need `init` first";
 
 /// The first commands of each guide, for `raftbox --help`.
 pub(super) const USES: &str = "\
