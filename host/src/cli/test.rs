@@ -131,8 +131,9 @@ pub(super) fn run(
 /// Splits a command line into its arguments and its flags. Only the words before the first flag are arguments, because
 /// the flags of Go and cargo take values that raftbox does not know.
 fn split_arguments(mut words: Words) -> (Vec<PathBuf>, Words) {
-    // A switch such as `--verbose` can stand before the verb.
-    let verbose = words.take_switches(&["--verbose"]);
+    // A switch such as `--verbose` can stand before the verb, behind it, or in both places.
+    let mut verbose = words.take_switches(&["--verbose"]);
+    verbose.0.truncate(1);
     let mut names = Vec::from_iter(words.take_arguments().0.into_iter().map(PathBuf::from));
 
     // A single argument can also follow the flags of raftbox.
