@@ -9,9 +9,8 @@ use std::io::Write;
 /// The first commands of a new user, for `raftbox -h`.
 pub(super) const START: &str = "\
 Start here:
-  raftbox               watch five nodes survive three faults
-  raftbox new my-raft   create a Raft node; with --servers etcd, real servers
-  raftbox test          test this folder's project; servers need `init` first";
+  raftbox        watch five nodes survive three faults
+  raftbox test   test the project in this folder, after `new` or `init`";
 
 /// The first commands of each guide, for `raftbox --help`.
 pub(super) const USES: &str = "\
