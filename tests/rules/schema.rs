@@ -62,7 +62,7 @@ fn schema_of(type_name: &str) -> Value {
 
     match type_name {
         "bool" => json!({ "type": "boolean" }),
-        "u8" | "u16" | "u32" | "u64" => json!({ "type": "integer", "minimum": 0 }),
+        "u8" | "u32" | "u64" => json!({ "type": "integer", "minimum": 0 }),
         "i32" | "i64" => json!({ "type": "integer" }),
         "String" | "PathBuf" => json!({ "type": "string" }),
         "Self" => reference("Program"),

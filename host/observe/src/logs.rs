@@ -39,7 +39,6 @@ use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Event, NodeId, Operation, node_index};
 pub use rule::has_unreadable_value;
 use rule::{Values, find, find_in_line};
-use std::collections::BTreeMap;
 
 /// The meaning of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -260,14 +259,14 @@ struct RuleMatch<'a> {
 /// The machine of each name that the user has given to one.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
-pub struct HostNames(pub BTreeMap<String, NodeId>);
+pub struct HostNames(pub Vec<(String, NodeId)>);
 
 impl HostNames {
     /// Returns the machine of a name, or of an address such as `alpha:7000`.
     #[must_use]
     pub fn machine(&self, address: &str) -> Option<NodeId> {
         let name = address.split_once(':').map_or(address, |(name, _port)| name);
-        self.0.get(name).copied()
+        self.0.iter().find(|(known, _)| known == name).map(|(_, node)| *node)
     }
 }
 

@@ -112,7 +112,7 @@ pub struct Program {
     pub port: Option<u32>,
     /// For the built-in client: Instead of `port`, the port of each server from S1 on: `[8001, 8002, 8003]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub ports: Vec<u16>,
+    pub ports: Vec<u32>,
     /// For the built-in client: The servers that it uses, such as `["S1", "S2"]`. Default: all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub servers: Vec<Name>,

@@ -199,7 +199,7 @@ fn built_in_client(source: &scenario::Program, scenario: &Scenario, operations: 
         dialect,
         protocol,
         port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(default_port),
-        ports: source.ports.clone(),
+        ports: source.ports.iter().map(|port| (*port).try_into().unwrap_or(default_port)).collect(),
         servers: source.servers.iter().map(|name| name.0.program()).collect(),
         workers: source.workers.unwrap_or(4),
         keys: source.keys.unwrap_or(raftbox_scenario::DEFAULT_KEYS),

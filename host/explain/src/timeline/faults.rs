@@ -9,7 +9,7 @@ use crate::phrases::{clock, names, node_names, node_range, printable};
 use crate::turning_point::{Stop, TurningPoint};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
-use raftbox_event::sorted::Map;
+use raftbox_event::sorted::{Map, SharedSort as _};
 use raftbox_event::{
     Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, FileName, Micros, NodeId, node_index,
 };
@@ -320,7 +320,7 @@ impl Faults {
         }
         if !self.fresh.is_empty() {
             let mut fresh = std::mem::take(&mut self.fresh);
-            fresh.sort_unstable();
+            fresh.shared_sort();
             let does = if fresh.len() == 1 { "boots with an empty disk" } else { "boot with empty disks" };
             story.add('▲', Tone::Good, format!("{} {does}", node_range(&fresh))).outlined_as(OutlineRole::Recovery);
         }

@@ -26,7 +26,7 @@ const TOP_LEVEL_KEYS: [&str; 25] = [
 const LOG_PLACEHOLDERS: [&str; 5] = ["group", "hash", "index", "node", "term"];
 
 // The limits of the built-in client.
-const PORT_MAX: u32 = 65_535;
+pub(super) const PORT_MAX: u32 = 65_535;
 const WORKERS_MAX: u32 = 64;
 const REGISTERS_MAX: u32 = 32;
 

@@ -17,7 +17,7 @@
 //! `Scenario::check_programs` calls [`Program::check_client`] for each table, and [`Program::check_shared_keys`] once.
 //! Each returns its first mistake, with the path of the key within the table.
 
-use super::check::{Machines, check_names, misplaced_key, refuse_keys_of};
+use super::check::{Machines, PORT_MAX, check_names, misplaced_key, refuse_keys_of};
 use super::{Program, ProgramKey, Source};
 use crate::Scenario;
 use crate::keyword::keywords;
@@ -195,8 +195,8 @@ impl Program {
             Ok(())
         } else if self.port.is_some() {
             wrong_key("ports", "this table has both `port` and `ports`; remove one of them")
-        } else if count < nodes as usize || self.ports.contains(&0) {
-            wrong_key("ports", format!("expected a port from 1 to 65535 for each of the {nodes} servers"))
+        } else if count < nodes as usize || self.ports.iter().any(|port| !(1..=PORT_MAX).contains(port)) {
+            wrong_key("ports", format!("expected a port from 1 to {PORT_MAX} for each of the {nodes} servers"))
         } else {
             Ok(())
         }

@@ -40,8 +40,14 @@ impl Hosts {
 
     /// Returns the machine of each name that the first `nodes` servers have at the start.
     #[must_use]
-    pub fn machines(&self, nodes: u32) -> BTreeMap<String, NodeId> {
-        (1..=nodes).flat_map(|node| self.names(node, node).into_iter().map(move |name| (name, node))).collect()
+    pub fn machines(&self, nodes: u32) -> Vec<(String, NodeId)> {
+        let mut machines = Vec::new();
+        for node in 1..=nodes {
+            for name in self.names(node, node) {
+                machines.push((name, node));
+            }
+        }
+        machines
     }
 
     /// Checks that each of `nodes` servers has a name, and that no name stands for two machines.

@@ -151,7 +151,8 @@ impl Scenario {
         let seed = seed::taken(&mut table)?;
         let mut scenario: Self = reader::read(&table.into())?;
         scenario.fill_operator_defaults();
-        if let Some(program) = &mut scenario.program {
+        // The page starts no programs, and the scenario of a recorded run is complete.
+        if let Some(program) = scenario.program.as_mut().filter(|_| !cfg!(target_family = "wasm")) {
             program.pass_on_keys();
         }
         Ok((scenario, seed))

@@ -2,6 +2,7 @@
 
 use crate::page::state::{Page, Selected, around, branches};
 use leptos::prelude::*;
+use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Span;
 use raftbox_event::{MessageName, Micros};
 use raftbox_explain::view::picture::Flight;
@@ -43,7 +44,7 @@ pub(crate) fn choose(page: Page, forward: bool) {
     let mut names: Vec<(Micros, MessageName)> = page.picture.with_untracked(|picture| {
         picture.flights.iter().filter(|flight| flight.flies).map(|flight| (flight.sent, flight.name)).collect()
     });
-    names.sort_unstable();
+    names.shared_sort();
     let selected = match page.selected.get_untracked() {
         Some(Selected::Message(name)) => names.iter().position(|(_, other)| *other == name),
         _ => None,

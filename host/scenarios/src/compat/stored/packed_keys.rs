@@ -13,9 +13,7 @@
 use super::added::is_default;
 use crate::WrongKey;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
-use serde_json::Value;
-use std::collections::BTreeMap;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
 /// A field that is stored as JSON.
 pub(super) trait JsonField {
@@ -23,7 +21,7 @@ pub(super) trait JsonField {
     fn to_json(&self) -> Option<String>;
 
     /// Replaces its value. After an error, it keeps the old one.
-    fn set_from_json(&mut self, json: &Value) -> serde_json::Result<()>;
+    fn set_from_json(&mut self, json: &str) -> serde_json::Result<()>;
 }
 
 impl<T: Default + PartialEq + Serialize + DeserializeOwned> JsonField for T {
@@ -34,8 +32,8 @@ impl<T: Default + PartialEq + Serialize + DeserializeOwned> JsonField for T {
         Some(serde_json::to_string(self).expect("every field has a JSON form"))
     }
 
-    fn set_from_json(&mut self, json: &Value) -> serde_json::Result<()> {
-        *self = T::deserialize(json)?;
+    fn set_from_json(&mut self, json: &str) -> serde_json::Result<()> {
+        *self = serde_json::from_slice(json.as_bytes())?;
         Ok(())
     }
 }
@@ -72,16 +70,12 @@ impl<T> PackedKeys<T> {
 
     /// Sets the fields of `target` from the JSON of the entry. It skips each wrong key, and adds it to `mistakes`.
     pub(super) fn unpack(&self, json: &str, target: &mut T, mistakes: &mut Vec<WrongKey>) {
-        let tables: BTreeMap<String, serde_json::Map<String, Value>> = match serde_json::from_slice(json.as_bytes()) {
-            Ok(tables) => tables,
-            Err(error) => {
-                mistakes.push(written_by_later_release(&error.to_string()));
-                return;
-            }
-        };
+        let not_an_object = || written_by_later_release("expected an object");
+        let Some(tables) = object_members(json) else { return mistakes.push(not_an_object()) };
 
         let mut known_tables = (self.list_fields)(target);
-        for (table_name, values) in tables {
+        for (table_name, table) in tables {
+            let Some(values) = object_members(table) else { return mistakes.push(not_an_object()) };
             for (key, value) in values {
                 let path = format!("{table_name}.{key}");
                 let same_tables = known_tables.iter_mut().filter(|table| table.name == table_name);
@@ -90,12 +84,38 @@ impl<T> PackedKeys<T> {
                     mistakes.push(written_by_later_release(&format!("unknown key `{path}`")));
                     continue;
                 };
-                if let Err(error) = field.set_from_json(&value) {
+                if let Err(error) = field.set_from_json(value) {
                     mistakes.push(WrongKey { key: path, what: error.to_string() });
                 }
             }
         }
     }
+}
+
+/// Returns each key of a JSON object with the text of its value.
+///
+/// With `serde_json::Value`, the page would load the code of that type, and a second reader for each type of field.
+fn object_members(json: &str) -> Option<Vec<(String, &str)>> {
+    let mut members = Vec::new();
+    let mut rest = json.trim().strip_prefix('{')?.strip_suffix('}')?.trim();
+    while !rest.is_empty() {
+        if !members.is_empty() {
+            rest = rest.strip_prefix(',')?;
+        }
+        let (key, after_key) = split_first_value(rest)?;
+        let (value, after_value) = split_first_value(after_key.strip_prefix(':')?)?;
+        members.push((serde_json::from_slice(key.as_bytes()).ok()?, value));
+        rest = after_value;
+    }
+    Some(members)
+}
+
+/// Splits a text behind its first JSON value.
+fn split_first_value(text: &str) -> Option<(&str, &str)> {
+    let mut values = serde_json::Deserializer::from_slice(text.as_bytes()).into_iter::<IgnoredAny>();
+    values.next()?.ok()?;
+    let (value, rest) = text.split_at_checked(values.byte_offset())?;
+    Some((value, rest.trim_start()))
 }
 
 /// Returns the mistake for an entry that this release cannot read.
@@ -112,4 +132,21 @@ fn json_object(members: &mut dyn Iterator<Item = (&str, Option<String>)>) -> Opt
         }
     }
     if texts.is_empty() { None } else { Some(format!("{{{}}}", texts.join(","))) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_object_is_split_into_its_members() {
+        let members = object_members(r#" { "a" : 1,"b\"":{"c":[true,"}"]} , "d":null} "#).unwrap();
+        let members = Vec::from_iter(members.iter().map(|(key, value)| (key.as_str(), value.trim())));
+        assert_eq!(members, [("a", "1"), ("b\"", r#"{"c":[true,"}"]}"#), ("d", "null")]);
+
+        assert_eq!(object_members("{}"), Some(Vec::new()));
+        for wrong in ["[]", "{1:2}", r#"{"a"}"#, r#"{"a":1,}"#, r#"{"a":1 "b":2}"#, r#"{"a":{}"#] {
+            assert_eq!(object_members(wrong), None, "{wrong}");
+        }
+    }
 }
