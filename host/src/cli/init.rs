@@ -5,7 +5,7 @@
 mod findings;
 
 use super::brief::print_next;
-use super::paint::{BAD, DOUBT, FAINT, GOOD, print_marked, wrap};
+use super::paint::{BAD, DOUBT, GOOD, print_marked, print_row};
 use super::project::CLUSTER_FILE;
 use super::{Environment, Error, code, files, wrong};
 use crate::cluster::Recipe;
@@ -16,7 +16,6 @@ use crate::init::workflow::{self, Workflow};
 use crate::kept::folder_of;
 use clap::ValueHint;
 use findings::State;
-use raftbox_event::printable;
 use raftbox_event::units::seconds;
 use std::fs;
 use std::io::{self, Write};
@@ -96,7 +95,7 @@ fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Writ
                 "--compose: {CLUSTER_FILE} exists, and `init` replaces no file; remove it first"
             )));
         }
-        print_row("unchanged", &format!("{CLUSTER_FILE} exists already"), environment, out)?;
+        print_row("unchanged", &format!("{CLUSTER_FILE} exists already"), environment.width, out)?;
         return Ok(Vec::new());
     }
 
@@ -111,7 +110,7 @@ fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Writ
     print_row(
         "server",
         &format!("{} in {}{library}", package.name, text::relative(&package.folder)),
-        environment,
+        environment.width,
         out,
     )?;
     let origin = match &draft.deployment {
@@ -121,7 +120,7 @@ fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Writ
             "examples for the arguments. If a compose file has them, remove {CLUSTER_FILE}, and add --compose FILE"
         ),
     };
-    print_row("wrote", &format!("{CLUSTER_FILE}, with {origin}"), environment, out)?;
+    print_row("wrote", &format!("{CLUSTER_FILE}, with {origin}"), environment.width, out)?;
 
     Ok(file.questions.into_iter().map(|(line, text)| MarkedLine { file: path.into(), line, text }).collect())
 }
@@ -133,11 +132,11 @@ fn write_workflow(environment: &Environment, out: &mut dyn Write) -> Result<Opti
 
     let Workflow { path, text, marked_line } = Workflow::of_current_folder(needs_go)?;
     if path.symlink_metadata().is_ok() {
-        print_row("unchanged", &format!("{} exists already", path.display()), environment, out)?;
+        print_row("unchanged", &format!("{} exists already", path.display()), environment.width, out)?;
         return Ok(None);
     }
     write_new(&path, &text)?;
-    print_row("wrote", &path.to_string_lossy(), environment, out)?;
+    print_row("wrote", &path.to_string_lossy(), environment.width, out)?;
     Ok(Some(MarkedLine { file: path, line: marked_line, text: workflow::QUESTION.into() }))
 }
 
@@ -154,10 +153,6 @@ fn print_calm_run(run: &CalmRun, environment: &Environment, out: &mut dyn Write)
         print_marked(mark, style, sentence, environment.width, out)?;
     }
     Ok(findings.iter().all(|(state, _)| *state != State::Problem))
-}
-
-fn print_row(label: &str, text: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    writeln!(out, "{FAINT}{label:<12}{FAINT:#}{}", wrap(&printable(text), 12, environment.width))
 }
 
 fn write_new(path: &Path, text: &str) -> Result<(), Error> {

@@ -13,7 +13,7 @@ mod test;
 
 use super::brief::print_next;
 use super::last_failure::{FailureKind, LastFailure};
-use super::paint::{DOUBT, FAINT, format_seed_count, print_marked, wrap};
+use super::paint::{DOUBT, format_seed_count, print_marked, print_row};
 use super::seeds::Jobs;
 use super::waiting::Waiting;
 use super::{Environment, Error, code, files, interrupts, wrong};
@@ -216,7 +216,7 @@ impl Keeping<'_> {
     }
 
     fn print_row(&self, label: &str, text: &str, out: &mut dyn Write) -> io::Result<()> {
-        writeln!(out, "{FAINT}{label:<12}{FAINT:#}{}", wrap(&printable(text), 12, self.environment.width))
+        print_row(label, text, self.environment.width, out)
     }
 
     /// Says why there is no file, and returns the exit code.

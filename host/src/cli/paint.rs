@@ -76,6 +76,11 @@ pub(super) fn print_marked(
     writeln!(out, "{style}{mark}{style:#} {}", wrap(&printable(sentence), 2, width))
 }
 
+/// Prints a wrapped text behind a faint label. Its control characters do not reach the terminal.
+pub(super) fn print_row(label: &str, text: &str, width: Option<usize>, out: &mut dyn io::Write) -> io::Result<()> {
+    writeln!(out, "{FAINT}{label:<12}{FAINT:#}{}", wrap(&printable(text), 12, width))
+}
+
 /// Cuts a line to `width` columns, and marks the cut with `…`.
 pub(super) fn cut(line: &str, width: Option<usize>) -> String {
     match width {
