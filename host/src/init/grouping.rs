@@ -57,7 +57,8 @@ pub(super) fn hosts(names: Vec<String>) -> Option<Hosts> {
 
 /// Returns the text that gives each of two servers its own text, if there is one.
 fn text_pattern((node, text): (u32, &str), (other_node, other_text): (u32, &str)) -> Option<String> {
-    let [text, other_text] = [text, other_text].map(escape);
+    let text = escape(text);
+    let other_text = escape(other_text);
     if text.len() != other_text.len() {
         return None;
     }

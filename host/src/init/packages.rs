@@ -54,13 +54,15 @@ pub(crate) fn required_raft_library(folder: &Path) -> Option<String> {
     let go_mod = read("go.mod");
     let modules = go_mod.lines().filter(|line| !line.contains("// indirect")).filter_map(|line| {
         let mut words = line.split_whitespace().skip_while(|word| *word == "require");
-        let (path, version) = (words.next()?, words.next()?);
+        let path = words.next()?;
+        let version = words.next()?;
         version.starts_with('v').then_some(path)
     });
 
     // The lock file also has the dependencies of a workspace's members. Only those have a source.
-    let [manifest, lock_file] =
-        ["Cargo.toml", "Cargo.lock"].map(|name| read(name).parse::<toml::Table>().unwrap_or_default());
+    let read_table = |name| read(name).parse::<toml::Table>().unwrap_or_default();
+    let manifest = read_table("Cargo.toml");
+    let lock_file = read_table("Cargo.lock");
     let direct = manifest.get("dependencies").and_then(toml::Value::as_table).into_iter().flat_map(toml::Table::keys);
     let locked = lock_file.get("package").and_then(toml::Value::as_array).into_iter().flatten();
     let locked =
