@@ -99,6 +99,23 @@ fn the_first_screen_says_what_raftbox_is_and_why_a_button_is_disabled() {
 }
 
 #[test]
+fn the_first_screen_has_a_key_and_a_link_for_teachers() {
+    let script = "
+        await hears('Words saved');
+        const named = ['.ring', '.dot'].map((sign) => $(`#key ${sign}`).parentElement.innerText.trim());
+        const link = $('.about [href^=lessons]');
+        return [named, link.hash, link.getBoundingClientRect().bottom <= innerHeight];";
+    with_browser(|page| {
+        for (width, height) in [(1440, 800), (390, 844)] {
+            set_size(page, width, height);
+            page.visit("index.html");
+            let expected = json!([["election timer", "heartbeat or reply"], "#lecture", true]);
+            assert_eq!(read(page, script), expected, "{width} px");
+        }
+    });
+}
+
+#[test]
 fn a_chapter_has_its_buttons_before_its_film_reaches_the_question() {
     with_browser(|page| {
         page.visit("index.html");
