@@ -31,9 +31,29 @@ fn the_buttons_of_the_sandbox_stay_where_they_are() {
         }
         return [moved, $('.offers .primary').id];";
     with_browser(|page| {
-        for (width, height) in [(1440, 900), (1000, 700), (390, 844)] {
+        for (width, height) in [(1440, 900), (1000, 700), (900, 900), (390, 844)] {
             set_size(page, width, height);
             assert_eq!(sandbox(page, script), json!([[], "third-offer"]), "{width} px");
+        }
+    });
+}
+
+#[test]
+fn no_panel_covers_the_ring_or_the_buttons_in_half_of_a_screen() {
+    let script = "
+        const box = (what) => $(what).getBoundingClientRect();
+        const isClear = (panel) => box('.scene').right <= box(panel).left && box(panel).bottom <= box('.say').top;
+        const clear = [];
+        for (const [opener, panel] of [['#drawer', '.side'], ['#open-more', '.more']]) {
+            $(opener).click();
+            await turn();
+            clear.push(isClear(panel));
+        }
+        return clear;";
+    with_browser(|page| {
+        for width in [861, 999] {
+            set_size(page, width, 900);
+            assert_eq!(sandbox(page, script), json!([true, true]), "{width} px");
         }
     });
 }
