@@ -165,6 +165,9 @@ fn words(scenario: &Scenario, name: MessageName, bytes: &[u8], describe: Describ
     Some(shortened(&printable(&text.unwrap_or_default()), MESSAGE_MAX))
 }
 
+/// The words on the arrow of a reply that has left before its data was saved.
+pub(super) const EARLY_REPLY: &str = "early reply";
+
 /// Looks for the message of a reply that has left before its data was saved.
 struct EarlyReply {
     /// The event of the wrong step: that message, or a note or a fact before it in its turn.
@@ -189,7 +192,7 @@ impl EarlyReply {
                 let is_to_peer = to != from && to != Lane::Clients && self.receiver.is_none_or(|it| it == message.to);
                 if is_to_peer && words(scenario, message, bytes, &mut |_| None).is_some() {
                     // The picture can end before the reply arrives.
-                    let arrow = Arrow { from, to, sent: self.step, arrived: index.next(), text: "early reply".into() };
+                    let arrow = Arrow { from, to, sent: self.step, arrived: index.next(), text: EARLY_REPLY.into() };
                     self.found = Some((message, arrow));
                 }
             }

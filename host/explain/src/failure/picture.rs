@@ -6,7 +6,6 @@ mod pen;
 use super::account::{Arrow, FailureAccount, Phase};
 use crate::account_line::{Lane, Line};
 use crate::phrases::shortened;
-use crate::timeline::seconds;
 use layout::{Band, DISC, Flow, Layout, PADDING, SLANT, SMALL, Step, WORDS};
 use pen::{BAD, Block, CROWN, EDGE, FAINT, Font, INK, LINE, NONE, PAPER, Pen, SURFACE, hues, in_xml};
 
@@ -159,7 +158,7 @@ impl Drawing<'_> {
             let (place, end) = (layout.places[&step.moment], layout.breadth());
             if !self.is_down() {
                 self.pen.line(&[self.point(place, end + 8), self.point(place, end + 14)], FAINT, "");
-                self.pen.centred(self.point(place, end + 24), &seconds(step.line.at), SMALL, INK);
+                self.pen.centred(self.point(place, end + 24), &step.time, SMALL, INK);
             } else if !layout.is_crowded {
                 self.pen.line(&[self.point(place, layout.middle(step.band)), self.point(place, end + 12)], EDGE, "");
             }
@@ -212,7 +211,7 @@ impl Drawing<'_> {
     /// Draws a message. One that is long on its way runs beside its sender's band first, where it crosses no label.
     fn arrow(&mut self, arrow: &Arrow) {
         let (layout, side) = (self.layout, if arrow.from < arrow.to { DISC + 2 } else { -DISC - 2 });
-        let (sent, arrived) = (layout.departure(arrow), layout.places[&(arrow.arrived, 0)]);
+        let (sent, arrived) = (layout.departure(arrow), layout.places[&layout.tip(arrow)]);
         let from = layout.middle(layout.band(arrow.from, arrow.sent)) + side;
         let to = layout.middle(layout.band(arrow.to, arrow.arrived)) - side;
         let way = [(sent, from - side / 3), (sent, from), (arrived - SLANT, from), (arrived - 3, to)];

@@ -14,8 +14,9 @@
 use super::pen::{Block, FAINT, Font, INK, SURFACE};
 use crate::account_line::{Lane, Line};
 use crate::failure::account::{Arrow, FailureAccount, Phase, Span};
+use crate::failure::lanes::EARLY_REPLY;
 use crate::timeline::seconds;
-use raftbox_event::EventNumber;
+use raftbox_event::{EventNumber, Micros};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -30,6 +31,8 @@ const BESIDE_MIN: i32 = 150;
 /// An event, and a rank within it: its steps count from 0, and the words of its spans have the rank [`WORDS`].
 type Slot = (EventNumber, usize);
 pub(super) const WORDS: usize = usize::MAX;
+/// The rank of the tip of an early reply, within the event that sends it.
+const EARLY_TIP: usize = WORDS - 1;
 
 /// The direction of time.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,6 +54,7 @@ pub(super) struct Step<'a> {
     /// The strip of its disc.
     pub(super) band: usize,
     pub(super) label: Block,
+    pub(super) time: String,
     /// The space around the label, which only a framed one has, and the distance of its start from the disc.
     pub(super) padding: i32,
     pub(super) offset: i32,
@@ -96,6 +100,16 @@ fn words(phase: &Phase, is_short: bool) -> String {
         Phase::Paused => "paused".into(),
         Phase::Unsaved(data) => format!("{data} not on disk"),
         Phase::Operation(text) | Phase::Cut(text) | Phase::Members(text) => text.clone(),
+    }
+}
+
+/// Formats the time of a step. If it would read like that of the previous step, this returns their distance instead.
+fn time_label(at: Micros, previous: Option<Micros>) -> String {
+    let alike = previous.filter(|previous| seconds(*previous) == seconds(at));
+    match alike.and_then(|previous| at.checked_sub(previous)) {
+        Some(0) => "same time".into(),
+        Some(micros) => format!("+{micros} µs"),
+        None => seconds(at),
     }
 }
 
@@ -184,7 +198,8 @@ impl<'a> Layout<'a> {
         let [ink, faint] = if line.is_wrong() { [SURFACE; 2] } else { [INK, FAINT] };
         let place =
             line.frame().map(|frame| format!("{}:{}", frame.file.rsplit('/').next().unwrap_or_default(), frame.line));
-        let above = [tag.map(str::to_owned), is_down.then(|| seconds(line.at)), place];
+        let time = time_label(line.at, self.steps.last().map(|step| step.line.at));
+        let above = [tag.map(str::to_owned), is_down.then(|| time.clone()), place];
         let mut label = Block::default();
         label.add(&Vec::from_iter(above.into_iter().flatten()).join(" · "), Font(12, tag.is_some()), faint, room);
         label.add(if room > 3 * BESIDE_MIN { &line.text } else { line.label() }, Font(14, tag.is_some()), ink, room);
@@ -198,7 +213,8 @@ impl<'a> Layout<'a> {
             line.picture_event(),
             self.steps.iter().filter(|step| step.line.picture_event() == line.picture_event()).count(),
         );
-        let step = Step { line, moment, band: self.band(line.lane(), line.picture_event()), label, padding, offset };
+        let band = self.band(line.lane(), line.picture_event());
+        let step = Step { line, moment, band, label, time, padding, offset };
         if !is_down {
             let labels = &mut self.strips[self.lanes[&line.lane()].start() + 1];
             labels.size = labels.size.max(step.size()[1] + 12);
@@ -215,6 +231,19 @@ impl<'a> Layout<'a> {
     /// Returns the seam for the words of a message.
     pub(super) fn seam(&self, arrow: &Arrow) -> usize {
         *self.lanes[&arrow.from.max(arrow.to)].start()
+    }
+
+    /// Returns the slot at which an arrow ends.
+    ///
+    /// An early reply ends right after the step that sends it, unless a step handles it. Drawn at its arrival, it would
+    /// seem to leave after the sync, which is the correct order.
+    pub(super) fn tip(&self, arrow: &Arrow) -> Slot {
+        let handles = |step: &Step<'_>| step.line.lane() == arrow.to && step.line.picture_event() == arrow.arrived;
+        if arrow.text == EARLY_REPLY && !self.steps.iter().any(handles) {
+            (arrow.sent, EARLY_TIP)
+        } else {
+            (arrow.arrived, 0)
+        }
     }
 
     fn claims(&self) -> BTreeMap<Slot, Vec<Claim>> {
@@ -237,14 +266,15 @@ impl<'a> Layout<'a> {
             match self.flow {
                 Flow::Right(_) => {
                     claim(moment, labels..=labels, -offset, offset + width + 14);
-                    claim(moment, side..=side, 28, 28);
+                    let half = (SMALL.width(&step.time) / 2 + 4).max(28);
+                    claim(moment, side..=side, half, half);
                 }
                 Flow::Down if self.is_crowded => claim(moment, 0..=side, DISC, offset + height + 6),
                 Flow::Down => claim(moment, side..=side, -offset, offset + height + 10),
             }
         }
         for arrow in self.arrows {
-            let moment = (arrow.arrived, 0);
+            let moment = self.tip(arrow);
             let (from, to) = (self.band(arrow.from, arrow.sent), self.band(arrow.to, arrow.arrived));
             claim(moment, from.min(to)..=from.max(to), SLANT - DISC, 0);
             claim(moment, from.min(to) + 1..=from.max(to) - 1, SLANT, 2);
@@ -281,7 +311,7 @@ impl<'a> Layout<'a> {
         let later =
             self.steps.iter().map(|step| step.line.picture_event()).chain(edges).filter(|event| *event >= arrow.sent);
         let limits = later.map(|event| self.places[&(event, 0)] - if event == arrow.sent { 0 } else { DISC });
-        limits.fold(self.places[&(arrow.arrived, 0)] - SLANT, i32::min)
+        limits.fold(self.places[&self.tip(arrow)] - SLANT, i32::min)
     }
 
     pub(super) fn middle(&self, strip: usize) -> i32 {
@@ -296,5 +326,18 @@ impl<'a> Layout<'a> {
     /// Returns the size across the lanes.
     pub(super) fn breadth(&self) -> i32 {
         self.strips.iter().map(|strip| strip.size).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_that_would_repeat_becomes_a_distance() {
+        assert_eq!(time_label(150_200, None), "0.150 s");
+        assert_eq!(time_label(150_200, Some(149_000)), "0.150 s");
+        assert_eq!(time_label(150_200, Some(150_200)), "same time");
+        assert_eq!(time_label(150_237, Some(150_200)), "+37 µs");
     }
 }
