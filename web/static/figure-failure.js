@@ -3,6 +3,8 @@
 import { FigureView } from "./figure.js";
 import { button, make, seconds } from "./elements.js";
 import { WIDE, fit } from "./figure-failure-picture.js";
+import { risk } from "./figure-failure-risk.js";
+import { followTitle } from "./figure-failure-title.js";
 import { seek } from "./raftbox.js";
 import { download } from "./studio-svg.js";
 
@@ -39,11 +41,21 @@ rules.replaceSync(`
 #failure .line time { margin-right: .5em; color: var(--faint); font-weight: 400; }
 #failure .panes { flex: 1; display: flex; flex-wrap: wrap; gap: 8px 24px; padding: 0 24px 12px; background: var(--surface); }
 #failure .panes > * { flex: 1 1 400px; min-width: 0; max-width: 1000px; }
-#failure .panes > div:empty { display: none; }
+#failure .panes > div { flex-basis: 480px; }
+#failure .panes > .notes { flex-basis: 340px; }
+#failure .panes > div:empty, #failure .notes:not(:has(#risk, details)) { display: none; }
+#failure summary { padding: 6px 0; color: var(--faint); font-size: 14px; cursor: pointer; }
+#failure summary:hover { color: var(--ink); }
+#risk { margin-bottom: 4px; padding: 12px 16px; border-left: 4px solid var(--bad); border-radius: 8px; background: var(--bad-soft); }
+#failure #risk :is(h2, p) { margin-bottom: 4px; color: var(--ink); font-size: 15px; line-height: 1.4; }
+#risk a { color: var(--ink); font-size: 14px; text-underline-offset: 3px; }
+#failure-title { overflow: hidden; color: var(--bad); font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
+#failure-title + .run b { display: none; }
 #failure .panes p { color: var(--faint); font-size: 13px; overflow-wrap: anywhere; }
 #failure .call { min-height: 24px; padding: 0 4px; border: 0; border-radius: 4px; background: none; color: var(--accent); text-align: left; text-decoration: underline; }
 #failure .call[aria-pressed="true"] { background: var(--mark); color: var(--ink); text-decoration: none; }
-#failure pre { display: grid; font: 13px/1.5 var(--mono); border: 1px solid var(--line); border-radius: 8px; background: var(--paper); overflow-x: auto; }
+#failure pre { display: grid; padding: 6px 0; font: 13px/1.5 var(--mono); border: 1px solid var(--line); border-radius: 8px; background: var(--paper); overflow-x: auto; }
+#failure pre > * { padding-right: 2ch; }
 #failure pre mark { background: var(--mark); color: inherit; font-weight: 700; }
 #step-output pre > * { padding-left: 3ch; text-indent: -3ch; white-space: pre-wrap; overflow-wrap: anywhere; }
 #failure .later { color: var(--faint); }
@@ -57,6 +69,8 @@ main:has(#failure:not([hidden]) section:not([hidden])) .say:has(.decide) { paddi
 @media (max-width: 860px) {
   #failure :is(nav, .panes) { padding-inline: 8px; }
   #failure .line { flex-basis: 100%; font-size: 14px; }
+  #failure .notes:has(#risk) { order: -1; }
+  #failure-title { font-size: 14px; }
   #copy-report { display: none; }
   body:not(.taught) main:has(#failure:not([hidden]) section:not([hidden])) .say { display: none; }
   .taught .app > main:has(#failure:not([hidden]) section:not([hidden])):not(:has(.beside)) { grid-template-rows: 92% max-content; overflow-y: auto; }
@@ -67,7 +81,18 @@ document.adoptedStyleSheets.push(rules);
 /** @param {Frame} frame */
 const callName = (frame) => `${frame.function} (${frame.file}:${frame.line})`;
 
-/** Returns the stacks of a step, and the code of its deciding call. Each call whose code is known is a button that shows it. @param {Beat} beat */
+/** Returns a folded part. @type {(title: string, ...children: Node[]) => HTMLElement} */
+const folded = (title, ...children) => make("details", {}, make("summary", {}, title), ...children);
+
+/** Shows the parts of another step in a pane. If the reader has unfolded the old ones, the new ones are open too. @type {(pane: HTMLElement, parts: HTMLElement[]) => void} */
+function fill(pane, parts) {
+  if (pane.firstChild === (parts[0] ?? null)) return;
+  const isOpen = Boolean(pane.querySelector("details")?.open);
+  pane.replaceChildren(...parts);
+  pane.querySelector("details")?.toggleAttribute("open", isOpen);
+}
+
+/** Returns the code of a step's deciding call, and its stacks. Each call whose code is known is a button that shows it. @param {Beat} beat */
 function code({ source = [], excerpt }) {
   const listing = make("pre", { tabIndex: "0" });
   /** @type {HTMLButtonElement[]} */
@@ -93,7 +118,8 @@ function code({ source = [], excerpt }) {
   // If the deciding call and its callers are in a library, the user's code is further in.
   const shown = excerpt ?? source.flatMap(({ excerpts = [] }) => excerpts).find(Boolean);
   if (shown) show(shown);
-  return buttons.length ? [...stacks, listing] : stacks;
+  // Without any code, the stack is the only hint at the place, so it is not folded.
+  return buttons.length ? [listing, folded("Call stack", ...stacks)] : stacks;
 }
 
 /**
@@ -112,7 +138,7 @@ function serverOutput({ event, moment, lane }, printed) {
     const className = line.event > stepEvent ? "later" : "";
     return make(line.event === stepEvent ? "mark" : "span", { className }, ` ${seconds(line.at_us)}  ${line.text}`);
   });
-  return [make("p", {}, `Output of ${server} around this step`), make("pre", { tabIndex: "0" }, ...rows)];
+  return [folded(`Output of ${server} around this step`, make("pre", { tabIndex: "0" }, ...rows))];
 }
 
 /**
@@ -159,8 +185,8 @@ export function failureView(element, violation, beats, account) {
   const first = wrong < 0 ? beats.findIndex((beat) => beat.is_harm) : wrong;
   let [events, chosen, width, isWanted, wasDue] = [0, first, 0, true, false];
   let windowHeight = 0;
-  const debuggerCommand = JSON.parse(account.account())?.debugger;
-  const codes = beats.map((beat) => [...debugOffer(beat, debuggerCommand), ...code(beat)]);
+  const facts = JSON.parse(account.account()) ?? {};
+  const codes = beats.map((beat) => [...code(beat), ...debugOffer(beat, facts.debugger)]);
   /** @type {Printed[]} */
   const printed = JSON.parse(account.output());
   const outputs = beats.map((beat) => serverOutput(beat, printed));
@@ -178,6 +204,7 @@ export function failureView(element, violation, beats, account) {
     wasDue ||= isDue();
     section.hidden = !isDue() || !isWanted;
     opener.hidden = !wasDue || !section.hidden;
+    updateTitle();
     if (!section.checkVisibility()) return;
     // The height of the section also changes from step to step, with the question below it. The picture must not jump then.
     if (width !== section.clientWidth || windowHeight !== innerHeight) {
@@ -189,8 +216,8 @@ export function failureView(element, violation, beats, account) {
     const tag = make("b", { className: chosen === wrong ? "wrong" : "" }, `${chosen + 1}${chosen === wrong ? " · Wrong step" : is_harm ? " · The harm" : ""}`);
     line.replaceChildren(tag, make("time", {}, seconds(at_us)), text);
     steps().forEach((step, own) => (step.ariaCurrent = own === chosen ? "step" : null));
-    if (source.firstChild !== codes[chosen][0]) source.replaceChildren(...codes[chosen]);
-    if (output.firstChild !== outputs[chosen][0]) output.replaceChildren(...outputs[chosen]);
+    fill(source, codes[chosen]);
+    fill(output, outputs[chosen]);
     view.svg.style.height = `${(width < WIDE ? 70 : 44) * (figure.rows.length + figure.requests.length + 1)}px`;
     view.show(figure, figures, 11.5);
   };
@@ -210,8 +237,10 @@ export function failureView(element, violation, beats, account) {
   const [opener, closer] = [button("show-failure", "Show the failure", "act", () => want(true)), button("show-cluster", "Show the cluster", "quiet", () => want(false))];
   const [back, next] = [button("step-back", "←", "quiet", () => go(chosen - 1)), button("step-on", "→", "quiet", () => go(chosen + 1))];
   [back.ariaLabel, next.ariaLabel] = ["Previous step", "Next step"];
-  const panes = make("div", { className: "panes" }, ...(figures.some(({ columns }) => columns.length) ? [view.svg] : []), source, output);
+  const notes = make("div", { className: "notes" }, ...(beats.some((beat) => beat.is_harm) ? [] : risk(facts)), output);
+  const panes = make("div", { className: "panes" }, ...(figures.some(({ columns }) => columns.length) ? [view.svg] : []), source, notes);
   const section = make("section", { ariaLabel: "The failure" }, picture, make("nav", { ariaLabel: "Steps of the failure" }, line, back, next, closer, ...savers(account)), panes);
+  const updateTitle = followTitle(section, facts);
   element.replaceChildren(section, opener);
   new ResizeObserver(draw).observe(section);
   return (/** @type {number} */ now) => {

@@ -22,9 +22,15 @@ fn a_quiet_run_saves_its_picture_and_the_source_of_each_call() {
         page.eval(SHOWN);
         let picture = page.text("#failure .account");
         assert!(picture.contains("Wrong step · main.go:81") && picture.contains("early reply"), "{picture}");
+        assert_eq!(picture.matches("same time").count(), 2, "{picture}");
+        let script = "const reply = [...document.querySelectorAll('#failure .account [marker-end]')].pop();
+            const sync = $('#failure [data-step=\"3\"] circle');
+            return [reply.getBoundingClientRect().right < sync.getBoundingClientRect().left, $('#risk a').checkVisibility()];";
+        assert_eq!(page.eval(script), json!([true, false]), "the reply ends before the sync, and no lesson is linked");
         assert!(page.text("#failure mark").contains("s.send(ready.Messages)"));
         assert!(page.text("#failure .debug").contains("raftbox debug --seed 0 at e"));
         assert!(page.text("#step-output").contains("cast MsgVote"), "{}", page.text("#step-output"));
+        page.click("#failure summary");
         page.click("#failure .call");
         assert!(page.text("#failure mark").contains("socket.WriteTo"));
 

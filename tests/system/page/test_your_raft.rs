@@ -1,16 +1,18 @@
 //! The page "Test your Raft": its commands print what it shows, and its link opens the failure that they find.
 
+use super::eyes::set_size;
 use super::lessons::at;
 use super::stage::{with_any_document, with_browser};
 use crate::guides::Session;
 use crate::tools::needs_go;
 use raftbox::tools::run_file::RunFile;
 use raftbox_test_support::in_checkout;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::fs;
 
 const RUN: &str = "web/pictures/bugs/send-first.run";
 const ACCOUNT: &str = "web/pictures/bugs/send-first.json";
+const FAILURE: &str = "sandbox.html#run=pictures/bugs/send-first.run";
 
 /// Returns the account and the run in a document that `raftbox show` has written.
 fn embedded_files(document: &str) -> [Vec<u8>; 2] {
@@ -57,5 +59,49 @@ fn the_link_opens_that_failure_with_the_source_of_each_step() {
         assert!(shown[0].as_str().unwrap().contains("Wrong step"), "{shown}");
         assert_eq!(shown[1], "81 s.send(ready.Messages)");
         assert_eq!(shown[2], "82 s.save(ready.HardState, ready.Entries)");
+    });
+}
+
+#[test]
+fn the_terminal_marks_each_omission_and_keeps_its_text_off_the_edge() {
+    let script = "const lines = [...document.querySelectorAll('#session :is(kbd, samp)')];
+        const range = document.createRange();
+        const rightEdge = (line) => (range.selectNodeContents(line), range.getBoundingClientRect().right);
+        const margin = $('#session').getBoundingClientRect().right - Math.max(...lines.map(rightEdge));
+        const omissions = $('#session').textContent.split('...').length - 1;
+        return [margin >= 12, omissions === document.querySelectorAll('#session .omitted').length];";
+    with_browser(|page| {
+        for (width, height) in [(1440, 900), (390, 844)] {
+            set_size(page, width, height);
+            assert_eq!(at(page, "test-your-raft.html", "h1", script), json!([true, true]), "{width} px");
+        }
+    });
+}
+
+#[test]
+fn the_titles_name_the_failure_until_the_reader_leaves_it() {
+    let script = "const titles = () => [$('.bar').innerText.split('\\n')[0], document.title];
+        const atFailure = titles();
+        $('#show-cluster').click();
+        return [atFailure, titles()];";
+    with_browser(|page| {
+        let headline = "raftbox: S3 sent S1 its vote in term 2 before it had saved that vote";
+        let expected = json!([["Failure: saved-before-reply", headline], ["Cluster", "raftbox: Cluster"]]);
+        assert_eq!(at(page, FAILURE, "#failure .line b", script), expected);
+    });
+}
+
+#[test]
+fn the_failure_shows_its_risk_and_folds_its_stack_and_output() {
+    let script = "const unfolded = () => [...document.querySelectorAll('#failure details')].map((one) => one.open);
+        const atFirst = unfolded();
+        $('#failure summary').click();
+        $('#step-on').click();
+        await until('showed the next step', () => $('#failure .line').textContent.includes('sync'));
+        return [atFirst, unfolded(), $('#risk p').textContent.split(',')[0], $('#risk a').hash];";
+    with_browser(|page| {
+        let risk = "If S3 crashes before its vote is on disk";
+        let expected = json!([[false, false], [true, false], risk, "#lesson=vote-lost"]);
+        assert_eq!(at(page, FAILURE, "#failure .line b", script), expected);
     });
 }
