@@ -45,7 +45,7 @@ pub use link::{InterpreterChoice, UNKNOWN_INTERPRETER, WorkshopLink};
 pub use mistake::Rule;
 pub use run::ARENA;
 pub use shrink::shrink;
-pub use stage::{BREAK_IT, Stage, stage, stages};
+pub use stage::{BREAK_IT, RuleGroup, Stage, stage, stages};
 
 /// The script from which a student starts.
 pub const SKELETON: &str = include_str!("../workshop/skeleton.js");

@@ -56,6 +56,9 @@ pub struct Stage {
     /// The rules, each as one sentence. A run of this stage refuses a script that breaks one.
     #[serde(default)]
     pub rules: Vec<String>,
+    /// The headings that divide a long list of rules. A short list has none.
+    #[serde(default)]
+    pub groups: Vec<RuleGroup>,
     /// The introduction, and the rules as one further paragraph.
     #[serde(skip_deserializing)]
     pub task: String,
@@ -71,6 +74,18 @@ pub struct Stage {
     repeats: Vec<String>,
     #[serde(default, skip_serializing, rename = "run")]
     own_runs: Vec<Run>,
+}
+
+/// A heading in the rules of a stage. Its rules end where the next group begins.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RuleGroup {
+    /// The heading.
+    pub title: String,
+    /// The number of its first rule, from 1.
+    pub first_rule: usize,
+    /// The function of the skeleton in which a student begins with these rules.
+    pub function: String,
 }
 
 impl Stage {
@@ -127,6 +142,18 @@ mod tests {
             let mut steps = plans.iter().flat_map(|plan| &plan.scenario.step);
             assert!(steps.any(|step| matches!(step.act, Act::Expect(_))), "{}", stage.id);
             assert!(stage.hints.len() >= 2, "{}", stage.id);
+        }
+    }
+
+    #[test]
+    fn a_long_list_of_rules_has_groups_that_cover_it() {
+        for Stage { id, rules, groups, .. } in stages() {
+            assert!(groups.first().map_or(rules.len() <= 6, |group| group.first_rule == 1), "{id}");
+            assert!(groups.is_sorted_by(|earlier, later| earlier.first_rule < later.first_rule), "{id}");
+            for RuleGroup { title, first_rule, function } in groups {
+                assert!(*first_rule <= rules.len(), "{title}");
+                assert!(crate::workshop::SKELETON.contains(&format!("function {function}(")), "{title}");
+            }
         }
     }
 
