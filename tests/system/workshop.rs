@@ -246,6 +246,22 @@ fn a_missing_step_has_its_rule_and_its_function() {
 }
 
 #[test]
+fn only_the_line_of_a_missing_step_can_be_correct() {
+    let (output, _) = run_script(&invited("never-commits"), "workshop raft.js --stage commit");
+    assert_has(&output, &["  near raft.js:", "belongs in    onAppendEntries; line ", " itself can be correct"]);
+
+    let (output, _) = run_script(&invited("figure-8"), "workshop raft.js --stage figure-8");
+    assert_has(&output, &["\n  raft.js:170: "]);
+    assert!(!output.contains("can be correct"), "{output}");
+}
+
+#[test]
+fn the_first_stage_prints_its_rules_under_headings() {
+    let (output, _) = run_script("", "workshop --stage 1");
+    assert_has(&output, &["    Start a timer\n    · In `onStart`", "    Count the votes\n    · With the votes"]);
+}
+
+#[test]
 fn a_run_that_cannot_be_set_up_has_no_verdict() {
     // This timeout breaks no rule, but it ends before the late message of a run arrives.
     let hasty = edited(&[("electionMin + Math.random() * (electionMax - electionMin)", "60 + Math.random() * 30")]);
@@ -331,8 +347,19 @@ fn a_teacher_gets_a_row_for_each_script_however_it_was_saved() {
 
     let (output, code) = run_in(&folder, "workshop . --stage heartbeats,1,2 --site https://example.org");
     assert_eq!(code, 1, "{output}");
-    assert_has(&output, &["./al.js       ?  ?\n./bo.js       ✗  ✗\n./cy/raft.js  ✓  ✗\n", "✗ 0 of 3 scripts passed"]);
-    assert_has(&output, &["? ./al.js: ", "./bo.js:75: send(from,", "missing  ", "not graded: ./di has no .js file"]);
+    let table = "\
+1 election · 2 heartbeats
+
+              1  2  passed
+./al.js       ?  ?  0 of 2
+./bo.js       ✗  ✗  0 of 2
+./cy/raft.js  ✓  ✗  1 of 2
+./di          -  -  not graded: it has no .js file
+./notes.txt   -  -  not graded: it is not a .js file
+";
+    assert_has(&output, &[table, "✗ 0 of 3 scripts passed"]);
+    assert_has(&output, &["✗ ./bo.js, stage election: ", "✗ ./bo.js, stage heartbeats: "]);
+    assert_has(&output, &["? ./al.js: ", "./bo.js:75: send(from,", "missing  "]);
     assert_has(&output, &["raftbox workshop ./bo.js --stage election", "https://example.org/workshop.html#script="]);
     assert_has(&run_in(&folder, "replay").0, &["saved-before-reply", "raft.js:75"]);
 
@@ -360,7 +387,8 @@ fn a_teacher_learns_of_each_file_and_folder_without_a_grade() {
 
     let (output, code) = run_in(&folder, "workshop . --stage 2");
     assert_eq!(code, 0, "{output}");
-    assert_has(&output, &["./monday/bo/raft.js.txt is not a .js file", "./monday/di has no .js file"]);
+    assert_has(&output, &["./monday/bo/raft.js.txt  -  not graded: it is not a .js file"]);
+    assert_has(&output, &["./monday/di              -  not graded: it has no .js file"]);
     assert_has(&output, &["1 of 1 script passed; 3 other files or folders were not graded"]);
 
     let (output, _) = run_in(&folder, "workshop . --stage 2 --format json");

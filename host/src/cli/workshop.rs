@@ -37,7 +37,9 @@ Examples:
   raftbox workshop raft.js
       check one script, and explain its first failure
   raftbox workshop class --stage 1,2,3
-      check all scripts in a folder against three stages";
+      check all scripts in a folder against three stages
+  raftbox workshop class --format json > grades.jsonl
+      save the results, with one line of JSON for each script";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
@@ -108,7 +110,7 @@ pub(super) fn run(
 
     let is_text = args.format.is_text();
     let grader = Grader::new(args, scripts::interpreter(environment)?, environment);
-    let table = Table::new(args, &submissions.scripts, environment);
+    let table = Table::new(args, &submissions, environment);
     table.print_head(&mut output_if(is_text, out))?;
 
     // A class takes minutes, so each script gets its line at once.
@@ -126,7 +128,8 @@ pub(super) fn run(
     for skipped in &submissions.skipped {
         writeln!(output_if(!is_text, out), "{}", json!(Grade::of_skipped(skipped)))?;
     }
-    table.print_results(&grades, &submissions.skipped, &mut output_if(is_text, out))?;
+    table.print_skipped_rows(&mut output_if(is_text, out))?;
+    table.print_results(&grades, &mut output_if(is_text, out))?;
 
     // Conclusions are ordered from the worst to the best.
     Ok(grades.iter().map(Grade::conclusion).min().map_or(code::NO_RESULT, scope::exit_code))
@@ -143,7 +146,10 @@ fn print_stages(args: &Args, environment: &Environment, out: &mut dyn Write) -> 
         writeln!(out, "{:>2}  {BOLD}{:<15}{BOLD:#}{}", label(stage), stage.id, stage.title)?;
         if args.verbose || !args.stage.is_empty() {
             writeln!(out, "\n    {}\n", wrap(&stage.intro, 4, environment.width))?;
-            for rule in &stage.rules {
+            for (index, rule) in stage.rules.iter().enumerate() {
+                if let Some(group) = stage.groups.iter().find(|group| group.first_rule == index + 1) {
+                    writeln!(out, "    {BOLD}{}{BOLD:#}", group.title)?;
+                }
                 writeln!(out, "    · {}", wrap(rule, 6, environment.width))?;
             }
             writeln!(out, "\n    Its lesson: raftbox lesson {}\n", stage.lesson)?;

@@ -72,7 +72,11 @@ impl Grade {
     }
 
     pub(super) fn first_failure(&self) -> Option<(&StageGrade, &Finding)> {
-        self.stages.iter().find_map(|stage| Some((stage, stage.failure.as_ref()?)))
+        self.failures().next()
+    }
+
+    pub(super) fn failures(&self) -> impl Iterator<Item = (&StageGrade, &Finding)> {
+        self.stages.iter().filter_map(|stage| Some((stage, stage.failure.as_ref()?)))
     }
 }
 

@@ -1,7 +1,7 @@
-//! Prints the results of `raftbox workshop` as text: a table, the first failure of each script, and the verdict.
+//! Prints the results of `raftbox workshop` as text: a table, the failures of each script, and the verdict.
 
 use super::grading::{Grade, StageGrade};
-use super::submissions::{Skipped, Submission};
+use super::submissions::Submissions;
 use super::{Args, label};
 use crate::cli::last_failure::{FailureKind, LastFailure};
 use crate::cli::paint::{BAD, DOUBT, FAINT, GOOD, cut, print_marked};
@@ -18,9 +18,12 @@ use std::io::{self, Write};
 /// The most characters of a quoted line of code.
 const CODE_MAX: usize = 120;
 
+/// With this number of stages in a line, the key fits into 80 columns.
+const STAGES_PER_KEY_LINE: usize = 5;
+
 pub(super) struct Table<'a> {
     args: &'a Args,
-    scripts: &'a [Submission],
+    submissions: &'a Submissions,
     /// The heading of each stage's column.
     headings: Vec<String>,
     name_width: usize,
@@ -28,16 +31,27 @@ pub(super) struct Table<'a> {
 }
 
 impl<'a> Table<'a> {
-    pub(super) fn new(args: &'a Args, scripts: &'a [Submission], environment: &'a Environment) -> Self {
+    pub(super) fn new(args: &'a Args, submissions: &'a Submissions, environment: &'a Environment) -> Self {
         let headings = args.stages().into_iter().map(|stage| format!(" {:>2}", label(stage))).collect();
-        let name_width = scripts.iter().map(|script| printable(&script.path).chars().count()).max().unwrap_or(0);
-        Self { args, scripts, headings, name_width, environment }
+        let script_paths = submissions.scripts.iter().map(|script| &script.path);
+        let paths = script_paths.chain(submissions.skipped.iter().map(|skipped| &skipped.path));
+        let name_width = paths.map(|path| printable(path).chars().count()).max().unwrap_or(0);
+        Self { args, submissions, headings, name_width, environment }
     }
 
     pub(super) fn print_head(&self, out: &mut dyn Write) -> io::Result<()> {
-        let subject = format!("{} with {}", count(self.scripts.len(), "script"), count(self.headings.len(), "stage"));
+        let scripts = count(self.submissions.scripts.len(), "script");
+        let subject = format!("{scripts} with {}", count(self.headings.len(), "stage"));
         brief::print_title(&subject, self.environment, out)?;
-        writeln!(out, "{}{FAINT}{}{FAINT:#}", " ".repeat(self.name_width), self.headings.concat())
+
+        // A stage without a number has its name above its column.
+        let numbered = self.args.stages().into_iter().filter(|stage| label(stage) != stage.id);
+        let key = Vec::from_iter(numbered.map(|stage| format!("{} {}", label(stage), stage.id)));
+        for line in key.chunks(STAGES_PER_KEY_LINE) {
+            writeln!(out, "{FAINT}{}{FAINT:#}", line.join(" · "))?;
+        }
+
+        writeln!(out, "\n{}{FAINT}{}  passed{FAINT:#}", " ".repeat(self.name_width), self.headings.concat())
     }
 
     pub(super) fn print_row(&self, grade: &Grade, out: &mut dyn Write) -> io::Result<()> {
@@ -46,16 +60,32 @@ impl<'a> Table<'a> {
             let (mark, style) = sign(grade.stages.get(index).map(StageGrade::conclusion));
             write!(out, "{style}{mark:>0$}{style:#}", heading.len())?;
         }
-        writeln!(out)
+
+        let passed = grade.stages.iter().filter(|stage| stage.ok).count();
+        writeln!(out, "  {passed} of {}", self.headings.len())
+    }
+
+    /// Prints a row for each file or folder without a grade, so that a teacher overlooks no student.
+    pub(super) fn print_skipped_rows(&self, out: &mut dyn Write) -> io::Result<()> {
+        let dashes = String::from_iter(self.headings.iter().map(|heading| format!("{:>1$}", '-', heading.len())));
+        for skipped in &self.submissions.skipped {
+            write!(out, "{:1$}", printable(&skipped.path), self.name_width)?;
+            writeln!(out, "{DOUBT}{dashes}  not graded:{DOUBT:#} it {}", skipped.reason)?;
+        }
+        Ok(())
     }
 
     /// Prints everything below the table.
-    pub(super) fn print_results(&self, grades: &[Grade], skipped: &[Skipped], out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn print_results(&self, grades: &[Grade], out: &mut dyn Write) -> io::Result<()> {
         let width = self.environment.width;
         for grade in grades.iter().filter(|grade| !grade.ok) {
             writeln!(out)?;
             if let Some((stage, finding)) = grade.first_failure() {
                 self.print_failure(grade, stage, finding, out)?;
+            }
+            // Later failures often have the same cause as the first, so each gets only one line.
+            for (stage, finding) in grade.failures().skip(1) {
+                print_marked('✗', BAD, &describe_failure(grade, stage, finding), width, out)?;
             }
             if let Some(error) = &grade.error {
                 print_marked('?', DOUBT, error, width, out)?;
@@ -67,16 +97,9 @@ impl<'a> Table<'a> {
             }
         }
 
-        if !skipped.is_empty() {
-            writeln!(out)?;
-        }
-        for skipped in skipped {
-            print_marked('?', DOUBT, &format!("not graded: {skipped}"), width, out)?;
-        }
-
         let passed = grades.iter().filter(|grade| grade.ok).count();
         let (mark, style) = sign(grades.iter().map(Grade::conclusion).min());
-        let others = match skipped.len() {
+        let others = match self.submissions.skipped.len() {
             0 => String::new(),
             1 => "; 1 other file or folder was not graded".into(),
             count => format!("; {count} other files or folders were not graded"),
@@ -93,14 +116,14 @@ impl<'a> Table<'a> {
         out: &mut dyn Write,
     ) -> io::Result<()> {
         let width = self.environment.width;
-        let kind = if finding.property == EXPECTATION { "a step is missing" } else { &finding.property };
-        let heading = format!("{}, stage {}: {kind}: {}", grade.script, stage.stage, finding.sentence);
-        print_marked('✗', BAD, &heading, width, out)?;
+        print_marked('✗', BAD, &describe_failure(grade, stage, finding), width, out)?;
 
         if let Some(frame) = finding.stack.first() {
             let code = (1..).zip(grade.text.lines()).find(|(number, _)| *number == frame.line);
             let code = abridged(code.map_or("", |(_, code)| code.trim()), CODE_MAX);
-            writeln!(out, "{}", cut(&printable(&format!("  {}:{}: {code}", grade.script, frame.line)), width))?;
+            let near = if finding.function.is_some() { "near " } else { "" };
+            let quote = format!("  {near}{}:{}: {code}", grade.script, frame.line);
+            writeln!(out, "{}", cut(&printable(&quote), width))?;
         }
         if let Some(caller) = finding.stack.get(1) {
             writeln!(out, "  {FAINT}called from line {}, in {}{FAINT:#}", caller.line, caller.function)?;
@@ -109,13 +132,16 @@ impl<'a> Table<'a> {
         let mut rows = Vec::new();
         let duty = finding.account.as_ref().and_then(|account| account.duty.as_ref());
         rows.extend(duty.filter(|duty| duty.text != finding.sentence).map(|duty| ("missing", duty.text.clone())));
-        rows.extend(finding.function.as_ref().map(|function| ("belongs in", printable(function).into_owned())));
+        if let Some(function) = &finding.function {
+            let caveat = finding.stack.first().map(|frame| format!("; line {} itself can be correct", frame.line));
+            rows.push(("belongs in", format!("{}{}", printable(function), caveat.unwrap_or_default())));
+        }
         rows.push(("rule", finding.rule.clone()));
         rows.push(("run", finding.header.plan.scenario.about.clone()));
         let mut rows = Vec::from_iter(rows.into_iter().map(|(label, text)| (label.to_owned(), ' ', text)));
 
         // The rows above already have the missing step.
-        let shows_steps = self.scripts.len() == 1 || self.args.verbose;
+        let shows_steps = self.submissions.scripts.len() == 1 || self.args.verbose;
         let steps = finding.account.iter().filter(|_| shows_steps).flat_map(FailureAccount::brief_rows);
         rows.extend(steps.filter(|row| row.kind != RowKind::Duty).map(|row| (row.label, row.mark, row.text)));
         account::print_rows(rows, self.environment, out)?;
@@ -155,6 +181,11 @@ impl<'a> Table<'a> {
         let command = format!("{} --site http://127.0.0.1:8000", stage_command(grade, stage));
         brief::print_next(&[(&command, "prints a link for `raftbox serve`")], out)
     }
+}
+
+fn describe_failure(grade: &Grade, stage: &StageGrade, finding: &Finding) -> String {
+    let kind = if finding.property == EXPECTATION { "a step is missing" } else { &finding.property };
+    format!("{}, stage {}: {kind}: {}", grade.script, stage.stage, finding.sentence)
 }
 
 /// Returns the command that checks one stage of one script.
