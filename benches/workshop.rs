@@ -22,7 +22,7 @@ const MEASURE: &str = "
     await turn();
     const milliseconds = Math.round(performance.now() - start);
     if ($('#result').dataset.state !== 'failed') throw new Error($('#verdict').textContent);
-    return [milliseconds, $('.listing .wrong') !== null, $('#title').textContent];";
+    return [milliseconds, $('.listing :is(.wrong, .near)') !== null, $('#title').textContent];";
 
 fn main() {
     stage::with_browser(|page| {

@@ -83,7 +83,7 @@ export class Editor {
     this.#insert(offsetOf(head), offsetOf(before.length - tail), after.slice(head, after.length - tail).join(""));
   }
 
-  /** Gives a mark to exactly these lines. @param {"wrong" | "caller" | "active" | "invited"} kind @param {number[]} lines */
+  /** Gives a mark to exactly these lines. @param {"wrong" | "near" | "caller" | "active" | "invited"} kind @param {number[]} lines */
   mark(kind, lines) {
     for (const marked of this.listing.querySelectorAll(`.${kind}`)) marked.classList.remove(kind);
     for (const line of lines) this.listing.children[line - 1]?.classList.add(kind);
@@ -96,6 +96,21 @@ export class Editor {
     const { scrollTop, clientHeight } = this.element;
     const isInView = row.offsetTop >= scrollTop && row.offsetTop + 2 * row.offsetHeight <= scrollTop + clientHeight;
     if (!isInView) this.element.scrollTop = row.offsetTop - clientHeight / 2;
+  }
+
+  /** Returns the numbers of the lines that contain a text. @param {string} text */
+  linesWith(text) {
+    return this.text.split("\n").flatMap((line, index) => (line.includes(text) ? index + 1 : []));
+  }
+
+  /** Scrolls to a line, and puts the caret at its end. It takes no focus, so a phone opens no keyboard. @param {number} line */
+  openAt(line) {
+    const offset = this.text.split("\n").slice(0, line).join("\n").length;
+    this.input.setSelectionRange(offset, offset);
+
+    // The two lines above it usually have the function's name and its comment.
+    const top = this.listing.children[Math.max(0, line - 3)];
+    if (top instanceof HTMLElement) this.element.scrollTop = top.offsetTop - 8;
   }
 
   /** Puts the caret before the code of a line. @param {number} line */

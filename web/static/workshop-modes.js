@@ -29,11 +29,12 @@ const invitationsIn = (script) => JSON.parse(invitations(script));
 
 /**
  * Draws the numbered buttons of the stages or the invitations.
- * @param {{ title: string, isDone: boolean, isCurrent: boolean, choose(): void }[]} steps
+ * @param {{ title: string, isNamed?: boolean, isDone: boolean, isCurrent: boolean, choose(): void }[]} steps a named button shows its title
  */
 function drawSteps(steps) {
-  const buttons = steps.map(({ title, isDone, isCurrent, choose }, index) => {
+  const buttons = steps.map(({ title, isNamed, isDone, isCurrent, choose }, index) => {
     const step = button(`step-${index + 1}`, `${index + 1}`, isDone ? "done" : "", choose);
+    if (isNamed) step.append(make("span", {}, ` ${title}`));
     return Object.assign(step, { title, ariaLabel: `${index + 1}. ${title}${isDone ? " (done)" : ""}`, ariaCurrent: isCurrent ? "step" : null });
   });
   redraw(byId("steps"), ...buttons);
@@ -138,19 +139,28 @@ export class WriteIt {
   store = ownWork;
   key = "script write";
 
-  /** @param {Catalog} catalog @param {Stage} stage */
-  constructor({ stages, skeleton }, stage) {
+  /** @param {Catalog} catalog @param {Stage} stage @param {Editor} editor */
+  constructor({ stages, skeleton }, stage, editor) {
     this.stages = stages;
     this.stage = stage;
     this.original = skeleton;
+    this.editor = editor;
+    /** A new hint redraws the task. These elements stay, so that open groups stay open. */
+    this.rules = this.#makeRules();
   }
 
   enter() {
+    const number = this.stages.indexOf(this.stage) + 1;
     ownWork.set("stage", this.stage.id);
-    byId("title").textContent = `Stage ${this.stages.indexOf(this.stage) + 1}: ${this.stage.title}`;
+    byId("title").textContent = `Stage ${number}: ${this.stage.title}`;
     this.#drawSteps();
     this.#drawTask();
     byId("task").scrollTop = 0;
+
+    // The skeleton has such a comment in each place where the stage needs code.
+    const places = this.editor.linesWith(`// Stage ${number}:`);
+    this.editor.mark("invited", places);
+    if (places.length) this.editor.openAt(places[0]);
   }
 
   /** @param {string} _ @param {boolean} hasPassed */
@@ -171,14 +181,34 @@ export class WriteIt {
   #drawSteps() {
     drawSteps(this.stages.map((stage) => ({
       title: stage.title,
+      isNamed: true,
       isDone: this.#hasPassed(stage),
       isCurrent: stage === this.stage,
       choose: () => location.assign(`#write=${stage.id}`),
     })));
   }
 
+  /** Returns the list of rules. If it has groups, only the first is open, so that a beginner knows where to start. */
+  #makeRules() {
+    const { rules, groups } = this.stage;
+    const makeList = (/** @type {string[]} */ some) => make("ul", { className: "rules" }, ...some.map((rule) => make("li", {}, ...withCode(rule))));
+    if (!groups.length) return [makeList(rules)];
+
+    return groups.map((group, index) => {
+      const nextRule = groups[index + 1]?.first_rule ?? rules.length + 1;
+      const summary = make("summary", {}, make("b", {}, group.title), " · ", make("code", {}, group.function));
+      const details = make("details", { className: "group", open: index === 0 }, summary, makeList(rules.slice(group.first_rule - 1, nextRule - 1)));
+      summary.addEventListener("click", () => {
+        // The click comes before the group opens.
+        const [line] = this.editor.linesWith(`function ${group.function}(`);
+        if (line && !details.open) this.editor.openAt(line + 1);
+      });
+      return details;
+    });
+  }
+
   #drawTask() {
-    const { id, intro, rules, hints, lesson } = this.stage;
+    const { id, intro, hints, lesson } = this.stage;
     const shown = hints.slice(0, Number(ownWork.get(`hints ${id}`)));
     const more = button("hint", `Show hint ${shown.length + 1} of ${hints.length}`, "quiet framed", () => {
       ownWork.set(`hints ${id}`, `${shown.length + 1}`);
@@ -186,8 +216,7 @@ export class WriteIt {
       byId("task").scrollTop = byId("task").scrollHeight;
     });
     const list = make("ol", { className: "hints" }, ...shown.map((hint) => make("li", {}, ...paragraphs(hint))));
-    const ruleList = make("ul", { className: "rules" }, ...rules.map((rule) => make("li", {}, ...withCode(rule))));
-    redraw(byId("task"), ...paragraphs(intro), ruleList, list, actions(shown.length < hints.length ? more : "", lessonLink(lesson)));
+    redraw(byId("task"), ...paragraphs(intro), ...this.rules, list, actions(shown.length < hints.length ? more : "", lessonLink(lesson)));
   }
 }
 

@@ -6,6 +6,9 @@ import { Stopped } from "./worker-client.js";
 /** Returns the parts of a text that has its code between backticks. @param {string} text */
 export const withCode = (text) => text.split(/`([^\x60]+)`/).map((part, index) => (index % 2 ? make("code", {}, part) : part));
 
+/** Matches the short form of an entry, such as `3@2`: its index, and its term. */
+export const ENTRY = /\b(\d+)@(\d+)\b/;
+
 /** @param {string} text */
 export const paragraphs = (text) => text.trim().split("\n\n").map((paragraph) => make("p", {}, ...withCode(paragraph)));
 

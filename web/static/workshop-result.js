@@ -1,7 +1,7 @@
 // The result below the editor, with the progress of a search, and the marks of a failure in the code.
 
 import { button, byId, make } from "./elements.js";
-import { redraw, withCode } from "./workshop-parts.js";
+import { ENTRY, redraw, withCode } from "./workshop-parts.js";
 
 /** @import { Editor } from "./workshop-editor.js" */
 /** @import { Finding } from "./workshop-types.js" */
@@ -11,6 +11,8 @@ export class Result {
   #script;
   /** The wrong line, and then its callers. @type {number[]} */
   #lines = [];
+  /** A missing step has no wrong line. Its first line only shows the place. */
+  #isStepMissing = false;
 
   /** @param {Editor} editor */
   constructor(editor) {
@@ -35,16 +37,19 @@ export class Result {
 
   /** @param {string} script @param {Finding} finding */
   showFinding(script, { property, sentence, rule, stack, duty, function: place }) {
+    const lead = place ? "The marked line itself can be correct. Look near " : "In ";
     const calls = stack.flatMap((call, index) => {
       const link = button(`call-${index}`, `${call.function}, line ${call.line}`, "link", () => this.editor.goTo(call.line));
-      return [index ? " ← " : "In ", link];
+      return [index ? " ← " : lead, link];
     });
     const isError = property === "guest-trap";
     let title = isError ? "The script has an error." : "This run fails.";
     if (stack.length) title = isError ? `The script fails in line ${stack[0].line}.` : `The run goes wrong at line ${stack[0].line}.`;
     if (place) title = `A step is missing in ${place}.`;
 
-    const reasons = [make("p", { className: "sentence" }, ...withCode(duty?.text ?? sentence))];
+    // The message of an error is the script's own text.
+    const summary = isError ? sentence : (duty?.text ?? sentence).replace(ENTRY, "$& (index $1, term $2)");
+    const reasons = [make("p", { className: "sentence" }, ...withCode(summary))];
     if (!isError) reasons.push(make("p", {}, make("b", {}, "Rule: "), ...withCode(`${rule}.`)));
     if (duty && duty.text !== sentence) reasons.push(make("p", { className: "sentence faint" }, ...withCode(sentence)));
     // The name of a rule of Raft leads to the manual. These two names would tell a student nothing.
@@ -52,6 +57,7 @@ export class Result {
     this.show("failed", script, title, ...reasons, make("p", { className: "faint" }, ...calls, calls.length && check ? " · " : "", check));
 
     this.#lines = stack.map(({ line }) => line);
+    this.#isStepMissing = Boolean(place);
     this.followEdit();
   }
 
@@ -83,7 +89,9 @@ export class Result {
   }
 
   #markLines() {
-    this.editor.mark("wrong", this.#lines.slice(0, 1));
-    this.editor.mark("caller", this.#lines.slice(1));
+    const wrongLines = this.#isStepMissing ? [] : this.#lines;
+    this.editor.mark("wrong", wrongLines.slice(0, 1));
+    this.editor.mark("caller", wrongLines.slice(1));
+    this.editor.mark("near", this.#isStepMissing ? this.#lines.slice(0, 1) : []);
   }
 }

@@ -58,7 +58,7 @@ export class Runner {
 
         mode.finish(text, false);
         this.#showFailure(guest, run).catch(reportError);
-        return this.#shrink(guest, run);
+        return this.#shrink(guest);
       }
 
       if (undecided?.notSetUp) {
@@ -159,15 +159,16 @@ export class Runner {
     return this.player.open(guest, run, cursor);
   }
 
-  /** @param {Guest} guest @param {Run} run */
-  async #shrink(guest, run) {
+  /** @param {Guest} guest */
+  async #shrink(guest) {
     const looking = "Looking for a simpler run with this failure";
     this.result.showProgress(`${looking}…`);
     const simpler = await this.worker.call("shrink", null, (trials) => this.result.showProgress(`${looking}: ${trials} tried`));
     if (!simpler) return this.result.showProgress("");
 
     const show = () => {
-      this.#showFailure(guest, { ...simpler, about: `simplified from “${run.about}”` }).catch(reportError);
+      // The description of the original run names steps and servers that this one may lack.
+      this.#showFailure(guest, { ...simpler, about: "A simplified run. It ends at the failure." }).catch(reportError);
       this.result.showProgress("This is the simplest run that raftbox found.");
     };
     // The screen must not change while somebody studies it.

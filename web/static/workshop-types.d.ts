@@ -8,7 +8,8 @@ import type { handlers } from "./workshop-worker.js";
 export type { Beat, Frame as Call } from "./figure-failure.js";
 export type Client = WorkerClient<typeof handlers>;
 
-export type Stage = { id: string; title: string; intro: string; rules: string[]; lesson: string; hints: string[] };
+export type RuleGroup = { title: string; first_rule: number; function: string };
+export type Stage = { id: string; title: string; intro: string; rules: string[]; groups: RuleGroup[]; lesson: string; hints: string[] };
 export type Catalog = { stages: Stage[]; breakIt: Stage; skeleton: string; bytesMax: number };
 export type Invitation = { id: string; line: number; question: string; edited_line: string; answer: string; lesson: string };
 

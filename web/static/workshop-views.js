@@ -7,12 +7,32 @@ import { EMPTY } from "./picture.js";
 import { showRows } from "./rows.js";
 import { Stage } from "./stage.js";
 import { Account } from "./worker.js";
-import { selectTab } from "./workshop-parts.js";
+import { ENTRY, selectTab } from "./workshop-parts.js";
 
+/** @import { Figure, Row } from "./figure-layout.js" */
 /** @import { Beat, Frame, Run } from "./workshop-types.js" */
 
 /** A narrower picture of a failure is never scaled down. */
 const PHONE_WIDTH = 560;
+
+/**
+ * Returns the row of a server that gets a message although its links are cut. A run can deliver an earlier message in spite of a split.
+ * @param {Figure} figure
+ */
+function findCutOffReceiver({ rows, arrows }) {
+  const receivers = arrows.filter(({ lost }) => !lost).map(({ to }) => to);
+  return rows.find(({ ids, details }) => receivers.includes(ids[0]) && details.some(saysCutOff));
+}
+
+/** @param {Row["details"][number]} detail */
+const saysCutOff = (detail) => detail.is.some(({ fault }) => fault === "cut off");
+
+/** Removes the label "cut off" from the tip of an arrow, which it would contradict. The caption explains the split. @param {Figure} figure */
+function withoutCutOffLabel(figure) {
+  const receiver = findCutOffReceiver(figure);
+  const rows = figure.rows.map((row) => (row === receiver ? { ...row, details: row.details.filter((detail) => !saysCutOff(detail)) } : row));
+  return { ...figure, rows };
+}
 
 export class Views {
   stage = new Stage(/** @type {HTMLCanvasElement} */ (byId("ring")));
@@ -42,7 +62,8 @@ export class Views {
     this.stage.set(EMPTY);
     this.stage.draw(0);
     showRows(byId("rows"), "null", 0);
-    byId("caption").replaceChildren(run ? "Loading the run…" : "");
+    byId("notation").hidden = true;
+    byId("caption").replaceChildren(run ? make("p", {}, "Preparing the replay, so that you can step through this run…") : "");
     byId("about").textContent = byId("about").title = run ? `Seed ${run.seed}: ${run.about}` : "";
     byId("tab-failure").hidden = !this.#account;
     if (run?.finding) selectTab(this.#account ? "failure" : "cluster");
@@ -77,7 +98,8 @@ export class Views {
     if (this.#beat) {
       const isWrong = this.#beat.mark === "!";
       const label = `${this.beats.indexOf(this.#beat) + 1}${isWrong ? " · Wrong step" : ""}`;
-      return [make("span", { className: isWrong ? "tag wrong" : "tag" }, label), " ", make("b", {}, this.#beat.text)];
+      const note = findCutOffReceiver(this.#beat.figure) ? make("p", {}, "The network is split, but this run lets one delayed message through.") : "";
+      return [make("span", { className: isWrong ? "tag wrong" : "tag" }, label), " ", make("b", {}, this.#beat.text), note];
     }
     const effects = step.omittedEffects ? [...step.effects, `and ${step.omittedEffects} more`] : step.effects;
     return [make("b", {}, step.cause ?? ""), make("p", {}, effects.join(" · "))];
@@ -87,6 +109,13 @@ export class Views {
     const panel = byId("failure");
     if (!this.#account) panel.replaceChildren();
     else if (panel.clientWidth) fit(panel, this.#account, panel.clientWidth, panel.clientHeight, panel.clientWidth < PHONE_WIDTH);
+
+    const entry = ENTRY.exec([...panel.querySelectorAll("text")].map((text) => text.textContent).join(" "));
+    if (entry) {
+      const [short, index, term] = entry;
+      byId("notation").textContent = index === "0" ? `${short} means index 0 and term 0: the log is empty.` : `${short} is the log entry with index ${index} and term ${term}.`;
+      byId("notation").hidden = false;
+    }
 
     for (const [index, step] of panel.querySelectorAll("[data-step]").entries()) {
       const go = () => this.beats[index] && this.seek(this.beats[index].event);
@@ -105,6 +134,10 @@ export class Views {
     }
 
     byId("evidence").hidden = !beat;
-    if (beat) this.#evidence.show(beat.figure, this.beats.map(({ figure }) => figure), 11.5);
+    if (!beat) return;
+
+    // The layout comes from all figures, and finds the shown one among them by identity.
+    const figures = this.beats.map(({ figure }) => withoutCutOffLabel(figure));
+    this.#evidence.show(figures[this.beats.indexOf(beat)], figures, 11.5);
   }
 }

@@ -73,7 +73,7 @@ class Workshop {
 
     const stage = stages.find((stage) => stage.id === (id ?? ownWork.get("stage")));
     if (id && !stage) throw new Error(`the stages are ${stages.map((stage) => stage.id).join(", ")}`);
-    return new WriteIt(this.catalog, stage ?? stages[0]);
+    return new WriteIt(this.catalog, stage ?? stages[0], this.editor);
   }
 
   /** @param {Link} link */

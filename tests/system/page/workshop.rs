@@ -77,6 +77,8 @@ fn an_edited_line_is_marked_and_its_link_has_the_digest_of_the_command() {
         wait_until_idle(page);
         page.wait_for("#failure", "Wrong step");
         page.wait_for("#caption", "Wrong step");
+        page.wait_for("#verdict", " (index ");
+        page.wait_for("#notation", "is the log entry with index");
 
         let (link, digest) = share(page);
         let (output, code) = complete_command(&["run", "--link", &link, "--format", "json"]);
@@ -123,8 +125,8 @@ fn work_survives_a_reload_and_a_link() {
             open(page, fragment);
             assert_eq!(script(page), expected);
         }
-        assert_eq!(page.texts("#steps .done"), ["1"]);
-        assert_eq!(page.texts("#steps [aria-current]"), ["2"]);
+        assert_eq!(page.texts("#steps .done"), ["1 Elect a leader"]);
+        assert_eq!(page.texts("#steps [aria-current]"), ["2 Keep the leader"]);
         assert_eq!(page.count(".hints li"), 1);
     });
 }
@@ -141,7 +143,9 @@ fn a_stage_lists_its_rules_and_names_a_missing_step_or_a_run_without_a_verdict()
         );
         page.wait_for("#verdict h2", "A step is missing in onRequestVote.");
         page.wait_for("#verdict", "Rule: A server replies to each RequestVote.");
-        assert_eq!(page.count(".listing .wrong"), 1);
+        page.wait_for("#verdict", "The marked line itself can be correct.");
+        assert_eq!(page.count(".listing .near"), 1);
+        assert_eq!(page.count(".listing :is(.wrong, .caller)"), 0);
 
         run(
             page,
@@ -149,6 +153,36 @@ fn a_stage_lists_its_rules_and_names_a_missing_step_or_a_run_without_a_verdict()
         );
         page.wait_for("#result[data-state=undecided]", "could not set up the run");
         assert_eq!(page.count("#steps .done"), 0);
+    });
+}
+
+#[test]
+fn the_first_stage_opens_with_one_group_of_rules_and_at_the_place_to_write() {
+    with_browser(|page| {
+        let line_of_caret = "const { value, selectionStart } = $('#script');
+            return value.slice(0, selectionStart).split('\\n').at(-1).trim()";
+        open(page, "write=election");
+        assert_eq!(page.count(".group[open] li"), 2);
+        assert_eq!(page.count(".listing .invited"), 5);
+        assert_eq!(page.eval(line_of_caret), "// Stage 1: start the election timer.");
+        assert_eq!(page.eval("return $('#editor').scrollTop > 0"), true);
+        assert_eq!(page.eval("$('#stop').hidden = false; return $('#stop').checkVisibility()"), false);
+
+        page.click(".group:nth-of-type(3) summary");
+        assert_eq!(page.eval(line_of_caret), "// Stage 1: grant or deny the vote.");
+        page.click("#hint");
+        assert_eq!(page.count(".group[open] li"), 5);
+    });
+}
+
+#[test]
+fn a_server_that_gets_a_message_is_not_labelled_cut_off() {
+    with_browser(|page| {
+        open(page, "write=election");
+        run(page, &RAFT.replace("  if (voteGranted) {", "  resetElectionTimer();\n  if (voteGranted) {"));
+        page.wait_for("#caption", "lets one delayed message through");
+        page.wait_for("#evidence", "vote for me");
+        assert!(!page.texts("#evidence text").concat().contains("cut off"));
     });
 }
 
