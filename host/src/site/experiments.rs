@@ -9,10 +9,16 @@ use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::experiment::{self, Experiment, Run};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::rc::Rc;
+use std::sync::LazyLock;
 
 /// The number of seeds in each stored curve.
 const SEEDS: u64 = 100;
+
+/// The server looks up each unknown path here, so the catalog is parsed only once.
+static EXPERIMENTS: LazyLock<Vec<Experiment>> = LazyLock::new(|| experiment::catalog().0);
 
 fn path(experiment: &Experiment) -> String {
     format!("experiments/{}.json", experiment.id)
@@ -20,29 +26,35 @@ fn path(experiment: &Experiment) -> String {
 
 /// Returns the paths of these files in the page.
 pub(crate) fn paths() -> Vec<String> {
-    let (experiments, _) = experiment::catalog();
-    experiments.iter().map(path).collect()
+    EXPERIMENTS.iter().map(path).collect()
 }
 
 /// Returns the file with this path, if it belongs to an experiment. It has a list of runs for each curve.
 pub(crate) fn stored_runs(wanted: &str, environment: &Environment) -> Option<Result<Vec<u8>, Error>> {
-    let (experiments, _) = experiment::catalog();
-    let experiment = experiments.iter().find(|experiment| path(experiment) == wanted)?;
+    let experiment = EXPERIMENTS.iter().find(|experiment| path(experiment) == wanted)?;
     let curves = run_curves(experiment, environment);
     Some(curves.map(|curves| serde_json::to_vec(&curves).expect("a run has no maps")))
 }
 
 fn run_curves(experiment: &Experiment, environment: &Environment) -> Result<Vec<Vec<Run>>, Error> {
     let guest = sha256(raftbox_guest_bytes::BYTES);
+    let mut engines = BTreeMap::new();
     let mut curves = Vec::new();
     for scenario in experiment.scenarios() {
-        let compiled = compile(vec![built_in(scenario.arena.0)], environment)?;
-        let engine = Rc::new(Wasmtime::<Turn>::new(&compiled)?);
+        // The compiled guest depends only on the size of its memory.
+        let arena = scenario.arena.0;
+        let engine = match engines.entry(arena) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let compiled = compile(vec![built_in(arena)], environment)?;
+                new.insert(Rc::new(Wasmtime::<Turn>::new(&compiled)?))
+            }
+        };
 
         let mut runs = Vec::new();
         for seed in 0..SEEDS {
             let plan = Plan { scenario: scenario.clone(), seed, interventions: Vec::new() };
-            runs.push(experiment::run(&engine, &Header::by(plan, vec![guest.clone()]))?);
+            runs.push(experiment::run(engine, &Header::by(plan, vec![guest.clone()]))?);
         }
         curves.push(runs);
     }
