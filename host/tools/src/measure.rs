@@ -19,6 +19,7 @@
 //! | `writes` | finds the gaps and latencies in the history of its clients |
 //! | `repairs` | finds the time from a repair to the next success |
 //! | `distribution` | sorts the runs of a series by one quantity |
+//! | `cutoff` | gives unfinished runs one lower limit |
 //! | `growth` | sums up the memory, tasks and descriptors of servers |
 //! | `plot`, `axis`, `labels` | draw distributions as SVG |
 //! | `answer` | compares them in one sentence |
@@ -26,6 +27,7 @@
 
 pub mod answer;
 mod axis;
+pub mod cutoff;
 mod distribution;
 pub mod export;
 mod growth;

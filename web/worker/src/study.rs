@@ -4,7 +4,7 @@ use crate::settings::prepare;
 use raftbox_scenario::Scenario;
 use raftbox_tools::experiment::{self, FILE, Run};
 use raftbox_tools::measure::plot::{self, Layout};
-use raftbox_tools::measure::{Distribution, Measurement, Quantity, Series, answer, export};
+use raftbox_tools::measure::{Distribution, Measurement, Quantity, Series, answer, cutoff, export};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use wasm_bindgen::JsError;
@@ -81,8 +81,9 @@ impl Study {
     /// # Errors
     /// If `curves` is no such list, or there is no such quantity.
     pub fn report(&self, curves: &str, quantity: &str, width: u32) -> Result<String, JsError> {
-        let (all_series, phrases) = self.select(curves)?;
+        let (mut all_series, phrases) = self.select(curves)?;
         let quantity = parse_quantity(quantity)?;
+        cutoff::align(&mut all_series, quantity);
         let plot = plot::draw(&all_series, quantity, Layout { width: width.into(), has_legend: false });
 
         let dot = |dot: &plot::Dot| {

@@ -45,7 +45,8 @@ pub fn sentence(all_series: &[Series], phrases: &[String], quantity: Quantity) -
         [] if all_series.iter().all(|series| series.runs.is_empty()) => return Vec::new(),
         [] => return vec![Part::words(format!("No run has such a value, because {}.", quantity.why_missing()))],
         [(index, only)] => {
-            let [median, worst] = [only.median(), only.worst()].map(|run| only.statistic_at(run));
+            let median = only.statistic_at(only.median());
+            let worst = only.statistic_at(only.worst());
             parts.push(Part::value(median, *index, quantity));
             parts.push(Part::words(format!(" {}, and ", phrases[*index])));
             parts.push(Part::value(worst, *index, quantity));

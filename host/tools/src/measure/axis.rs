@@ -7,8 +7,10 @@ const FRACTION_BITS: u32 = 16;
 
 pub(super) struct Axis {
     pub(super) is_logarithmic: bool,
-    /// The values with a label, in order. The first and the last one are the ends of the axis.
+    /// The values with a label, in order. The axis starts at the first one.
     pub(super) marks: Vec<u64>,
+    /// The value at which it ends.
+    end: u64,
 }
 
 impl Axis {
@@ -20,8 +22,8 @@ impl Axis {
 
         let fits = |step: &u64| *step >= step_min && high.div_ceil(*step) <= wanted;
         let step = round_numbers().find(fits).unwrap_or(high);
-        let marks = (0..=high.div_ceil(step).max(1)).map(|index| index.saturating_mul(step));
-        Self { is_logarithmic: false, marks: marks.collect() }
+        let marks = Vec::from_iter((0..=high.div_ceil(step).max(1)).map(|index| index.saturating_mul(step)));
+        Self { is_logarithmic: false, end: marks[marks.len() - 1], marks }
     }
 
     fn logarithmic(low: u64, high: u64, wanted: u64) -> Self {
@@ -32,17 +34,20 @@ impl Axis {
         };
 
         let mut marks = covering(round_numbers().collect());
+        let end = marks[marks.len() - 1];
         if marks.len() as u64 > wanted + 2 {
+            // Only the powers of ten get a label. An axis up to the next one could be almost a decade too long.
             marks = covering(round_numbers().step_by(3).collect());
+            marks.retain(|mark| *mark <= end);
         }
-        Self { is_logarithmic: true, marks }
+        Self { is_logarithmic: true, marks, end }
     }
 
     /// Returns the distance of a value from the start of an axis with this length.
     pub(super) fn position(&self, value: u64, length: u64) -> u64 {
         let scale = |value: u64| u128::from(if self.is_logarithmic { logarithm(value) } else { value });
         let start = scale(self.marks[0]);
-        let end = scale(self.marks[self.marks.len() - 1]);
+        let end = scale(self.end);
         let position = (scale(value).clamp(start, end) - start) * u128::from(length) / (end - start).max(1);
         u64::try_from(position).unwrap_or(length)
     }
@@ -79,6 +84,13 @@ mod tests {
         assert_eq!((axis.is_logarithmic, &axis.marks[..]), (false, &[0, 100, 200, 300, 400, 500][..]));
         assert_eq!(axis.position(250, 1_000), 500);
         assert_eq!(Axis::new(0, 0, 1_000, 6).marks, [0, 1_000]);
+    }
+
+    #[test]
+    fn a_short_logarithmic_axis_can_end_between_its_marks() {
+        let axis = Axis::new(110, 16_000, 1, 4);
+        assert_eq!(axis.marks, [100, 1_000, 10_000]);
+        assert_eq!(axis.position(20_000, 1_000), 1_000);
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Finds a place for the label of each curve in a plot.
 //!
 //! The plot is divided into rows. A label stands in one row, to the left or the right of its curve, and a short
-//! horizontal *tie* joins the two. Each label in turn takes its cheapest place. It avoids other labels first, then curves,
-//! and then long ties. All lengths are pixels.
+//! *tie* joins the two. The tie is horizontal, unless the curve is too flat to cross a row. Each label in turn takes its
+//! cheapest place. It avoids other labels first, then curves, and then long ties. All lengths are pixels.
 //!
 //! ```text
 //!       ╭──── ╭──
@@ -15,7 +15,7 @@ use std::ops::Range;
 
 pub(super) const ROW_HEIGHT: u64 = 20;
 /// The width of a letter in a wide font. The real font is unknown here.
-const LETTER_WIDTH: u64 = 8;
+pub(super) const LETTER_WIDTH: u64 = 8;
 /// The free space at both ends of a text.
 pub(super) const PADDING: u64 = 4;
 const TIE_LENGTHS: [u64; 8] = [10, 20, 32, 48, 68, 92, 120, 160];
@@ -43,6 +43,7 @@ pub(super) struct Label {
     pub(super) y: u64,
     /// The start of its tie, on the curve.
     pub(super) curve_x: u64,
+    pub(super) curve_y: u64,
     /// The end of its tie, at the text.
     pub(super) text_x: u64,
     /// The extent of its text, with the padding.
@@ -85,7 +86,8 @@ pub(super) fn place(names: &[&str], curves: &[Vec<[u64; 2]>], area: &Area) -> Ve
     labels
 }
 
-fn shortened(name: &str, letters_max: u64) -> String {
+/// Cuts a name that has too many letters, and marks the cut.
+pub(super) fn shortened(name: &str, letters_max: u64) -> String {
     let letters_max = usize::try_from(letters_max).unwrap_or(usize::MAX);
     if name.chars().count() <= letters_max {
         return name.to_owned();
@@ -96,19 +98,26 @@ fn shortened(name: &str, letters_max: u64) -> String {
 /// Returns the places within the area at which a text can stand beside its curve.
 fn possible_places(curve: usize, text: &str, points: &[[u64; 2]], area: &Area) -> Vec<Label> {
     let width = text.chars().count() as u64 * LETTER_WIDTH + 2 * PADDING;
-    let mut places = Vec::new();
-    for row in 0..(area.ys.end - area.ys.start) / ROW_HEIGHT {
-        let y = area.ys.start + row * ROW_HEIGHT + ROW_HEIGHT / 2;
-        let Some(curve_x) = x_at(points, y) else { continue };
+    let row_count = (area.ys.end - area.ys.start) / ROW_HEIGHT;
+    let rows = (0..row_count).map(|row| area.ys.start + row * ROW_HEIGHT + ROW_HEIGHT / 2);
 
+    // Each anchor has the middle of a row, and the start of a tie.
+    let mut anchors = Vec::from_iter(rows.clone().filter_map(|y| Some((y, [x_at(points, y)?, y]))));
+    if anchors.is_empty() {
+        anchors.extend(rows.filter_map(|y| Some((y, *points.last()?))));
+    }
+
+    let mut places = Vec::new();
+    for (y, [curve_x, curve_y]) in anchors {
+        let label = |text_x, xs| Label { curve, text: text.into(), y, curve_x, curve_y, text_x, xs };
         for length in TIE_LENGTHS {
             let right = curve_x + length;
             if right + width <= area.xs.end {
-                places.push(Label { curve, text: text.into(), y, curve_x, text_x: right, xs: right..right + width });
+                places.push(label(right, right..right + width));
             }
             let left = curve_x.saturating_sub(length);
             if left >= area.xs.start + width {
-                places.push(Label { curve, text: text.into(), y, curve_x, text_x: left, xs: left - width..left });
+                places.push(label(left, left - width..left));
             }
         }
     }
@@ -117,7 +126,7 @@ fn possible_places(curve: usize, text: &str, points: &[[u64; 2]], area: &Area) -
 
 fn cost_of(label: &Label, placed: &[Label], curves: &[Vec<[u64; 2]>]) -> u64 {
     let tie = label.tie();
-    let mut cost = tie.end - tie.start;
+    let mut cost = tie.end - tie.start + label.y.abs_diff(label.curve_y);
 
     for other in placed.iter().filter(|other| other.y == label.y) {
         if overlap(&other.extent_with_tie(), &label.extent_with_tie()) {
@@ -140,7 +149,7 @@ fn cost_of(label: &Label, placed: &[Label], curves: &[Vec<[u64; 2]>]) -> u64 {
     cost
 }
 
-/// Returns the place at which the line through these points has a height, or `None` if it begins above that height.
+/// Returns the place at which the line through these points has a height, or `None` if it never has that height.
 fn x_at(points: &[[u64; 2]], y: u64) -> Option<u64> {
     let above = points.partition_point(|[_, point_y]| *point_y > y);
     let [upper_x, upper_y] = *points.get(above)?;
@@ -151,8 +160,17 @@ fn x_at(points: &[[u64; 2]], y: u64) -> Option<u64> {
 
 /// Returns the horizontal extent of a curve within the row whose middle is `y`.
 fn passage_through_row(points: &[[u64; 2]], y: u64) -> Option<Range<u64>> {
-    let exit = x_at(points, y - ROW_HEIGHT / 2)?;
-    let entry = x_at(points, y + ROW_HEIGHT / 2).unwrap_or(points[0][0]);
+    let [first_x, first_y] = *points.first()?;
+    let [last_x, last_y] = *points.last()?;
+    let top = y - ROW_HEIGHT / 2;
+    let bottom = y + ROW_HEIGHT / 2;
+    if first_y < top || last_y > bottom {
+        return None;
+    }
+
+    let entry = x_at(points, bottom).unwrap_or(first_x);
+    // A curve with unfinished runs can end within the row.
+    let exit = if last_y >= top { last_x } else { x_at(points, top)? };
     Some(entry.saturating_sub(2)..exit + 2)
 }
 
@@ -180,6 +198,12 @@ mod tests {
             assert!(label.xs.start > 80 && label.xs.end < 445, "{}", label.text);
             assert!(labels[..index].iter().all(|other| other.y != label.y || !overlap(&other.xs, &label.xs)));
         }
+    }
+
+    #[test]
+    fn a_flat_curve_has_its_label_above_its_end() {
+        let label = &place(&["never"], &[vec![[50, 230], [440, 230]]], &AREA)[0];
+        assert_eq!([label.curve_x, label.curve_y, label.y], [440, 230, 200]);
     }
 
     #[test]

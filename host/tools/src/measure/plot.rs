@@ -1,10 +1,12 @@
 //! Draws the distributions of several series as SVG, in the way of figure 16 of the Raft paper.
 //!
 //! Each run is a dot. Its height is the share of the runs that were at most as bad. A run with an open value is an
-//! arrow instead. The picture has no style sheet, which the page would refuse. It has classes, so a page can recolour it.
+//! arrow instead, and does not raise its curve. So if 48 of 100 runs never recover, the curve ends at 52%.
+//!
+//! The picture has no style sheet, which the page would refuse. It has classes, so a page can recolour it.
 
 use super::axis::Axis;
-use super::labels::{self, Area, Label, PADDING};
+use super::labels::{self, Area, LETTER_WIDTH, Label, PADDING};
 use super::quantity::decimal;
 use super::{Distribution, Point, Quantity, Series};
 use raftbox_check::history::linearizability::drawing::escaped;
@@ -26,16 +28,20 @@ const TOP: u64 = 30;
 const BOTTOM: u64 = 48;
 const LEGEND_ROW: u64 = 20;
 const MARK_DISTANCE_MIN: u64 = 70;
-const ARROW_DISTANCE_MIN: u64 = 12;
+const ARROW_DISTANCE_MIN: u64 = 16;
+/// A narrower plot has no room for names between its curves.
+const LABELS_WIDTH_MIN: u64 = 520;
 /// Coordinates count tenths of a pixel.
 const PIXEL: u64 = 10;
+/// The path of an arrow, from its tail.
+const ARROW: &str = "h13m-5 -4l5 4l-5 4";
 
 /// The size of a plot, and its parts.
 #[derive(Clone, Copy)]
 pub struct Layout {
     /// The width in pixels, from 240 to 4,000.
     pub width: u64,
-    /// Whether the names of the series stand below it. Otherwise they stand at their curves.
+    /// Whether a list of the series and their runs stands below it. Otherwise their names stand at their curves, if it is wide.
     pub has_legend: bool,
 }
 
@@ -94,29 +100,40 @@ pub fn draw(all_series: &[Series], quantity: Quantity, layout: Layout) -> Plot {
     let inner_height = if layout.has_legend { (width * 2 / 5).clamp(190, 330) } else { (width / 3).clamp(220, 300) };
     let frame = Frame { axis, width: inner_width, height: inner_height };
 
-    let legend_top = TOP + frame.height + BOTTOM;
-    let height = legend_top + if layout.has_legend { all_series.len() as u64 * LEGEND_ROW + 8 } else { 0 };
-    let mut svg = format!(
-        "{MARK}xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
-         font-family=\"system-ui, sans-serif\" font-size=\"13\" role=\"img\" aria-label=\"Distribution of the {}\">\n\
-         <rect class=\"surface\" width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n",
-        quantity.title()
-    );
-    draw_axes(&frame, quantity, &mut svg);
+    let mut body = String::new();
+    draw_axes(&frame, quantity, &mut body);
 
     let mut dots = Vec::new();
+    let mut lines = Vec::new();
     for (index, distribution) in distributions.iter().enumerate() {
-        let first_dot = dots.len();
-        dots.extend(distribution.iter().flat_map(|distribution| place_dots(index, distribution, &frame)));
-        draw_curve(index, &dots[first_dot..], &mut svg);
-    }
-    if layout.has_legend {
-        draw_legend(all_series, legend_top, &mut svg);
-    } else {
-        draw_labels(all_series, &dots, &frame, &mut svg);
+        let own_dots =
+            distribution.as_ref().map_or_else(Vec::new, |distribution| place_dots(index, distribution, &frame));
+        let line = line_through(&own_dots);
+        draw_curve(index, &line, &own_dots, &mut body);
+        dots.extend(own_dots);
+        lines.push(line);
     }
 
-    svg += "</svg>\n";
+    // Each part below the axes makes the picture higher.
+    let mut height = TOP + frame.height + BOTTOM;
+    if layout.has_legend {
+        height += draw_legend(all_series, height, &mut body);
+    } else if width < LABELS_WIDTH_MIN {
+        height += draw_compact_legend(all_series, height, width, &mut body);
+    } else {
+        draw_labels(all_series, &lines, &frame, &mut body);
+    }
+    if let Some(meaning) = describe_arrows(&dots, quantity) {
+        let left = if width < LABELS_WIDTH_MIN { 2 * PADDING } else { LEFT };
+        height += draw_arrow_key(&meaning, left, height, &mut body);
+    }
+
+    let svg = format!(
+        "{MARK}xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
+         font-family=\"system-ui, sans-serif\" font-size=\"13\" role=\"img\" aria-label=\"Distribution of the {}\">\n\
+         <rect class=\"surface\" width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n{body}</svg>\n",
+        quantity.title()
+    );
     Plot { svg, dots }
 }
 
@@ -156,63 +173,86 @@ fn draw_axes(frame: &Frame, quantity: Quantity, svg: &mut String) {
 
 fn place_dots(series: usize, distribution: &Distribution, frame: &Frame) -> Vec<Dot> {
     let points = distribution.points();
+    let mut finished_counts = Vec::new();
+    let mut finished_count = 0;
+    for point in points {
+        finished_count += usize::from(!point.is_open);
+        finished_counts.push(finished_count);
+    }
+
     let dot_count = points.len().min(DOTS_MAX);
     let dot = |number: usize| {
         // The last dot is the worst run.
         let rank = usize::try_from(number as u64 * points.len() as u64 / dot_count as u64).unwrap_or(points.len());
         let point = points[rank - 1];
-        Dot { series, point, position: [frame.x(point.value), frame.y(rank, points.len())] }
+        Dot { series, point, position: [frame.x(point.value), frame.y(finished_counts[rank - 1], points.len())] }
     };
     (1..=dot_count).map(dot).collect()
 }
 
+/// Returns the corners of a curve.
+fn line_through(dots: &[Dot]) -> Vec<[u64; 2]> {
+    let mut line = Vec::from_iter(dots.iter().map(|dot| dot.position));
+    // Without this start, a series that never recovers would have no line at all.
+    if let Some(first) = dots.first().filter(|dot| dot.point.is_open) {
+        line.insert(0, [LEFT * PIXEL, first.position[1]]);
+    }
+    line.dedup();
+    line
+}
+
 /// Draws three paths: the line, its dots, and its arrows. Thousands of elements would make the page slow.
-fn draw_curve(index: usize, dots: &[Dot], svg: &mut String) {
+fn draw_curve(index: usize, corners: &[[u64; 2]], dots: &[Dot], svg: &mut String) {
     let mut line = String::new();
+    for corner in corners {
+        let [x, y] = corner.map(pixels);
+        line += &format!("{}{x} {y}", if line.is_empty() { 'M' } else { 'L' });
+    }
+
+    // Close arrows would merge into a bar. The worst run comes first, so that it keeps its arrow.
     let mut closed = String::new();
     let mut open = String::new();
-    let mut last_arrow_y = u64::MAX;
-    for dot in dots {
+    let mut last_arrow_x = u64::MAX;
+    for dot in dots.iter().rev() {
         let [x, y] = dot.position.map(pixels);
-        line += &format!("{}{x} {y}", if line.is_empty() { 'M' } else { 'L' });
         if !dot.point.is_open {
             closed += &format!("M{x} {y}h0");
-        } else if last_arrow_y - dot.position[1] >= ARROW_DISTANCE_MIN * PIXEL {
-            // Closer arrows would merge into a bar.
-            open += &format!("M{x} {y}m3 -4l5 4l-5 4");
-            last_arrow_y = dot.position[1];
+        } else if last_arrow_x - dot.position[0] >= ARROW_DISTANCE_MIN * PIXEL {
+            open += &format!("M{x} {y}{ARROW}");
+            last_arrow_x = dot.position[0];
         }
     }
 
     let (group, dashes) = style_of(index);
     *svg += &format!(
-        "<g {group}><path d=\"{line}\"{dashes}/><path d=\"{closed}\" stroke-width=\"4\"/><path d=\"{open}\"/></g>\n"
+        "<g {group}><path d=\"{line}\"{dashes}/><path d=\"{closed}\" stroke-width=\"4\"/>\
+         <path d=\"{open}\" stroke-width=\"2.5\"/></g>\n"
     );
 }
 
 /// Writes the name of each series beside its curve.
-fn draw_labels(all_series: &[Series], dots: &[Dot], frame: &Frame, svg: &mut String) {
-    let mut curves = vec![Vec::new(); all_series.len()];
-    for dot in dots {
-        curves[dot.series].push(dot.position.map(|coordinate| coordinate / PIXEL));
-    }
+fn draw_labels(all_series: &[Series], lines: &[Vec<[u64; 2]>], frame: &Frame, svg: &mut String) {
+    let in_pixels = |corner: &[u64; 2]| corner.map(|coordinate| coordinate / PIXEL);
+    let curves = Vec::from_iter(lines.iter().map(|line| Vec::from_iter(line.iter().map(in_pixels))));
     let names = Vec::from_iter(all_series.iter().map(|series| series.label.as_str()));
     let area = Area { xs: LEFT..LEFT + frame.width + RIGHT, ys: TOP..TOP + frame.height };
 
-    for Label { curve, text, y, curve_x, text_x, .. } in labels::place(&names, &curves, &area) {
+    for Label { curve, text, y, curve_x, curve_y, text_x, .. } in labels::place(&names, &curves, &area) {
         let (group, _) = style_of(curve);
         let colour = COLOURS[curve % COLOURS.len()];
         let (x, anchor) = if text_x > curve_x { (text_x + PADDING, "start") } else { (text_x - PADDING, "end") };
         *svg += &format!(
-            "<g {group}><path d=\"M{curve_x} {y}H{text_x}\" stroke-width=\"1\"/><circle cx=\"{curve_x}\" cy=\"{y}\" r=\"3.5\" \
-             fill=\"#fff\"/><text x=\"{x}\" y=\"{}\" text-anchor=\"{anchor}\" fill=\"{colour}\" stroke=\"none\">{}</text></g>\n",
+            "<g {group}><path d=\"M{curve_x} {curve_y}L{text_x} {y}\" stroke-width=\"1\"/>\
+             <circle cx=\"{curve_x}\" cy=\"{curve_y}\" r=\"3.5\" fill=\"#fff\"/>\
+             <text x=\"{x}\" y=\"{}\" text-anchor=\"{anchor}\" fill=\"{colour}\" stroke=\"none\">{}</text></g>\n",
             y + 4,
             escaped(&printable(&text))
         );
     }
 }
 
-fn draw_legend(all_series: &[Series], top: u64, svg: &mut String) {
+/// Writes a row for each series, and returns their height.
+fn draw_legend(all_series: &[Series], top: u64, svg: &mut String) -> u64 {
     for (index, series) in all_series.iter().enumerate() {
         let y = top + index as u64 * LEGEND_ROW + LEGEND_ROW / 2;
         let mut text = format!("{}: {} runs", series.label, series.runs.len());
@@ -229,6 +269,58 @@ fn draw_legend(all_series: &[Series], top: u64, svg: &mut String) {
             escaped(&printable(&text))
         );
     }
+    all_series.len() as u64 * LEGEND_ROW + 8
+}
+
+/// Writes the names of the series in as many columns as fit, and returns their height.
+fn draw_compact_legend(all_series: &[Series], top: u64, width: u64, svg: &mut String) -> u64 {
+    /// The room for the sample of a line, and for the gaps around a name.
+    const SAMPLE_WIDTH: u64 = 32;
+
+    let usable_width = width - 2 * PADDING;
+    let longest_name = all_series.iter().map(|series| series.label.chars().count() as u64).max().unwrap_or(0);
+    let column_count = (usable_width / (SAMPLE_WIDTH + longest_name * LETTER_WIDTH)).max(1);
+    let column_width = usable_width / column_count;
+
+    for (index, series) in all_series.iter().enumerate() {
+        let x = 2 * PADDING + index as u64 % column_count * column_width;
+        let y = top + index as u64 / column_count * LEGEND_ROW + LEGEND_ROW / 2;
+        let name = labels::shortened(&series.label, (column_width - SAMPLE_WIDTH) / LETTER_WIDTH);
+
+        let (group, dashes) = style_of(index);
+        *svg += &format!(
+            "<g {group}><path d=\"M{x} {y}h13\" stroke-width=\"3\"{dashes}/>\
+             <text x=\"{}\" y=\"{}\" fill=\"{}\" stroke=\"none\">{}</text></g>\n",
+            x + 21,
+            y + 4,
+            COLOURS[index % COLOURS.len()],
+            escaped(&printable(&name))
+        );
+    }
+    (all_series.len() as u64).div_ceil(column_count) * LEGEND_ROW + PADDING
+}
+
+/// Says what the arrows mean, if the plot has any.
+fn describe_arrows(dots: &[Dot], quantity: Quantity) -> Option<String> {
+    let mut limits = dots.iter().filter(|dot| dot.point.is_open).map(|dot| dot.point.value);
+    let first_limit = limits.next()?;
+    if limits.all(|limit| limit == first_limit) {
+        Some(format!("runs that were still down after {}", quantity.format(first_limit)))
+    } else {
+        Some("runs that were still down when they ended".to_owned())
+    }
+}
+
+/// Draws an arrow with its meaning, and returns their height.
+fn draw_arrow_key(meaning: &str, left: u64, top: u64, svg: &mut String) -> u64 {
+    let y = top + LEGEND_ROW / 2;
+    *svg += &format!(
+        "<g class=\"key\" fill=\"#566171\"><path d=\"M{left} {y}{ARROW}\" fill=\"none\" stroke=\"#566171\" stroke-width=\"2\" \
+         stroke-linecap=\"round\"/><text x=\"{}\" y=\"{}\">{meaning}</text></g>\n",
+        left + 21,
+        y + 4
+    );
+    LEGEND_ROW + PADDING
 }
 
 /// Returns the attributes of a series' group, and those of its line.
@@ -254,6 +346,36 @@ mod tests {
     fn series(label: &str, count: u64) -> Series {
         let run = |seed| (seed, Measurement { leaderless: Some((count - seed) * 1_000), ..Measurement::default() });
         Series { label: label.into(), runs: (0..count).map(run).collect(), command: None }
+    }
+
+    /// Returns 10 runs. Those that do not recover are stopped after 9 s.
+    fn series_with_recoveries(label: &str, recoveries: u64) -> Series {
+        let mut series = series(label, 10);
+        for run in series.runs.values_mut().skip(usize::try_from(recoveries).unwrap()) {
+            *run = Measurement { leaderless: Some(9_000_000), ends_without_leader: true, ..Measurement::default() };
+        }
+        series
+    }
+
+    #[test]
+    fn a_curve_ends_at_the_share_of_its_finished_runs_and_its_arrow_has_a_key() {
+        let all_series =
+            [10, 5, 0].map(|recoveries| series_with_recoveries(&format!("{recoveries} of 10"), recoveries));
+        let plot = draw(&all_series, Quantity::Leaderless, Layout { width: 900, has_legend: false });
+
+        let end_of = |series| plot.dots.iter().rfind(|dot| dot.series == series).unwrap().position[1] / PIXEL;
+        assert_eq!([0, 1, 2].map(end_of), [TOP, TOP + 150, TOP + 300]);
+        assert_eq!(plot.svg.matches(ARROW).count(), 3, "two curves and the key have one each");
+        assert!(plot.svg.contains("still down after 9 s") && plot.svg.contains(">0 of 10<"));
+
+        assert!(!draw(&all_series[..1], Quantity::Leaderless, Layout::FILE).svg.contains(ARROW));
+    }
+
+    #[test]
+    fn a_narrow_plot_has_its_names_below_the_axes() {
+        let all_series = [series("short", 10), series(&"long ".repeat(20), 10)];
+        let svg = draw(&all_series, Quantity::Leaderless, Layout { width: 360, has_legend: false }).svg;
+        assert!(svg.contains(">short<") && svg.contains("…<") && !svg.contains("<circle"), "{svg}");
     }
 
     #[test]

@@ -121,6 +121,19 @@ impl Quantity {
         }
     }
 
+    /// Returns its value in a run for a change, if that value is open.
+    pub(super) fn open_value_mut(self, run: &mut Measurement) -> Option<&mut u64> {
+        if !self.is_open_in(run) {
+            return None;
+        }
+        match self {
+            Self::Leaderless => run.leaderless.as_mut(),
+            Self::WriteGap => run.write_gap.as_mut(),
+            Self::Recovery => run.recovery.as_mut(),
+            _ => None,
+        }
+    }
+
     /// Formats a value for people, with three digits: `287 ms`, `1.53 s` or `8.25`.
     #[must_use]
     pub fn format(self, value: u64) -> String {
@@ -160,8 +173,12 @@ fn round_to(value: u64, step: u64) -> u64 {
 }
 
 fn three_digits(value: u64) -> u64 {
-    let dropped_digits = value.checked_ilog10().unwrap_or(0).saturating_sub(2);
-    round_to(value, 10_u64.pow(dropped_digits))
+    round_to(value, third_digit_unit(value))
+}
+
+/// Returns the unit of a value's third digit, for example 100 for 15,912.
+pub(super) fn third_digit_unit(value: u64) -> u64 {
+    10_u64.pow(value.checked_ilog10().unwrap_or(0).saturating_sub(2))
 }
 
 /// Writes a value in a unit that is a power of ten, without zeros at its end.
