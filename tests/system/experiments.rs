@@ -100,6 +100,27 @@ fn pre_vote_keeps_the_leader_of_a_flapping_link() {
 }
 
 #[test]
+fn each_prediction_has_the_answer_of_its_runs() {
+    let outage =
+        |flags: &str| median(&measure("figure-16.toml", &format!("--seeds=0..60 {flags}"))[0], "leaderless_us");
+
+    let usual_messages = outage("--set=election_max=200ms");
+    let slow_messages = outage("--set=election_max=200ms --set=network.latency=20ms..40ms --for=6s");
+    assert!(slow_messages > 2.0 * usual_messages, "{slow_messages} {usual_messages}");
+
+    let best_curve = outage("--for=1500ms --set=election_min=25ms --set=election_max=50ms --set=heartbeat=12500us");
+    let shortest_timeouts = "--for=1500ms --set=election_min=12ms --set=election_max=24ms --set=heartbeat=6ms";
+    let quick_messages = outage(&format!("{shortest_timeouts} --set=network.latency=500us..1ms"));
+    assert!(quick_messages < best_curve / 2.0, "{quick_messages} {best_curve}");
+
+    let four_servers = &measure("two-crashes.toml", "--seeds=0..10 --compare=nodes=4,5")[0];
+    assert_eq!(four_servers["down_at_end"], 10);
+
+    let long_timeouts = "--seeds=0..10 --set=pre_vote=false --set=election_min=600ms --set=election_max=900ms";
+    assert_eq!(mean(&measure("flapping-link.toml", long_timeouts)[0], "elections"), 1.0);
+}
+
+#[test]
 fn real_servers_are_down_only_if_their_leader_crashes() {
     needs_go();
     let source = in_checkout("tests/programs/around");

@@ -2,7 +2,8 @@
 //
 // A study has the scenarios, but no results: the same seeds give those again. It is JSON, deflated, in Base64 for URLs.
 
-/** @typedef {{ label: string, phrase?: string, text: string, isEdited?: boolean, runsMax?: number, paper?: string }} StoredCurve */
+/** @import { PaperResult } from "./settings-types.js" */
+/** @typedef {{ label: string, phrase?: string, text: string, isEdited?: boolean, runsMax?: number, paper?: PaperResult }} StoredCurve */
 /** @typedef {{ text: string, isEdited?: boolean, curves: StoredCurve[] }} Study */
 /** @typedef {{ experiment?: string, quantity?: string, runs?: string, study?: Study }} Address */
 
@@ -57,8 +58,8 @@ async function decodeStudy(text) {
   const study = await new Response(unpacked).json();
 
   /** @param {StoredCurve} curve */
-  const isCurve = ({ label, phrase = "", text, runsMax = 1, paper = "" }) =>
-    [label, phrase, text, paper].every((field) => typeof field === "string") && Number.isInteger(runsMax) && runsMax > 0;
+  const isCurve = ({ label, phrase = "", text, runsMax = 1 }) =>
+    [label, phrase, text].every((field) => typeof field === "string") && Number.isInteger(runsMax) && runsMax > 0;
   const isValid = typeof study.text === "string" && study.curves.length <= CURVES_MAX && study.curves.every(isCurve);
   return isValid ? study : undefined;
 }

@@ -3,7 +3,7 @@
 import { withChanges } from "./settings-form.js";
 
 /** @import { StoredCurve } from "./experiments-address.js" */
-/** @import { Catalog, Client, Experiment, Run } from "./settings-types.js" */
+/** @import { Catalog, Client, Experiment, PreparedCurve, Run } from "./settings-types.js" */
 /** @typedef {{ stored: StoredCurve, runs: Run[] }} CurveWithRuns */
 
 /** Returns the stored runs of each curve. Without them, the page runs those seeds itself. @param {Experiment} experiment @returns {Promise<Run[][]>} */
@@ -16,12 +16,17 @@ async function fetchRuns({ id }) {
   }
 }
 
+/** @param {Client} worker @param {Catalog} catalog @param {Experiment} experiment @param {PreparedCurve} curve @returns {Promise<StoredCurve>} */
+export async function prepareCurve(worker, catalog, experiment, { label, phrase, scenario, set, runs, paper }) {
+  const text = await withChanges(worker, catalog.scenarios[scenario ?? experiment.scenario], Object.entries(set));
+  return { label, phrase: phrase ?? `with ${label}`, text, isEdited: Boolean(scenario), runsMax: runs ?? undefined, paper: paper ?? undefined };
+}
+
 /** @param {Client} worker @param {Catalog} catalog @param {Experiment} experiment @returns {Promise<CurveWithRuns[]>} */
 export async function loadPrepared(worker, catalog, experiment) {
   const allRuns = fetchRuns(experiment);
-  const curves = experiment.curve.map(async ({ label, phrase, scenario, set, runs, paper }, index) => {
-    const text = await withChanges(worker, catalog.scenarios[scenario ?? experiment.scenario], Object.entries(set));
-    const stored = { label, phrase: phrase ?? `with ${label}`, text, isEdited: Boolean(scenario), runsMax: runs ?? undefined, paper: paper ?? undefined };
+  const curves = experiment.curve.map(async (curve, index) => {
+    const stored = await prepareCurve(worker, catalog, experiment, curve);
     return { stored, runs: (await allRuns)[index] ?? [] };
   });
   return Promise.all(curves);

@@ -113,13 +113,14 @@ export class Results {
     const answer = report.answer.flatMap(({ text, series }) => (series === null ? withWholeNumbers(text) : [make("b", { className: hueOf(series) }, text)]));
     byId("answer").replaceChildren(...answer);
     this.plot.show(report.svg, report.dots, curves.map(({ stored }) => stored.label));
-    this.table.show(curves, report.rows);
+    this.table.show(curves, report.rows, this.quantity.name);
 
     const done = report.rows.reduce((sum, { runs }) => sum + runs, 0);
     const wanted = curves.reduce((sum, curve) => sum + Math.max(curve.wanted, curve.runs.size), 0);
     byId("results").dataset.state = isRunning ? "running" : curves.length ? "done" : "empty";
     Object.assign(byId("progress"), { value: done, max: Math.max(wanted, 1) });
-    byId("count").textContent = done < wanted ? `${formatCount(done)} of ${formatCount(wanted)} runs` : `${formatCount(done)} runs`;
+    const runCount = done < wanted ? `${formatCount(done)} of ${formatCount(wanted)} runs` : `${formatCount(done)} runs`;
+    byId("count").textContent = curves.length > 1 && done >= wanted ? `${runCount} in ${curves.length} curves` : runCount;
     this.listener.drawn();
   }
 

@@ -9,7 +9,7 @@ import { Stopped } from "./worker-client.js";
 /** @import { Client, Run } from "./settings-types.js" */
 
 /** The number of runs that show the shape of a curve. */
-const FIRST_RUNS = 100;
+export const FIRST_RUNS = 100;
 /** The seeds of one call. Each call reads its scenario again. */
 const BATCH = 10;
 const WORKERS_MAX = 4;

@@ -5,13 +5,15 @@
 import { button, make } from "./elements.js";
 
 /** @import { Curve } from "./experiments-runner.js" */
-/** @import { Example, Row, Run } from "./settings-types.js" */
+/** @import { Example, PaperResult, Row, Run } from "./settings-types.js" */
 /** @typedef {{ open(curve: Curve, seed: number, value: string): void, edit(curve: Curve): void, remove(curve: Curve): void }} Actions */
 
 /** The number of colours in `experiments.css`. */
 const HUES = 6;
 /** The checks that an outage fails if it lasts. */
 const PROGRESS_CHECKS = ["election-ends", "liveness"];
+/** The only quantity that the Raft paper has measured. */
+const PAPER_QUANTITY = "leaderless";
 
 /** @param {number} count */
 export const formatCount = (count) => count.toLocaleString("en");
@@ -25,17 +27,19 @@ const formatSeconds = (micros) => `${Number((micros / 1e6).toPrecision(3))} s`;
 /** @param {Run} run */
 const isDown = ({ measurement }) => measurement.ends_without_leader || measurement.ends_without_writes;
 
-/** Says how many runs have never recovered, or else how many were lengthened until they did. @param {Run[]} runs */
+/** Says how many runs have never recovered, or else how many were lengthened until they did. The key of the plot has the cutoff. @param {Run[]} runs */
 function describeLengths(runs) {
   const down = runs.filter(isDown);
   const subjects = down.length ? down : runs.filter((run) => run.lengthened_to);
   if (!subjects.length) return "";
 
   const share = `${formatCount(subjects.length)} of ${formatCount(runs.length)} runs`;
-  const longest = formatSeconds(Math.max(...subjects.map((run) => run.lengthened_to ?? 0)));
-  if (!down.length) return `${share} went on until the cluster had recovered, at most to ${longest}.`;
+  if (!down.length) {
+    const longest = formatSeconds(Math.max(...subjects.map((run) => run.lengthened_to ?? 0)));
+    return `${share} went on until the cluster had recovered, at most to ${longest}.`;
+  }
   const lack = down.every((run) => run.measurement.ends_without_leader) ? "leader" : "writes";
-  return `${share} still had no ${lack} after ${longest}.`;
+  return `${share} still had no ${lack} when they ended.`;
 }
 
 /** @param {Curve} curve @param {Row} row */
@@ -46,7 +50,6 @@ function notes(curve, { missing, whyMissing }) {
   const failures = runs.flatMap(({ failure }) => (failure && !repeated.includes(failure) ? failure : []));
   const incomplete = runs.filter((run) => run.has_ignored_step).length;
   const parts = [
-    curve.stored.paper && `The paper: ${curve.stored.paper}.`,
     describeLengths(runs),
     missing && `The plot lacks ${formatCount(missing)} of the runs, because ${whyMissing}.`,
     failures.length && `${formatCount(failures.length)} fail the check ${[...new Set(failures)].sort().join(" or ")}.`,
@@ -55,7 +58,15 @@ function notes(curve, { missing, whyMissing }) {
   return parts.filter(Boolean).join(" ");
 }
 
+/** Returns a row with each figure of the paper in the column of ours. @param {PaperResult} paper */
+function paperRow({ runs, median, mean, worst }) {
+  const cells = ["in the Raft paper", formatCount(runs), median, mean, null, worst, null];
+  return make("tr", { className: "paper" }, ...cells.map((text) => make("td", {}, text ?? "")));
+}
+
 class CurveRows {
+  /** @type {HTMLElement | undefined} */
+  #paper;
   /** @type {Example[]} */
   #examples = [];
   #swatch = make("i", {});
@@ -75,10 +86,13 @@ class CurveRows {
     const cells = [median, this.#mean, p99, worst, remove].map((content) => make("td", {}, content));
     const numbers = make("tr", {}, make("th", { scope: "row" }, make("span", {}, this.#swatch, name)), this.#runs, ...cells);
     this.element = make("tbody", {}, numbers, make("tr", { className: "notes" }, this.#notes));
+
+    this.#paper = curve.stored.paper && paperRow(curve.stored.paper);
+    if (this.#paper) numbers.after(this.#paper);
   }
 
-  /** @param {Row} row @param {number} index the place of the curve in the plot */
-  update(row, index) {
+  /** @param {Row} row @param {number} index the place of the curve in the plot @param {string} quantity */
+  update(row, index, quantity) {
     const [median, mean, p99, worst] = row.cells ?? ["–", "–", "–", "–"];
     this.#examples = row.examples ?? [];
     this.#swatch.className = `${hueOf(index)}${index < HUES ? "" : " dashed"}`;
@@ -86,6 +100,7 @@ class CurveRows {
     this.#mean.textContent = mean;
     const title = row.examples ? "Watch this run" : "No run has this value";
     [median, p99, worst].forEach((text, column) => Object.assign(this.links[column], { textContent: text, title, disabled: !row.examples }));
+    if (this.#paper) this.#paper.hidden = quantity !== PAPER_QUANTITY;
     this.#notes.textContent = notes(this.curve, row);
   }
 }
@@ -100,8 +115,8 @@ export class Table {
     this.actions = actions;
   }
 
-  /** @param {Curve[]} curves @param {Row[]} rows */
-  show(curves, rows) {
+  /** @param {Curve[]} curves @param {Row[]} rows @param {string} quantity */
+  show(curves, rows, quantity) {
     for (const [curve, { element }] of this.#rows) {
       if (curves.includes(curve)) continue;
       element.remove();
@@ -112,7 +127,7 @@ export class Table {
       const shown = this.#rows.get(curve) ?? new CurveRows(curve, this.actions);
       if (!this.#rows.has(curve)) this.element.append(shown.element);
       this.#rows.set(curve, shown);
-      shown.update(rows[index], index);
+      shown.update(rows[index], index, quantity);
     });
     this.element.hidden = !curves.length;
   }

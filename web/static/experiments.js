@@ -2,15 +2,17 @@
 
 import { byId, make, notify } from "./elements.js";
 import { CURVES_MAX, decodeAddress, encodeAddress } from "./experiments-address.js";
-import { loadPrepared } from "./experiments-prepared.js";
+import { showPrediction } from "./experiments-prediction.js";
+import { loadPrepared, prepareCurve } from "./experiments-prepared.js";
 import { Results } from "./experiments-results.js";
+import { FIRST_RUNS } from "./experiments-runner.js";
 import { formatCount } from "./experiments-table.js";
 import { localLinkNote } from "./local.js";
 import { SettingsForm, describeControl, messageOf, startWorker, withChanges } from "./settings-form.js";
 
 /** @import { StoredCurve, Study } from "./experiments-address.js" */
 /** @import { CurveWithRuns } from "./experiments-prepared.js" */
-/** @import { Catalog, Control, Experiment } from "./settings-types.js" */
+/** @import { Catalog, Control, Experiment, Prediction } from "./settings-types.js" */
 
 const quantityMenu = /** @type {HTMLSelectElement} */ (byId("quantity"));
 const runsMenu = /** @type {HTMLSelectElement} */ (byId("runs"));
@@ -64,6 +66,7 @@ class Experiments {
     on("run-own", "click", () => this.#runOwn());
     on("stop", "click", () => this.results.runner.stop());
     on("reset", "click", () => this.#reset());
+    on("show-curve", "click", () => byId("results").scrollIntoView());
     on("share", "click", () => this.#share());
     on("dismiss", "click", () => notify());
     on("quantity", "change", () => this.#followMenus());
@@ -139,8 +142,10 @@ class Experiments {
     const problems = [];
     for (const curve of curves) {
       const { error, unmeasurable } = await worker.call("describe", { file: curve.label, text: curve.text, guest: null });
+      // Only the catalog can say what the paper has measured.
+      const prepared = this.#prepared.find(({ stored }) => stored.text === curve.text);
       if (error || unmeasurable) problems.push(error ?? unmeasurable ?? "");
-      else this.results.add(curve, this.#prepared.find(({ stored }) => stored.text === curve.text)?.runs);
+      else this.results.add({ ...curve, paper: prepared?.stored.paper }, prepared?.runs);
     }
     return problems;
   }
@@ -163,24 +168,42 @@ class Experiments {
     byId("setup").replaceChildren(...paragraphs(experiment.setup));
     byId("explanation-text").replaceChildren(...paragraphs(experiment.answer));
     byId("explanation").hidden = !experiment.answer.length;
+    this.#askForPrediction();
 
     byId("run-own").classList.toggle("go", experiment.is_own);
     byId("settings").toggleAttribute("open", experiment.is_own);
     byId("settings-heading").textContent = experiment.is_own ? "Your settings" : "Try other settings";
   }
 
+  #askForPrediction() {
+    showPrediction(this.experiment.prediction, (prediction) => this.#runPrediction(prediction), fail);
+  }
+
+  /** @param {Prediction} prediction */
+  async #runPrediction({ curve }) {
+    this.results.add(await prepareCurve(worker, this.catalog, this.experiment, curve));
+    // The question is about the quantity with which the experiment opens.
+    select(quantityMenu, this.experiment.quantity);
+    this.#followMenus();
+    this.#start(this.results.runner.isRunning ? undefined : FIRST_RUNS);
+  }
+
   #followMenus() {
-    byId("run-prepared").textContent = `Run ${formatCount(Number(runsMenu.value))} times`;
     this.results.quantity = { name: quantityMenu.value, title: quantityMenu.selectedOptions[0].text };
     this.results.draw();
     this.#writeAddress();
   }
 
-  /** Shows the button above the plot only if it would add a run. */
+  /** Says on the button above the plot how many runs it would add, and hides it if there are none. */
   #offerMoreRuns() {
     const { curves, runner } = this.results;
-    const canGrow = !curves.length || curves.some((curve) => curve.runs.size < curve.limitedCount(Number(runsMenu.value)));
-    byId("run-prepared").hidden = runner.isRunning || !canGrow;
+    const wanted = Number(runsMenu.value);
+    const missing = curves.reduce((sum, curve) => sum + Math.max(curve.limitedCount(wanted) - curve.runs.size, 0), 0);
+    Object.assign(byId("run-prepared"), {
+      textContent: curves.length ? `Add ${formatCount(missing)} ${missing === 1 ? "run" : "runs"}` : "Run the experiment",
+      title: `Run more seeds in your browser, up to ${formatCount(wanted)} for each curve`,
+      hidden: runner.isRunning || (curves.length > 0 && missing === 0),
+    });
   }
 
   #runMore() {
@@ -190,6 +213,7 @@ class Experiments {
 
   #reset() {
     this.#hasOwnRuns = false;
+    this.#askForPrediction();
     this.results.replace(this.#prepared);
     if (this.#prepared.some(({ runs }) => !runs.length)) this.#start();
   }
@@ -228,8 +252,9 @@ class Experiments {
     byId("settings").scrollIntoView();
   }
 
-  #start() {
-    this.results.runner.start(this.results.curves, Number(runsMenu.value));
+  /** @param {number} count the runs that each curve should have */
+  #start(count = Number(runsMenu.value)) {
+    this.results.runner.start(this.results.curves, count);
     this.#hasOwnRuns = true;
     this.#writeAddress();
   }

@@ -21,7 +21,9 @@ export type Description = {
 /** `guest` is the hash of another node than the built-in one. `actions` counts what the user has done to the run. */
 export type PlanText = { text: string; seed: string; guest: string | null; actions: number };
 
-export type PreparedCurve = { label: string; phrase: string | null; scenario: string | null; set: Record<string, string[]>; runs: number | null; paper: string | null };
+export type PaperResult = { runs: number; median: string | null; mean: string | null; worst: string | null };
+export type PreparedCurve = { label: string; phrase: string | null; scenario: string | null; set: Record<string, string[]>; runs: number | null; paper: PaperResult | null };
+export type Prediction = { question: string; choices: string[]; correct: string; explanation: string; curve: PreparedCurve };
 export type Experiment = {
   id: string;
   topic: string;
@@ -33,6 +35,7 @@ export type Experiment = {
   scenario: string;
   is_own: boolean;
   curve: PreparedCurve[];
+  prediction: Prediction | null;
 };
 export type Catalog = { experiments: Experiment[]; scenarios: Record<string, string>; quantities: { name: string; title: string }[] };
 

@@ -13,7 +13,7 @@ mod catalog;
 mod control;
 mod seed;
 
-pub use catalog::{Curve, Experiment, catalog};
+pub use catalog::{Curve, Experiment, PaperResult, Prediction, catalog};
 pub use control::Control;
 pub use seed::{Run, run};
 

@@ -152,6 +152,62 @@ fn each_experiment_opens_with_labelled_curves_and_their_answer() {
 }
 
 #[test]
+fn unfinished_runs_have_one_cutoff_and_the_figures_of_the_paper_stand_below_ours() {
+    with_browser(|page| {
+        open(page, "experiment=figure-16");
+        wait_for_runs(page, &["100"; 6]);
+
+        let key = page.texts("#plot .key").remove(0);
+        let cutoff = key.strip_prefix("runs that were still down after ").unwrap();
+        page.wait_for("#answer", &format!("over {cutoff} without any randomness"));
+        let limits = Vec::from_iter(page.texts("tbody .run").into_iter().filter(|value| value.starts_with('>')));
+        assert_eq!(limits, vec![format!("> {cutoff}"); 5]);
+
+        // No run recovers without randomness, so that curve never rises.
+        assert_eq!(page.eval("return $('#plot .hue-6 path').getBBox().height"), 0);
+
+        assert_eq!(page.texts(".paper td:nth-child(3)"), ["", "287 ms", "> 10 s"]);
+        page.set("#quantity", "terms", "change");
+        page.eval("await until('hid the paper', () => !$('.paper:not([hidden])'))");
+    });
+}
+
+#[test]
+fn on_a_phone_the_names_stand_below_the_curves() {
+    with_browser(|page| {
+        resize(page, 390);
+        open(page, "experiment=figure-16");
+        wait_for_runs(page, &["100"; 6]);
+        let count_below = "const { bottom } = $('#plot .grid').getBoundingClientRect();
+            const names = [...document.querySelectorAll('#plot [class^=hue] text')];
+            return names.filter((name) => name.getBoundingClientRect().top > bottom).length";
+        assert_eq!(page.eval(count_below), 6);
+    });
+}
+
+#[test]
+fn a_prediction_is_judged_and_adds_its_curve() {
+    with_browser(|page| {
+        open(page, "experiment=cluster-size");
+        wait_for_runs(page, &["100"; 3]);
+        assert_eq!(page.texts("#verdict"), [""]);
+
+        page.click("#choices :first-child");
+        page.wait_for("#verdict", "No, the answer is “Never”.");
+        wait_for_runs(page, &["100"; 4]);
+        assert_eq!(page.texts("tbody .name")[3], "4 servers");
+        assert_eq!(page.texts("tbody .notes")[3], "100 of 100 runs still had no leader when they ended.");
+        assert_accessible(page);
+
+        page.click("#reset");
+        wait_for_runs(page, &["100"; 3]);
+        assert_eq!(page.texts("#verdict"), [""]);
+        page.click("#choices :last-child");
+        page.wait_for("#verdict", "Correct.");
+    });
+}
+
+#[test]
 fn the_stored_runs_are_those_of_the_browser_and_the_answer_follows_the_curves() {
     with_browser(|page| {
         open(page, "experiment=cluster-size&runs=100");
@@ -160,7 +216,7 @@ fn the_stored_runs_are_those_of_the_browser_and_the_answer_follows_the_curves() 
         let stored = saved(page, "#save-csv");
         let answer = page.texts("#answer").remove(0);
         assert!(answer.ends_with(&format!("but {} with 3 servers.", medians(page)[0])), "{answer}");
-        assert_eq!(page.texts("tbody .notes"), ["100 of 100 runs still had no leader after 12.1 s.", "", ""]);
+        assert_eq!(page.texts("tbody .notes"), ["100 of 100 runs still had no leader when they ended.", "", ""]);
 
         page.click("[aria-label='Remove 3 servers']");
         page.eval("await until('answered again', () => !$('#answer').textContent.includes('3 servers'))");
@@ -180,6 +236,8 @@ fn more_runs_can_be_stopped_and_reset() {
     with_browser(|page| {
         open(page, "experiment=cluster-size&runs=10000");
         wait_for_runs(page, &["100"; 3]);
+        page.wait_for("#count", "300 runs in 3 curves");
+        page.wait_for("#run-prepared", "Add 29,700 runs");
         page.click("#run-prepared");
         page.eval("await until('grew', () => Number($('tbody th + td').textContent) > 100)");
         page.click("#stop");

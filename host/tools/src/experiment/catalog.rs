@@ -44,6 +44,8 @@ pub struct Experiment {
     pub is_own: bool,
     /// Its curves.
     pub curve: Vec<Curve>,
+    /// A further question, which those curves do not answer.
+    pub prediction: Option<Prediction>,
 }
 
 impl Experiment {
@@ -53,19 +55,26 @@ impl Experiment {
     /// If the catalog has a mistake, which a test excludes.
     #[must_use]
     pub fn scenarios(&self) -> Vec<Scenario> {
-        let scenario_of = |curve: &Curve| {
-            let name = curve.scenario.as_ref().unwrap_or(&self.scenario);
-            let (_, text) = SCENARIOS.iter().find(|(known, _)| known == name).expect("the scenario exists");
-            let mut file: Table = text.parse().expect("the scenario is TOML");
-            for (control, fields) in &curve.set {
-                for (path, value) in control.write(fields, &file).expect("the fields fit their control") {
-                    insert(&mut file, &path, value);
-                }
+        self.curve.iter().map(|curve| self.scenario_of(curve)).collect()
+    }
+
+    /// Returns the scenario of one of its curves, or of its prediction.
+    ///
+    /// # Panics
+    /// If the catalog has a mistake, which a test excludes.
+    #[must_use]
+    pub fn scenario_of(&self, curve: &Curve) -> Scenario {
+        let name = curve.scenario.as_ref().unwrap_or(&self.scenario);
+        let (_, text) = SCENARIOS.iter().find(|(known, _)| known == name).expect("the scenario exists");
+        let mut file: Table = text.parse().expect("the scenario is TOML");
+        for (control, fields) in &curve.set {
+            for (path, value) in control.write(fields, &file).expect("the fields fit their control") {
+                insert(&mut file, &path, value);
             }
-            let (scenario, _) = read(FILE, &file.to_string(), true).expect("the scenario is valid");
-            scenario
-        };
-        self.curve.iter().map(scenario_of).collect()
+        }
+
+        let (scenario, _) = read(FILE, &file.to_string(), true).expect("the scenario is valid");
+        scenario
     }
 }
 
@@ -97,7 +106,37 @@ pub struct Curve {
     /// The most runs, for a curve whose runs are slow and all alike.
     pub runs: Option<u32>,
     /// The result in the Raft paper.
-    pub paper: Option<String>,
+    pub paper: Option<PaperResult>,
+}
+
+/// The figures that section 9.3 of the Raft paper gives for the time without a leader.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PaperResult {
+    /// The number of trials.
+    pub runs: u32,
+    /// Their median.
+    pub median: Option<String>,
+    /// Their mean.
+    pub mean: Option<String>,
+    /// The longest one.
+    pub worst: Option<String>,
+}
+
+/// A question that the user answers first. The page then runs one more curve, which shows the result.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Prediction {
+    /// The question.
+    pub question: String,
+    /// The possible answers.
+    pub choices: Vec<String>,
+    /// The correct one of those.
+    pub correct: String,
+    /// The reason for the result.
+    pub explanation: String,
+    /// The curve that shows it.
+    pub curve: Curve,
 }
 
 #[derive(Deserialize)]
@@ -134,6 +173,11 @@ mod tests {
             let curves = experiment.scenarios();
             assert_eq!(curves.len() == 1, experiment.is_own, "{}", experiment.id);
             assert!(curves.windows(2).all(|pair| pair[0] != pair[1]), "{}", experiment.id);
+
+            if let Some(prediction) = &experiment.prediction {
+                assert!(prediction.choices.contains(&prediction.correct), "{}", experiment.id);
+                assert!(!curves.contains(&experiment.scenario_of(&prediction.curve)), "{}", experiment.id);
+            }
         }
     }
 }
