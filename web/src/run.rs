@@ -1,6 +1,6 @@
 //! The functions that JavaScript calls.
 //!
-//! The page's scripts use the free functions. [`Plan`] and [`Run`] run a file without the page, so that tests and benchmarks can
+//! The page's scripts use the free functions. [`LoadedFile`] and [`Run`] run a file without the page, so that tests and benchmarks can
 //! compare the browser's engine with wasmtime. Each error is thrown as an `Error` with a message for people.
 
 use crate::built_in::built_in;
@@ -83,21 +83,21 @@ pub fn guest() -> String {
     sha256(BYTES)
 }
 
-/// What is run, and by which guest.
-#[wasm_bindgen]
-pub struct Plan {
+/// The plan and the guest of a run file. JavaScript knows this type as `Plan`.
+#[wasm_bindgen(js_name = Plan)]
+pub struct LoadedFile {
     header: Header,
     /// The bytes with which the digest starts.
     identity: Vec<u8>,
 }
 
-#[wasm_bindgen]
-impl Plan {
+#[wasm_bindgen(js_class = Plan)]
+impl LoadedFile {
     /// The plan of a run file. What the file holds of events is checked, and not needed.
     ///
     /// # Errors
     /// If the file is none, or damaged.
-    pub fn read(file: &[u8]) -> Result<Plan, JsError> {
+    pub fn read(file: &[u8]) -> Result<LoadedFile, JsError> {
         let file = RunFile::read(file)?;
         Ok(Self { identity: file.identity().to_vec(), header: file.head.header.load() })
     }
@@ -126,7 +126,7 @@ impl Run {
     /// # Errors
     /// If the plan is for another guest, or the browser has no room.
     #[wasm_bindgen(constructor)]
-    pub fn new(plan: &Plan, guest: Option<Vec<u8>>) -> Result<Run, JsError> {
+    pub fn new(plan: &LoadedFile, guest: Option<Vec<u8>>) -> Result<Run, JsError> {
         let arena = plan.arena();
         let brought = match guest {
             Some(guest) => {

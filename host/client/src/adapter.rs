@@ -7,7 +7,7 @@
 //! mistake and exits with 0. The run then has no result.
 
 use crate::operation::{Operation, Reply};
-use crate::{Config, POLL_INTERVAL, Plan, report};
+use crate::{ClientConfig, Config, POLL_INTERVAL, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_programs::Ending;
 use raftbox_programs::native::{
@@ -96,7 +96,7 @@ impl Watchdog {
     pub(crate) fn observe(
         &mut self,
         process: &mut NativeProcess,
-        plan: &Plan,
+        plan: &ClientConfig,
         operation: Operation,
         result: &SyscallResult<(Reply, String)>,
         until: Nanos,

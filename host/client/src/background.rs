@@ -15,7 +15,7 @@
 
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
-use crate::{Config, POLL_INTERVAL, Plan, report};
+use crate::{ClientConfig, Config, POLL_INTERVAL, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
@@ -45,7 +45,7 @@ enum JobKind {
 /// A request that is sent repeatedly, one call at a time.
 struct Job {
     kind: JobKind,
-    /// An index into `Plan::servers`. A job of `admin` chooses it for each call.
+    /// An index into `ClientConfig::servers`. A job of `admin` chooses it for each call.
     server_index: usize,
     next_call_at: Nanos,
     call: Option<Rpc>,
@@ -72,7 +72,7 @@ impl Job {
 struct Turn<'a> {
     process: &'a mut NativeProcess,
     config: &'a Config,
-    plan: &'a Plan,
+    plan: &'a ClientConfig,
     is_idle: bool,
     etcd_revision: u64,
 }
@@ -90,7 +90,7 @@ pub(crate) struct BackgroundRequests {
 }
 
 impl BackgroundRequests {
-    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64, now: Nanos) -> Self {
+    pub(crate) fn new(config: &Config, plan: &ClientConfig, seed: u64, now: Nanos) -> Self {
         let mut rng = RandomStream::new(seed, Purpose::Member);
         let mut jobs = Vec::new();
         for (admin_index, (_, mean_interval)) in config.admin.iter().enumerate() {
@@ -116,7 +116,7 @@ impl BackgroundRequests {
     }
 
     /// Forgets the state of each server that the operator has replaced since the plan got its roster.
-    pub(crate) fn forget_replaced_servers(&mut self, plan: &Plan, new_roster: &Roster) {
+    pub(crate) fn forget_replaced_servers(&mut self, plan: &ClientConfig, new_roster: &Roster) {
         for host in &plan.servers {
             if new_roster.server(host.node).installs != plan.roster.server(host.node).installs {
                 self.progress.forget(host.node);
@@ -135,7 +135,7 @@ impl BackgroundRequests {
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
-        plan: &Plan,
+        plan: &ClientConfig,
         is_idle: bool,
         etcd_revision: u64,
     ) -> SyscallResult {
@@ -303,7 +303,7 @@ impl BackgroundRequests {
     /// Whether the members have converged since the last operation, or the client does not poll them.
     ///
     /// With the rule `applied`, all must have reached the highest applied index. Otherwise their states must be equal.
-    pub(crate) fn is_done(&mut self, config: &Config, plan: &Plan, now: Nanos) -> bool {
+    pub(crate) fn is_done(&mut self, config: &Config, plan: &ClientConfig, now: Nanos) -> bool {
         if config.state.is_none() {
             return true;
         }
@@ -347,7 +347,7 @@ fn state_as_line(reply: &str) -> String {
 }
 
 /// Returns the period of the requests of `admin`, which is that of the random faults, once its start is known.
-fn admin_window(config: &Config, plan: &Plan) -> Option<Range<Nanos>> {
+fn admin_window(config: &Config, plan: &ClientConfig) -> Option<Range<Nanos>> {
     let healed_at = START + plan.heals_after;
     if config.dialect.quirks.admin_ignores_fault_window {
         return Some(Nanos::ZERO..healed_at);

@@ -18,7 +18,7 @@ use crate::elements::{ELEMENT_OFFSET, Elements, candidates};
 use crate::lock::Lock;
 use crate::operation::{Action, Operation, Reply};
 use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
-use crate::{Config, NUMBERS_PER_CLIENT, Plan};
+use crate::{ClientConfig, Config, NUMBERS_PER_CLIENT};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
@@ -86,7 +86,7 @@ pub(crate) struct Collections {
 }
 
 impl Collections {
-    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
+    pub(crate) fn new(config: &Config, plan: &ClientConfig, seed: u64) -> Self {
         let base_number = plan.first_number() + ELEMENT_OFFSET;
         let (insert_name, retrieve_name) = match config.kind {
             Workload::Log => ("append", "read"),

@@ -22,7 +22,7 @@ mod transactions;
 mod watch;
 
 use crate::operation::{Action, Operation};
-use crate::{Config, Plan, http, report};
+use crate::{ClientConfig, Config, http, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
 use raftbox_programs::native::{Nanos, NativeProcess, Purpose, RandomStream, SyscallResult};
@@ -52,7 +52,7 @@ pub(crate) struct Etcd {
 }
 
 impl Etcd {
-    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
+    pub(crate) fn new(config: &Config, plan: &ClientConfig, seed: u64) -> Self {
         Self {
             revisions: RevisionLog::new(config.dialect.quirks),
             full_watch: Watch::new(Resume::WhereItStopped),
@@ -111,7 +111,7 @@ impl Etcd {
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
-        plan: &Plan,
+        plan: &ClientConfig,
         is_idle: bool,
     ) -> SyscallResult {
         self.transactions.advance(process, config, plan, &mut self.revisions, &mut self.rng, is_idle)?;
@@ -277,7 +277,7 @@ mod tests {
     fn watches_that_have_shown_too_little_are_no_pass() {
         let doubt = |admin: &str, change: fn(&mut Watch)| {
             let config = Config { admin: vec![(admin.into(), 1)], ..crate::tests::config("register") };
-            let mut etcd = Etcd::new(&config, &Plan::default(), 0);
+            let mut etcd = Etcd::new(&config, &ClientConfig::default(), 0);
             etcd.revisions.write(&[2]);
             let watch = &mut etcd.full_watch;
             (watch.has_worked, watch.event_count, watch.next_revision) = (true, 1, 3);

@@ -67,12 +67,12 @@ use background::BackgroundRequests;
 use collections::Collections;
 use compat::v0_1_2::PlainRegisters;
 use etcd::Etcd;
-use plan::Plan;
+use plan::ClientConfig;
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_programs::native::{
     Errno, Nanos, NativeBoot, NativeExecution, NativeProcess, NativeProgram, START, SyscallError, SyscallResult,
 };
-use raftbox_programs::{Ending, Failure, Program};
+use raftbox_programs::{Ending, Program, ProgramError};
 use raftbox_scenario::Workload;
 use readers::{Contact, Readers};
 use registers::Registers;
@@ -96,7 +96,10 @@ const DELETE_ATTEMPTS_MAX: u32 = 3;
 /// Returns the client as a program, if the bytes are an [encoded configuration](Config::encode) and not a module.
 ///
 /// The module of an adapter follows its configuration, and goes to `compile`.
-pub fn load(bytes: &[u8], compile: &dyn Fn(&[u8]) -> Result<Program, Failure>) -> Option<Result<Program, Failure>> {
+pub fn load(
+    bytes: &[u8],
+    compile: &dyn Fn(&[u8]) -> Result<Program, ProgramError>,
+) -> Option<Result<Program, ProgramError>> {
     // JSON has no zero byte, and each module begins with one.
     let (encoded, module) = bytes.split_at(memchr::memchr(0, bytes).unwrap_or(bytes.len()));
     let config = Config::decode(encoded)?;
@@ -112,7 +115,7 @@ impl NativeProgram for Config {
     fn run<'a>(&'a self, process: &'a mut NativeProcess, boot: NativeBoot) -> NativeExecution<'a> {
         let mut config = self.clone();
         config.dialect.quirks = Quirks::new(boot.version);
-        let plan = Plan::new(boot);
+        let plan = ClientConfig::new(boot);
 
         Box::pin(async move {
             match run_client(config, plan, process).await {
@@ -133,7 +136,7 @@ fn ending_of(error: SyscallError) -> Ending {
 }
 
 /// Runs a client to its end, in one of three roles: the operator's request, the request of `[setup]`, or a workload.
-async fn run_client(mut config: Config, mut plan: Plan, process: &mut NativeProcess) -> SyscallResult {
+async fn run_client(mut config: Config, mut plan: ClientConfig, process: &mut NativeProcess) -> SyscallResult {
     let mut seed_bytes = [0; 8];
     process.fill_random(&mut seed_bytes);
     let seed = u64::from_le_bytes(seed_bytes);
@@ -164,7 +167,7 @@ struct AuditRead {
 /// The state that all workers share. The module `worker` has the methods that drive one of them.
 struct Client<'a> {
     config: Config,
-    plan: Plan,
+    plan: ClientConfig,
     process: &'a mut NativeProcess,
 
     workload: Box<dyn Generator>,
@@ -196,7 +199,7 @@ struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    fn new(config: Config, plan: Plan, process: &'a mut NativeProcess, seed: u64) -> Self {
+    fn new(config: Config, plan: ClientConfig, process: &'a mut NativeProcess, seed: u64) -> Self {
         let mut audit_reads = Vec::new();
         if config.stale_reads {
             for key in (0..config.keys).rev() {
@@ -441,7 +444,7 @@ impl<'a> Client<'a> {
     }
 }
 
-fn new_workload(config: &Config, plan: &Plan, seed: u64) -> Box<dyn Generator> {
+fn new_workload(config: &Config, plan: &ClientConfig, seed: u64) -> Box<dyn Generator> {
     if config.dialect.quirks.plain_workload {
         return Box::new(PlainRegisters::new(config, seed, plan.first_number()));
     }

@@ -1,7 +1,7 @@
 //! The built-in client on the machine of the operator or of `[setup]`: it sends one request, prints the reply, and exits with 0 if that is a success.
 
 use crate::rpc::Rpc;
-use crate::{Config, POLL_INTERVAL, Plan};
+use crate::{ClientConfig, Config, POLL_INTERVAL};
 use raftbox_programs::native::{Errno, Host, NEVER, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
@@ -9,7 +9,7 @@ use raftbox_scenario::placeholder::{PEER, replace, unescape};
 pub(crate) async fn send(
     process: &mut NativeProcess,
     mut config: Config,
-    plan: &Plan,
+    plan: &ClientConfig,
     words: &[String],
 ) -> SyscallResult {
     let [server, request] = words else { return Err(SyscallError::Exit(2)) };
@@ -23,7 +23,12 @@ pub(crate) async fn send(
 
 /// Sends the request of `[setup]` to the first server, and retries while the connection is refused. Any other failure is final,
 /// because the request may not be safe to repeat.
-pub(crate) async fn set_up(process: &mut NativeProcess, config: &Config, plan: &Plan, request: &str) -> SyscallResult {
+pub(crate) async fn set_up(
+    process: &mut NativeProcess,
+    config: &Config,
+    plan: &ClientConfig,
+    request: &str,
+) -> SyscallResult {
     let config = Config { timeout: u64::MAX, ..config.clone() };
     loop {
         match ask(process, &config, plan.servers[0], request, false).await? {

@@ -15,7 +15,7 @@ use raftbox_programs::native::{Host, Nanos, NativeBoot, RandomStream};
 use raftbox_scenario::Window;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Plan {
+pub(crate) struct ClientConfig {
     /// The number of this client, from 1.
     pub(crate) client: u32,
     /// The number of clients, without the operator.
@@ -40,7 +40,7 @@ pub(crate) struct Plan {
     pub(crate) operator_arguments: Option<Vec<String>>,
 }
 
-impl Plan {
+impl ClientConfig {
     pub(crate) fn new(boot: NativeBoot) -> Self {
         let scenario = boot.scenario;
         let clients = boot.nodes.iter().filter(|node| is_client(**node) && Some(**node) != scenario.operator);

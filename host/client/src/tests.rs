@@ -1,7 +1,7 @@
 //! Tests how the workloads end with servers that refuse, or whose replies are unclear.
 
 use crate::operation::{Action, Operation, Reply};
-use crate::{Collections, Config, Generator, Plan, Registers};
+use crate::{ClientConfig, Collections, Config, Generator, Registers};
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub(crate) fn config(kind: &str) -> Config {
 fn ending(kind: &str, seed: u64, quirk: impl Fn(u64, Action, &Reply) -> Option<Reply>) -> String {
     let mut workload: Box<dyn Generator> = match kind {
         "register" => Box::new(Registers::new(&config(kind), seed, 0)),
-        _ => Box::new(Collections::new(&config(kind), &Plan::default(), seed)),
+        _ => Box::new(Collections::new(&config(kind), &ClientConfig::default(), seed)),
     };
     let mut store = BTreeMap::<u32, Vec<u64>>::new();
     for step in 0..1_000 {

@@ -51,7 +51,7 @@ const ALL: i64 = -2;
 
 /// A fault or a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct LabStep {
     /// Its place among all steps of its seed, from 1.
     pub number: usize,
     /// Its time.
@@ -64,7 +64,7 @@ pub struct Step {
     random: u64,
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for LabStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let server = match self.server {
             LEADER => "the leader".to_owned(),
@@ -85,16 +85,16 @@ impl fmt::Display for Step {
 /// The cluster and the steps of a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Plan {
+pub struct FaultSchedule {
     /// The number of servers.
     pub servers: u64,
     /// The number of entries between two snapshots, or 0.
     pub snapshots: u64,
     /// The steps, in order.
-    pub steps: Vec<Step>,
+    pub steps: Vec<LabStep>,
 }
 
-impl Plan {
+impl FaultSchedule {
     /// Draws the plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
@@ -116,7 +116,7 @@ impl Plan {
     #[must_use]
     pub fn encode(&self) -> String {
         let mut text = format!("{} {}", self.servers, self.snapshots);
-        for Step { at, kind, lasts, server, amount, random, .. } in &self.steps {
+        for LabStep { at, kind, lasts, server, amount, random, .. } in &self.steps {
             let [at, lasts] = [at, lasts].map(|micros| micros * 1_000);
             write!(text, " {} {at} {lasts} {server} {amount} {random}", kind.name).expect("a string takes everything");
         }
@@ -129,7 +129,7 @@ fn one_of<T: Copy>(draw: &mut Draw, all: &[T]) -> T {
 }
 
 /// Draws a row of steps of some kinds, with pauses between them. They have no numbers yet.
-fn draw_steps(draw: &mut Draw, kinds: &[StepKind], longest_pause_ms: u64, servers: u64) -> Vec<Step> {
+fn draw_steps(draw: &mut Draw, kinds: &[StepKind], longest_pause_ms: u64, servers: u64) -> Vec<LabStep> {
     let mut steps = Vec::new();
     let mut at_ms = draw.below(longest_pause_ms);
     while at_ms < LENGTH_MS {
@@ -145,7 +145,7 @@ fn draw_steps(draw: &mut Draw, kinds: &[StepKind], longest_pause_ms: u64, server
         let lasts_ms = shortest_ms + draw.below(kind.longest_ms - shortest_ms + 1);
         // The shift makes small amounts more likely.
         let amount = 1 + (draw.below(kind.highest_amount) >> draw.below(3));
-        steps.push(Step {
+        steps.push(LabStep {
             number: 0,
             at: at_ms * 1_000,
             kind,

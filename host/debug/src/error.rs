@@ -34,8 +34,8 @@ impl From<wasmparser::BinaryReaderError> for Error {
     }
 }
 
-impl From<raftbox_programs::Failure> for Error {
-    fn from(failure: raftbox_programs::Failure) -> Self {
+impl From<raftbox_programs::ProgramError> for Error {
+    fn from(failure: raftbox_programs::ProgramError) -> Self {
         Self::Unable(failure.0)
     }
 }

@@ -51,18 +51,18 @@ impl Ending {
 
 /// The reason why a program has no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Failure(pub String);
+pub struct ProgramError(pub String);
 
-impl fmt::Display for Failure {
+impl fmt::Display for ProgramError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl std::error::Error for Failure {}
+impl std::error::Error for ProgramError {}
 
-impl From<Failure> for Abort {
-    fn from(failure: Failure) -> Self {
+impl From<ProgramError> for Abort {
+    fn from(failure: ProgramError) -> Self {
         Self(failure.0)
     }
 }

@@ -66,7 +66,7 @@ pub mod unwind;
 pub use calls::monitor::has_reports;
 // `tests/released` uses this path.
 pub use compat::corrections;
-pub use ending::{Ending, Failure};
+pub use ending::{Ending, ProgramError};
 pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};
 pub use nanos::Nanos;

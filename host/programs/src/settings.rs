@@ -66,7 +66,7 @@ pub struct Settings {
     pub timeout: u64,
     /// Where goroutines are preempted, if the schedule does not choose that, and which details the result has on it.
     #[serde(skip)]
-    pub interrupt: interrupt::Plan,
+    pub interrupt: interrupt::InterruptOptions,
     /// Whether the result has a hash of the program's memory at its end.
     pub hashes: bool,
 
@@ -143,7 +143,7 @@ impl Settings {
             ignores_facts: false,
             work: DEFAULT_WORK,
             timeout: DEFAULT_TIMEOUT.as_nanos(),
-            interrupt: interrupt::Plan::default(),
+            interrupt: interrupt::InterruptOptions::default(),
             hashes: false,
             cancel_flag: None,
             output_listener: None,

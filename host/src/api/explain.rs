@@ -129,7 +129,7 @@ pub mod view {
         /// Details: [`raftbox_explain::view::film::script`].
         pub mod script {
             pub use raftbox_explain::view::film::line::{ScriptLine as Told, Weight, upper};
-            pub use raftbox_explain::view::film::script::Script;
+            pub use raftbox_explain::view::film::script::Storyboard as Script;
         }
 
         /// The subject of a film: one write, from the client's request to its answer.

@@ -135,7 +135,7 @@ pub mod share_link {
 #[cfg(not(target_family = "wasm"))]
 pub mod shrink {
     pub use raftbox_tools::compat::shrinking::{Shrunk, materialized, shrink, shrink_until, shrunk_header, told};
-    pub use raftbox_tools::shrink::Failure;
+    pub use raftbox_tools::shrink::ShrinkError as Failure;
     #[doc(hidden)]
     pub use raftbox_tools::shrink::{Engines, Progress, minimize, shrink_on, without};
 }

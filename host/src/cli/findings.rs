@@ -177,7 +177,7 @@ impl<'a> SearchPrinter<'a> {
     /// Prints the failures of a seed while the search runs. The short text waits for the end of the search instead.
     pub(super) fn print_failed_seed(&self, seed: u64, failures: &[Failure], out: &mut dyn Write) -> io::Result<()> {
         if !self.reports.is_text() {
-            let failures = json::Failure::all(failures, self.about.tested);
+            let failures = json::FailureJson::all(failures, self.about.tested);
             let names = json::Names::of(self.about);
             json::Line::Failed { seed, failures, command: self.about.reproduction_command(seed), names }.print(out)?;
         } else if !self.shows_run && self.reports.verbose {

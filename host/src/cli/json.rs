@@ -54,7 +54,7 @@ pub(super) struct Run {
     /// The verdict of each property.
     pub(super) verdicts: BTreeMap<&'static str, Verdict>,
     /// The failures.
-    pub(super) failures: Vec<Failure>,
+    pub(super) failures: Vec<FailureJson>,
     /// An account for each cause, if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) accounts: Vec<SeedAccount>,
@@ -114,7 +114,7 @@ pub(super) struct Replayed {
 }
 
 #[derive(Serialize)]
-pub(super) struct Failure {
+pub(super) struct FailureJson {
     /// The property. In a Go or Rust test, the name of the test.
     property: String,
     /// The failed test, or the machine whose program failed. Otherwise the property.
@@ -128,7 +128,7 @@ pub(super) struct Failure {
     library_bug: Option<LibraryBug>,
 }
 
-impl Failure {
+impl FailureJson {
     pub(super) fn all(failures: &[judgement::Failure], tested: Tested) -> Vec<Self> {
         failures.iter().map(|failure| Self::of(failure, tested)).collect()
     }
@@ -226,7 +226,7 @@ struct Totals {
 pub(super) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
     let Summary { about, tally, .. } = summary;
     let cause = |Cause { seed, first, seeds, later }: &Cause| {
-        let mut cause = json!(Failure::of(first, about.tested));
+        let mut cause = json!(FailureJson::of(first, about.tested));
         (cause["seeds"], cause["seed"], cause["later"]) = (json!(seeds), json!(seed), json!(later));
         cause["command"] = about.reproduction_command(*seed).into();
         cause
@@ -263,7 +263,7 @@ pub(super) enum Line {
     /// A seed fails. The line also has `scenario` or `program`, as the summary does.
     Failed {
         seed: u64,
-        failures: Vec<Failure>,
+        failures: Vec<FailureJson>,
         command: Option<String>,
         #[serde(flatten)]
         names: Names,

@@ -2,7 +2,7 @@
 
 use super::paint::{BAD, FAINT};
 use raftbox_event::printable;
-use raftbox_programs::interrupt::{Step, StepKind};
+use raftbox_programs::interrupt::{StepKind, StoryStep};
 
 /// The start of a picture.
 pub(super) const MARK: &str = "<svg class=\"raftbox\"";
@@ -13,7 +13,7 @@ const STYLE: &str = "text{font:13px monospace;fill:#1c2330}.place{fill:#667085}.
     path{stroke:#c9cfda;stroke-width:2}circle{fill:#2563eb}.held{fill:#c2260e}path.held{stroke:#c2260e;stroke-dasharray:4}";
 
 /// Describes a step, such as `interrupted before Mutex.Lock #2`.
-fn describe(step: &Step) -> String {
+fn describe(step: &StoryStep) -> String {
     let start = match step.kind {
         StepKind::Runs => "",
         StepKind::Interrupted if let Some(late) = step.late_us => {
@@ -25,17 +25,17 @@ fn describe(step: &Step) -> String {
     format!("{start}{}{}", step.action, step.object.map(|number| format!(" #{number}")).unwrap_or_default())
 }
 
-fn skipped(step: &Step) -> Option<String> {
+fn skipped(step: &StoryStep) -> Option<String> {
     (step.skipped > 0).then(|| format!("… {} step{}", step.skipped, if step.skipped == 1 { "" } else { "s" }))
 }
 
 /// Returns the number of the goroutine or thread of a step, and the end of its name.
-fn actor(step: &Step) -> String {
+fn actor(step: &StoryStep) -> String {
     format!("{} {}", step.task, printable(step.thread.rsplit("::").next().unwrap_or_default())).trim_end().into()
 }
 
 /// Returns a line for each step. `word` is the name for a goroutine or a thread.
-pub(super) fn text(story: &[Step], word: &str) -> String {
+pub(super) fn text(story: &[StoryStep], word: &str) -> String {
     let width = story.iter().map(|step| describe(step).len()).max().unwrap_or_default();
     let digits = story.iter().map(|step| actor(step).chars().count()).max().unwrap_or_default();
     let mut text = String::new();
@@ -55,7 +55,7 @@ fn label(x: usize, y: usize, class: &str, text: &str) -> String {
 }
 
 /// Returns the picture, with the failure below it.
-pub(super) fn svg(story: &[Step], word: &str, failure: &str) -> String {
+pub(super) fn svg(story: &[StoryStep], word: &str, failure: &str) -> String {
     let mut tasks: Vec<u64> = story.iter().map(|step| step.task).collect();
     tasks.sort_unstable();
     tasks.dedup();
@@ -64,7 +64,7 @@ pub(super) fn svg(story: &[Step], word: &str, failure: &str) -> String {
         y += ROW + skipped(step).map_or(0, |_| ROW / 2);
         (y, step)
     };
-    let rows: Vec<(usize, &Step)> = story.iter().map(row).collect();
+    let rows: Vec<(usize, &StoryStep)> = story.iter().map(row).collect();
     let (mut shapes, mut x, end) = (String::new(), 24, y + ROW);
     for task in tasks {
         let name = format!("{word} {}", story.iter().find(|step| step.task == task).map(actor).unwrap_or_default());

@@ -244,7 +244,7 @@ impl Report<'_> {
             operations: serde_json::json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
             // Of several violations of a property, the map gets the first one.
             verdicts: self.rulings.iter().rev().map(Ruling::verdict).collect(),
-            failures: json::Failure::all(&self.failures(), Tested::of(scenario)),
+            failures: json::FailureJson::all(&self.failures(), Tested::of(scenario)),
             accounts: accounts.to_vec(),
             expectations: self.expectations.as_ref().map(Expectations::store),
             remarks: self.remarks.clone(),

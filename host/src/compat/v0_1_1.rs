@@ -4,7 +4,7 @@ use crate::Error;
 use crate::cli::paint::{BAD, GOOD};
 use crate::cli::scope::status_line;
 use crate::environment::Environment;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use raftbox_programs::compat::v0_1_1;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -41,7 +41,8 @@ pub(crate) fn replay(
         )));
     }
 
-    let compile = |module: &[u8]| environment.compile("a program", module).map_err(|error| Failure(error.to_string()));
+    let compile =
+        |module: &[u8]| environment.compile("a program", module).map_err(|error| ProgramError(error.to_string()));
     let replayed = v0_1_1::replay(&files::read(path, "run file")?, &compile);
     let v0_1_1::Replayed { name, seed, recorded, run, failures } =
         replayed.map_err(|failure| wrong(format!("{name}: {failure}")))?;

@@ -1,7 +1,7 @@
 //! Schedule 4 (raftbox 0.1.4) pauses long loops, which can make a correct test time out. This file runs such a failed test again.
 
 use crate::test::judge::Judge;
-use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
+use raftbox_programs::{Ending, Outcome as Run, Program, ProgramError, Schedule, Settings};
 
 /// The instructions in loops that take no virtual time in the second run. They take some seconds of real time.
 const FREE_WORK: u64 = 20_000_000_000;
@@ -13,7 +13,7 @@ pub(crate) fn run_fairly<J: Judge>(
     settings: &Settings,
     seed: u64,
     schedule: Schedule,
-) -> Result<(Run, J::Notes), Failure> {
+) -> Result<(Run, J::Notes), ProgramError> {
     const NOTE: &[u8] = b"note: that failure needs the pauses of a loop; the next run counts\n";
     let first = judge.run(program, settings, seed, schedule)?;
     if first.0.loops.is_empty() || matches!(first.0.ending, Ending::Exit(0) | Ending::WrongStep) {
@@ -34,8 +34,8 @@ pub(crate) fn run_fairly<J: Judge>(
 fn excuse<N>(
     seed: u64,
     schedule: Schedule,
-    run: impl Fn(u64, Schedule) -> Result<(Run, N), Failure>,
-) -> Result<Option<(Run, N)>, Failure> {
+    run: impl Fn(u64, Schedule) -> Result<(Run, N), ProgramError>,
+) -> Result<Option<(Run, N)>, ProgramError> {
     if run(!seed, schedule)?.0.ending == Ending::Exit(0) {
         return Ok(None);
     }

@@ -1,7 +1,7 @@
 //! Finds out which tests of a run had a result, and enters that into its scope.
 
 use super::judge::RunInstance;
-use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
+use raftbox_programs::{Ending, Outcome as Run, Program, ProgramError, Schedule, Settings};
 use raftbox_toolchain::census::{Census, Reason};
 use raftbox_toolchain::go::harness::{self, NO_TESTS};
 use raftbox_tools::scope::{Absence, Item, Scope, TESTS, Topic};
@@ -48,7 +48,7 @@ pub(super) fn count_as_one_test(run: &Run) -> Census {
 /// Go names skipped tests only with `-v`, which changes the output and so the digest. So raftbox runs seed 0 once more with `-v`, and
 /// uses that count for all seeds. Only if no test has a result in that run, each seed runs again with `-v`.
 #[derive(Default)]
-pub(super) struct GoCounter(OnceLock<Result<Census, Failure>>);
+pub(super) struct GoCounter(OnceLock<Result<Census, ProgramError>>);
 
 impl GoCounter {
     /// `wanted` names the tests of the instance. `start` runs its seed again.
@@ -59,7 +59,7 @@ impl GoCounter {
         program: &Program,
         settings: &Settings,
         start: RunInstance<'_>,
-    ) -> Result<Census, Failure> {
+    ) -> Result<Census, ProgramError> {
         let read = |run: &Run| match run.ending {
             Ending::Exit(0) => harness::census(&String::from_utf8_lossy(&run.output), wanted),
             _ => Census::of(1),

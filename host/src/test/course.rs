@@ -12,7 +12,7 @@ use super::lab::{FaultSteps, LabJudge};
 use super::runner::{JudgedRun, Runner};
 use super::shrink::remove_unneeded;
 use raftbox_check::{Breach, claim};
-use raftbox_course::faults::Plan;
+use raftbox_course::faults::FaultSchedule;
 use raftbox_explain::failure::{FailureAccount, LabHints};
 use raftbox_scenario::judgement::Failure;
 use raftbox_sim::engine::Abort;
@@ -24,7 +24,7 @@ pub(crate) struct ShrunkFaults {
     /// Runs only the remaining steps.
     pub(crate) runner: Runner,
     /// The remaining steps.
-    pub(crate) plan: Plan,
+    pub(crate) plan: FaultSchedule,
     /// The number of steps before shrinking.
     pub(crate) original_step_count: usize,
     /// The number of runs that shrinking took.

@@ -4,7 +4,7 @@
 //! if another goroutine uses its lock or channel meanwhile, or if time passes. The excerpt has the races first, and of
 //! these the ones nearest to the failure.
 
-use raftbox_programs::interrupt::{Step, StepKind};
+use raftbox_programs::interrupt::{StepKind, StoryStep};
 use std::collections::BTreeSet;
 
 /// The most lines of a story that is shown whole. The rest of a screen has the failure and its commands.
@@ -15,7 +15,7 @@ const INTERRUPTIONS_MAX: usize = LINES_MAX / 6;
 /// A part of a story.
 pub(crate) struct Excerpt {
     /// Its steps, which count the steps that are left out before them.
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<StoryStep>,
     /// The number of interruptions that it leaves out.
     pub(crate) omitted_interruptions: usize,
     /// The number of races in the whole story.
@@ -32,7 +32,7 @@ struct Interruption {
 }
 
 impl Interruption {
-    fn at(story: &[Step], begin: usize) -> Self {
+    fn at(story: &[StoryStep], begin: usize) -> Self {
         let interrupted = &story[begin];
         let end = (begin + 1..story.len()).find(|index| story[*index].task == interrupted.task);
         let mut between = begin + 1..end.unwrap_or(story.len());
@@ -45,7 +45,7 @@ impl Interruption {
 
 impl Excerpt {
     /// Returns the excerpt of a story, or `None` if all of it fits.
-    pub(crate) fn of(story: &[Step]) -> Option<Self> {
+    pub(crate) fn of(story: &[StoryStep]) -> Option<Self> {
         let gaps = story.iter().filter(|step| step.skipped > 0).count();
         if story.len() + gaps <= LINES_MAX {
             return None;
@@ -69,7 +69,7 @@ impl Excerpt {
 }
 
 /// Returns the steps with some indices. Their objects get new numbers, again from 1.
-fn select(story: &[Step], indices: &BTreeSet<usize>) -> Vec<Step> {
+fn select(story: &[StoryStep], indices: &BTreeSet<usize>) -> Vec<StoryStep> {
     let mut steps = Vec::new();
     let mut objects = Vec::new();
     let mut skipped = 0;
@@ -84,7 +84,7 @@ fn select(story: &[Step], indices: &BTreeSet<usize>) -> Vec<Step> {
             objects.push(step.object);
         }
         let object = (1..).zip(&objects).find(|(_, object)| **object == step.object).map(|(number, _)| number);
-        steps.push(Step { skipped: std::mem::take(&mut skipped), object, ..step.clone() });
+        steps.push(StoryStep { skipped: std::mem::take(&mut skipped), object, ..step.clone() });
     }
     steps
 }
@@ -93,13 +93,13 @@ fn select(story: &[Step], indices: &BTreeSet<usize>) -> Vec<Step> {
 mod tests {
     use super::*;
 
-    fn step(task: u64, kind: StepKind, object: u64) -> Step {
+    fn step(task: u64, kind: StepKind, object: u64) -> StoryStep {
         let [thread, action, place] = Default::default();
-        Step { skipped: 1, task, thread, kind, action, object: Some(object), place, late_us: None }
+        StoryStep { skipped: 1, task, thread, kind, action, object: Some(object), place, late_us: None }
     }
 
     /// Returns an interruption of task 1 before an object, during which task 2 uses two others.
-    fn interruption(object: u64, used: [u64; 2]) -> [Step; 4] {
+    fn interruption(object: u64, used: [u64; 2]) -> [StoryStep; 4] {
         let [first, second] = used.map(|object| step(2, StepKind::Runs, object));
         [step(1, StepKind::Interrupted, object), first, second, step(1, StepKind::Continues, object)]
     }

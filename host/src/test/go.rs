@@ -15,7 +15,7 @@
 use super::count::GoCounter;
 use super::go_output::{failed_tests, note_known_limits, strip_result_line};
 use super::judge::{FailedTests, Judge, send_to_listener};
-use raftbox_programs::{Ending, Failure, Nanos, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_programs::{Ending, Nanos, Outcome as Run, Program, ProgramError, Schedule, Settings, WrittenFile};
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::census::Census;
 use raftbox_toolchain::go::harness::{self, NO_TESTS};
@@ -92,7 +92,7 @@ impl IsolatedTests {
         judge: &mut J,
         program: &Program,
         settings: &Settings,
-        run_instance: impl Fn(&J, &Settings) -> Result<(Run, J::Notes), Failure>,
+        run_instance: impl Fn(&J, &Settings) -> Result<(Run, J::Notes), ProgramError>,
     ) -> Result<(Run, FailedTests, Census), Abort> {
         let mut combined = CombinedRun::new();
         let mut census = Census::default();

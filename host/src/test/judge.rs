@@ -1,13 +1,13 @@
 //! The trait `Judge` runs one instance of a test program. The judge of a lab also watches the RPCs, and adds a diagnosis to failures.
 
 use raftbox_check::reasons;
-use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
+use raftbox_programs::{Ending, Outcome as Run, Program, ProgramError, Schedule, Settings};
 
 /// The failed tests of a run, each with its reason.
 pub(super) type FailedTests = Vec<(String, String)>;
 
 /// Runs one instance of a program with these settings, under the current seed and schedule.
-pub(super) type RunInstance<'a> = &'a dyn Fn(&Settings) -> Result<Run, Failure>;
+pub(super) type RunInstance<'a> = &'a dyn Fn(&Settings) -> Result<Run, ProgramError>;
 
 pub(crate) trait Judge {
     /// Its observations of one instance.
@@ -19,7 +19,7 @@ pub(crate) trait Judge {
         settings: &Settings,
         seed: u64,
         schedule: Schedule,
-    ) -> Result<(Run, Self::Notes), Failure>;
+    ) -> Result<(Run, Self::Notes), ProgramError>;
 
     /// Whether the notes prove that the test really ran. Then it was not skipped, and does not depend on earlier tests.
     fn proves_test_ran(_notes: &Self::Notes) -> bool {
@@ -38,7 +38,13 @@ pub(super) struct OutputJudge;
 impl Judge for OutputJudge {
     type Notes = ();
 
-    fn run(&self, program: &Program, settings: &Settings, seed: u64, schedule: Schedule) -> Result<(Run, ()), Failure> {
+    fn run(
+        &self,
+        program: &Program,
+        settings: &Settings,
+        seed: u64,
+        schedule: Schedule,
+    ) -> Result<(Run, ()), ProgramError> {
         Ok((program.run(settings, seed, schedule)?, ()))
     }
 }

@@ -12,10 +12,10 @@
 
 use super::judge::{FailedTests, Judge};
 use crate::Error;
-use raftbox_course::faults::{Plan, VARIABLE};
+use raftbox_course::faults::{FaultSchedule, VARIABLE};
 use raftbox_course::{NO_PANIC, Names, Options, Report, Watcher};
 use raftbox_event::Micros;
-use raftbox_programs::{Ending, Failure, Monitor, Outcome as Run, Program, Schedule, Settings};
+use raftbox_programs::{Ending, Monitor, Outcome as Run, Program, ProgramError, Schedule, Settings};
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::reader::read_file;
 use raftbox_tools::error::wrong;
@@ -49,8 +49,8 @@ impl FaultSteps {
     }
 
     /// Draws the steps of a seed, and keeps the selected ones.
-    pub(super) fn plan(&self, seed: u64) -> Plan {
-        let mut plan = Plan::of(seed);
+    pub(super) fn plan(&self, seed: u64) -> FaultSchedule {
+        let mut plan = FaultSchedule::of(seed);
         if let Self::Only(numbers) = self {
             plan.steps.retain(|step| numbers.contains(&step.number));
         }
@@ -119,7 +119,7 @@ impl Judge for LabJudge {
         settings: &Settings,
         seed: u64,
         schedule: Schedule,
-    ) -> Result<(Run, Report), Failure> {
+    ) -> Result<(Run, Report), ProgramError> {
         let watcher = Watcher::new(self.watcher_options.clone());
         let monitor = WatcherMonitor { watcher, printing_server_by_pid: BTreeMap::new() };
         let (run, mut monitor) = program.run_monitored(settings, seed, schedule, monitor)?;

@@ -25,7 +25,7 @@ use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_check::{OWN_PROPERTIES, assertions, reasons};
 use raftbox_course::{Names as RpcFieldNames, Report as LabReport};
 use raftbox_programs::{
-    Ending, Failure as MachineError, Nanos, Outcome as Run, Program, Schedule, Settings, WrittenFile, interrupt,
+    Ending, Nanos, Outcome as Run, Program, ProgramError, Schedule, Settings, WrittenFile, interrupt,
 };
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::schedule::{Overrides, Variations};
@@ -227,7 +227,8 @@ impl Runner {
 
     /// Returns the settings of an ordinary run. It has the user's interruptions, if any, and ends early on Ctrl-C.
     pub(super) fn settings(&self) -> Settings {
-        let interrupt = interrupt::Plan { choice: self.scheduling.overrides.interrupt.clone(), ..Default::default() };
+        let interrupt =
+            interrupt::InterruptOptions { choice: self.scheduling.overrides.interrupt.clone(), ..Default::default() };
         Settings { interrupt, hashes: false, cancel_flag: Some(&ENDS_SEEDS), ..self.binary.settings.clone() }
     }
 
@@ -250,7 +251,7 @@ impl Runner {
     /// Runs a seed with other overrides than the user's.
     pub(super) fn run_with_overrides(&self, seed: u64, overrides: &Overrides) -> Result<JudgedRun, Abort> {
         let schedule = Schedule::for_test(seed).with_overrides(overrides);
-        let interrupt = interrupt::Plan { choice: overrides.interrupt.clone(), ..Default::default() };
+        let interrupt = interrupt::InterruptOptions { choice: overrides.interrupt.clone(), ..Default::default() };
         let settings = &Settings { interrupt, ..self.settings() };
         match &self.lab_field_names {
             Some(field_names) => self.run_with_schedule(schedule, &mut LabJudge::new(field_names), seed, settings),
@@ -321,7 +322,7 @@ impl Runner {
         settings: &Settings,
         seed: u64,
         schedule: Schedule,
-    ) -> Result<(Run, J::Notes), MachineError> {
+    ) -> Result<(Run, J::Notes), ProgramError> {
         // The machine pauses a loop that never waits. Under schedule 4, that can make a correct test time out. Such a
         // test gets a second try, unless the user has chosen the pauses.
         let mut result = if !settings.guesses_waiting_loops() || self.scheduling.overrides.loop_pause.is_some() {

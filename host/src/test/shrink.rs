@@ -7,7 +7,7 @@
 use super::runner::{Isolation, JudgedRun, Runner};
 use crate::environment::quoted;
 use raftbox_programs::Settings;
-use raftbox_programs::interrupt::{Choice, Plan, Step};
+use raftbox_programs::interrupt::{Choice, InterruptOptions, StoryStep};
 use raftbox_scenario::judgement::Failure;
 use raftbox_sim::engine::Abort;
 use raftbox_tools::shrink::{minimize, without};
@@ -27,7 +27,7 @@ pub(crate) struct ShrunkFailure {
     pub(crate) points_before_and_after: (usize, usize),
     /// The number of runs that shrinking took.
     pub(crate) runs: u32,
-    pub(crate) story: Vec<Step>,
+    pub(crate) story: Vec<StoryStep>,
     /// The command that repeats the failure.
     pub(crate) command: String,
 }
@@ -74,8 +74,10 @@ impl Runner {
         if is_short {
             scheduling.overrides.interrupt = Some(Choice::At(points));
         }
-        let story_plan =
-            Plan { records_story: is_short, ..plan_that_lists_points(scheduling.overrides.interrupt.clone()) };
+        let story_plan = InterruptOptions {
+            records_story: is_short,
+            ..plan_that_lists_points(scheduling.overrides.interrupt.clone())
+        };
         let last = runner.run_with_interruptions(seed, story_plan)?;
 
         let mut command = scheduling.command_around_seed(&self.command).join(&seed.to_string());
@@ -91,14 +93,14 @@ impl Runner {
         }))
     }
 
-    fn run_with_interruptions(&self, seed: u64, plan: Plan) -> Result<JudgedRun, Abort> {
+    fn run_with_interruptions(&self, seed: u64, plan: InterruptOptions) -> Result<JudgedRun, Abort> {
         self.run(seed, &Settings { interrupt: plan, ..self.settings() })
     }
 }
 
 /// Returns the plan of a run that reports where it was interrupted. Without a `choice`, the seed draws the points.
-fn plan_that_lists_points(choice: Option<Choice>) -> Plan {
-    Plan { choice, lists_points: true, ..Plan::default() }
+fn plan_that_lists_points(choice: Option<Choice>) -> InterruptOptions {
+    InterruptOptions { choice, lists_points: true, ..InterruptOptions::default() }
 }
 
 /// The reason why shrinking stops before every item is known to be needed.

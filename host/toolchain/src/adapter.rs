@@ -3,7 +3,7 @@
 //! The library uses nothing of raftbox, so it compiles anywhere. raftbox finds its functions by their names, and adds a
 //! `main` that calls them. `go::adapter` and `rust::adapter` do that for each language.
 
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
@@ -39,7 +39,7 @@ impl Names {
         place: &Path,
         functions: &[&str],
         is_named: &dyn Fn(&str) -> bool,
-    ) -> Result<(Operations, Vec<String>), Failure> {
+    ) -> Result<(Operations, Vec<String>), ProgramError> {
         let place = place.display();
         if let Some(name) = [self.read, self.write].into_iter().find(|name| !functions.contains(name)) {
             return Err(self.with_signatures(&format!("{place}: the adapter lacks the public function `{name}`")));
@@ -61,9 +61,9 @@ impl Names {
     }
 
     /// Adds the declarations that raftbox expects to an error.
-    pub(crate) fn with_signatures(&self, error: &str) -> Failure {
+    pub(crate) fn with_signatures(&self, error: &str) -> ProgramError {
         let Self { read, write, signatures, .. } = self;
-        Failure(format!(
+        ProgramError(format!(
             "{error}\nnote: an adapter needs `{read}` and `{write}`, and can have the others:\n{signatures}"
         ))
     }

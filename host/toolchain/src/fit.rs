@@ -3,7 +3,7 @@
 pub use crate::edit_list::Miss;
 
 use crate::{go, rust};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::path::Path;
 
 /// The sources that raftbox's edits are compared with.
@@ -30,14 +30,14 @@ pub struct Fit {
 ///
 /// # Errors
 /// If the compiler does not run, or if the folder has no library that raftbox edits.
-pub fn check(subject: Subject<'_>, cache: &Path) -> Result<Fit, Failure> {
+pub fn check(subject: Subject<'_>, cache: &Path) -> Result<Fit, ProgramError> {
     let (name, misses) = match subject {
         Subject::Go => go::misses_in_library(&cache.join("go"))?,
         Subject::Rust => rust::misses_in_library()?,
         Subject::Library(folder) => {
             go::misses_in_module(folder).or_else(|| rust::misses_in_crate(folder)).ok_or_else(|| {
                 let expected = "expected go, rust, or the folder of a crate or Go module that raftbox edits";
-                Failure(format!("{}: {expected}", folder.display()))
+                ProgramError(format!("{}: {expected}", folder.display()))
             })?
         }
     };

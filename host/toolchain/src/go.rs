@@ -85,7 +85,7 @@ use crate::edit_list::{EditList, Miss};
 use command::{BuildKind, GoContext, WASI, run_go};
 use flags::Flags;
 use installation::{AdaptedGo, Chooser};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use raftbox_sim::cache;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -131,8 +131,9 @@ impl Toolchain {
     ///
     /// # Errors
     /// If there is no Go that fits, or the folder cannot be written.
-    pub fn find(folder: &Path, flags: &Flags) -> Result<Self, Failure> {
-        let folder = &std::path::absolute(folder).map_err(|error| Failure(format!("{}: {error}", folder.display())))?;
+    pub fn find(folder: &Path, flags: &Flags) -> Result<Self, ProgramError> {
+        let folder =
+            &std::path::absolute(folder).map_err(|error| ProgramError(format!("{}: {error}", folder.display())))?;
         let cache_lock = folder.parent().and_then(cache::hold);
 
         let context = GoContext { folder: flags.folder.as_deref(), ..GoContext::default() };
@@ -175,7 +176,7 @@ impl Toolchain {
     ///
     /// # Errors
     /// If the package does not compile. The failure has the messages of the compiler.
-    pub fn build(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, Failure> {
+    pub fn build(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, ProgramError> {
         self.compile(BuildKind::Tests, package, flags, &modules::FileChanges::new())
     }
 
@@ -183,7 +184,7 @@ impl Toolchain {
     ///
     /// # Errors
     /// If the package does not compile. The failure has the messages of the compiler.
-    pub fn build_program(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, Failure> {
+    pub fn build_program(&self, package: &Package, flags: &Flags) -> Result<Vec<u8>, ProgramError> {
         self.compile(BuildKind::Program, package, flags, &modules::FileChanges::new())
     }
 
@@ -258,7 +259,7 @@ struct GoEnv {
 }
 
 impl GoEnv {
-    fn query(context: GoContext<'_>) -> Result<Self, Failure> {
+    fn query(context: GoContext<'_>) -> Result<Self, ProgramError> {
         let args = "env GOROOT GOWORK GOMODCACHE GOMOD GOVERSION GOENV GOFLAGS GOTOOLCHAIN GOEXPERIMENT GOWASM";
         let args: Vec<String> = args.split(' ').map(str::to_owned).collect();
         let output = run_go(&args, context, WASI)?;
@@ -289,7 +290,7 @@ impl GoEnv {
 }
 
 /// Returns the name of the user's Go, and each edit of its standard library that misses.
-pub(crate) fn misses_in_library(cache_folder: &Path) -> Result<(String, Vec<Miss>), Failure> {
+pub(crate) fn misses_in_library(cache_folder: &Path) -> Result<(String, Vec<Miss>), ProgramError> {
     let env = GoEnv::query(GoContext::default())?;
     let chooser = Chooser { env: &env, flags: &Flags::default(), cache_folder, gopath: None };
     let own = chooser.installation(&env.root, env.version.clone())?;
@@ -304,7 +305,7 @@ pub(crate) fn misses_in_library(cache_folder: &Path) -> Result<(String, Vec<Miss
 ///
 /// # Errors
 /// If there is no Go.
-pub fn default_flags() -> Result<Vec<String>, Failure> {
+pub fn default_flags() -> Result<Vec<String>, ProgramError> {
     let goflags = run_go(&["env".into(), "GOFLAGS".into()], GoContext::default(), WASI)?;
     Ok(goflags.split_whitespace().filter(|flag| !flags::is_for_build(flag)).map(str::to_owned).collect())
 }

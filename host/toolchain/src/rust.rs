@@ -64,7 +64,7 @@ use crate::wrapper::{self, TARGET};
 use crate::{c, edit, surroundings};
 use command::{run, select_flags};
 use installation::Rust;
-use raftbox_programs::{Failure, Settings};
+use raftbox_programs::{ProgramError, Settings};
 use raftbox_sim::cache;
 use serde_json::Value;
 use std::fs::{self, File};
@@ -118,12 +118,13 @@ impl Cargo {
     ///
     /// # Errors
     /// If there is no package, or no Rust that fits.
-    pub fn find(folder: &Path, flags: Vec<String>, cache: &Path) -> Result<Self, Failure> {
-        let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
+    pub fn find(folder: &Path, flags: Vec<String>, cache: &Path) -> Result<Self, ProgramError> {
+        let cache =
+            std::path::absolute(cache).map_err(|error| ProgramError(format!("{}: {error}", cache.display())))?;
         let cache_lock = cache::hold(&cache);
         let (rust, notes) = installation::choose(folder, &cache)?;
         let workspace = locate_workspace(&rust, &flags)?;
-        let zig = Zig::find().map_err(Failure)?;
+        let zig = Zig::find().map_err(ProgramError)?;
 
         let build_folder = cache.join(build_folder::name(&workspace, &rust, zig.as_ref()));
         let cargo = Self {
@@ -152,7 +153,7 @@ impl Cargo {
     ///
     /// # Errors
     /// If cargo cannot resolve the dependencies, or a manifest forbids each version of a crate that raftbox can patch.
-    pub fn resolve(&mut self, for_tests: bool) -> Result<Limits, Failure> {
+    pub fn resolve(&mut self, for_tests: bool) -> Result<Limits, ProgramError> {
         let tree = self.choose_lock_file(for_tests)?;
         Ok(Limits::find(&tree, &self.workspace, for_tests, self.has_c_compiler()))
     }
@@ -161,13 +162,13 @@ impl Cargo {
     ///
     /// # Errors
     /// If something does not compile, or raftbox's changes do not fit this Rust.
-    pub fn build(&self, for_tests: bool, shows_progress: bool) -> Result<Vec<Artifact>, Failure> {
+    pub fn build(&self, for_tests: bool, shows_progress: bool) -> Result<Vec<Artifact>, ProgramError> {
         let messages = self.compile(for_tests, &[], shows_progress)?;
         self.collect_artifacts(&messages, for_tests)
     }
 
     /// Runs cargo with some flags besides those of the user, and returns its JSON messages.
-    fn compile(&self, for_tests: bool, own_flags: &[&str], shows_progress: bool) -> Result<Vec<Value>, Failure> {
+    fn compile(&self, for_tests: bool, own_flags: &[&str], shows_progress: bool) -> Result<Vec<Value>, ProgramError> {
         self.rust.prepare_std(self.cache_folder(), shows_progress)?;
         self.prepare_libc()?;
         if let Some(zig) = &self.zig {
@@ -194,18 +195,18 @@ impl Cargo {
     }
 
     /// Adds a note to the failure of a build, if its errors point to a limit of raftbox and not to the user's code.
-    fn explain_failure(&self, failure: Failure, cargo: &mut Command, shows_progress: bool) -> Failure {
+    fn explain_failure(&self, failure: ProgramError, cargo: &mut Command, shows_progress: bool) -> ProgramError {
         // If the errors went to the terminal, cargo must run again to capture them.
         let captured =
             if shows_progress { run(cargo.stderr(Stdio::piped()).env("CARGO_TERM_QUIET", "true")).err() } else { None };
-        let Failure(errors) = captured.as_ref().unwrap_or(&failure);
+        let ProgramError(errors) = captured.as_ref().unwrap_or(&failure);
 
         let limit = symptoms::diagnose_native_build(errors, self.has_c_compiler())
             .or_else(|| symptoms::diagnose_missing_dependency(errors, &|| self.metadata()))
             .or_else(|| wide_constants::diagnose_errors(errors))
             .or_else(|| symptoms::diagnose_compile_errors(errors).map(Into::into));
         match limit {
-            Some(limit) => Failure(format!("{}\nnote: perhaps no bug: {limit}", failure.0)),
+            Some(limit) => ProgramError(format!("{}\nnote: perhaps no bug: {limit}", failure.0)),
             None => failure,
         }
     }
@@ -321,7 +322,7 @@ impl Cargo {
 }
 
 /// Returns the root folder of the workspace that cargo uses in the folder of a Rust.
-fn locate_workspace(rust: &Rust, flags: &[String]) -> Result<PathBuf, Failure> {
+fn locate_workspace(rust: &Rust, flags: &[String]) -> Result<PathBuf, ProgramError> {
     let mut cargo = rust.command("cargo");
     cargo.args(["locate-project", "--workspace", "--message-format=plain"]);
     let manifest = run(cargo.args(select_flags(flags, &["--manifest-path="])))?;
@@ -329,9 +330,9 @@ fn locate_workspace(rust: &Rust, flags: &[String]) -> Result<PathBuf, Failure> {
 }
 
 /// Returns the name of the user's Rust, and each edit of its standard library that misses.
-pub(crate) fn misses_in_library() -> Result<(String, Vec<Miss>), Failure> {
+pub(crate) fn misses_in_library() -> Result<(String, Vec<Miss>), ProgramError> {
     let rust = Rust::inspect(Path::new("."), None)?;
-    rust.install_sources().map_err(|reason| Failure(format!("{rust}: {reason}")))?;
+    rust.install_sources().map_err(|reason| ProgramError(format!("{rust}: {reason}")))?;
     let (_, misses) = rust.edit_library();
     Ok((rust.to_string(), misses))
 }
@@ -350,8 +351,8 @@ pub(crate) fn misses_in_crate(folder: &Path) -> Option<(String, Vec<Miss>)> {
     Some((format!("{name} {version}"), misses))
 }
 
-fn write_if_changed(file: &Path, text: &str) -> Result<(), Failure> {
-    edit::write_if_changed(file, text).map_err(Failure)
+fn write_if_changed(file: &Path, text: &str) -> Result<(), ProgramError> {
+    edit::write_if_changed(file, text).map_err(ProgramError)
 }
 
 /// Keeps other processes from preparing the same folder, until the result is dropped. A failure to lock is ignored.

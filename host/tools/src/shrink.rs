@@ -114,7 +114,7 @@ impl Shrunk {
 
 /// The reason why a run cannot be shrunk.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Failure {
+pub enum ShrinkError {
     /// The run violates no property.
     #[error("the run violates no property")]
     Nothing,
@@ -178,7 +178,7 @@ pub fn shrink_until<E: Engine<Turn>>(
     property: Option<&str>,
     report_progress: &mut dyn FnMut(u64, usize),
     interrupted: &AtomicBool,
-) -> Result<Option<Shrunk>, Failure> {
+) -> Result<Option<Shrunk>, ShrinkError> {
     let engines = (engine, reference);
     let trials = &mut Trials::Here(create_runner(Ok(engines.clone()), header, interrupted));
     let progress = &mut |best: &Shrunk, _| report_progress(best.runs, best.len());
@@ -197,7 +197,7 @@ pub fn shrink_on<E: Engine<Turn> + 'static>(
     property: Option<&str>,
     progress: Progress<'_>,
     interrupted: &AtomicBool,
-) -> Result<Option<Shrunk>, Failure> {
+) -> Result<Option<Shrunk>, ShrinkError> {
     let start_thread = || create_runner(engines(), header, interrupted);
     on_threads(threads, &start_thread, |trials| {
         shrink_with(engines()?, trials, header, property, progress, interrupted)
@@ -213,7 +213,7 @@ pub(crate) fn shrink_within<E: Engine<Turn>>(
     is_allowed: &dyn Fn(&Plan) -> bool,
     causes_max: u64,
     progress: Progress<'_>,
-) -> Result<Option<Shrunk>, Failure> {
+) -> Result<Option<Shrunk>, ShrinkError> {
     // A trial asks after each cause whether it is dropped.
     let is_exhausted = AtomicBool::new(false);
     let causes = Cell::new(0);
@@ -239,7 +239,7 @@ fn shrink_with<E: Engine<Turn>>(
     property: Option<&str>,
     progress: Progress<'_>,
     interrupted: &AtomicBool,
-) -> Result<Option<Shrunk>, Failure> {
+) -> Result<Option<Shrunk>, ShrinkError> {
     let scenario = &header.plan.scenario;
     let is_interrupted = || interrupted.load(Ordering::Relaxed);
     let find_in_original =
@@ -249,7 +249,7 @@ fn shrink_with<E: Engine<Turn>>(
     let known = if property.is_none() { scenario.known.clone() } else { Vec::new() };
     let requested = WantedViolation { property: property.map(str::to_owned), known, ..WantedViolation::default() };
     let Some(violation) = find_in_original(&engine, &requested)? else {
-        return if is_interrupted() { Ok(None) } else { Err(Failure::Nothing) };
+        return if is_interrupted() { Ok(None) } else { Err(ShrinkError::Nothing) };
     };
     let mut walk = record_walk(Rc::clone(&engine), header, violation.event)?;
 

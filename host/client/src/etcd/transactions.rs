@@ -2,7 +2,7 @@
 
 use super::revision_log::{Change, RevisionLog, describe_change, parse_change};
 use crate::rpc::Rpc;
-use crate::{Config, Plan};
+use crate::{ClientConfig, Config};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::TRANSACTIONS;
@@ -64,7 +64,7 @@ impl Transactions {
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
-        plan: &Plan,
+        plan: &ClientConfig,
         revisions: &mut RevisionLog,
         rng: &mut RandomStream,
         is_idle: bool,

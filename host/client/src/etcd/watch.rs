@@ -27,7 +27,7 @@ use super::revision_log::{Change, RevisionLog, describe_change, parse_change, pa
 use super::transactions::{is_pair_key, is_whole_pair};
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
-use crate::{Config, Plan, http};
+use crate::{ClientConfig, Config, http};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH, WATCH_REQUEST};
@@ -141,7 +141,7 @@ impl Watch {
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
-        plan: &Plan,
+        plan: &ClientConfig,
         revisions: &mut RevisionLog,
         rng: &mut RandomStream,
     ) -> SyscallResult {

@@ -6,7 +6,7 @@ mod pen;
 use super::account::{Arrow, FailureAccount, Phase};
 use crate::account_line::{Lane, Line};
 use crate::phrases::shortened;
-use layout::{Band, DISC, Flow, Layout, PADDING, SLANT, SMALL, Step, WORDS};
+use layout::{Band, DISC, Flow, Layout, PADDING, PlacedLine, SLANT, SMALL, WORDS};
 use pen::{BAD, Block, CROWN, EDGE, FAINT, Font, INK, LINE, NONE, PAPER, Pen, SURFACE, hues, in_xml};
 
 /// The start of each picture.
@@ -224,7 +224,7 @@ impl Drawing<'_> {
         }
     }
 
-    fn step(&mut self, step: &Step<'_>, number: u32) {
+    fn step(&mut self, step: &PlacedLine<'_>, number: u32) {
         let (layout, line) = (self.layout, step.line);
         let place = layout.places[&step.moment];
         let top = layout.strips[layout.lanes[&line.lane()].start() + 2].start - 6;

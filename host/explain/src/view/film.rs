@@ -25,7 +25,7 @@ use super::{Recording, View, in_order};
 use line::{ScriptLine, Weight, kind};
 use pace::Pace;
 use raftbox_event::Micros;
-use script::Script;
+use script::Storyboard;
 
 /// The speed of a film.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,7 +71,7 @@ impl Film {
     #[must_use]
     pub fn new(recording: &Recording, speed: Speed, ideas: Vec<ScriptLine>) -> Self {
         let detail = if let Speed::Detail(detail) = speed { detail.min(100) } else { 0 };
-        let Script { told: mut script, claims, calm } = Script::with_ideas(recording, detail, ideas);
+        let Storyboard { told: mut script, claims, calm } = Storyboard::with_ideas(recording, detail, ideas);
         let pace = match speed {
             Speed::Detail(_) => Pace::new(claims, recording.at()),
             Speed::Fixed(thousand) => Pace::fixed(thousand, recording.at()),

@@ -48,7 +48,7 @@ pub struct Progress {
 
 /// A leader's knowledge about a follower, from an event on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Step {
+struct MatchSample {
     event: u64,
     term: u64,
     matched: u64,
@@ -67,7 +67,7 @@ struct Pair {
 /// The progress of every follower of a run, in order.
 #[derive(Clone, Debug, Default)]
 pub struct Replications {
-    pairs: Map<Pair, Vec<Step>>,
+    pairs: Map<Pair, Vec<MatchSample>>,
 }
 
 impl Replications {
@@ -80,7 +80,7 @@ impl Replications {
         for (leader, node) in view.nodes().filter(|(_, node)| node.leads()) {
             for (&Pair { follower, .. }, steps) in self.pairs.iter().filter(|(pair, _)| pair.leader == leader) {
                 let past = &steps[..steps.partition_point(|step| step.event <= now.event)];
-                if let Some(&Step { term, matched, next, mode, .. }) = past.last()
+                if let Some(&MatchSample { term, matched, next, mode, .. }) = past.last()
                     && term == node.noted.term
                 {
                     all.push(Progress { mode, leader, term, follower, matched, next });
@@ -121,7 +121,7 @@ impl Replications {
         // While the leader probes, it waits for the answer before it increases the next index.
         let entries = if mode == Mode::Replicating { message.number("entries").unwrap_or(0) } else { 0 };
         let next = prev.saturating_add(entries).saturating_add(1);
-        self.step(pair, Step { event, term, matched, next, mode });
+        self.step(pair, MatchSample { event, term, matched, next, mode });
     }
 
     fn sends_snapshot(&mut self, pair: Pair, event: u64, message: &Message) {
@@ -131,11 +131,11 @@ impl Replications {
         let matched = before.map_or(0, |step| step.matched);
         // Parts are sent ahead of their answers, so a part does not say how much the follower has.
         let received = match before {
-            Some(Step { mode: Mode::Snapshot { received, .. }, next: same, .. }) if same == next => received,
+            Some(MatchSample { mode: Mode::Snapshot { received, .. }, next: same, .. }) if same == next => received,
             _ => 0,
         };
         let mode = Mode::Snapshot { received, of };
-        self.step(pair, Step { event, term, matched, next, mode });
+        self.step(pair, MatchSample { event, term, matched, next, mode });
     }
 
     fn gets_snapshot_reply(&mut self, pair: Pair, event: u64, message: &Message) {
@@ -144,7 +144,7 @@ impl Replications {
         if let (Mode::Snapshot { of, .. }, Some(end)) = (last.mode, message.number("last"))
             && last.next == end.saturating_add(1)
         {
-            self.step(pair, Step { event, mode: Mode::Snapshot { received, of }, ..last });
+            self.step(pair, MatchSample { event, mode: Mode::Snapshot { received, of }, ..last });
         }
     }
 
@@ -157,7 +157,7 @@ impl Replications {
                 let next = last.next.max(index.saturating_add(1));
                 let needs_snapshot = matches!(last.mode, Mode::Snapshot { .. }) && index.saturating_add(1) < last.next;
                 let mode = if needs_snapshot { last.mode } else { Mode::Replicating };
-                self.step(pair, Step { event, matched: index, next, mode, ..last });
+                self.step(pair, MatchSample { event, matched: index, next, mode, ..last });
             }
             return;
         }
@@ -176,19 +176,19 @@ impl Replications {
         };
         if is_current && last.matched < prev && prev < last.next {
             let next = retry.max(last.matched.saturating_add(1)).min(prev);
-            self.step(pair, Step { event, next, mode: Mode::Probing, ..last });
+            self.step(pair, MatchSample { event, next, mode: Mode::Probing, ..last });
         }
     }
 
     /// The last state of the pair in this term, if there is one.
-    fn last(&self, pair: Pair, term: u64) -> Option<Step> {
+    fn last(&self, pair: Pair, term: u64) -> Option<MatchSample> {
         self.pairs.get(&pair)?.last().copied().filter(|step| step.term == term)
     }
 
     /// Adds a state, unless it repeats the last one.
-    fn step(&mut self, pair: Pair, step: Step) {
+    fn step(&mut self, pair: Pair, step: MatchSample) {
         let steps = self.pairs.or_default(pair);
-        let same = |last: &Step| Step { event: step.event, ..*last } == step;
+        let same = |last: &MatchSample| MatchSample { event: step.event, ..*last } == step;
         if !steps.last().is_some_and(same) {
             steps.push(step);
         }

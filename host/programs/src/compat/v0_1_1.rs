@@ -23,8 +23,8 @@ mod network;
 mod sockets;
 mod undo;
 
-use crate::{Disk, Ending, Failure, Outcome, Program, Recording, Schedule, Settings};
-use cluster::{Cluster, Member, Report, Step};
+use crate::{Disk, Ending, Outcome, Program, ProgramError, Recording, Schedule, Settings};
+use cluster::{Cluster, Member, Report, TimedFaults};
 use log::{Event, Kind};
 use network::Latencies;
 use raftbox_check::history::edn;
@@ -67,7 +67,7 @@ struct Head {
     sync: (u64, u64),
     duration: u64,
     settle: u64,
-    steps: Vec<Step>,
+    steps: Vec<TimedFaults>,
     /// Whether the client is a Go test.
     is_tested: bool,
     digest: Digest,
@@ -114,13 +114,16 @@ pub struct Replayed {
 ///
 /// # Errors
 /// If the file is damaged, or a program cannot run.
-pub fn replay(bytes: &[u8], compile: &dyn Fn(&[u8]) -> Result<Program, Failure>) -> Result<Replayed, Failure> {
-    let damaged = || Failure("this file is damaged or incomplete; copy it again".into());
+pub fn replay(
+    bytes: &[u8],
+    compile: &dyn Fn(&[u8]) -> Result<Program, ProgramError>,
+) -> Result<Replayed, ProgramError> {
+    let damaged = || ProgramError("this file is damaged or incomplete; copy it again".into());
     let (line, packed) = split_line(bytes).ok_or_else(damaged)?;
     let mark: Mark = serde_json::from_slice(line).map_err(|_| damaged())?;
     if mark.raftbox_cluster != FORMAT {
         let found = mark.raftbox_cluster;
-        return Err(Failure(format!(
+        return Err(ProgramError(format!(
             "this run has format {found}, and this raftbox reads {FORMAT}; use a newer raftbox"
         )));
     }
@@ -130,7 +133,7 @@ pub fn replay(bytes: &[u8], compile: &dyn Fn(&[u8]) -> Result<Program, Failure>)
     let mut next = |size: usize| {
         let (part, after) = rest.split_at_checked(size).ok_or_else(damaged)?;
         rest = after;
-        Ok::<_, Failure>(part)
+        Ok::<_, ProgramError>(part)
     };
     let mut programs = Vec::new();
     for size in &head.modules {

@@ -4,7 +4,7 @@ use crate::files::{InodeId, SyncRequest};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The last failed sync of a file.
-struct Failure {
+struct FailedSync {
     /// The descriptors up to this number were open when it began.
     newest: u64,
     reported: BTreeSet<u64>,
@@ -14,7 +14,7 @@ struct Failure {
 pub(super) struct SyncErrors {
     /// The syncs without an answer, each with the number of the newest descriptor at its start.
     pending: BTreeMap<u64, (SyncRequest, u64)>,
-    failures: BTreeMap<InodeId, Failure>,
+    failures: BTreeMap<InodeId, FailedSync>,
 }
 
 impl SyncErrors {
@@ -26,7 +26,7 @@ impl SyncErrors {
     pub(super) fn end(&mut self, number: u64, succeeds: bool) -> bool {
         let Some((SyncRequest { inode, open_id, .. }, newest)) = self.pending.remove(&number) else { return succeeds };
         if !succeeds {
-            self.failures.insert(inode, Failure { newest, reported: BTreeSet::new() });
+            self.failures.insert(inode, FailedSync { newest, reported: BTreeSet::new() });
         }
         self.failures.get_mut(&inode).is_none_or(|last| open_id > last.newest || !last.reported.insert(open_id))
     }

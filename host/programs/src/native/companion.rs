@@ -13,7 +13,7 @@
 //!
 //! The end of a companion is no event of the run. The native program gets an error, and decides what it means.
 
-use crate::ending::{Ending, Failure};
+use crate::ending::{Ending, ProgramError};
 use crate::errno::{SyscallError, SyscallResult};
 use crate::nanos::Nanos;
 use crate::process::{Ended, Execution, Process, run_turn};
@@ -39,7 +39,7 @@ pub(super) struct Companion {
     report: String,
     is_panicking: bool,
     /// How it has ended, in words that follow its name. An error means that raftbox cannot run it.
-    pub(super) end: Option<Result<String, Failure>>,
+    pub(super) end: Option<Result<String, ProgramError>>,
 }
 
 impl Companion {

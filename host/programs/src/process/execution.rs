@@ -1,7 +1,7 @@
 //! A started process as a future, which is polled once for each turn.
 
 use super::lease::Lease;
-use crate::ending::{Ending, Failure};
+use crate::ending::{Ending, ProgramError};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
@@ -22,10 +22,10 @@ impl Ended {
 }
 
 /// A started process. It runs in turns, each until the process waits for its cluster.
-pub(crate) type Execution = Pin<Box<dyn Future<Output = Result<Ended, Failure>> + Send>>;
+pub(crate) type Execution = Pin<Box<dyn Future<Output = Result<Ended, ProgramError>> + Send>>;
 
 /// Runs a process until it waits for its cluster, or ends.
-pub(crate) fn run_turn(execution: &mut Execution) -> Poll<Result<Ended, Failure>> {
+pub(crate) fn run_turn(execution: &mut Execution) -> Poll<Result<Ended, ProgramError>> {
     execution.as_mut().poll(&mut Context::from_waker(Waker::noop()))
 }
 

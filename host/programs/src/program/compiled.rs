@@ -4,7 +4,7 @@ use super::bases::{SplitCode, SplitPlan};
 use super::engines::{Compiler, Form, Kind, Pool, Slot};
 use super::linked::Linked;
 use crate::calls;
-use crate::ending::Failure;
+use crate::ending::ProgramError;
 use crate::rewrite::call_sites::CallSites;
 use crate::rewrite::{self, go_stacks};
 use crate::split::{self, GoModule};
@@ -171,15 +171,15 @@ pub(super) struct Compiled {
 
 impl Compiled {
     /// Returns the program for one process, with its slot if that comes from the pool.
-    pub(super) fn prepare(&self, in_cluster: bool) -> Result<(Arc<Linked>, Option<Slot>), Failure> {
+    pub(super) fn prepare(&self, in_cluster: bool) -> Result<(Arc<Linked>, Option<Slot>), ProgramError> {
         let slot = self.pool.and_then(Pool::take);
         let links = if slot.is_some() || self.pool.is_none() { &self.linked } else { self.spare()? };
         Ok((Arc::clone(if in_cluster { &links.in_cluster } else { &links.alone }), slot))
     }
 
-    fn spare(&self) -> Result<&Links, Failure> {
+    fn spare(&self) -> Result<&Links, ProgramError> {
         let spare = self.spare.get_or_init(|| self.copy_without_pool().map_err(|error| format!("{error:#}")));
-        spare.as_ref().map_err(|error| Failure(error.clone()))
+        spare.as_ref().map_err(|error| ProgramError(error.clone()))
     }
 
     fn copy_without_pool(&self) -> Result<Links> {

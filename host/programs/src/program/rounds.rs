@@ -1,6 +1,6 @@
 //! Runs a test and the programs that it starts. In a round, each runs until it waits. If none can go on, time passes.
 
-use crate::ending::{Ending, Failure};
+use crate::ending::{Ending, ProgramError};
 use crate::errno::SyscallError;
 use crate::process::{Ended, Execution, Process, run_turn};
 use crate::random::{Purpose, RandomStream};
@@ -20,7 +20,7 @@ pub(super) fn run(
     order: Order,
     work: u64,
     start: impl Fn(usize, Process) -> Execution,
-) -> Result<Ended, Failure> {
+) -> Result<Ended, ProgramError> {
     let (mut kernel, seed) = (test.kernel.share(), test.choices.seed());
     let mut running = vec![Running { execution: start(0, test), is_child: false }];
     let mut rotations = RandomStream::new(seed, Purpose::Order);
@@ -49,7 +49,7 @@ pub(super) fn run(
 }
 
 /// Gives each process a turn, and removes the children that exit. Returns any other end, which is that of the test.
-fn run_round(running: &mut Vec<Running>) -> Result<Option<Ended>, Failure> {
+fn run_round(running: &mut Vec<Running>) -> Result<Option<Ended>, ProgramError> {
     let mut place = 0;
     while let Some(Running { execution, is_child }) = running.get_mut(place) {
         match run_turn(execution)? {

@@ -14,7 +14,7 @@ mod unwinding;
 
 pub use super::origins::Workspace;
 
-use crate::ending::Failure;
+use crate::ending::ProgramError;
 use crate::guide::{Role, STEP_SITE};
 use crate::rewrite::call_sites::{self, CallSites};
 use std::collections::BTreeMap;
@@ -253,7 +253,7 @@ fn rewrite(
 /// # Errors
 /// If it has an instruction that Rust does not use.
 #[doc(hidden)]
-pub fn lower(bytes: &[u8], workspace: &Workspace) -> Result<Vec<u8>, Failure> {
+pub fn lower(bytes: &[u8], workspace: &Workspace) -> Result<Vec<u8>, ProgramError> {
     lower_for_debugger(bytes, workspace, None, &mut BTreeMap::new())
 }
 
@@ -267,7 +267,7 @@ pub fn lower_for_debugger(
     workspace: &Workspace,
     role: Option<Role>,
     new_offsets: &mut BTreeMap<usize, usize>,
-) -> Result<Vec<u8>, Failure> {
+) -> Result<Vec<u8>, ProgramError> {
     let lowered = rewrite(bytes, workspace, role, new_offsets);
-    lowered.map_err(|error| Failure(format!("raftbox cannot adapt this program: {error}")))
+    lowered.map_err(|error| ProgramError(format!("raftbox cannot adapt this program: {error}")))
 }

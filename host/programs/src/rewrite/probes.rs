@@ -13,7 +13,7 @@
 //! `drop` and `end`, which are free.
 
 use super::call_sites::{self, CallSites};
-use crate::ending::Failure;
+use crate::ending::ProgramError;
 use raftbox_sim::engine::wasmtime::PROBE_IMPORT;
 use std::collections::BTreeMap;
 use wasm_encoder::reencode::{Error, Reencode, utils};
@@ -64,14 +64,14 @@ pub struct FunctionProbes {
 ///
 /// # Errors
 /// If the module is not valid.
-pub fn insert(module: &[u8], probes: &BTreeMap<u32, FunctionProbes>) -> Result<Vec<u8>, Failure> {
+pub fn insert(module: &[u8], probes: &BTreeMap<u32, FunctionProbes>) -> Result<Vec<u8>, ProgramError> {
     let rewrite = || {
         let mut inserter = Inserter::new(module, probes)?;
         let mut probed = Module::new();
         inserter.parse_core_module(&mut probed, Parser::new(0), module)?;
         Ok(probed.finish())
     };
-    rewrite().map_err(|error: Error| Failure(format!("raftbox cannot add probes to this program: {error}")))
+    rewrite().map_err(|error: Error| ProgramError(format!("raftbox cannot add probes to this program: {error}")))
 }
 
 /// Copies a module. The new import takes the index of the first function with a body, so all of those move by one.

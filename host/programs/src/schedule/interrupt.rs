@@ -31,7 +31,7 @@ mod table;
 
 pub use raftbox_scenario::schedule::{Choice, PointId, Strategy};
 pub(crate) use sites::Sites;
-pub use story::{Step, StepKind};
+pub use story::{StepKind, StoryStep};
 
 use crate::nanos::Nanos;
 use crate::random::{Purpose, RandomStream};
@@ -59,7 +59,7 @@ pub const FILE_CALL: &str = "os.";
 
 /// The options of a caller for one run.
 #[derive(Clone, Debug, Default)]
-pub struct Plan {
+pub struct InterruptOptions {
     /// The interruptions, if the seed does not choose them.
     pub choice: Option<Choice>,
     /// Whether the report lists the interruptions.
@@ -78,7 +78,7 @@ pub struct Report {
     /// The points with an interruption, if the plan asks for them.
     pub points: Vec<PointId>,
     /// The steps around each interruption, if the plan asks for them.
-    pub story: Vec<Step>,
+    pub story: Vec<StoryStep>,
     /// Whether a thread has made a call on a file or a socket while another one could run.
     pub has_contended_calls: bool,
 }
@@ -182,7 +182,7 @@ pub(crate) struct Interrupter {
 }
 
 impl Interrupter {
-    pub(crate) fn new(plan: &Plan, drawn: Strategy, max_delay: Nanos, seed: u64, sites: Sites) -> Self {
+    pub(crate) fn new(plan: &InterruptOptions, drawn: Strategy, max_delay: Nanos, seed: u64, sites: Sites) -> Self {
         let (strategy, listed_points) = match &plan.choice {
             None => (drawn, BTreeSet::new()),
             Some(Choice::Drawn(strategy)) => (*strategy, BTreeSet::new()),
@@ -477,7 +477,7 @@ mod tests {
 
     /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
-        let plan = Plan { choice: choice.parse().ok(), lists_points: true, ..Plan::default() };
+        let plan = InterruptOptions { choice: choice.parse().ok(), lists_points: true, ..InterruptOptions::default() };
         let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), Nanos::ZERO, seed, Sites::new(false));
         for site in 1..=40 {
             let point = Point {

@@ -7,7 +7,7 @@ use super::flags::Flags;
 use super::modules::FileChanges;
 use super::{Package, Toolchain, code, signature};
 use crate::adapter::{Names, Operations};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::fs;
 
 const SOURCE: &str = include_str!("../../go/adapter.go");
@@ -32,11 +32,16 @@ const NAMES: Names = Names {
 
 impl Toolchain {
     /// Builds the adapter in a package, and returns its module with its operations.
-    pub(super) fn build_adapter(&self, package: &Package, flags: &Flags) -> Result<(Vec<u8>, Operations), Failure> {
+    pub(super) fn build_adapter(
+        &self,
+        package: &Package,
+        flags: &Flags,
+    ) -> Result<(Vec<u8>, Operations), ProgramError> {
         let mut sources = Vec::new();
         for name in &package.linux.sources {
             let file = package.folder.join(name);
-            let text = fs::read_to_string(&file).map_err(|error| Failure(format!("{}: {error}", file.display())))?;
+            let text =
+                fs::read_to_string(&file).map_err(|error| ProgramError(format!("{}: {error}", file.display())))?;
             sources.push(code::masked(&text));
         }
 
@@ -45,7 +50,7 @@ impl Toolchain {
             declared.filter(|function| function.receiver.is_none()).map(|function| function.name).collect();
         if functions.contains(&"main") {
             let what = "an adapter has no function `main`, because raftbox adds one; give it a package of its own";
-            return Err(Failure(format!("{}: {what}", package.folder.display())));
+            return Err(ProgramError(format!("{}: {what}", package.folder.display())));
         }
         functions.retain(|name| name.starts_with(char::is_uppercase));
 
@@ -59,7 +64,7 @@ impl Toolchain {
         match self.compile(BuildKind::Program, package, flags, &added_file) {
             Ok(module) => Ok((module, operations)),
             // An error in the added file means that a function has another type than expected.
-            Err(Failure(errors)) if errors.contains(FILE) => Err(NAMES.with_signatures(&errors)),
+            Err(ProgramError(errors)) if errors.contains(FILE) => Err(NAMES.with_signatures(&errors)),
             Err(failure) => Err(failure),
         }
     }

@@ -28,12 +28,12 @@ use super::listing::{Listing, Listings};
 use super::modules::{self, FileChanges};
 use super::native::{self, Certainty, NativeNeed};
 use super::{Package, Toolchain, children, linked, paths, taps};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// The import path of each package that has fallen back to WASI, with the errors of the attempt that caused it.
-type Fallbacks = BTreeMap<String, Failure>;
+type Fallbacks = BTreeMap<String, ProgramError>;
 
 /// A program of the user's module that a test may start with `os/exec`. It is embedded in the test's WebAssembly.
 struct ChildProgram {
@@ -52,7 +52,7 @@ impl Toolchain {
         package: &Package,
         user_flags: &Flags,
         root_changes: &FileChanges,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ProgramError> {
         let flags = &self.with_assertions(package, user_flags);
         let mut listings = Listings::default();
         self.list_dependencies(&package.patterns(), kind, flags, &mut listings)?;
@@ -89,7 +89,7 @@ impl Toolchain {
                     self.add_notes(&mut wasm, &[&self.go.notes[..], &overlay.notes].concat());
                     return Ok(wasm);
                 }
-                Err(Failure(errors)) => errors,
+                Err(ProgramError(errors)) => errors,
             };
 
             // Suspect a tap first. It is blamed only if the build succeeds without taps.
@@ -110,7 +110,7 @@ impl Toolchain {
                 return Err(explain_failure(&errors, &fallbacks, &native_needs));
             }
             for path in new_fallbacks {
-                fallbacks.insert(path, Failure(errors.clone()));
+                fallbacks.insert(path, ProgramError(errors.clone()));
             }
         }
     }
@@ -122,7 +122,7 @@ impl Toolchain {
         kind: BuildKind,
         flags: &Flags,
         listings: &mut Listings,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ProgramError> {
         // Files for Linux need the `SYSTEM` edits of the standard library. Without them, both listings are for WASI.
         let linux_platform = if self.has_edits(SYSTEM) { LINUX } else { WASI };
         std::thread::scope(|scope| {
@@ -139,7 +139,7 @@ impl Toolchain {
         listings: &'a mut Listings,
         fallbacks: &Fallbacks,
         flags: &Flags,
-    ) -> Result<BuildPackages<'a>, Failure> {
+    ) -> Result<BuildPackages<'a>, ProgramError> {
         let failed_paths = fallbacks.keys().cloned().collect();
         let wasi_paths = linux_files::packages_keeping_wasi(&listings.linux, &failed_paths);
 
@@ -160,7 +160,7 @@ impl Toolchain {
     }
 
     /// Fails if a package cannot be built without cgo or assembler, which WebAssembly lacks.
-    fn reject_native_code(&self, needs: &[NativeNeed], flags: &Flags, overlay: &Path) -> Result<(), Failure> {
+    fn reject_native_code(&self, needs: &[NativeNeed], flags: &Flags, overlay: &Path) -> Result<(), ProgramError> {
         let needs_with = |certainty| needs.iter().filter(move |need| need.certainty == certainty);
         fail_if_any(needs_with(Certainty::Certain))?;
 
@@ -177,7 +177,7 @@ impl Toolchain {
         let mut args = ["list", "-export", "-overlay", &overlay.to_string_lossy()].map(str::to_owned).to_vec();
         args.extend(flags.build_flags_without_vet());
         args.extend(doubtful_paths);
-        let Err(Failure(errors)) = run_go(&args, self.context(flags), WASI) else { return Ok(()) };
+        let Err(ProgramError(errors)) = run_go(&args, self.context(flags), WASI) else { return Ok(()) };
         fail_if_any(needs_with(Certainty::Likely).filter(|need| has_error_in(&errors, &need.path)))
     }
 
@@ -189,7 +189,7 @@ impl Toolchain {
         source: &Path,
         flags: &Flags,
         overlay: &Path,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ProgramError> {
         // Go does not link a program again if the file is up to date, so each build has a file of its own.
         let verb = subcommand[0];
         let user_args = [&flags.build[..], patterns].concat().join("\0");
@@ -198,7 +198,7 @@ impl Toolchain {
         let folder = &self.output_folder;
         let file = folder.join(format!("{name}-{:016x}.wasm", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
         std::fs::create_dir_all(folder)
-            .map_err(|error| Failure(format!("{}: cannot create this folder: {error}", folder.display())))?;
+            .map_err(|error| ProgramError(format!("{}: cannot create this folder: {error}", folder.display())))?;
 
         let mut args: Vec<String> = subcommand.iter().copied().map(str::to_owned).collect();
         args.extend(["-overlay", &overlay.to_string_lossy(), "-o", &file.to_string_lossy()].map(str::to_owned));
@@ -218,7 +218,7 @@ impl Toolchain {
     ) {
         for ChildProgram { name, pattern } in children {
             let result = self.run_build(&["build"], &[pattern], &package.module.join(&name), flags, overlay);
-            let wasm_or_errors = result.unwrap_or_else(|Failure(errors)| errors.into());
+            let wasm_or_errors = result.unwrap_or_else(|ProgramError(errors)| errors.into());
             raftbox_programs::add_program(test_wasm, &name, &wasm_or_errors);
         }
     }
@@ -230,7 +230,7 @@ impl Toolchain {
     }
 
     fn warn_of_fallbacks(&self, fallbacks: &Fallbacks) {
-        for (path, Failure(errors)) in fallbacks {
+        for (path, ProgramError(errors)) in fallbacks {
             let error = first_error(errors);
             self.warn(format!("{path} runs its files for WASI, because those for Linux do not compile: {error}"));
         }
@@ -250,18 +250,18 @@ fn find_child_programs(kind: BuildKind, package: &Package, flags: &Flags, listin
 }
 
 /// Fails with the explanation of each need, if there is one.
-fn fail_if_any<'a>(needs: impl Iterator<Item = &'a NativeNeed>) -> Result<(), Failure> {
+fn fail_if_any<'a>(needs: impl Iterator<Item = &'a NativeNeed>) -> Result<(), ProgramError> {
     let explanations: Vec<&str> = needs.map(|need| need.text.as_str()).collect();
-    if explanations.is_empty() { Ok(()) } else { Err(Failure(explanations.join("\n"))) }
+    if explanations.is_empty() { Ok(()) } else { Err(ProgramError(explanations.join("\n"))) }
 }
 
 /// Returns the failure that the user sees, given the `errors` of the last attempt.
-fn explain_failure(errors: &str, fallbacks: &Fallbacks, native_needs: &[NativeNeed]) -> Failure {
+fn explain_failure(errors: &str, fallbacks: &Fallbacks, native_needs: &[NativeNeed]) -> ProgramError {
     // A fallback can cause errors itself: the files for WASI can lack a name that another package uses. The errors
     // that led to the fallback then show the real cause.
     let cause = fallbacks.iter().find(|(path, _)| errors.contains(*path) || has_undefined_name_from(errors, path));
     let mut message = match cause {
-        Some((_, Failure(earlier_errors))) => earlier_errors.clone(),
+        Some((_, ProgramError(earlier_errors))) => earlier_errors.clone(),
         None => errors.to_owned(),
     };
 
@@ -270,7 +270,7 @@ fn explain_failure(errors: &str, fallbacks: &Fallbacks, native_needs: &[NativeNe
         message.push('\n');
         message.push_str(&need.text);
     }
-    Failure(message)
+    ProgramError(message)
 }
 
 /// Whether the errors have a text such as `undefined: mmap.Open`, for the import path `example.org/mmap`.

@@ -1,6 +1,6 @@
 //! Runs the command `go` for a platform, and captures its output. Each call of Go in this crate goes through here.
 
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
@@ -37,11 +37,11 @@ pub(super) struct GoContext<'a> {
 }
 
 /// Runs `go`, and returns its standard output. If it fails, both of its outputs become the failure.
-pub(super) fn run_go(args: &[String], context: GoContext<'_>, platform: Platform) -> Result<String, Failure> {
+pub(super) fn run_go(args: &[String], context: GoContext<'_>, platform: Platform) -> Result<String, ProgramError> {
     let Output { status, stdout, stderr } = go_command(context, platform)
         .args(args)
         .output()
-        .map_err(|error| Failure(format!("cannot run `go`: {error}; install Go from https://go.dev/dl")))?;
+        .map_err(|error| ProgramError(format!("cannot run `go`: {error}; install Go from https://go.dev/dl")))?;
     let stdout = String::from_utf8_lossy(&stdout);
     if status.success() {
         return Ok(stdout.into_owned());
@@ -50,7 +50,7 @@ pub(super) fn run_go(args: &[String], context: GoContext<'_>, platform: Platform
     // Go's own `FAIL` lines are dropped, because raftbox prints the result itself.
     let output = format!("{}\n{}", stdout.trim(), String::from_utf8_lossy(&stderr).trim());
     let errors: Vec<&str> = output.lines().filter(|line| line.split('\t').next() != Some("FAIL")).collect();
-    Err(Failure(errors.join("\n").trim().into()))
+    Err(ProgramError(errors.join("\n").trim().into()))
 }
 
 /// Returns the `GOROOT` of another version of Go, such as `1.27.5`, if the command `go` has it or can download it.

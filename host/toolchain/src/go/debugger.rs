@@ -12,7 +12,7 @@ use super::{Package, Toolchain};
 use crate::debug::{DebugBuild, SourcePackage, Variant};
 use crate::edit::write_if_changed;
 use crate::edit_list::EditList;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use raftbox_sim::cache;
 use std::env::consts::EXE_EXTENSION;
 use std::fs::File;
@@ -37,7 +37,7 @@ impl Toolchain {
         user_flags: &Flags,
         is_test: bool,
         variant: Variant,
-    ) -> Result<DebugBuild, Failure> {
+    ) -> Result<DebugBuild, ProgramError> {
         let mut flags = user_flags.clone();
         flags.build.push(format!("-toolexec={}", quoted_for_go(&self.prepare_toolexec()?)));
         if variant == Variant::Unoptimised {
@@ -64,14 +64,14 @@ impl Toolchain {
     }
 
     /// Builds the compiler, the linker and the program that starts them, unless the cache has them. Returns that program.
-    fn prepare_toolexec(&self) -> Result<PathBuf, Failure> {
+    fn prepare_toolexec(&self) -> Result<PathBuf, ProgramError> {
         let go = &self.go.installation;
         let key = format!("{} {} {} {TOOLEXEC_SOURCE}", go.version, go.root.display(), EDITS.text);
         let name = format!("debugger-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
         let folder = self.output_folder.with_file_name(name);
 
         // Another process may be building them. Some file systems have no locks.
-        write_if_changed(&folder.join("toolexec.go"), TOOLEXEC_SOURCE).map_err(Failure)?;
+        write_if_changed(&folder.join("toolexec.go"), TOOLEXEC_SOURCE).map_err(ProgramError)?;
         let _lock = File::create(folder.join("lock")).inspect(|lock| drop(lock.lock()));
         cache::mark_used(&folder);
 
@@ -84,7 +84,7 @@ impl Toolchain {
         let context = GoContext { folder: Some(&folder), root: Some(&go.root), gopath: None };
         let edited = EditedLibrary::of_tools(&go.root, EDITS, context)?;
         if let Some(miss) = edited.misses.first() {
-            return Err(Failure(format!("the debugger does not fit {}: {miss}", go.version)));
+            return Err(ProgramError(format!("the debugger does not fit {}: {miss}", go.version)));
         }
         let overlay = edited.write(&folder)?;
 
@@ -92,7 +92,9 @@ impl Toolchain {
         let build = |args: &[&str]| {
             let all_args = ["build", "-mod=readonly", "-pgo=off", "-ldflags=-w", "-o", "."].iter().chain(args);
             let result = run_go(&Vec::from_iter(all_args.map(|arg| (*arg).to_owned())), context, NATIVE);
-            result.map_err(|Failure(errors)| Failure(format!("the debugger does not fit {}:\n{errors}", go.version)))
+            result.map_err(|ProgramError(errors)| {
+                ProgramError(format!("the debugger does not fit {}:\n{errors}", go.version))
+            })
         };
         build(&["-overlay", &overlay.to_string_lossy(), "cmd/compile", "cmd/link"])?;
         build(&["toolexec.go"])?;

@@ -15,7 +15,7 @@ use super::{GoEnv, build};
 use crate::build_notes::BuildNote;
 use crate::edit_list::lost_features;
 use crate::memo::Memo;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
@@ -70,18 +70,18 @@ impl Installation {
 
 impl Chooser<'_> {
     /// Returns the user's Go if it fits, and otherwise the substitute.
-    pub(super) fn choose(&self) -> Result<AdaptedGo, Failure> {
+    pub(super) fn choose(&self) -> Result<AdaptedGo, ProgramError> {
         let own = self.installation(&self.env.root, self.env.version.clone())?;
         let reason = match self.adapt(&own)? {
             Ok(overlay) => return Ok(AdaptedGo::new(own, overlay)),
             Err(reason) => reason,
         };
 
-        let refusal = |remedy: String| Failure(format!("raftbox cannot use {}: {reason}\n{remedy}", own.version));
+        let refusal = |remedy: String| ProgramError(format!("raftbox cannot use {}: {reason}\n{remedy}", own.version));
         let substitute = self.substitute().map_err(refusal)?;
         let overlay = match self.adapt(&substitute) {
             Ok(Ok(overlay)) => overlay,
-            Ok(Err(problem)) | Err(Failure(problem)) => {
+            Ok(Err(problem)) | Err(ProgramError(problem)) => {
                 return Err(refusal(format!("{} cannot take its place: {problem}", substitute.version)));
             }
         };
@@ -93,7 +93,7 @@ impl Chooser<'_> {
     }
 
     /// Returns the installation in a `GOROOT`. The overlay must name its files by the path under which Go sees them.
-    pub(super) fn installation(&self, root: &Path, version: GoVersion) -> Result<Installation, Failure> {
+    pub(super) fn installation(&self, root: &Path, version: GoVersion) -> Result<Installation, ProgramError> {
         let module_cache = &self.env.module_cache;
         if !module_cache.is_empty() && root.starts_with(module_cache) {
             return Ok(Installation { version, root: create_root_symlink(root, self.cache_folder)?, needs_root: true });
@@ -113,11 +113,11 @@ impl Chooser<'_> {
         let root = fetch_toolchain(SUBSTITUTE, may_download).ok_or_else(|| {
             format!("raftbox builds with Go {SUBSTITUTE} once you have it: GOTOOLCHAIN=go{SUBSTITUTE} go version")
         })?;
-        self.installation(&root, GoVersion::parse(SUBSTITUTE)).map_err(|Failure(problem)| problem)
+        self.installation(&root, GoVersion::parse(SUBSTITUTE)).map_err(|ProgramError(problem)| problem)
     }
 
     /// Edits the library of a Go, unless the cache has the result for the same files.
-    fn adapt(&self, go: &Installation) -> Result<Adaptation, Failure> {
+    fn adapt(&self, go: &Installation) -> Result<Adaptation, ProgramError> {
         let Self { env, flags, .. } = self;
         let key = format!("{go:?} {:?} {:?} {} {}", flags.quirks(), flags.build, env.default_flags, env.experiments);
         let memo =
@@ -142,11 +142,11 @@ impl Chooser<'_> {
     }
 
     /// Applies the edits to the library of a Go, in memory.
-    pub(super) fn edit(&self, go: &Installation) -> Result<EditedLibrary, Failure> {
+    pub(super) fn edit(&self, go: &Installation) -> Result<EditedLibrary, ProgramError> {
         EditedLibrary::new(&go.root, &go.version, self.flags, go.context(self.flags, self.gopath))
     }
 
-    fn write_overlay(&self, go: &Installation, edited: &EditedLibrary) -> Result<Adaptation, Failure> {
+    fn write_overlay(&self, go: &Installation, edited: &EditedLibrary) -> Result<Adaptation, ProgramError> {
         // Another Go cannot help if the user's overlay is in the way.
         let yields_to_user = edited.yields_to_user;
         if !yields_to_user && let Err(miss) = lost_features(&edited.misses) {
@@ -159,10 +159,10 @@ impl Chooser<'_> {
             let mut args = ["build", "-overlay", &overlay.file.to_string_lossy()].map(str::to_owned).to_vec();
             args.extend(self.flags.build_flags_without_vet());
             args.extend(edited.packages.iter().map(|package| (*package).to_owned()));
-            if let Err(Failure(errors)) = run_go(&args, go.context(self.flags, self.gopath), WASI) {
+            if let Err(ProgramError(errors)) = run_go(&args, go.context(self.flags, self.gopath), WASI) {
                 // Other errors, such as a wrong flag, say nothing about this Go.
                 if !errors.contains(".go:") {
-                    return Err(Failure(errors));
+                    return Err(ProgramError(errors));
                 }
                 return Ok(Err(format!(
                     "its edited standard library does not compile: {}",
@@ -193,7 +193,7 @@ impl AdaptedGo {
 ///
 /// Go downloads other versions of itself into the module cache. It refuses an overlay for files in that cache, but
 /// accepts one through a symlink.
-fn create_root_symlink(root: &Path, folder: &Path) -> Result<PathBuf, Failure> {
+fn create_root_symlink(root: &Path, folder: &Path) -> Result<PathBuf, ProgramError> {
     #[cfg(unix)]
     use std::os::unix::fs::symlink;
     #[cfg(not(unix))]
@@ -209,6 +209,6 @@ fn create_root_symlink(root: &Path, folder: &Path) -> Result<PathBuf, Failure> {
         Ok(()) => Ok(link),
         // Another process has made it meanwhile.
         Err(_) if link.exists() => Ok(link),
-        Err(error) => Err(Failure(format!("{}: cannot make this link: {error}", link.display()))),
+        Err(error) => Err(ProgramError(format!("{}: cannot make this link: {error}", link.display()))),
     }
 }

@@ -30,7 +30,7 @@ use super::command::{GoContext, LINUX, Platform, WASI, run_go};
 use super::{code, declarations, edits, linux_files, linux_library, points};
 use crate::edit_list::{Edit, Editor};
 use memchr::memmem;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::ops::Range;
@@ -70,7 +70,7 @@ impl Library {
         packages: &BTreeSet<&str>,
         build_flags: &[String],
         context: GoContext<'_>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, ProgramError> {
         let list = |platform| list_files(packages, build_flags, context, platform);
         let (wasi_files, linux_files) = std::thread::scope(|scope| {
             let linux_thread = scope.spawn(|| list(LINUX));
@@ -82,7 +82,8 @@ impl Library {
         let all_files: BTreeSet<&String> = wasi_files.values().chain(linux_files.values()).flatten().collect();
         for file in all_files {
             let path = root.join("src").join(file);
-            let text = fs::read_to_string(&path).map_err(|error| Failure(format!("{}: {error}", path.display())))?;
+            let text =
+                fs::read_to_string(&path).map_err(|error| ProgramError(format!("{}: {error}", path.display())))?;
             originals.insert(file.clone(), text);
         }
         Ok(Self::new(wasi_files, linux_files, originals))
@@ -298,7 +299,7 @@ fn list_files(
     build_flags: &[String],
     context: GoContext<'_>,
     platform: Platform,
-) -> Result<FilesByPackage, Failure> {
+) -> Result<FilesByPackage, ProgramError> {
     const FORMAT: &str = "{{.ImportPath}} {{join .GoFiles \" \"}} {{join .SFiles \" \"}}";
     let mut args = ["list", "-e", "-find", "-f", FORMAT].map(str::to_owned).to_vec();
     args.extend_from_slice(build_flags);

@@ -3,7 +3,7 @@
 //! Go does not link a program again if the ID at the start of its file is current. It never checks the rest, which a loss
 //! of power can have damaged. So each program has a checksum in a file beside it.
 
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use raftbox_sim::cache;
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, Write as _};
@@ -11,8 +11,12 @@ use std::path::Path;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// Calls `link`, which creates or updates the program in `file`, and returns that program. A damaged one is removed first.
-pub(super) fn with_checksum(file: &Path, link: impl FnOnce() -> Result<(), Failure>) -> Result<Vec<u8>, Failure> {
-    let failure = |error: io::Error| Failure(format!("{}: cannot use this file of the cache: {error}", file.display()));
+pub(super) fn with_checksum(
+    file: &Path,
+    link: impl FnOnce() -> Result<(), ProgramError>,
+) -> Result<Vec<u8>, ProgramError> {
+    let failure =
+        |error: io::Error| ProgramError(format!("{}: cannot use this file of the cache: {error}", file.display()));
     let checksum_path = file.with_extension("checksum");
     let mut checksum_file =
         File::options().read(true).write(true).create(true).truncate(false).open(&checksum_path).map_err(failure)?;

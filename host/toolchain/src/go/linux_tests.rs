@@ -7,7 +7,7 @@ use super::linux_files::for_all_systems;
 use super::modules::FileChanges;
 use super::{Package, Toolchain, code, harness};
 use crate::census::{LeftOut, Reason};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::collections::BTreeSet;
 use std::fs;
 use std::sync::PoisonError;
@@ -48,13 +48,13 @@ fn tests_in(package: &Package, file: &str, reason: Reason) -> LeftOut {
 type Built = (Option<Vec<u8>>, Option<Uncompiled>, BTreeSet<String>);
 
 /// Returns the changes by which a package gets some of its tests for Linux, and loses those that only WASI has.
-fn with_linux_tests(package: &Package, files: &BTreeSet<String>) -> Result<FileChanges, Failure> {
+fn with_linux_tests(package: &Package, files: &BTreeSet<String>) -> Result<FileChanges, ProgramError> {
     let mut changes = FileChanges::from_iter(
         (&package.wasi.tests - &package.linux.tests).into_iter().map(|file| (file, String::new())),
     );
     for file in files {
         let path = package.folder.join(file);
-        let text = fs::read_to_string(&path).map_err(|error| Failure(format!("{}: {error}", path.display())))?;
+        let text = fs::read_to_string(&path).map_err(|error| ProgramError(format!("{}: {error}", path.display())))?;
         let text = format!("//line {}:1\n{}", path.display(), for_all_systems(text.trim_start_matches('\u{feff}')));
         changes.insert(file.replace("_test.go", "_raftbox_test.go"), text);
     }
@@ -63,7 +63,12 @@ fn with_linux_tests(package: &Package, files: &BTreeSet<String>) -> Result<FileC
 
 impl Toolchain {
     /// Has plain Go compile a package with its tests. Returns `None` if the user's machine has no such package.
-    fn compile_natively(&self, package: &Package, flags: &Flags, more: &[&str]) -> Option<Result<String, Failure>> {
+    fn compile_natively(
+        &self,
+        package: &Package,
+        flags: &Flags,
+        more: &[&str],
+    ) -> Option<Result<String, ProgramError>> {
         let own = ["test", "-c", "-o", if cfg!(windows) { "NUL" } else { "/dev/null" }];
         let mut args = Vec::from_iter(own.iter().chain(more).map(|word| (*word).to_owned()));
         args.extend(flags.overlay.iter().map(|file| format!("-overlay={}", file.display())));
@@ -75,10 +80,10 @@ impl Toolchain {
     ///
     /// # Errors
     /// If the package does not compile. The failure has the messages of the compiler.
-    pub fn build_tests(&self, package: &Package, flags: &Flags) -> Result<Tests, Failure> {
-        let explained = |Failure(errors)| match self.compile_natively(package, flags, &[]) {
-            Some(Ok(_)) => Failure(format!("{errors}\n{LIMIT}")),
-            _ => Failure(errors),
+    pub fn build_tests(&self, package: &Package, flags: &Flags) -> Result<Tests, ProgramError> {
+        let explained = |ProgramError(errors)| match self.compile_natively(package, flags, &[]) {
+            Some(Ok(_)) => ProgramError(format!("{errors}\n{LIMIT}")),
+            _ => ProgramError(errors),
         };
         let (module, uncompiled, tests) = self.build_for_linux(package, flags).map_err(explained)?;
         let Package { linux, native, has_tests, .. } = package;
@@ -101,13 +106,13 @@ impl Toolchain {
         Ok(Tests { module, uncompiled, left_out })
     }
 
-    fn build_for_linux(&self, package: &Package, flags: &Flags) -> Result<Built, Failure> {
+    fn build_for_linux(&self, package: &Package, flags: &Flags) -> Result<Built, ProgramError> {
         let (wasi, linux) = (&package.wasi.tests, &package.linux.tests);
         let (mut files, mut uncompiled) = (linux - wasi, None::<Uncompiled>);
         while !files.is_empty() {
             let errors = match self.compile(BuildKind::Tests, package, flags, &with_linux_tests(package, &files)?) {
                 Ok(module) => return Ok((Some(module), uncompiled, &(wasi & linux) | &files)),
-                Err(Failure(errors)) => errors,
+                Err(ProgramError(errors)) => errors,
             };
             // The other files may compile without those that have errors.
             let is_blamed = |file: &String| errors.contains(&format!("/{file}:"));

@@ -2,7 +2,7 @@
 
 use super::command::{BuildKind, Platform, run_go};
 use super::{Toolchain, flags::Flags};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
@@ -97,7 +97,7 @@ impl Toolchain {
         flags: &Flags,
         system: Platform,
         listing: &mut Listing,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ProgramError> {
         let build = flags.build_flags_without_vet();
         let with_tests = kind == BuildKind::Tests;
         let list = ["list", "-e", "-deps", &format!("-test={with_tests}"), "-f", FORMAT].map(str::to_owned).to_vec();

@@ -33,7 +33,7 @@ use crate::build_notes::BuildNote;
 use crate::edit::{Sources, files_below};
 use crate::edit_list::Miss;
 use crate::tested;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use raftbox_sim::cache;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -66,7 +66,7 @@ impl Toolchain {
         packages: &BuildPackages<'_>,
         flags: &Flags,
         root_changes: &FileChanges,
-    ) -> Result<BuildOverlay, Failure> {
+    ) -> Result<BuildOverlay, ProgramError> {
         // Failpoints and a course's hooks need raftbox's *steady* Go runtime, in which printing does not change a run.
         let is_test = kind == BuildKind::Tests;
         let has_failpoints = !is_test && flags.is_steady() && self.has_edits(STEADY);
@@ -137,7 +137,7 @@ impl Toolchain {
         &self,
         flags: &Flags,
         replace_flags: Vec<String>,
-    ) -> Result<(PathBuf, String), Failure> {
+    ) -> Result<(PathBuf, String), ProgramError> {
         let manifest = self.go_work.as_ref().unwrap_or(&self.go_mod);
         let subcommand = if self.go_work.is_some() { "work" } else { "mod" };
 
@@ -181,7 +181,7 @@ struct OverlayBuilder<'a> {
 
 impl OverlayBuilder<'_> {
     /// Adds the changes of a module's packages, and relocates the module if they require it.
-    fn add_module(&mut self, module: &Module, packages: &[&ChosenPackage<'_>]) -> Result<(), Failure> {
+    fn add_module(&mut self, module: &Module, packages: &[&ChosenPackage<'_>]) -> Result<(), ProgramError> {
         let location = self.choose_location(module, packages);
 
         // Patches and taps name their files from the folder of the module, so they apply to it as a whole.
@@ -211,7 +211,8 @@ impl OverlayBuilder<'_> {
             if location.is_virtual {
                 self.virtual_files.extend(files);
             } else {
-                let failure = |error| Failure(format!("{}: cannot copy this module: {error}", module.folder.display()));
+                let failure =
+                    |error| ProgramError(format!("{}: cannot copy this module: {error}", module.folder.display()));
                 files.iter().try_for_each(copy_if_changed).map_err(failure)?;
                 cache::mark_used(&location.folder);
             }

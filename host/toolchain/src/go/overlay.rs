@@ -7,7 +7,7 @@ use super::library::Library;
 use super::version::GoVersion;
 use crate::edit;
 use crate::edit_list::{EditList, Miss};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -50,7 +50,7 @@ impl EditedLibrary {
         version: &GoVersion,
         flags: &Flags,
         context: GoContext<'_>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, ProgramError> {
         let user_files = match &flags.overlay {
             Some(file) => replaced(file)?,
             None => Map::new(),
@@ -61,7 +61,7 @@ impl EditedLibrary {
     }
 
     /// Edits Go's own tools, whose sources lie beside the library.
-    pub(super) fn of_tools(root: &Path, list: EditList<'static>, context: GoContext<'_>) -> Result<Self, Failure> {
+    pub(super) fn of_tools(root: &Path, list: EditList<'static>, context: GoContext<'_>) -> Result<Self, ProgramError> {
         Self::with_edits(root, vec![list], Map::new(), &[], context)
     }
 
@@ -71,7 +71,7 @@ impl EditedLibrary {
         user_files: Map<String, Value>,
         build_flags: &[String],
         context: GoContext<'_>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, ProgramError> {
         let groups = lists.iter().flat_map(|list| list.groups());
         let packages = groups.flat_map(|group| group.edits).map(|edit| edit.target).collect();
         let library = Library::read(root, &packages, build_flags, context)?;
@@ -109,7 +109,7 @@ impl EditedLibrary {
     }
 
     /// Writes the changed copies below `folder`, and returns the file that lists them.
-    pub(super) fn write(&self, folder: &Path) -> Result<PathBuf, Failure> {
+    pub(super) fn write(&self, folder: &Path) -> Result<PathBuf, ProgramError> {
         // The name depends on the contents, so two versions of Go, or of raftbox, never share a file.
         let all: String = self.library.changes.values().map(String::as_str).collect();
         let folder = folder.join(format!("overlay-{:016x}", xxhash_rust::xxh3::xxh3_64(all.as_bytes())));
@@ -124,21 +124,25 @@ impl EditedLibrary {
 }
 
 /// Writes a file, and returns its path.
-fn keep(folder: &Path, name: &str, text: &str) -> Result<PathBuf, Failure> {
+fn keep(folder: &Path, name: &str, text: &str) -> Result<PathBuf, ProgramError> {
     let file = folder.join(name);
-    edit::write_if_changed(&file, text).map_err(Failure)?;
+    edit::write_if_changed(&file, text).map_err(ProgramError)?;
     Ok(file)
 }
 
 /// Writes the list of the changed copies.
-fn list(folder: &Path, replace: &Map<String, Value>) -> Result<PathBuf, Failure> {
+fn list(folder: &Path, replace: &Map<String, Value>) -> Result<PathBuf, ProgramError> {
     let list = json!({ "Replace": replace }).to_string();
     keep(folder, &format!("{:016x}.json", xxhash_rust::xxh3::xxh3_64(list.as_bytes())), &list)
 }
 
 /// Adds files to an overlay: first some with the path of their source, then some with their text. A file without a text is hidden. Returns
 /// the new list.
-pub(super) fn extend(overlay: &Path, moved: &[MovedFile], files: &[(PathBuf, String)]) -> Result<PathBuf, Failure> {
+pub(super) fn extend(
+    overlay: &Path,
+    moved: &[MovedFile],
+    files: &[(PathBuf, String)],
+) -> Result<PathBuf, ProgramError> {
     let folder = overlay.parent().unwrap_or(Path::new("."));
     let mut replace = replaced(overlay)?;
     replace.extend(moved.iter().map(|file| (file.to.to_string_lossy().into(), file.from.to_string_lossy().into())));
@@ -156,9 +160,10 @@ pub(super) fn extend(overlay: &Path, moved: &[MovedFile], files: &[(PathBuf, Str
 }
 
 /// Reads the files that an overlay of the user replaces.
-fn replaced(file: &Path) -> Result<Map<String, Value>, Failure> {
-    let text = fs::read_to_string(file).map_err(|error| Failure(format!("-overlay {}: {error}", file.display())))?;
+fn replaced(file: &Path) -> Result<Map<String, Value>, ProgramError> {
+    let text =
+        fs::read_to_string(file).map_err(|error| ProgramError(format!("-overlay {}: {error}", file.display())))?;
     let list: Value =
-        serde_json::from_str(&text).map_err(|error| Failure(format!("-overlay {}: {error}", file.display())))?;
+        serde_json::from_str(&text).map_err(|error| ProgramError(format!("-overlay {}: {error}", file.display())))?;
     Ok(list.get("Replace").and_then(Value::as_object).cloned().unwrap_or_default())
 }

@@ -4,7 +4,7 @@ use super::Toolchain;
 use super::command::{LINUX, NATIVE, Platform, WASI, run_go};
 use super::flags::Flags;
 use super::paths::relative_pattern;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -76,7 +76,7 @@ impl Entry {
 }
 
 impl Toolchain {
-    fn entries(&self, flags: &Flags, system: Platform) -> Result<BTreeMap<String, Entry>, Failure> {
+    fn entries(&self, flags: &Flags, system: Platform) -> Result<BTreeMap<String, Entry>, ProgramError> {
         // `go list` is no part of `go test`, so it does not know this flag.
         let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
         let args = [["list", "-e", FIELDS].map(str::to_owned).into(), build, flags.packages.clone()];
@@ -84,14 +84,14 @@ impl Toolchain {
         let entries = serde_json::Deserializer::from_str(&text).into_iter::<Entry>();
         let entries: Result<_, _> =
             entries.map(|entry| entry.map(|entry| (entry.import_path.clone(), entry))).collect();
-        entries.map_err(|error| Failure(format!("cannot read the output of `go list`: {error}")))
+        entries.map_err(|error| ProgramError(format!("cannot read the output of `go list`: {error}")))
     }
 
     /// Lists the packages that match the patterns. A mistake in their sources shows only in their build.
     ///
     /// # Errors
     /// If Go finds no such packages.
-    pub fn packages(&self, flags: &Flags) -> Result<Vec<Package>, Failure> {
+    pub fn packages(&self, flags: &Flags) -> Result<Vec<Package>, ProgramError> {
         let [wasi, linux, native] = std::thread::scope(|scope| {
             let lists = [WASI, LINUX, NATIVE].map(|system| scope.spawn(move || self.entries(flags, system)));
             lists.map(|list| list.join().expect("it does not panic"))
@@ -100,7 +100,7 @@ impl Toolchain {
         let package = |(path, entry): (&String, &Entry)| {
             let files = lists.each_ref().map(|list| list.get(path).map(Entry::files).unwrap_or_default());
             if let Some(error) = entry.error["Err"].as_str().filter(|_| files.iter().all(Files::is_empty)) {
-                return Err(Failure(error.into()));
+                return Err(ProgramError(error.into()));
             }
             let (has_tests, [wasi, linux, native]) = (files.iter().any(|files| !files.tests.is_empty()), files);
             let around = || entry.dir.ancestors().find(|folder| path == LISTED && folder.join("go.mod").exists());

@@ -4,7 +4,7 @@ use super::flags::Flags;
 use super::{Layout, Toolchain};
 use crate::adapter::Operations;
 use crate::memo::{Memo, Stamp};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -35,9 +35,9 @@ pub struct Program {
 #[derive(Debug)]
 pub enum Unbuilt {
     /// Go does not work.
-    NoGo(Failure),
+    NoGo(ProgramError),
     /// The messages of the compiler, and the warnings before them.
-    Errors(Failure, Vec<String>),
+    Errors(ProgramError, Vec<String>),
 }
 
 /// The places that a build has read.
@@ -133,7 +133,7 @@ impl Program {
         Ok(program)
     }
 
-    fn compile(go: &Toolchain, flags: &Flags) -> Result<Self, Failure> {
+    fn compile(go: &Toolchain, flags: &Flags) -> Result<Self, ProgramError> {
         let packages = go.packages(flags)?;
         let package = &packages[0];
         let (module, operations) = if flags.is_adapter {

@@ -8,7 +8,7 @@ use super::tokens::{self, Token};
 use super::{Artifact, Cargo, lock_folder, write_if_changed};
 use crate::adapter::{Names, Operations};
 use crate::wrapper::{FLAGS_FILE, LINK_FILE, TARGET};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -67,7 +67,7 @@ impl Cargo {
     ///
     /// # Errors
     /// If there is no library, if it lacks a function, or if something does not compile.
-    pub fn build_adapter(&self, shows_progress: bool) -> Result<Adapter, Failure> {
+    pub fn build_adapter(&self, shows_progress: bool) -> Result<Adapter, ProgramError> {
         // The program is linked for unwinding, whatever the user's profile says.
         let flags = ["--lib", "--config=profile.dev.panic='unwind'", "--config=profile.release.panic='unwind'"];
         let messages = self.compile(false, &flags, shows_progress)?;
@@ -78,11 +78,13 @@ impl Cargo {
         };
         let Some((library, rlib)) = libraries(&messages).find(|(message, _)| is_of_package(message)) else {
             let folder = self.rust.folder.display();
-            return Err(Failure(format!("{folder}: expected the folder of a package whose library is the adapter")));
+            return Err(ProgramError(format!(
+                "{folder}: expected the folder of a package whose library is the adapter"
+            )));
         };
 
         let root = Path::new(library["target"]["src_path"].as_str().unwrap_or_default());
-        let text = fs::read_to_string(root).map_err(|error| Failure(format!("{}: {error}", root.display())))?;
+        let text = fs::read_to_string(root).map_err(|error| ProgramError(format!("{}: {error}", root.display())))?;
         let tokens = tokens::read(&mut text.as_str());
         let functions = public_functions(&tokens);
         let names: Vec<&str> = functions.iter().map(|function| function.name).collect();
@@ -97,7 +99,12 @@ impl Cargo {
     }
 
     /// Compiles the program for the library `rlib`, unless that and its `main` are unchanged. Returns its path.
-    fn link_adapter(&self, messages: &[Value], rlib: &str, functions: &[Function<'_>]) -> Result<PathBuf, Failure> {
+    fn link_adapter(
+        &self,
+        messages: &[Value],
+        rlib: &str,
+        functions: &[Function<'_>],
+    ) -> Result<PathBuf, ProgramError> {
         let has_runtime =
             |message: &Value| message["features"].as_array().is_some_and(|all| all.contains(&"rt".into()));
         let tokio =
@@ -105,7 +112,7 @@ impl Cargo {
         let text = format!("{SOURCE}\n{}", main_function(functions, tokio.is_some()));
 
         // A library has the hashes of its dependencies, so it changes with them.
-        let library = fs::read(rlib).map_err(|error| Failure(format!("{rlib}: {error}")))?;
+        let library = fs::read(rlib).map_err(|error| ProgramError(format!("{rlib}: {error}")))?;
         let inputs = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(&[text.as_bytes(), &library].concat()));
         let folder = Path::new(rlib).with_extension("adapter");
         let [source, program, inputs_file] = ["adapter.rs", "adapter.wasm", "inputs"].map(|name| folder.join(name));
@@ -119,7 +126,8 @@ impl Cargo {
         let mut rustc = self.rustc_for_program(messages);
         rustc.arg(format!("--remap-path-prefix={}=/rustc/raftbox", folder.display()));
         rustc.arg(format!("--extern=adapter={rlib}")).args(tokio.map(|(_, file)| format!("--extern=tokio={file}")));
-        run(rustc.arg(&source).arg("-o").arg(&program)).map_err(|Failure(errors)| NAMES.with_signatures(&errors))?;
+        run(rustc.arg(&source).arg("-o").arg(&program))
+            .map_err(|ProgramError(errors)| NAMES.with_signatures(&errors))?;
 
         write_if_changed(&inputs_file, &inputs)?;
         Ok(program)

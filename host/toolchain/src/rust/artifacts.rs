@@ -10,7 +10,7 @@ use crate::build_notes::BuildNote;
 use crate::census::{LeftOut, Reason};
 use crate::patches::{TAP_FEATURE, lost_features_file};
 use crate::wrapper::{PRINT_VARIABLES_FLAG, TARGET};
-use raftbox_programs::{Failure, Workspace};
+use raftbox_programs::{ProgramError, Workspace};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -49,7 +49,7 @@ pub struct Artifact {
 
 impl Cargo {
     /// Returns the programs or the tests in the messages of a build, sorted by their source files.
-    pub(super) fn collect_artifacts(&self, messages: &[Value], for_tests: bool) -> Result<Vec<Artifact>, Failure> {
+    pub(super) fn collect_artifacts(&self, messages: &[Value], for_tests: bool) -> Result<Vec<Artifact>, ProgramError> {
         let workspace = self.workspace_of(messages);
         let native_choices = native::choices(messages, self.zig.as_ref());
         let notes = [&self.notes[..], &self.lost_features_of_crates(messages)].concat();
@@ -75,7 +75,7 @@ impl Cargo {
                 module = native::finish(read_lowered(Path::new(file), &workspace)?, name, &native_choices);
                 notes.iter().for_each(|note| note.store_in(&mut module));
                 if for_tests && !variables_by_file.contains_key(file) {
-                    return Err(Failure(format!("cargo does not start {file} with raftbox's runner")));
+                    return Err(ProgramError(format!("cargo does not start {file} with raftbox's runner")));
                 }
             }
 
@@ -162,14 +162,14 @@ impl Cargo {
     }
 
     /// Returns the `cfg` values of the user's machine, one on each line.
-    fn query_host_cfg(&self) -> Result<String, Failure> {
+    fn query_host_cfg(&self) -> Result<String, ProgramError> {
         run(self.rust.command("rustc").arg("--print=cfg"))
     }
 
     /// Returns the variables that cargo gives each test program, by its path.
     ///
     /// It runs `cargo test` with raftbox's wrapper as the runner, which prints its environment and starts no test.
-    fn query_test_variables(&self) -> Result<BTreeMap<String, Variables>, Failure> {
+    fn query_test_variables(&self) -> Result<BTreeMap<String, Variables>, ProgramError> {
         let mut cargo = self.command("test");
         cargo.args(self.flags.iter().filter(|flag| *flag != "--no-run")).env("CARGO_TERM_QUIET", "true");
         if self.selects_doc_tests() {
@@ -205,9 +205,9 @@ fn local_package_name(message: &Value) -> Option<String> {
 }
 
 /// Reads a linked program, and lowers it. The result is cached in a file beside it.
-fn read_lowered(file: &Path, workspace: &Workspace) -> Result<Vec<u8>, Failure> {
-    let linked =
-        fs::read(file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))?;
+fn read_lowered(file: &Path, workspace: &Workspace) -> Result<Vec<u8>, ProgramError> {
+    let linked = fs::read(file)
+        .map_err(|error| ProgramError(format!("{}: cannot read this program: {error}", file.display())))?;
     let hash_seed = xxhash_rust::xxh3::xxh3_64(format!("{workspace:?} {}", raftbox_programs::LOWERING).as_bytes());
     let inputs_hash = xxhash_rust::xxh3::xxh3_128_with_seed(&linked, hash_seed).to_le_bytes();
 

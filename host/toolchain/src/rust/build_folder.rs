@@ -12,7 +12,7 @@ use super::{Cargo, lock_folder, write_if_changed};
 use crate::c;
 use crate::systems::LIBC_FILE;
 use crate::wrapper::{FLAGS_FILE, LINK_FILE, TARGET};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::env::consts::EXE_EXTENSION;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -106,7 +106,7 @@ pub(super) fn name(workspace: &Path, rust: &Rust, zig: Option<&Zig>) -> String {
 
 impl Cargo {
     /// Compiles the wrapper, and writes the arguments that it adds for each crate.
-    pub(super) fn prepare_wrapper(&self) -> Result<(), Failure> {
+    pub(super) fn prepare_wrapper(&self) -> Result<(), ProgramError> {
         let _lock = lock_folder(&self.build_folder);
         let flags_file = self.build_folder.join(FLAGS_FILE);
         if flags_file.exists() {
@@ -125,7 +125,7 @@ impl Cargo {
             for name in [c::CC, c::CXX, c::AR, c::LD] {
                 let tool = self.tool_path(name);
                 fs::copy(self.wrapper_path(), &tool)
-                    .map_err(|error| Failure(format!("{}: {error}", tool.display())))?;
+                    .map_err(|error| ProgramError(format!("{}: {error}", tool.display())))?;
             }
         }
 
@@ -134,7 +134,7 @@ impl Cargo {
     }
 
     /// Compiles the missing part of the C library, and writes the arguments that link a program with it.
-    pub(super) fn prepare_libc(&self) -> Result<(), Failure> {
+    pub(super) fn prepare_libc(&self) -> Result<(), ProgramError> {
         let _lock = lock_folder(&self.build_folder);
         let link_file = self.build_folder.join(LINK_FILE);
         if link_file.exists() {
@@ -152,7 +152,7 @@ impl Cargo {
     }
 
     /// Compiles one of raftbox's sources for the simulated machine.
-    fn compile_library(&self, source: &str, flags: [&str; 2], output: &Path) -> Result<(), Failure> {
+    fn compile_library(&self, source: &str, flags: [&str; 2], output: &Path) -> Result<(), ProgramError> {
         let mut rustc = self.rust.command("rustc");
         rustc.env("RUSTC_BOOTSTRAP", "1").arg(self.build_folder.join(source));
         rustc.args(["--edition=2024", "--crate-type=lib", "--target", TARGET]).args(flags).arg("-o").arg(output);

@@ -2,7 +2,7 @@
 
 use crate::patches::UNTAPPED;
 use crate::systems::LEFT_OUT;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::collections::BTreeSet;
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
@@ -11,11 +11,11 @@ use std::sync::{Mutex, PoisonError};
 static PRINTED_WARNINGS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Runs a command, and returns its standard output. Its error messages become the failure.
-pub(super) fn run(command: &mut Command) -> Result<String, Failure> {
+pub(super) fn run(command: &mut Command) -> Result<String, ProgramError> {
     let name = command.get_program().to_string_lossy().into_owned();
     let output = command
         .output()
-        .map_err(|error| Failure(format!("cannot run `{name}`: {error}; install Rust from https://rustup.rs")))?;
+        .map_err(|error| ProgramError(format!("cannot run `{name}`: {error}; install Rust from https://rustup.rs")))?;
     let stderr = String::from_utf8_lossy(&output.stderr);
 
     if output.status.success() {
@@ -31,13 +31,13 @@ pub(super) fn run(command: &mut Command) -> Result<String, Failure> {
     }
 
     if output.status.code().is_none() {
-        return Err(Failure(format!("a signal ended `{name}`")));
+        return Err(ProgramError(format!("a signal ended `{name}`")));
     }
     let message = match stderr.trim().trim_start_matches("error: ") {
         "" => format!("`{name}` failed; its errors are above"),
         errors => errors.into(),
     };
-    Err(Failure(message))
+    Err(ProgramError(message))
 }
 
 /// Returns the flags with these names, and their values. A name that ends with `=` has a value.

@@ -9,7 +9,7 @@
 use super::artifacts::string_field;
 use super::{Cargo, native};
 use crate::debug::{DebugBuild, SourcePackage, Variant};
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -26,7 +26,7 @@ impl Cargo {
         for_tests: bool,
         variant: Variant,
         is_wanted: &dyn Fn(&str, &Path) -> bool,
-    ) -> Result<DebugBuild, Failure> {
+    ) -> Result<DebugBuild, ProgramError> {
         let mut usual_module = None;
         let mut own_flags = Vec::new();
         if variant == Variant::Unoptimised && !for_tests {
@@ -48,15 +48,15 @@ impl Cargo {
         messages: &[Value],
         for_tests: bool,
         is_wanted: &dyn Fn(&str, &Path) -> bool,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ProgramError> {
         let is_wanted_target = |message: &&Value| {
             let source = Path::new(string_field(message, "/target/src_path"));
             is_wanted(string_field(message, "/target/name"), source.strip_prefix(&self.workspace).unwrap_or(source))
         };
         let target = self.select_targets(messages, for_tests).into_iter().find(is_wanted_target);
         let file =
-            string_field(target.ok_or_else(|| Failure("cargo has not built this program".into()))?, "/executable");
-        std::fs::read(file).map_err(|error| Failure(format!("{file}: {error}")))
+            string_field(target.ok_or_else(|| ProgramError("cargo has not built this program".into()))?, "/executable");
+        std::fs::read(file).map_err(|error| ProgramError(format!("{file}: {error}")))
     }
 }
 

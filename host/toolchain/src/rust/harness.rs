@@ -24,8 +24,8 @@ use crate::census::{Census, LeftOut, Reason};
 use crate::surroundings::ASSERTIONS;
 use raftbox_check::assertions;
 use raftbox_check::reasons::rust_panic;
-use raftbox_programs::interrupt::{Plan, Report};
-use raftbox_programs::{Ending, Failure, Outcome, Program, Schedule, Settings, WrittenFile};
+use raftbox_programs::interrupt::{InterruptOptions, Report};
+use raftbox_programs::{Ending, Outcome, Program, ProgramError, Schedule, Settings, WrittenFile};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ const FLAGS_WITH_VALUE: [&str; 6] = ["--test-threads", "--color", "--format", "-
 type FailedTests = Vec<(String, String)>;
 
 /// Runs one instance with the named tests. An error is a failure of the simulator, not of a test.
-type RunInstance<'a> = &'a dyn Fn(&[&str]) -> Result<Outcome, Failure>;
+type RunInstance<'a> = &'a dyn Fn(&[&str]) -> Result<Outcome, ProgramError>;
 
 /// The tests of a program that the user's arguments select.
 #[derive(Debug)]
@@ -67,7 +67,7 @@ impl Tests {
     ///
     /// # Errors
     /// If libtest rejects the arguments.
-    pub fn list(program: &Program, wasm: &[u8], settings: &Settings) -> Result<Option<Self>, Failure> {
+    pub fn list(program: &Program, wasm: &[u8], settings: &Settings) -> Result<Option<Self>, ProgramError> {
         if memchr::memmem::find(wasm, LIBTEST_MARKER.as_bytes()).is_none() {
             return Ok(None);
         }
@@ -116,8 +116,8 @@ impl Tests {
         &self,
         seed: u64,
         settings: &Settings,
-        run: impl Fn(&Settings) -> Result<Outcome, Failure>,
-    ) -> Result<(Outcome, FailedTests, Census), Failure> {
+        run: impl Fn(&Settings) -> Result<Outcome, ProgramError>,
+    ) -> Result<(Outcome, FailedTests, Census), ProgramError> {
         let mut report = SeedReport::new(settings, self.shows_output);
         let mut names = Vec::new();
         for test in &self.selected {
@@ -172,14 +172,14 @@ impl Tests {
 }
 
 /// Runs the program with `list_flags` after the user's arguments, and returns the names of the tests that it prints.
-fn list_names(program: &Program, settings: &Settings, list_flags: &[&str]) -> Result<Vec<String>, Failure> {
+fn list_names(program: &Program, settings: &Settings, list_flags: &[&str]) -> Result<Vec<String>, ProgramError> {
     let mut settings = settings.clone();
     settings.args.extend(list_flags.iter().copied().map(str::to_owned));
     let outcome = program.run(&settings, 0, Schedule::USUAL)?;
 
     let output = String::from_utf8_lossy(&outcome.output);
     if outcome.ending != Ending::Exit(0) {
-        return Err(Failure(output.trim().trim_start_matches("error: ").into()));
+        return Err(ProgramError(output.trim().trim_start_matches("error: ").into()));
     }
     Ok(output.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
 }
@@ -230,7 +230,7 @@ impl TestResult {
 }
 
 /// Runs a group in one instance. Returns the instance, and the results of the tests that have started.
-fn run_group(group: &[&str], run_instance: RunInstance<'_>) -> Result<(Instance, Vec<TestResult>), Failure> {
+fn run_group(group: &[&str], run_instance: RunInstance<'_>) -> Result<(Instance, Vec<TestResult>), ProgramError> {
     let mut outcome = run_instance(group)?;
     let mut results = extract_results(&mut outcome.output);
 
@@ -303,7 +303,10 @@ fn attribute_uncaptured_output(results: &mut Vec<TestResult>, uncaptured: &[u8])
 }
 
 /// Splits a group that an early exit has ended. Each test that exits by itself runs alone, and the others stay together.
-fn isolate_early_exits<'a>(group: &[&'a str], run_instance: RunInstance<'_>) -> Result<Vec<Vec<&'a str>>, Failure> {
+fn isolate_early_exits<'a>(
+    group: &[&'a str],
+    run_instance: RunInstance<'_>,
+) -> Result<Vec<Vec<&'a str>>, ProgramError> {
     let mut groups = Vec::new();
     let mut other_tests = Vec::new();
     for &name in group {
@@ -501,8 +504,8 @@ pub fn failure_message(output: &str) -> Option<String> {
 pub fn run_with_syscall_races(
     seed: u64,
     settings: &Settings,
-    run: &dyn Fn(&Settings) -> Result<Outcome, Failure>,
-) -> Result<Outcome, Failure> {
+    run: &dyn Fn(&Settings) -> Result<Outcome, ProgramError>,
+) -> Result<Outcome, ProgramError> {
     let first = run(settings)?;
     let has_odd_parity = !seed.count_ones().is_multiple_of(2);
     let runs_again = has_odd_parity && first.ending == Ending::Exit(0) && first.interruptions.has_contended_calls;
@@ -510,7 +513,7 @@ pub fn run_with_syscall_races(
         return Ok(first);
     }
 
-    let interrupt = Plan { has_io_points: true, ..settings.interrupt.clone() };
+    let interrupt = InterruptOptions { has_io_points: true, ..settings.interrupt.clone() };
     let second = run(&Settings { interrupt, ..settings.clone() })?;
     Ok(if second.ending == Ending::Exit(0) { first } else { second })
 }

@@ -14,7 +14,7 @@ use super::command::run;
 use super::write_if_changed;
 use crate::build_notes::BuildNote;
 use crate::edit_list::lost_features;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use semver::Version;
 use std::fmt;
 use std::fs::{self, File};
@@ -41,7 +41,7 @@ pub(super) struct Rust {
 }
 
 /// Returns the Rust for a folder, and the ways in which its builds differ from the usual ones.
-pub(super) fn choose(folder: &Path, cache: &Path) -> Result<(Rust, Vec<BuildNote>), Failure> {
+pub(super) fn choose(folder: &Path, cache: &Path) -> Result<(Rust, Vec<BuildNote>), ProgramError> {
     let (own_name, reason) = match Rust::inspect(folder, None) {
         Ok(mut own) => match own.prepare(cache) {
             Ok(()) => {
@@ -52,12 +52,12 @@ pub(super) fn choose(folder: &Path, cache: &Path) -> Result<(Rust, Vec<BuildNote
         },
         // Without rustup, no pin can be the cause, and no other Rust can help.
         Err(failure) if list_toolchains(folder).is_none() => return Err(failure),
-        Err(Failure(errors)) => ("the Rust of this folder".into(), first_line(&errors).to_owned()),
+        Err(ProgramError(errors)) => ("the Rust of this folder".into(), first_line(&errors).to_owned()),
     };
 
     let Some(substitute) = find_substitute(folder, cache) else {
         let newest = format!("1.{}", TESTED_MINORS.end());
-        return Err(Failure(format!(
+        return Err(ProgramError(format!(
             "raftbox cannot use {own_name}: {reason}\n\
              raftbox builds with Rust {newest} once you have it: rustup toolchain install {newest}"
         )));
@@ -88,7 +88,7 @@ fn first_line(errors: &str) -> &str {
 
 impl Rust {
     /// Asks a toolchain, or the Rust that is active in `folder`, for its version and its place.
-    pub(super) fn inspect(folder: &Path, toolchain: Option<String>) -> Result<Self, Failure> {
+    pub(super) fn inspect(folder: &Path, toolchain: Option<String>) -> Result<Self, ProgramError> {
         let mut rust = Self {
             folder: folder.into(),
             toolchain,
@@ -148,7 +148,7 @@ impl Rust {
         }
 
         let shows_progress = false;
-        let Err(Failure(errors)) = self.prepare_std(cache, shows_progress) else { return Ok(()) };
+        let Err(ProgramError(errors)) = self.prepare_std(cache, shows_progress) else { return Ok(()) };
         let reason = format!("its edited standard library does not build: {}", first_line(&errors));
         if errors.contains("error[E") {
             drop(write_if_changed(&reason_file, &reason));
@@ -171,7 +171,7 @@ impl Rust {
 
         match run(self.command("rustup").args([kind, "add", name])) {
             Ok(_) => Ok(()),
-            Err(Failure(errors)) => {
+            Err(ProgramError(errors)) => {
                 Err(format!("it lacks the {kind} {name}, and rustup cannot add it: {}", first_line(&errors)))
             }
         }

@@ -25,7 +25,7 @@ use super::{Cargo, TREE_FLAGS, lock_folder};
 use crate::edit;
 use crate::patches::Patch;
 use crate::tested::parse_release;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use semver::{Version, VersionReq};
 use std::collections::BTreeSet;
 use std::fs;
@@ -40,7 +40,7 @@ const CHANNEL_VARIABLE: &str = "__CARGO_TEST_CHANNEL_OVERRIDE_DO_NOT_USE_THIS";
 
 impl Cargo {
     /// Chooses the lock file for all later commands, and returns the output of `cargo tree` with it.
-    pub(super) fn choose_lock_file(&mut self, for_tests: bool) -> Result<String, Failure> {
+    pub(super) fn choose_lock_file(&mut self, for_tests: bool) -> Result<String, ProgramError> {
         match self.locked_tree(for_tests) {
             Ok(tree) if self.outdated(&tree).is_empty() => return Ok(tree),
             // With that flag, the user asks for an error if the file is missing or behind the manifests.
@@ -59,7 +59,7 @@ impl Cargo {
                 let draft = Draft { cargo: self, file: folder.join("draft").join(LOCK_FILE), for_tests };
                 draft.resolve()?;
                 fs::rename(&draft.file, &private_file)
-                    .map_err(|error| Failure(format!("{}: {error}", private_file.display())))?;
+                    .map_err(|error| ProgramError(format!("{}: {error}", private_file.display())))?;
                 self.locked_tree(for_tests)?
             }
         };
@@ -106,7 +106,7 @@ impl Cargo {
     }
 
     /// Returns the folder of the private lock file. Its name depends on the user's lock file, manifests and flags.
-    fn private_folder(&self, for_tests: bool) -> Result<PathBuf, Failure> {
+    fn private_folder(&self, for_tests: bool) -> Result<PathBuf, ProgramError> {
         let mut cargo = self.rust.command("cargo");
         cargo.args(["metadata", "--format-version=1", "--no-deps"]);
         let manifests = run(cargo.args(select_flags(&self.flags, &["--manifest-path=", "--config=", "-Z="])))?;
@@ -125,7 +125,7 @@ impl Cargo {
         Ok(self.build_folder.join(format!("locks/{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes()))))
     }
 
-    fn locked_tree(&self, for_tests: bool) -> Result<String, Failure> {
+    fn locked_tree(&self, for_tests: bool) -> Result<String, ProgramError> {
         let mut cargo = self.command("tree");
         run(cargo.args(tree_arguments(for_tests)).args(select_flags(&self.flags, &TREE_FLAGS)))
     }
@@ -150,11 +150,11 @@ struct Draft<'a> {
 
 impl Draft<'_> {
     /// Begins with the user's lock file, and updates it until it fits. The error has each package that cannot be updated.
-    fn resolve(&self) -> Result<(), Failure> {
+    fn resolve(&self) -> Result<(), ProgramError> {
         let own_file = self.cargo.workspace.join(LOCK_FILE);
         drop(fs::remove_file(&self.file));
         if own_file.exists() {
-            edit::copy(&own_file, &self.file).map_err(Failure)?;
+            edit::copy(&own_file, &self.file).map_err(ProgramError)?;
         }
 
         let mut tried = BTreeSet::new();
@@ -181,7 +181,7 @@ impl Draft<'_> {
             errors.push(outdated.refusal(cause.map_or("cargo has chosen it again", String::as_str), &own_text));
         }
         if !errors.is_empty() {
-            return Err(Failure(errors.join("\n")));
+            return Err(ProgramError(errors.join("\n")));
         }
 
         self.prefer_tested_versions(&lock_file::registry_packages(&own_file));
@@ -189,7 +189,7 @@ impl Draft<'_> {
     }
 
     /// Returns the outdated packages of the build. This also adds the packages that the draft lacks.
-    fn outdated(&self) -> Result<Vec<Outdated>, Failure> {
+    fn outdated(&self) -> Result<Vec<Outdated>, ProgramError> {
         let mut cargo = self.cargo.unlocked_command("tree");
         self.cargo.use_lock_file(&mut cargo, &self.file);
         let tree = run(cargo.args(tree_arguments(self.for_tests)).args(self.cargo.unlocked_flags(&TREE_FLAGS)))?;
@@ -208,7 +208,7 @@ impl Draft<'_> {
             for version in tested_versions(release, outdated.patch) {
                 match self.update(release, Some(version)) {
                     Ok(()) => return Ok(()),
-                    Err(Failure(error)) => errors.push(error),
+                    Err(ProgramError(error)) => errors.push(error),
                 }
             }
 
@@ -245,7 +245,7 @@ impl Draft<'_> {
     }
 
     /// Sets a package to a version, or else to the newest one that its dependents allow.
-    fn update(&self, release: &Release, version: Option<&str>) -> Result<(), Failure> {
+    fn update(&self, release: &Release, version: Option<&str>) -> Result<(), ProgramError> {
         let mut cargo = self.cargo.rust.command("cargo");
         cargo.args(["update", "--quiet", "--color=never", &release.spec()]);
         cargo.args(version.map(|version| format!("--precise={version}")));

@@ -6,7 +6,7 @@ use super::write_if_changed;
 use crate::edit::{self, Sources, files_below};
 use crate::edit_list::{EditList, Miss};
 use crate::wrapper::TARGET;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use raftbox_sim::cache;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -44,18 +44,18 @@ impl Rust {
     }
 
     /// Writes a changed copy of the sources of the standard library.
-    fn copy_library(&self, to: &Path) -> Result<(), Failure> {
+    fn copy_library(&self, to: &Path) -> Result<(), ProgramError> {
         // The choice of this Rust has dealt with the misses.
         let (changed, _) = self.edit_library();
         let from = self.library_folder();
         for file in files_below(&from) {
             let copy = to.join(file.strip_prefix(&from).unwrap_or(&file));
-            edit::copy(&file, &copy).map_err(Failure)?;
+            edit::copy(&file, &copy).map_err(ProgramError)?;
         }
         changed.texts.iter().try_for_each(|(name, text)| write_if_changed(&to.join(name), text))
     }
 
-    fn build_library(&self, work: &Path, shows_progress: bool) -> Result<Vec<PathBuf>, Failure> {
+    fn build_library(&self, work: &Path, shows_progress: bool) -> Result<Vec<PathBuf>, ProgramError> {
         self.copy_library(&work.join("library"))?;
         eprintln!("building Rust's standard library with threads; this happens once, and takes about a minute");
         let mut flags = FLAGS.map(str::to_owned).to_vec();
@@ -95,14 +95,14 @@ impl Rust {
     }
 
     /// Builds that library, unless the cache has it. Cargo shows its progress if `shows_progress`.
-    pub(super) fn prepare_std(&self, cache: &Path, shows_progress: bool) -> Result<(), Failure> {
+    pub(super) fn prepare_std(&self, cache: &Path, shows_progress: bool) -> Result<(), ProgramError> {
         let root = self.sysroot(cache);
         let _lock = super::lock_folder(&root);
         let (work, done) = (root.join("work"), root.join("done"));
         if !done.exists() {
             let to = root.join("lib/rustlib").join(TARGET).join("lib");
             for file in self.build_library(&work, shows_progress)? {
-                edit::copy(&file, &to.join(file.file_name().unwrap_or_default())).map_err(Failure)?;
+                edit::copy(&file, &to.join(file.file_name().unwrap_or_default())).map_err(ProgramError)?;
             }
             drop(fs::remove_dir_all(&work));
             write_if_changed(&done, "")?;

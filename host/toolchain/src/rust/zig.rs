@@ -6,7 +6,7 @@ use crate::edit::Sources;
 use crate::edit_list::EditList;
 use crate::tested::Versions;
 pub(super) use raftbox_guest_build::zig::Zig;
-use raftbox_programs::Failure;
+use raftbox_programs::ProgramError;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -21,7 +21,7 @@ fn cache_folder(zig: &Zig, cache: &Path) -> PathBuf {
 }
 
 /// Writes the headers into that folder.
-pub(super) fn prepare_headers(zig: &Zig, cache: &Path) -> Result<(), Failure> {
+pub(super) fn prepare_headers(zig: &Zig, cache: &Path) -> Result<(), ProgramError> {
     let folder = cache_folder(zig, cache);
     let _lock = super::lock_folder(&folder);
     let (headers, misses) = Sources::new(&folder).edited(EditList { name: "headers.edits", text: HEADERS }, &|_| None);

@@ -1,6 +1,6 @@
 //! The released functions of the shrinker, which take and return [stored](raftbox_scenario::compat::stored) plans.
 
-use crate::shrink::{self as open, Failure};
+use crate::shrink::{self as open, ShrinkError};
 use raftbox_scenario::compat::stored::{Header, Plan};
 use raftbox_sim::engine::Engine;
 use raftbox_sim::world::turn::Turn;
@@ -58,7 +58,7 @@ pub fn shrink<E: Engine<Turn>>(
     header: &Header,
     property: Option<&str>,
     told: &mut dyn FnMut(u64, usize),
-) -> Result<Shrunk, Failure> {
+) -> Result<Shrunk, ShrinkError> {
     Ok(shrink_until(engine, reference, header, property, told, &AtomicBool::new(false))?.expect("nobody ends it"))
 }
 
@@ -74,7 +74,7 @@ pub fn shrink_until<E: Engine<Turn>>(
     property: Option<&str>,
     told: &mut dyn FnMut(u64, usize),
     ends: &AtomicBool,
-) -> Result<Option<Shrunk>, Failure> {
+) -> Result<Option<Shrunk>, ShrinkError> {
     let found = open::shrink_until(engine, reference, &header.load(), property, told, ends)?;
     Ok(found.map(|open::Shrunk { plan, property, what, before, runs }| Shrunk {
         plan: plan.store(),

@@ -48,8 +48,8 @@ pub fn shrink<E: Engine<Turn>>(
     let report = &mut |best: &Shrunk, _| progress(best.runs, best.len());
     let plan = match shrink::shrink_within(engine, &header, &finding.property, &is_allowed, SHRINK_CAUSES_MAX, report) {
         Ok(Some(shrunk)) if shrunk.len() < shrunk.before => shrunk.plan,
-        Ok(_) | Err(shrink::Failure::Nothing) => return Ok(None),
-        Err(shrink::Failure::Aborted(abort)) => return Err(abort),
+        Ok(_) | Err(shrink::ShrinkError::Nothing) => return Ok(None),
+        Err(shrink::ShrinkError::Aborted(abort)) => return Err(abort),
     };
 
     header.plan = plan;

@@ -3,7 +3,7 @@
 
 use super::machine::Op;
 use super::starts::Starts;
-use super::values::{Ranges, Step, ValueId, Values};
+use super::values::{Ranges, ValueId, ValueOp, Values};
 use raftbox_event::sorted::SharedSort as _;
 
 /// The values that operations expect, each with the number of such operations that remain.
@@ -70,9 +70,10 @@ impl Demand {
         expected.dedup();
         expected.shared_sort_by_key(|value| values.get(*value));
         let counts = vec![0; expected.len() + 1];
-        let grows = ops.iter().any(|op| matches!(op.step, Step::Append(..)));
+        let grows = ops.iter().any(|op| matches!(op.step, ValueOp::Append(..)));
         let none = vec![0; expected.len()];
-        let is_register = ops.iter().all(|op| matches!(op.step, Step::Read(_) | Step::Write(_) | Step::Swap(..)));
+        let is_register =
+            ops.iter().all(|op| matches!(op.step, ValueOp::Read(_) | ValueOp::Write(_) | ValueOp::Swap(..)));
         let register = is_register.then(|| Register { readers: none.clone(), writers: none, stranded: 0 });
         let starts = if grows { Starts::new(ops, values) } else { None };
         let mut demand = Self { expected, counts, grows, register, starts, any: 0, ranges };
@@ -204,7 +205,7 @@ impl Demand {
             next.iter().filter(|op| ops[**op].observes()).filter_map(|op| requires(&ops[*op])).collect();
         readers.shared_sort();
         next.iter().copied().find(|number| {
-            let Step::Write(value) = ops[*number].step else { return false };
+            let ValueOp::Write(value) = ops[*number].step else { return false };
             let Some(place) = self.place(value, values) else { return false };
             let here =
                 readers.partition_point(|other| *other <= value) - readers.partition_point(|other| *other < value);

@@ -1,7 +1,7 @@
 //! The lengths that appends have answered. A key that only grows passes through each of them.
 
 use super::machine::Op;
-use super::values::{Step, ValueId, Values};
+use super::values::{ValueId, ValueOp, Values};
 use super::visited::DoneSet;
 use raftbox_event::sorted::SharedSort as _;
 
@@ -24,8 +24,8 @@ impl Lengths {
         let mut appends = Vec::new();
         for (number, op) in ops.iter().enumerate() {
             match op.step {
-                Step::Append(_, Some(after)) if !op.open => appends.push((after, number)),
-                Step::Append(..) | Step::Read(_) => {}
+                ValueOp::Append(_, Some(after)) if !op.open => appends.push((after, number)),
+                ValueOp::Append(..) | ValueOp::Read(_) => {}
                 _ => return Self::default(),
             }
         }
@@ -35,7 +35,7 @@ impl Lengths {
 
     /// Records that an operation has no place any more.
     pub(super) fn put_back(&mut self, op: &Op) {
-        if let Step::Append(_, Some(after)) = op.step {
+        if let ValueOp::Append(_, Some(after)) = op.step {
             self.first = self.appends[..self.first].partition_point(|(other, _)| *other < after);
         }
     }
@@ -47,7 +47,7 @@ impl Lengths {
         if !Values::is_known(value) {
             return true;
         }
-        let suffix = |op: &Op| if let Step::Append(suffix, _) = op.step { length(suffix, values) } else { 0 };
+        let suffix = |op: &Op| if let ValueOp::Append(suffix, _) = op.step { length(suffix, values) } else { 0 };
         length(value, values) + suffix(op) + suffix(&ops[*next]) <= *after
     }
 }

@@ -1,6 +1,6 @@
 //! Prepares the operations of a history for the search: each becomes an [`Op`], with numbers for its key and its values.
 
-use super::values::{ABSENT, Step, ValueId, Values, apply};
+use super::values::{ABSENT, ValueId, ValueOp, Values, apply};
 use crate::history::{Answer, Call, History, Operation};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub(super) struct Op {
     /// The number of its key.
     pub(super) key: u32,
-    pub(super) step: Step,
+    pub(super) step: ValueOp,
     /// Whether it may have no effect, for example because it has no answer.
     pub(super) open: bool,
     pub(super) invoked_at: u64,
@@ -25,12 +25,12 @@ pub(super) struct Op {
 impl Op {
     /// Whether the operation never changes the key.
     pub(super) fn observes(&self) -> bool {
-        matches!(self.step, Step::Read(_) | Step::Swap(.., Some(false)))
+        matches!(self.step, ValueOp::Read(_) | ValueOp::Swap(.., Some(false)))
     }
 
     /// Whether the operation has an answer that fits every value of the key.
     pub(super) fn is_blind(&self) -> bool {
-        !self.open && matches!(self.step, Step::Write(_) | Step::Append(_, None))
+        !self.open && matches!(self.step, ValueOp::Write(_) | ValueOp::Append(_, None))
     }
 
     /// Whether there is a time after which the operation cannot take effect.
@@ -40,40 +40,40 @@ impl Op {
 
     /// Whether the operation replaces the value without regard to the old one.
     pub(super) fn overwrites(&self) -> bool {
-        matches!(self.step, Step::Write(_))
+        matches!(self.step, ValueOp::Write(_))
     }
 
     /// The same operation, but it may have no effect.
     pub(super) fn without_answer(mut self) -> Self {
         self.open = true;
         self.step = match self.step {
-            Step::Swap(expect, new, _) => Step::Swap(expect, new, None),
-            Step::Append(suffix, _) => Step::Append(suffix, None),
-            Step::Add(by, _) => Step::Add(by, None),
+            ValueOp::Swap(expect, new, _) => ValueOp::Swap(expect, new, None),
+            ValueOp::Append(suffix, _) => ValueOp::Append(suffix, None),
+            ValueOp::Add(by, _) => ValueOp::Add(by, None),
             step => step,
         };
         self
     }
 
     /// The answer to the operation if its key has `value`, and its step with that answer.
-    pub(super) fn answered_at(self, call: &Call, value: ValueId, values: &mut Values) -> Option<(Step, Answer)> {
+    pub(super) fn answered_at(self, call: &Call, value: ValueId, values: &mut Values) -> Option<(ValueOp, Answer)> {
         if !Values::is_known(value) {
             return None;
         }
         let after = apply(values, value, self.without_answer().step);
         Some(match (call, self.step) {
-            (Call::Get, _) => (Step::Read(value), Answer::Value(values.get(value).map(<[u8]>::to_vec))),
-            (_, Step::Swap(expect, new, _)) => {
+            (Call::Get, _) => (ValueOp::Read(value), Answer::Value(values.get(value).map(<[u8]>::to_vec))),
+            (_, ValueOp::Swap(expect, new, _)) => {
                 let swapped = value == expect;
-                (Step::Swap(expect, new, Some(swapped)), Answer::Swapped(swapped))
+                (ValueOp::Swap(expect, new, Some(swapped)), Answer::Swapped(swapped))
             }
-            (_, Step::Append(suffix, _)) => {
+            (_, ValueOp::Append(suffix, _)) => {
                 let length = values.get(after?).map_or(0, <[u8]>::len) as u64;
-                (Step::Append(suffix, Some(length)), Answer::Length(length))
+                (ValueOp::Append(suffix, Some(length)), Answer::Length(length))
             }
-            (_, Step::Add(by, _)) => {
+            (_, ValueOp::Add(by, _)) => {
                 let sum = str::from_utf8(values.get(after?)?).ok()?.parse().ok()?;
-                (Step::Add(by, Some(sum)), Answer::Number(sum))
+                (ValueOp::Add(by, Some(sum)), Answer::Number(sum))
             }
             _ => return None,
         })
@@ -82,20 +82,20 @@ impl Op {
     /// The value that the operation needs to have an effect, if there is only one.
     pub(super) fn expects(&self) -> Option<ValueId> {
         match self.step {
-            Step::Read(value) | Step::Swap(value, _, Some(true) | None) => Some(value),
+            ValueOp::Read(value) | ValueOp::Swap(value, _, Some(true) | None) => Some(value),
             _ => None,
         }
     }
 
     /// Whether the operation accepts different values, and its answer or effect depends on them.
     pub(super) fn accepts_any(&self) -> bool {
-        matches!(self.step, Step::Swap(.., Some(false)) | Step::Add(..) | Step::Append(_, Some(_)))
+        matches!(self.step, ValueOp::Swap(.., Some(false)) | ValueOp::Add(..) | ValueOp::Append(_, Some(_)))
     }
 
     /// The key and the value that the answer shows, if it shows one.
     pub(super) fn sees(&self) -> Option<(u32, ValueId)> {
         match self.step {
-            Step::Read(value) | Step::Swap(value, _, Some(true)) => Some((self.key, value)),
+            ValueOp::Read(value) | ValueOp::Swap(value, _, Some(true)) => Some((self.key, value)),
             _ => None,
         }
     }
@@ -103,34 +103,34 @@ impl Op {
     /// The value that the operation writes, if the operation alone determines it.
     pub(super) fn leaves(&self) -> Option<ValueId> {
         match self.step {
-            Step::Write(value) | Step::Swap(_, value, Some(true) | None) => Some(value),
+            ValueOp::Write(value) | ValueOp::Swap(_, value, Some(true) | None) => Some(value),
             _ => None,
         }
     }
 }
 
-fn step(values: &mut Values, operation: &Operation) -> Option<Step> {
+fn step(values: &mut Values, operation: &Operation) -> Option<ValueOp> {
     let answer = operation.answered.as_ref().map(|(_, answer)| answer);
     Some(match &operation.call {
         Call::Get => match answer? {
-            Answer::Value(value) => Step::Read(values.id(value.as_deref())),
+            Answer::Value(value) => ValueOp::Read(values.id(value.as_deref())),
             _ => return None,
         },
-        Call::Put(value) => Step::Write(values.id(Some(value))),
-        Call::Delete => Step::Write(ABSENT),
+        Call::Put(value) => ValueOp::Write(values.id(Some(value))),
+        Call::Delete => ValueOp::Write(ABSENT),
         Call::CompareAndSet(expect, new) => {
             let (expect, new) = (values.id(expect.as_deref()), values.id(Some(new)));
             let swapped = answer.map(|answer| *answer == Answer::Swapped(true));
-            Step::Swap(expect, new, swapped)
+            ValueOp::Swap(expect, new, swapped)
         }
         Call::Append(suffix) => {
             let length =
                 answer.and_then(|answer| if let Answer::Length(length) = answer { Some(*length) } else { None });
-            Step::Append(values.id(Some(suffix)), length)
+            ValueOp::Append(values.id(Some(suffix)), length)
         }
         Call::Increment(by) => {
             let sum = answer.and_then(|answer| if let Answer::Number(sum) = answer { Some(*sum) } else { None });
-            Step::Add(*by, sum)
+            ValueOp::Add(*by, sum)
         }
     })
 }
@@ -173,7 +173,7 @@ pub(super) fn relate(ops: &mut [Op], values: &Values, keys: usize, doubted: Opti
 
 fn twins(ops: &mut [Op]) {
     // Of each kind, the operations with no later request that was answered earlier: their answers are in order.
-    let mut before: BTreeMap<(u32, Step), Vec<usize>> = BTreeMap::new();
+    let mut before: BTreeMap<(u32, ValueOp), Vec<usize>> = BTreeMap::new();
     for number in 0..ops.len() {
         let op = ops[number];
         let same = before.entry((op.key, op.step)).or_default();
@@ -189,9 +189,9 @@ fn goals(ops: &mut [Op], values: &Values, keys: usize, doubted: Option<usize>) {
     let mut grows = vec![true; keys];
     for (number, op) in (0..).zip(&*ops) {
         match op.step {
-            Step::Append(..) => {}
-            Step::Read(_) if doubted.is_some_and(|doubted| doubted == number as usize) => {}
-            Step::Read(value) => {
+            ValueOp::Append(..) => {}
+            ValueOp::Read(_) if doubted.is_some_and(|doubted| doubted == number as usize) => {}
+            ValueOp::Read(value) => {
                 let len = values.get(value).map_or(0, <[u8]>::len);
                 let goal = &mut goals[op.key as usize];
                 if goal.is_none_or(|(longest, _)| len >= longest) {

@@ -15,7 +15,7 @@ use super::machine::Op;
 use super::part::{Part, Selection};
 use super::pieces::Pieces;
 use super::search::Misfits;
-use super::values::Step;
+use super::values::ValueOp;
 use crate::history::{Answer, History};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeSet;
@@ -59,7 +59,7 @@ fn window(pieces: &Pieces, part: &mut Part<'_>, effort: &Effort, answer: usize, 
 /// The operations before `end` that can lead to the value which the culprit saw, and the culprit.
 fn sources(part: &Part<'_>, culprit: usize, end: usize) -> Vec<usize> {
     let ops = &part.ops[..end];
-    let is_register = |op: &Op| matches!(op.step, Step::Read(_) | Step::Write(_) | Step::Swap(..));
+    let is_register = |op: &Op| matches!(op.step, ValueOp::Read(_) | ValueOp::Write(_) | ValueOp::Swap(..));
     let value = match ops[culprit].expects() {
         Some(value) if ops.iter().all(is_register) => value,
         // After an append or an increment, each operation can be a part of the value.

@@ -33,7 +33,7 @@ use super::lengths::Lengths;
 use super::machine::Op;
 use super::order::{Frame, Order, SearchState};
 use super::states::States;
-use super::values::{Step, ValueId, Values, apply};
+use super::values::{ValueId, ValueOp, Values, apply};
 use super::visited::{DoneSet, Situation, VisitedStates};
 
 /// The result of a search.
@@ -160,7 +160,7 @@ impl Search<'_> {
         } else if self.is_one_key && self.state.has_unread_write && op.overwrites() {
             return None;
         }
-        if let Step::Append(suffix, None) = op.step
+        if let ValueOp::Append(suffix, None) = op.step
             && let Some(demand) = &mut self.demand
             && !demand.may_grow(self.state.store, suffix, self.values)
         {
@@ -171,7 +171,7 @@ impl Search<'_> {
             return None;
         }
         let new = match op.step {
-            Step::Write(new) => new,
+            ValueOp::Write(new) => new,
             step => apply(self.values, value, step)?,
         };
         if op.open && new == value
@@ -188,7 +188,7 @@ impl Search<'_> {
         let Some(goal) = op.goal.map(|goal| goal as usize).filter(|goal| !self.done.contains(*goal)) else {
             return true;
         };
-        let Step::Read(longest) = self.ops[goal].step else { return true };
+        let ValueOp::Read(longest) = self.ops[goal].step else { return true };
         self.values.can_grow_to(new, longest)
     }
 
@@ -338,7 +338,7 @@ impl Search<'_> {
 
     /// Whether an operation may return without a place, and no remaining operation can read its value.
     fn is_useless(&mut self, number: usize) -> bool {
-        let Step::Write(value) = self.ops[number].step else { return false };
+        let ValueOp::Write(value) = self.ops[number].step else { return false };
         self.demand.is_some() && self.is_free(number) && !self.wants(value)
     }
 

@@ -1,7 +1,7 @@
 //! For a key that grows: the writes with which an expected value can begin.
 
 use super::machine::Op;
-use super::values::{Step, ValueId, Values};
+use super::values::{ValueId, ValueOp, Values};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ pub(super) struct Starts {
 impl Starts {
     /// Collects the writes of these operations; `None` if other kinds of operations can change the value.
     pub(super) fn new(ops: &[Op], values: &Values) -> Option<Self> {
-        if !ops.iter().all(|op| matches!(op.step, Step::Read(_) | Step::Write(_) | Step::Append(..))) {
+        if !ops.iter().all(|op| matches!(op.step, ValueOp::Read(_) | ValueOp::Write(_) | ValueOp::Append(..))) {
             return None;
         }
         let written = ops.iter().filter_map(Op::leaves);

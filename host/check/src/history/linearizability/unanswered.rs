@@ -2,7 +2,7 @@
 //! piece needs only those that can matter there.
 
 use super::machine::Op;
-use super::values::{Step, ValueId};
+use super::values::{ValueId, ValueOp};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::sorted::set_of;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub(super) struct Unanswered {
     /// Those that write a value, by that value and by their step.
-    writes: BTreeMap<ValueId, BTreeMap<Step, Vec<usize>>>,
+    writes: BTreeMap<ValueId, BTreeMap<ValueOp, Vec<usize>>>,
     /// Appends and increments.
     others: Vec<usize>,
     /// Those that already have a place.
@@ -51,7 +51,7 @@ impl Unanswered {
         let is_there = |number: &&usize| **number < end && (is_fresh || !self.placed.contains(number));
         let mut found: Vec<usize> = self.others.iter().filter(is_there).copied().collect();
         let steps = || others.iter().map(|(number, _)| &ops[*number]);
-        let grows = !found.is_empty() || steps().any(|op| matches!(op.step, Step::Append(..) | Step::Add(..)));
+        let grows = !found.is_empty() || steps().any(|op| matches!(op.step, ValueOp::Append(..) | ValueOp::Add(..)));
         let mut seen: BTreeSet<ValueId> = match grows || steps().any(Op::accepts_any) {
             // Any value can lead to another one.
             true => set_of(self.writes.keys().copied()),
@@ -61,7 +61,7 @@ impl Unanswered {
         while let Some(value) = values.pop() {
             for (step, numbers) in self.writes.get(&value).into_iter().flatten() {
                 found.extend(numbers.iter().filter(is_there).take(most));
-                if let Step::Swap(expected, ..) = step
+                if let ValueOp::Swap(expected, ..) = step
                     && seen.insert(*expected)
                 {
                     values.push(*expected);

@@ -1,4 +1,4 @@
-//! The values of a key, and the effect of a [`Step`] on them. Values are numbered, so states are numbers and quick to compare.
+//! The values of a key, and the effect of a [`ValueOp`] on them. Values are numbered, so states are numbers and quick to compare.
 //!
 //! The first value of a key can be unknown. An [`UnknownValue`] then has everything that the operations so far show about it.
 
@@ -113,7 +113,7 @@ impl Values {
 
 /// The effect of an operation, and its answer; `None` if the answer is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Step {
+pub(super) enum ValueOp {
     /// The key has this value.
     Read(ValueId),
     /// The key gets this value.
@@ -132,23 +132,23 @@ fn number(value: Option<&[u8]>) -> Option<i64> {
 }
 
 /// The value of a key after `step`, if it was `value` before; `None` if the step's answer does not fit.
-pub(super) fn apply(values: &mut Values, value: ValueId, step: Step) -> Option<ValueId> {
+pub(super) fn apply(values: &mut Values, value: ValueId, step: ValueOp) -> Option<ValueId> {
     if let Some(first) = value.checked_sub(UNKNOWN) {
         return values.unknown[first as usize].clone().apply(step, values);
     }
     match step {
-        Step::Read(expected) => (value == expected).then_some(value),
-        Step::Write(new) => Some(new),
-        Step::Swap(expected, new, swapped) => {
+        ValueOp::Read(expected) => (value == expected).then_some(value),
+        ValueOp::Write(new) => Some(new),
+        ValueOp::Swap(expected, new, swapped) => {
             let swaps = value == expected;
             (swapped.is_none_or(|swapped| swapped == swaps)).then_some(if swaps { new } else { value })
         }
-        Step::Append(suffix, length) => {
+        ValueOp::Append(suffix, length) => {
             let len = |id| values.get(id).map_or(0, <[u8]>::len) as u64;
             let fits = length.is_none_or(|length| len(value) + len(suffix) == length);
             fits.then(|| values.extend(value, suffix))
         }
-        Step::Add(by, sum) => {
+        ValueOp::Add(by, sum) => {
             let comes = number(values.get(value))?.checked_add(by)?;
             sum.is_none_or(|sum| sum == comes).then(|| values.id(Some(comes.to_string().as_bytes())))
         }
@@ -200,11 +200,11 @@ impl UnknownValue {
     ///
     /// This admits every possible value. It also admits some impossible ones if a key is both appended to and
     /// incremented before an operation reads it.
-    fn apply(mut self, step: Step, values: &mut Values) -> Option<ValueId> {
+    fn apply(mut self, step: ValueOp, values: &mut Values) -> Option<ValueId> {
         match step {
-            Step::Read(value) => self.admits(value, values).then_some(value),
-            Step::Write(new) => Some(new),
-            Step::Swap(expected, _, Some(false)) => {
+            ValueOp::Read(value) => self.admits(value, values).then_some(value),
+            ValueOp::Write(new) => Some(new),
+            ValueOp::Swap(expected, _, Some(false)) => {
                 if self.admits(expected, values) {
                     self.not.push(expected);
                     self.not.shared_sort();
@@ -212,13 +212,13 @@ impl UnknownValue {
                 Some(values.unknown(self))
             }
             // Without an answer, a failed compare-and-set changes nothing and need not be tried.
-            Step::Swap(expected, new, _) => self.admits(expected, values).then_some(new),
-            Step::Append(suffix, length) => self.append(suffix, length, values),
-            Step::Add(by, Some(sum)) => {
+            ValueOp::Swap(expected, new, _) => self.admits(expected, values).then_some(new),
+            ValueOp::Append(suffix, length) => self.append(suffix, length, values),
+            ValueOp::Add(by, Some(sum)) => {
                 sum.checked_sub(by)?;
                 Some(values.id(Some(sum.to_string().as_bytes())))
             }
-            Step::Add(_, None) => Some(values.unknown(Self { is_sum: true, ..Self::default() })),
+            ValueOp::Add(_, None) => Some(values.unknown(Self { is_sum: true, ..Self::default() })),
         }
     }
 

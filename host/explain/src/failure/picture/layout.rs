@@ -48,7 +48,7 @@ pub(super) struct Strip {
     pub(super) size: i32,
 }
 
-pub(super) struct Step<'a> {
+pub(super) struct PlacedLine<'a> {
     pub(super) line: &'a Line,
     pub(super) moment: Slot,
     /// The strip of its disc.
@@ -81,7 +81,7 @@ pub(super) struct Layout<'a> {
     /// The strips of each lane: its seam, its labels, and then its bands.
     pub(super) lanes: BTreeMap<Lane, RangeInclusive<usize>>,
     pub(super) bands: Vec<Band<'a>>,
-    pub(super) steps: Vec<Step<'a>>,
+    pub(super) steps: Vec<PlacedLine<'a>>,
     pub(super) arrows: &'a [Arrow],
     /// Whether the labels lie across the lanes.
     pub(super) is_crowded: bool,
@@ -120,7 +120,7 @@ impl Band<'_> {
     }
 }
 
-impl Step<'_> {
+impl PlacedLine<'_> {
     pub(super) fn size(&self) -> [i32; 2] {
         [self.label.width, self.label.height].map(|size| size + 2 * self.padding)
     }
@@ -214,7 +214,7 @@ impl<'a> Layout<'a> {
             self.steps.iter().filter(|step| step.line.picture_event() == line.picture_event()).count(),
         );
         let band = self.band(line.lane(), line.picture_event());
-        let step = Step { line, moment, band, label, time, padding, offset };
+        let step = PlacedLine { line, moment, band, label, time, padding, offset };
         if !is_down {
             let labels = &mut self.strips[self.lanes[&line.lane()].start() + 1];
             labels.size = labels.size.max(step.size()[1] + 12);
@@ -238,7 +238,8 @@ impl<'a> Layout<'a> {
     /// An early reply ends right after the step that sends it, unless a step handles it. Drawn at its arrival, it would
     /// seem to leave after the sync, which is the correct order.
     pub(super) fn tip(&self, arrow: &Arrow) -> Slot {
-        let handles = |step: &Step<'_>| step.line.lane() == arrow.to && step.line.picture_event() == arrow.arrived;
+        let handles =
+            |step: &PlacedLine<'_>| step.line.lane() == arrow.to && step.line.picture_event() == arrow.arrived;
         if arrow.text == EARLY_REPLY && !self.steps.iter().any(handles) {
             (arrow.sent, EARLY_TIP)
         } else {
@@ -258,7 +259,7 @@ impl<'a> Layout<'a> {
             claim((from, WORDS), strip..=strip, 0, band.indent() + SMALL.width(&band.words) + 7);
             claim((to, 0), strip..=strip, 0, 0);
         }
-        for step @ &Step { moment, band, offset, .. } in &self.steps {
+        for step @ &PlacedLine { moment, band, offset, .. } in &self.steps {
             let (labels, [width, height]) = (self.lanes[&step.line.lane()].start() + 1, step.size());
             claim(moment, labels + 1..=band, DISC + 1, DISC + 1);
             claim(moment, order..=order, 0, 0);

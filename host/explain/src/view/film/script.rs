@@ -40,7 +40,7 @@ use writer::Writer;
 
 /// The lines and the claims of a film.
 #[derive(Clone, Debug, Default)]
-pub struct Script {
+pub struct Storyboard {
     /// The lines about important events, in order.
     pub told: Vec<ScriptLine>,
     /// The claims for time on the screen.
@@ -75,7 +75,7 @@ enum Happening<'a> {
     Violation(&'a Breach),
 }
 
-impl Script {
+impl Storyboard {
     /// Writes the script of a recording. `detail` goes from 0, only the important events, to 100, every event.
     #[must_use]
     pub fn new(recording: &Recording, detail: u64) -> Self {

@@ -12,7 +12,7 @@ use super::network::Latencies;
 use super::network::Network;
 use super::sockets::{MachineId, Packet};
 use crate::schedule::Schedule;
-use crate::{Ending, Failure, Program, Settings};
+use crate::{Ending, Program, ProgramError, Settings};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,7 +63,7 @@ pub(super) enum Fault {
 /// Faults with the same time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Step {
+pub(super) struct TimedFaults {
     /// The time since the start, in nanoseconds.
     pub(super) at: u64,
     /// A description.
@@ -107,7 +107,7 @@ pub(super) struct Report {
 /// An item of the queue.
 pub(super) enum Item {
     Packet(Packet),
-    Step(Step),
+    TimedFaults(TimedFaults),
     /// All faults are healed.
     Heal,
 }
@@ -137,7 +137,13 @@ impl Cluster {
     ///
     /// # Errors
     /// If there is not enough memory, or a file of the settings does not exist.
-    pub(super) fn run(&self, seed: u64, schedule: Schedule, steps: &[Step], hashes: bool) -> Result<Report, Failure> {
+    pub(super) fn run(
+        &self,
+        seed: u64,
+        schedule: Schedule,
+        steps: &[TimedFaults],
+        hashes: bool,
+    ) -> Result<Report, ProgramError> {
         let mut run = Run {
             cluster: self,
             seed,
@@ -152,7 +158,7 @@ impl Cluster {
             memory: 0,
         };
         for step in steps {
-            run.push(START + step.at, Item::Step(step.clone()));
+            run.push(START + step.at, Item::TimedFaults(step.clone()));
         }
         let mut machines: Vec<Machine> = (0..self.members.len()).map(Machine::new).collect();
         for (id, machine) in machines.iter_mut().enumerate() {
@@ -184,7 +190,7 @@ impl Run<'_> {
     }
 
     /// Processes all items and alarms, and returns the time of the end.
-    fn run_to_end(&mut self, machines: &mut [Machine]) -> Result<u64, Failure> {
+    fn run_to_end(&mut self, machines: &mut [Machine]) -> Result<u64, ProgramError> {
         let Cluster { duration, settle, .. } = self.cluster;
         let has_clients = self.has_clients(machines);
         let end = START + duration + if has_clients { *settle } else { 0 };
@@ -218,7 +224,7 @@ impl Run<'_> {
         Ok(now)
     }
 
-    fn process(&mut self, machines: &mut [Machine], now: u64, item: Item) -> Result<(), Failure> {
+    fn process(&mut self, machines: &mut [Machine], now: u64, item: Item) -> Result<(), ProgramError> {
         match item {
             Item::Packet(packet) => {
                 let Some(packet) = self.network.pass(packet) else { return Ok(()) };
@@ -230,7 +236,7 @@ impl Run<'_> {
                 self.log.packet_arrived(now, &packet);
                 self.send_input(machines, id, now, Input::Packet(packet))
             }
-            Item::Step(step) => {
+            Item::TimedFaults(step) => {
                 self.log.step(now, step.text);
                 step.faults.into_iter().try_for_each(|fault| self.apply(machines, now, fault))?;
                 self.resend(now, machines);
@@ -253,7 +259,7 @@ impl Run<'_> {
         }
     }
 
-    fn apply(&mut self, machines: &mut [Machine], now: u64, fault: Fault) -> Result<(), Failure> {
+    fn apply(&mut self, machines: &mut [Machine], now: u64, fault: Fault) -> Result<(), ProgramError> {
         match fault {
             Fault::Crash(id, effect) => {
                 machines[id].has_pending_crash = effect.is_some();
@@ -302,12 +308,18 @@ impl Run<'_> {
         }
     }
 
-    fn start(&mut self, machine: &mut Machine, id: MachineId, now: u64) -> Result<(), Failure> {
+    fn start(&mut self, machine: &mut Machine, id: MachineId, now: u64) -> Result<(), ProgramError> {
         self.log.program_started(id, now, machine.boots);
         machine.start(&self.cluster.members[id], self, now)
     }
 
-    fn send_input(&mut self, machines: &mut [Machine], id: MachineId, now: u64, input: Input) -> Result<(), Failure> {
+    fn send_input(
+        &mut self,
+        machines: &mut [Machine],
+        id: MachineId,
+        now: u64,
+        input: Input,
+    ) -> Result<(), ProgramError> {
         let result = machines[id].receive(now, input)?;
         self.take(id, &machines[id], result);
         Ok(())

@@ -8,7 +8,7 @@ use crate::files::Files;
 use crate::nanos::Nanos;
 use crate::process::{Ended, Execution, Process, run_turn};
 use crate::random::{Purpose, RandomStream};
-use crate::{Ending, Failure};
+use crate::{Ending, ProgramError};
 use std::task::Poll;
 
 /// A machine.
@@ -84,11 +84,11 @@ impl Machine {
     }
 
     /// Starts the program. It finds the files of the previous run of the program.
-    pub(super) fn start(&mut self, member: &Member, run: &Run<'_>, now: u64) -> Result<(), Failure> {
+    pub(super) fn start(&mut self, member: &Member, run: &Run<'_>, now: u64) -> Result<(), ProgramError> {
         let key = [self.id as u64, u64::from(self.boots), 0];
         self.seed = RandomStream::keyed(run.seed, Purpose::Member, key).number();
         let mut process = Process::new(&member.settings, self.seed, run.schedule)
-            .map_err(|stop| Failure(format!("cannot provide the files of {}: {stop:?}", member.name)))?;
+            .map_err(|stop| ProgramError(format!("cannot provide the files of {}: {stop:?}", member.name)))?;
         process.kernel.clock = Clock::new(Nanos::new(now), self.skew, self.seed);
         if let Some(files) = self.files.take() {
             process.kernel.files = files;
@@ -116,7 +116,7 @@ impl Machine {
     }
 
     /// Receives an input. The program takes a turn, unless it is paused.
-    pub(super) fn receive(&mut self, now: u64, input: Input) -> Result<TurnResult, Failure> {
+    pub(super) fn receive(&mut self, now: u64, input: Input) -> Result<TurnResult, ProgramError> {
         let is_crash = matches!(input, Input::Crash(None));
         if let (Some(missed), true, false) = (&mut self.missed, self.execution.is_some(), is_crash) {
             missed.push(input);
@@ -137,7 +137,7 @@ impl Machine {
     }
 
     /// Runs the program until it waits.
-    pub(super) fn turn(&mut self, now: u64, inputs: Vec<Input>) -> Result<TurnResult, Failure> {
+    pub(super) fn turn(&mut self, now: u64, inputs: Vec<Input>) -> Result<TurnResult, ProgramError> {
         let Some(execution) = &mut self.execution else { return Ok(TurnResult::default()) };
         let now = now.max(self.now);
         {

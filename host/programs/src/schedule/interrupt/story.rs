@@ -23,7 +23,7 @@ pub enum StepKind {
 
 /// A goroutine or a task at a point.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Step {
+pub struct StoryStep {
     /// The number of steps before this one that the story leaves out.
     pub skipped: u64,
     /// The number of the goroutine or task.
@@ -44,7 +44,7 @@ pub struct Step {
     pub late_us: Option<u64>,
 }
 
-impl Step {
+impl StoryStep {
     /// Whether it uses the lock, channel or value before which another goroutine is interrupted.
     #[must_use]
     pub fn overtakes(&self, interrupted: &Self) -> bool {
@@ -54,14 +54,14 @@ impl Step {
 
 #[derive(Debug, Default)]
 pub(super) struct Story {
-    kept: Vec<Step>,
+    kept: Vec<StoryStep>,
     /// The latest steps. They are kept if an interruption follows.
-    recent: VecDeque<Step>,
+    recent: VecDeque<StoryStep>,
     skipped: u64,
     /// The number of steps that are still to keep.
     wanted: usize,
     /// The step before which each goroutine was interrupted.
-    pending: BTreeMap<u64, Step>,
+    pending: BTreeMap<u64, StoryStep>,
     /// The interrupted goroutines whose object another one has used since.
     overtaken: BTreeSet<u64>,
     pub(super) names: BTreeMap<u64, String>,
@@ -80,9 +80,10 @@ impl Story {
         };
         let (action, object) = (String::from_utf8_lossy(point.action).into(), Some(point.object).filter(|at| *at != 0));
         let thread = self.names.get(&point.task).cloned().unwrap_or_default();
-        let step = Step { skipped: 0, task: point.task, thread, kind, action, object, place, late_us };
+        let step = StoryStep { skipped: 0, task: point.task, thread, kind, action, object, place, late_us };
         // One await of tokio can pass several points.
-        let is_same = |last: &Step| (last.task, &last.action, &last.place) == (step.task, &step.action, &step.place);
+        let is_same =
+            |last: &StoryStep| (last.task, &last.action, &last.place) == (step.task, &step.action, &step.place);
         if kind == StepKind::Runs && object.is_none() && self.recent.back().or(self.kept.last()).is_some_and(is_same) {
             return;
         }
@@ -92,11 +93,11 @@ impl Story {
 
     pub(super) fn resume(&mut self, task: u64) {
         if let Some(step) = self.pending.remove(&task) {
-            self.push(Step { kind: StepKind::Continues, late_us: None, ..step });
+            self.push(StoryStep { kind: StepKind::Continues, late_us: None, ..step });
         }
     }
 
-    fn push(&mut self, step: Step) {
+    fn push(&mut self, step: StoryStep) {
         if step.kind != StepKind::Runs {
             self.wanted = AFTER + 1;
             self.overtaken.remove(&step.task);
@@ -120,13 +121,14 @@ impl Story {
         }
     }
 
-    pub(super) fn finish(mut self) -> Vec<Step> {
+    pub(super) fn finish(mut self) -> Vec<StoryStep> {
         // Drop the first steps while their goroutine and their object occur nowhere else in the story.
-        let is_alone = |step: &Step| {
+        let is_alone = |step: &StoryStep| {
             step.kind == StepKind::Runs && self.kept.iter().filter(|other| other.task == step.task).count() == 1
         };
-        let unrelated =
-            |step: &&Step| is_alone(step) && self.kept.iter().filter(|other| other.object == step.object).count() == 1;
+        let unrelated = |step: &&StoryStep| {
+            is_alone(step) && self.kept.iter().filter(|other| other.object == step.object).count() == 1
+        };
         let start = self.kept.iter().take_while(unrelated).count();
         self.kept.drain(..start);
         let mut numbers = BTreeMap::new();
