@@ -163,7 +163,7 @@ rust_lints() { cargo clippy --locked --release --workspace --all-targets -- -D w
 # With the profile and the folder of the page, this reuses its macros. It locks that folder, so it must not run beside `page_tests`.
 page_lints() {
   cargo clippy --locked --lib --no-default-features -p raftbox-abi -p raftbox-node -p raftbox-interpreter -p raftbox -p raftbox-web -p raftbox-web-engine \
-    -p raftbox-web-explain -p raftbox-web-gate -p raftbox-web-worker --target wasm32-unknown-unknown --profile web --target-dir target/web -- -D warnings
+    -p raftbox-web-intro -p raftbox-web-analysis -p raftbox-web-worker --target wasm32-unknown-unknown --profile web --target-dir target/web -- -D warnings
 }
 
 program_lints() {

@@ -136,15 +136,15 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
     let others = |path| Vec::from_iter(own(&manifest(path)).into_iter().filter(|name| !layers.contains(name)));
     assert_eq!(others("web/Cargo.toml"), ["raftbox-guest-bytes", "raftbox-web-engine", "raftbox-abi"]);
     assert_eq!(others("web/engine/Cargo.toml"), ["raftbox-guest-bytes", "raftbox-abi"]);
-    assert_eq!(others("web/explain/Cargo.toml"), ["raftbox-abi", "raftbox-web-engine"]);
-    assert_eq!(others("web/gate/Cargo.toml"), [""; 0]);
+    assert_eq!(others("web/intro/Cargo.toml"), ["raftbox-abi", "raftbox-web-engine"]);
+    assert_eq!(others("web/analysis/Cargo.toml"), [""; 0]);
     assert_eq!(others("web/worker/Cargo.toml"), ["raftbox-abi", "raftbox-web-engine"]);
     // An installation runs this crate, and must not compile the library for it again.
     assert_eq!(
         own(&manifest("web/build/Cargo.toml")),
         ["raftbox-guest-build", "raftbox-guest-bytes", "raftbox-mutants"]
     );
-    for package in ["web", "web/engine", "web/explain", "web/gate", "web/worker"] {
+    for package in ["web", "web/engine", "web/intro", "web/analysis", "web/worker"] {
         let manifest = manifest(&format!("{package}/Cargo.toml"));
         let mut host = manifest.lines().filter(|line| line.starts_with("raftbox"));
         assert!(!host.any(|line| line.contains("features")), "{package} takes more of the host than it needs");
@@ -208,7 +208,7 @@ fn the_world_and_the_scheduler_never_decode_raft() {
 #[test]
 fn only_the_events_know_how_signals_and_scopes_are_stored() {
     // The clients of the scheduler and of the first page write requests.
-    let writers = ["host/event", "host/sim/src/scheduler/workload", "web/explain/src/cluster"];
+    let writers = ["host/event", "host/sim/src/scheduler/workload", "web/intro/src/cluster"];
     // `Disk::sync_file` is released with the number of a scope.
     let numbers = ["host/event", "host/sim/src/world/disk/syncs.rs"];
     for folder in ["host", "web"] {
@@ -335,8 +335,8 @@ fn files_and_functions_stay_small() {
         "web/build/src",
         "web/bundler/src",
         "web/engine/src",
-        "web/explain/src",
-        "web/gate/src",
+        "web/intro/src",
+        "web/analysis/src",
         "web/worker/src",
     ] {
         for (path, text) in sources(folder) {

@@ -8,7 +8,7 @@
 //!
 //! A page is one thread that also draws and listens, so nothing here runs to its end at once: whoever calls gives a budget
 //! of steps. What few need is left out of the page's module, so that it loads quickly: the gate, which is a module of its own
-//! (`raftbox-web-gate`), and TOML, since the bundler reads the built-in scenarios. The engine and what is exported exist on `wasm32` alone; elsewhere the crate is there to be tested.
+//! (`raftbox-web-analysis`), and TOML, since the bundler reads the built-in scenarios. The engine and what is exported exist on `wasm32` alone; elsewhere the crate is there to be tested.
 
 #[cfg(target_arch = "wasm32")]
 mod compat;

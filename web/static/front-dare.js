@@ -1,7 +1,7 @@
 // The offer to switch a rule of Raft off, on the first screen. `front.js` loads it at the reader's first attempt to lose a word.
 //
 // The offer takes the place of the introduction, so the buttons below it hardly move. With the rule off, the question above those
-// buttons becomes a hint. `web/explain/src/rule_off.rs` runs the broken cluster, and names the reader's progress.
+// buttons becomes a hint. `web/intro/src/rule_off.rs` runs the broken cluster, and names the reader's progress.
 
 import { button, make } from "./elements.js";
 

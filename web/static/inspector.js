@@ -1,5 +1,5 @@
 // The views that explain a run: the account of its failure, the likelihood of that, an operation, and the files of a machine.
-// `web/gate/src/inquiry.rs` finds what they show, and `findings.json` has what the command has found by more runs.
+// `web/analysis/src/inquiry.rs` finds what they show, and `findings.json` has what the command has found by more runs.
 
 import { describe, failure, logged, misses, place, shownRun } from "./raftbox.js";
 import { failureView } from "./figure-failure.js";

@@ -9,7 +9,7 @@ import { button, challenges, copy, element, keep } from "./lessons.js";
 /** @import { Challenge } from "./lessons.js" */
 
 /**
- * These are the types of `web/gate/src/challenge.rs`.
+ * These are the types of `web/analysis/src/challenge.rs`.
  * @typedef {{ judgeChallenge(task: string, file: Uint8Array): string }} Gate
  * @typedef {{ result: "solved" | "too-many-moves" | "not-solved" | "changed-setup" | "no-result", message: string }} Verdict
  */

@@ -38,8 +38,8 @@ const TARGET: &str = "wasm32-unknown-unknown";
 /// The modules: the package that each is built from, and the name of its files. The first is the page itself.
 const MODULES: [(&str, &str); 4] = [
     ("raftbox-web", "raftbox"),
-    ("raftbox-web-gate", "gate"),
-    ("raftbox-web-explain", "explain"),
+    ("raftbox-web-analysis", "gate"),
+    ("raftbox-web-intro", "explain"),
     ("raftbox-web-worker", "worker"),
 ];
 

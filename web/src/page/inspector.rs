@@ -4,7 +4,7 @@
 //! programs, and their files. Few runs need it, so it loads on demand.
 //!
 //! Components call [`container`] for an element that the script fills. The script reads the shown run through the
-//! exported functions below, and passes it to `web/gate/src/inquiry.rs` for analysis.
+//! exported functions below, and passes it to `web/analysis/src/inquiry.rs` for analysis.
 
 use super::state::{page, session};
 use super::{PAGE, browser};

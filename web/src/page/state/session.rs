@@ -38,7 +38,7 @@ use raftbox_tools::run_file::RunFile;
 use std::cell::RefCell;
 use std::sync::Arc;
 
-/// A run that the command has recorded, with its verdicts from the module `raftbox-web-gate`.
+/// A run that the command has recorded, with its verdicts from the module `raftbox-web-analysis`.
 pub(crate) struct RecordedRun {
     file: RunFile,
     judged: JudgedRun,

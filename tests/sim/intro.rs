@@ -6,10 +6,10 @@ use raftbox::sim::engine::wasmtime::Wasmtime;
 use raftbox::sim::world::turn::Turn;
 use raftbox_mutants::{all, build, here};
 use raftbox_test_support::wasmtime_by;
-use raftbox_web_explain::cluster::ARENA;
-use raftbox_web_explain::picture::Picture;
-use raftbox_web_explain::scene::{BROKEN, Chapter};
-use raftbox_web_explain::tale::Tale;
+use raftbox_web_intro::cluster::ARENA;
+use raftbox_web_intro::picture::Picture;
+use raftbox_web_intro::scene::{BROKEN, Chapter};
+use raftbox_web_intro::tale::Tale;
 
 use std::rc::Rc;
 
