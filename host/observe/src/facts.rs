@@ -7,7 +7,7 @@ mod printed;
 mod tap_limit;
 
 pub use lists::ids;
-pub use printed::{in_line, in_line_of_0_1_5};
+pub use printed::in_line;
 pub use tap_limit::TapLimit;
 
 use lists::{is_plain_id, without_brackets, words};

@@ -9,11 +9,13 @@
 //! | `quirks` | the old behaviours, and the releases that have them |
 //! | [`corrections`] | the wrong results that even saved runs do not keep |
 //! | `calls` | the system calls that only old modules import |
+//! | `facts` | how release 0.1.5 found a fact in a printed line |
 //! | `v0_1_4` | frozen: the pauses of loops in release 0.1.4 |
 //! | [`v0_1_1`], `unsynced_change` | frozen: the simulator of release 0.1.1 |
 
 pub(crate) mod calls;
 pub mod corrections;
+pub(crate) mod facts;
 mod quirks;
 mod unsynced_change;
 pub mod v0_1_1;

@@ -20,13 +20,6 @@ pub fn in_line(line: &str) -> Option<String> {
     }
 }
 
-/// Does the same as release 0.1.5 did, so that its saved runs repeat.
-#[must_use]
-pub fn in_line_of_0_1_5(line: &[u8]) -> Option<String> {
-    let (before, fact) = str::from_utf8(line).ok()?.split_once("@raft ")?;
-    (before.is_empty() || before.ends_with(char::is_whitespace)).then(|| fact.trim().to_owned())
-}
-
 /// Returns the text after the mark, unless that is a part of a name, as in `admin@raft`, `@raft-0` or `@raft:7000`.
 fn after_mark(text: &str) -> Option<&str> {
     text.match_indices(MARK).find_map(|(start, _)| {

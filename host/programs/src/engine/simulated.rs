@@ -280,7 +280,7 @@ impl SimulatedMachine {
         let fact = if self.unwraps_facts {
             facts::in_line(&String::from_utf8_lossy(line))
         } else {
-            facts::in_line_of_0_1_5(line)
+            crate::compat::facts::in_line_of_0_1_5(line)
         };
         match fact {
             Some(fact) if self.reads_facts => self.turn().note_fact(fact.as_bytes()),
