@@ -1,7 +1,6 @@
 //! A pack holds a built cluster or built tests, for machines that have neither the sources nor a compiler.
 //!
-//! Its first line is `{"raftbox_pack":1}`. The rest is one gzip stream: a line of JSON with the [`Head`] and the sizes of the parts,
-//! and then these parts.
+//! A pack has a [`Head`] and a list of parts. [`pack_file`] turns them into bytes.
 
 use crate::Error;
 use crate::cluster::guests::Guests;
@@ -11,19 +10,15 @@ use crate::test::Binary;
 use raftbox_programs::{Disk, Recording};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::stored;
-use raftbox_scenario::gzip;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, PACK_MARK};
+use raftbox_tools::pack_file::{self, Unreadable};
 use raftbox_tools::scope::Scope;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
-/// The first line of the files that this version writes.
-const FIRST_LINE: &str = "{\"raftbox_pack\":1}\n";
 /// The most bytes of the files that the programs see.
 const FILES_MAX: u64 = 256 << 20;
-/// The most bytes of a pack, unpacked.
-const BYTES_MAX: usize = 2 << 30;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -55,11 +50,8 @@ pub(crate) fn check(file: &Path) -> Result<(), Error> {
 }
 
 fn write(file: &Path, head: &Head, parts: &[&[u8]]) -> Result<u64, Error> {
-    let sizes: Vec<usize> = parts.iter().map(|part| part.len()).collect();
-    let mut bytes = serde_json::to_vec(&(head, sizes)).map_err(|error| wrong(format!("--pack: {error}")))?;
-    bytes.push(b'\n');
-    parts.iter().for_each(|part| bytes.extend_from_slice(part));
-    files::write_new("--pack", file, &[FIRST_LINE.as_bytes(), &gzip::pack(&bytes)].concat())
+    let bytes = pack_file::encode(head, parts).map_err(|error| wrong(format!("--pack: {error}")))?;
+    files::write_new("--pack", file, &bytes)
 }
 
 fn damaged(file: &Path) -> Error {
@@ -68,14 +60,10 @@ fn damaged(file: &Path) -> Error {
 
 fn read(file: &Path) -> Result<(Head, Vec<Vec<u8>>), Error> {
     let bytes = files::read(file, "pack")?;
-    let newer = || wrong(format!("{}: a newer raftbox wrote this pack; use that version", file.display()));
-    let packed = bytes.strip_prefix(FIRST_LINE.as_bytes()).ok_or_else(newer)?;
-    let bytes = gzip::unpack(packed, BYTES_MAX).ok_or_else(|| damaged(file))?;
-    let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let (head, sizes): (Head, Vec<usize>) = serde_json::from_slice(line).map_err(|_| newer())?;
-    let mut rest = bytes.get(line.len() + 1..).unwrap_or_default();
-    let parts = sizes.into_iter().map(|size| Some(rest.split_off(..size)?.to_vec())).collect::<Option<_>>();
-    Ok((head, parts.ok_or_else(|| damaged(file))?))
+    pack_file::decode(&bytes).map_err(|reason| match reason {
+        Unreadable::Newer => wrong(format!("{}: a newer raftbox wrote this pack; use that version", file.display())),
+        Unreadable::Damaged => damaged(file),
+    })
 }
 
 /// Returns a disk that has recorded every file below these paths.
