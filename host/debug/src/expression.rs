@@ -10,44 +10,15 @@
 pub(crate) mod evaluate;
 mod parse;
 
+pub(crate) use parse::{Node, Operator};
+
 use crate::error::{Error, Result};
-use crate::value::Scalar;
 
 /// A parsed expression, with its text.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Expression {
     pub(crate) text: String,
     pub(crate) root: Node,
-}
-
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Node {
-    Literal(Scalar),
-    /// A variable, or the name of a constant or of a variant.
-    Name(String),
-    Field(Box<Node>, String),
-    /// An element of a list, or the value for a key.
-    Index(Box<Node>, Box<Node>),
-    Len(Box<Node>),
-    Not(Box<Node>),
-    Binary(Box<Node>, Operator, Box<Node>),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Operator {
-    Or,
-    And,
-    Equal,
-    NotEqual,
-    Less,
-    LessOrEqual,
-    Greater,
-    GreaterOrEqual,
-    Add,
-    Subtract,
-    Multiply,
-    Divide,
-    Remainder,
 }
 
 impl Expression {

@@ -5,9 +5,40 @@
 //! operand      ! operand | - operand | * operand | & operand | atom, followed by any of  .name  .0  .len()  [expression]
 //! atom         name | path::name | number | "text" | true | false | nil | len(expression) | (expression)
 //! ```
+//!
+//! `tests/fuzz` includes this file, so it must use nothing of its crate but [`Scalar`].
 
-use super::{Node, Operator};
 use crate::value::Scalar;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Node {
+    Literal(Scalar),
+    /// A variable, or the name of a constant or of a variant.
+    Name(String),
+    Field(Box<Node>, String),
+    /// An element of a list, or the value for a key.
+    Index(Box<Node>, Box<Node>),
+    Len(Box<Node>),
+    Not(Box<Node>),
+    Binary(Box<Node>, Operator, Box<Node>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Operator {
+    Or,
+    And,
+    Equal,
+    NotEqual,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+    Add,
+    Subtract,
+    Multiply,
+    Divide,
+    Remainder,
+}
 
 /// The operators from the weakest to the strongest. A longer one stands before one that it begins with.
 const LEVELS: [&[(&str, Operator)]; 5] = [

@@ -1,0 +1,88 @@
+//! Reads responses of HTTP/1.1 from the bytes that have arrived so far.
+//!
+//! `tests/fuzz` includes this file, so it must use nothing else of its crate.
+
+use httparse::Status;
+
+/// The most headers of a response.
+const HEADERS_MAX: usize = 100;
+
+/// The bytes are no response.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Invalid;
+
+/// Returns the status and the body of a response, or `None` if it is incomplete.
+pub(crate) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16, String)>, Invalid> {
+    loop {
+        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut head = httparse::Response::new(&mut headers);
+        let Status::Complete(end) = head.parse(bytes).map_err(|_| Invalid)? else { return Ok(None) };
+        let header = |name: &str| head.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
+        let status = head.code.ok_or(Invalid)?;
+        bytes = &bytes[end..];
+        let body = match (status, header("transfer-encoding"), header("content-length")) {
+            (100..200, ..) => continue,
+            (204 | 304, ..) => Some(Vec::new()),
+            (_, Some(_), _) => chunks(bytes)?,
+            (_, None, Some(length)) => {
+                let length: usize = String::from_utf8_lossy(length.value).trim().parse().map_err(|_| Invalid)?;
+                bytes.get(..length).map(<[u8]>::to_vec)
+            }
+            (_, None, None) => is_closed.then(|| bytes.to_vec()),
+        };
+        return Ok(body.map(|body| (status, String::from_utf8_lossy(&body).into_owned())));
+    }
+}
+
+/// Removes the complete chunks at the start of a body that does not end, and returns their bytes. Returns `None` after its last one.
+pub(crate) fn take_chunks(bytes: &mut Vec<u8>) -> Option<Vec<u8>> {
+    let mut body = Vec::new();
+    while let Status::Complete((start, size)) = httparse::parse_chunk_size(bytes).ok()? {
+        let end = usize::try_from(size).ok().filter(|size| *size > 0).and_then(|size| size.checked_add(start));
+        let Some(end) = end else { return Some(body).filter(|body| !body.is_empty()) };
+        let Some([chunk @ .., _, _]) = bytes.get(start..end.saturating_add(2)) else { break };
+        body.extend(chunk);
+        bytes.drain(..end + 2);
+    }
+    Some(body)
+}
+
+/// Joins the chunks of a body, if all are there.
+fn chunks(mut bytes: &[u8]) -> Result<Option<Vec<u8>>, Invalid> {
+    let mut body = Vec::new();
+    loop {
+        let Status::Complete((start, size)) = httparse::parse_chunk_size(bytes).map_err(|_| Invalid)? else {
+            return Ok(None);
+        };
+        if size == 0 {
+            // Trailers can follow, up to an empty line.
+            return Ok(bytes.ends_with(b"\r\n\r\n").then_some(body));
+        }
+        let size = usize::try_from(size).map_err(|_| Invalid)?;
+        let Some((chunk, [_, _, rest @ ..])) = bytes[start..].split_at_checked(size) else { return Ok(None) };
+        body.extend(chunk);
+        bytes = rest;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_response_is_complete_with_its_last_byte() {
+        for text in [
+            "HTTP/1.1 200 OK\r\ncontent-LENGTH: 3\r\n\r\n123",
+            "HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n123",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n12\r\n1\r\n3\r\n0\r\n\r\n",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\n123\r\n0\r\nTrailer: x\r\n\r\n",
+        ] {
+            (0..text.len())
+                .for_each(|end| assert_eq!(response(&text.as_bytes()[..end], false), Ok(None), "{text} {end}"));
+            assert_eq!(response(text.as_bytes(), false), Ok(Some((200, "123".into()))));
+        }
+        assert_eq!(response(b"HTTP/1.0 200 OK\r\n\r\n1", false), Ok(None));
+        assert_eq!(response(b"HTTP/1.0 200 OK\r\n\r\n1", true), Ok(Some((200, "1".into()))));
+        assert_eq!(response(b"+OK\r\n", false), Err(Invalid));
+    }
+}
