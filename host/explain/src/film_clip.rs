@@ -6,7 +6,7 @@ use crate::figure::Figure;
 use crate::view::Recording;
 use crate::view::film::Film;
 use crate::view::film::followed_write::FollowedWrite;
-use crate::view::film::line::ScriptLine;
+use crate::view::film::line::FilmLine;
 use crate::view::picture::Picture;
 use raftbox_event::Micros;
 use serde::Serialize;
@@ -79,8 +79,8 @@ impl Reel {
         reel
     }
 
-    fn add_caption(&mut self, at: Micros, line: Option<ScriptLine>) {
-        let Some(ScriptLine { text, more, subject, .. }) = line else { return };
+    fn add_caption(&mut self, at: Micros, line: Option<FilmLine>) {
+        let Some(FilmLine { text, more, subject, .. }) = line else { return };
         let is_new = |(_, before, second, _): &(Micros, String, String, _)| (before, second) != (&text, &more);
         if self.captions.last().is_none_or(is_new) {
             self.captions.push((at, text, more, subject));

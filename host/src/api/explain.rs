@@ -123,13 +123,13 @@ pub mod view {
             pub use raftbox_explain::film_clip::{Reel, TRAIL};
         }
 
-        /// The script of a film: a sentence for each turning point, its reason, and the time on the screen that it
+        /// The storyboard of a film: a sentence for each turning point, its reason, and the time on the screen that it
         /// claims.
         ///
-        /// Details: [`raftbox_explain::view::film::script`].
+        /// Details: [`raftbox_explain::view::film::storyboard`].
         pub mod script {
-            pub use raftbox_explain::view::film::line::{ScriptLine as Told, Weight, upper};
-            pub use raftbox_explain::view::film::script::Storyboard as Script;
+            pub use raftbox_explain::view::film::line::{FilmLine as Told, Weight, upper};
+            pub use raftbox_explain::view::film::storyboard::Storyboard as Script;
         }
 
         /// The subject of a film: one write, from the client's request to its answer.

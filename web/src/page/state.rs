@@ -40,7 +40,7 @@ pub(crate) use ideas::{Advice, is_untouched};
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
 use raftbox_explain::film_clip::TRAIL;
-use raftbox_explain::view::film::line::ScriptLine;
+use raftbox_explain::view::film::line::FilmLine;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::marker::Kind;
 use raftbox_explain::view::picture::Picture;
@@ -166,7 +166,7 @@ pub(crate) struct Page {
     /// The note that came with the link of this run, such as its place in an experiment.
     pub(crate) link_note: RwSignal<Option<String>>,
     /// The sentence below the cluster.
-    pub(crate) caption: Memo<Option<ScriptLine>>,
+    pub(crate) caption: Memo<Option<FilmLine>>,
     /// The first digits of the run's digest, according to the link that opened it.
     pub(crate) link_digest: RwSignal<Option<String>>,
     /// The run that was opened, if an earlier release recorded it.

@@ -6,7 +6,7 @@
 //! | file | content |
 //! |---|---|
 //! | [`line`](mod@line) | the texts of one caption |
-//! | [`script`] | writes the lines of a run, and claims time on the screen for them |
+//! | [`storyboard`] | writes the lines of a run, and claims time on the screen for them |
 //! | [`narration`] | the lines of a cluster of programs, from its story |
 //! | [`pace`] | converts between the time of the run and the time on the screen |
 //! | `validity` | hides a line that is no longer true |
@@ -18,14 +18,14 @@ pub mod line;
 pub mod lost_write;
 pub mod narration;
 pub mod pace;
-pub mod script;
+pub mod storyboard;
 mod validity;
 
 use super::{Recording, View, in_order};
-use line::{ScriptLine, Weight, kind};
+use line::{FilmLine, Weight, kind};
 use pace::Pace;
 use raftbox_event::Micros;
-use script::Storyboard;
+use storyboard::Storyboard;
 
 /// The speed of a film.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub struct Film {
     /// Its pace.
     pub pace: Pace,
     /// All lines, in order.
-    pub script: Vec<ScriptLine>,
+    pub script: Vec<FilmLine>,
     /// The lines that are shown, one at a time.
     pub captions: Vec<Caption>,
 }
@@ -69,7 +69,7 @@ const SHORT: Micros = 300_000;
 impl Film {
     /// The film of a recording so far. In quiet times it shows `ideas` first, each after its own time, and explanations of the picture.
     #[must_use]
-    pub fn new(recording: &Recording, speed: Speed, ideas: Vec<ScriptLine>) -> Self {
+    pub fn new(recording: &Recording, speed: Speed, ideas: Vec<FilmLine>) -> Self {
         let detail = if let Speed::Detail(detail) = speed { detail.min(100) } else { 0 };
         let Storyboard { told: mut script, claims, calm } = Storyboard::with_ideas(recording, detail, ideas);
         let pace = match speed {
@@ -83,7 +83,7 @@ impl Film {
 
     /// The line at a time on the screen.
     #[must_use]
-    pub fn caption(&self, film: Micros) -> Option<&ScriptLine> {
+    pub fn caption(&self, film: Micros) -> Option<&FilmLine> {
         let begun = self.captions.partition_point(|caption| caption.from <= film);
         self.script.get(self.captions[..begun].last()?.told)
     }
@@ -91,9 +91,9 @@ impl Film {
     /// The line to show at a time on the screen, corrected for the state of the run at that time. `stands` says that the film is
     /// paused. The line is then about the last write, unless something has happened since.
     #[must_use]
-    pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<ScriptLine> {
+    pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<FilmLine> {
         let mut planned = self.caption(film);
-        let last_write = if stands { script::writes::last(recording, view) } else { None };
+        let last_write = if stands { storyboard::writes::last(recording, view) } else { None };
         if let Some(write) = &last_write
             && planned.is_none_or(|caption| caption.moment.event < write.moment.event)
         {
@@ -112,7 +112,7 @@ impl Film {
     }
 
     /// The planned line if it is still true, or else the last important one, or else a line about the state itself.
-    fn true_line(&self, planned: &ScriptLine, recording: &Recording, view: &View) -> ScriptLine {
+    fn true_line(&self, planned: &FilmLine, recording: &Recording, view: &View) -> FilmLine {
         if let Some(line) = validity::true_part(planned, recording, view) {
             return line;
         }
@@ -133,13 +133,13 @@ impl Film {
 }
 
 /// The time to read a line.
-fn reading_time(line: &ScriptLine) -> Micros {
+fn reading_time(line: &FilmLine) -> Micros {
     let words = line.text.split(' ').count() + line.more.split(' ').filter(|word| !word.is_empty()).count();
     READ_START + READ_WORD * words as Micros
 }
 
 /// Chooses the lines to show, one at a time, each for as long as it takes to read. A line that would be too late is left out.
-fn choose_captions(script: &[ScriptLine], pace: &Pace) -> Vec<Caption> {
+fn choose_captions(script: &[FilmLine], pace: &Pace) -> Vec<Caption> {
     let mut shown: Vec<Caption> = Vec::new();
     for (place, line) in script.iter().enumerate() {
         let at = pace.film(line.moment.at);
@@ -164,12 +164,7 @@ fn choose_captions(script: &[ScriptLine], pace: &Pace) -> Vec<Caption> {
 }
 
 /// Adds the calm lines that fit between the captions. Alternatives for the same time are used in turn.
-fn fill_quiet_times(
-    script: &mut Vec<ScriptLine>,
-    captions: &mut Vec<Caption>,
-    pace: &Pace,
-    calm: Vec<Vec<ScriptLine>>,
-) {
+fn fill_quiet_times(script: &mut Vec<FilmLine>, captions: &mut Vec<Caption>, pace: &Pace, calm: Vec<Vec<FilmLine>>) {
     let mut added = 0;
     for mut alternatives in calm.into_iter().filter(|alternatives| !alternatives.is_empty()) {
         let line = alternatives.swap_remove(added % alternatives.len());
@@ -200,7 +195,7 @@ fn fill_quiet_times(
 }
 
 /// Sorts the script by its events, and updates the places in the captions.
-fn ordered(script: Vec<ScriptLine>, captions: &mut [Caption]) -> Vec<ScriptLine> {
+fn ordered(script: Vec<FilmLine>, captions: &mut [Caption]) -> Vec<FilmLine> {
     let ordered = in_order(script.into_iter().enumerate().collect(), |(_, line)| line.moment.event);
     let mut places = vec![0; ordered.len()];
     for (now, (before, _)) in ordered.iter().enumerate() {
@@ -220,7 +215,7 @@ mod tests {
     #[test]
     fn alternatives_are_used_in_turn() {
         let line =
-            |at, text| ScriptLine { moment: EventRef { event: 0, at }, ..ScriptLine::new(Weight::Calm, text, "", "") };
+            |at, text| FilmLine { moment: EventRef { event: 0, at }, ..FilmLine::new(Weight::Calm, text, "", "") };
         let calm = [10, 20, 30].map(|second| ["one", "two"].map(|text| line(second * 1_000_000, text)).to_vec());
         let (mut script, mut captions) = (Vec::new(), Vec::new());
         fill_quiet_times(&mut script, &mut captions, &Pace::fixed(1_000, 60_000_000), calm.to_vec());

@@ -3,7 +3,7 @@
 use super::FIRST;
 use super::session::{self, Session};
 use raftbox_event::{Endpoint, NodeId};
-use raftbox_explain::view::film::line::{ScriptLine, Weight};
+use raftbox_explain::view::film::line::{FilmLine, Weight};
 use raftbox_explain::view::{EventRef, Recording, View};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::plan::Plan;
@@ -39,7 +39,7 @@ impl Advice {
 }
 
 /// Suggests acts to people who have just done something for the first time. The suggestions come after their act.
-pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<ScriptLine> {
+pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<FilmLine> {
     if plan.scenario.name != FIRST {
         return Vec::new();
     }
@@ -70,7 +70,7 @@ pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<ScriptLine> {
             "Networks delay and lose messages all the time. Raft has to work in spite of it, and here you can be the network.",
         ),
     };
-    vec![ScriptLine { moment: EventRef { event: 0, at }, ..ScriptLine::new(Weight::Calm, text, more, because) }]
+    vec![FilmLine { moment: EventRef { event: 0, at }, ..FilmLine::new(Weight::Calm, text, more, because) }]
 }
 
 /// Whether the run is the one that the page opens with, to which nobody has done anything.

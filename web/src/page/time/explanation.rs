@@ -3,7 +3,7 @@
 use crate::page::state::{page, session};
 use leptos::prelude::*;
 use raftbox_explain::timeline::seconds;
-use raftbox_explain::view::film::line::{ScriptLine, Weight};
+use raftbox_explain::view::film::line::{FilmLine, Weight};
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::why::Why;
 
@@ -78,7 +78,7 @@ fn commits(outlook: &Outlook) -> AnyView {
 }
 
 /// Why something is so: in plain words, then the values that were compared, and the rule.
-fn because(line: &ScriptLine) -> impl IntoView + use<> {
+fn because(line: &FilmLine) -> impl IntoView + use<> {
     let why = session::with(|session| session.recording().why(line.moment.event)).flatten();
     view! {
         <div>

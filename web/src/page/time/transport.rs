@@ -61,7 +61,7 @@ struct Mark {
 fn marks(film: &Film, width: f64) -> Vec<Mark> {
     let mut free = 0.0;
     let mut last = None;
-    let mark = |line: &raftbox_explain::view::film::line::ScriptLine| {
+    let mark = |line: &raftbox_explain::view::film::line::FilmLine| {
         let words = line.mark.clone()?;
         let place = film.pace.film(line.moment.at);
         let half = words.chars().count() as f64 * LETTER.0 / 2.0 + LETTER.1 / 2.0;

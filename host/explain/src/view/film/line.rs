@@ -20,7 +20,7 @@ pub enum Weight {
 
 /// A line of the script.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ScriptLine {
+pub struct FilmLine {
     /// Its event.
     pub moment: EventRef,
     /// The sentence that describes the event.
@@ -39,7 +39,7 @@ pub struct ScriptLine {
     pub subject: Option<FollowedWrite>,
 }
 
-impl ScriptLine {
+impl FilmLine {
     /// A line with more details and a reason.
     #[must_use]
     pub fn new(weight: Weight, text: impl Into<String>, more: impl Into<String>, because: impl Into<String>) -> Self {

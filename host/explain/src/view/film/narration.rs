@@ -3,7 +3,7 @@
 //! The page's main wasm module leaves out the code that writes stories. Its second module writes the narration as text, as
 //! a part of a judged run, and the main module reads it.
 
-use super::line::{ScriptLine, Weight, upper};
+use super::line::{FilmLine, Weight, upper};
 use crate::marks::Tone;
 use crate::timeline::{Details, Entry, Sentence, Topic};
 use crate::turning_point::{Stop, TurningPoint};
@@ -17,10 +17,10 @@ const TAGS: [(&str, Weight); 3] = [("may", Weight::May), ("must", Weight::Must),
 
 /// The sentences of a film of programs, in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Narration(Vec<ScriptLine>);
+pub struct Narration(Vec<FilmLine>);
 
 impl Narration {
-    pub(super) fn all(&self) -> &[ScriptLine] {
+    pub(super) fn all(&self) -> &[FilmLine] {
         &self.0
     }
 
@@ -36,7 +36,7 @@ impl Narration {
     /// Writes a line for each sentence, with tabs between the fields.
     #[must_use]
     pub fn write(&self) -> String {
-        let line = |ScriptLine { moment, text, more, because, mark, weight, .. }: &ScriptLine| {
+        let line = |FilmLine { moment, text, more, because, mark, weight, .. }: &FilmLine| {
             let (tag, _) = TAGS.iter().find(|(_, other)| other == weight).expect("a narration has only these weights");
             let texts = [text, more, because, mark.as_deref().unwrap_or("")].map(printable).join("\t");
             format!("{tag}\t{}\t{}\t{texts}\n", moment.event, moment.at)
@@ -51,22 +51,22 @@ impl Narration {
             let [tag, event, at, text, more, because, mark] = Vec::from_iter(line.split('\t'))[..] else { return None };
             let (_, weight) = TAGS.iter().find(|(other, _)| *other == tag)?;
             let moment = EventRef { event: event.parse().ok()?, at: at.parse().ok()? };
-            Some(ScriptLine {
+            Some(FilmLine {
                 moment,
                 mark: if mark.is_empty() { None } else { Some(mark.into()) },
-                ..ScriptLine::new(*weight, text, more, because)
+                ..FilmLine::new(*weight, text, more, because)
             })
         };
         Self(lines.lines().filter_map(parse).collect())
     }
 }
 
-fn narrate(sentence: &Sentence) -> ScriptLine {
+fn narrate(sentence: &Sentence) -> FilmLine {
     let Entry { event, at, mark, tone, ref text } = sentence.entry;
     let moment = EventRef { event, at };
     if mark == '·' {
         // This sign marks output, which stays as the program prints it.
-        return ScriptLine { moment, ..ScriptLine::new(Weight::May, upper(text), "", "") };
+        return FilmLine { moment, ..FilmLine::new(Weight::May, upper(text), "", "") };
     }
     // The picture shows faults and repairs at once, so their sentences must not wait.
     let weight = if matches!(tone, Tone::Bad | Tone::Good) { Weight::Now } else { Weight::Must };
@@ -77,7 +77,7 @@ fn narrate(sentence: &Sentence) -> ScriptLine {
         _ => sentence.headline().to_owned(),
     });
     let text = format!("{}.", upper(sentence.headline()));
-    ScriptLine { moment, mark, ..ScriptLine::new(weight, text, more(&sentence.details), reason.unwrap_or("")) }
+    FilmLine { moment, mark, ..FilmLine::new(weight, text, more(&sentence.details), reason.unwrap_or("")) }
 }
 
 /// Returns the details as a sentence of their own.

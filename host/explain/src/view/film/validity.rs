@@ -1,11 +1,11 @@
 //! Decides whether a line of a film is still true.
 //!
 //! A caption stays while people read it, and the run goes on meanwhile. "S2 hears no leader" becomes false when S2 is
-//! elected. So the [`kind`](ScriptLine::kind) of a line and its event name a fact, such as a milestone or a fault, and the
+//! elected. So the [`kind`](FilmLine::kind) of a line and its event name a fact, such as a milestone or a fault, and the
 //! line is shown only while that fact holds.
 
 use super::followed_write::FollowedWrite;
-use super::line::{ScriptLine, Weight, kind};
+use super::line::{FilmLine, Weight, kind};
 use crate::turning_point::TurningPoint;
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
@@ -117,7 +117,7 @@ impl Interval<'_> {
         }
     }
 
-    fn judge(&self, line: &ScriptLine) -> Valid {
+    fn judge(&self, line: &FilmLine) -> Valid {
         let is_quiet = || !self.has_election() && !self.has_other_faults(line.moment.at);
         match line.kind {
             kind::START => Valid { text: !self.has_election(), more: true },
@@ -147,7 +147,7 @@ impl Interval<'_> {
 }
 
 /// Returns the part of a line that is true in a state of the run.
-pub(super) fn true_part(line: &ScriptLine, recording: &Recording, view: &View) -> Option<ScriptLine> {
+pub(super) fn true_part(line: &FilmLine, recording: &Recording, view: &View) -> Option<FilmLine> {
     let (since, now) = (line.moment.event, view.last_event());
     if since > now {
         return None;
@@ -164,7 +164,7 @@ pub(super) fn true_part(line: &ScriptLine, recording: &Recording, view: &View) -
 }
 
 /// Returns a line about the state itself, for the time in which no other one is true.
-pub(super) fn state(recording: &Recording, view: &View) -> ScriptLine {
+pub(super) fn state(recording: &Recording, view: &View) -> FilmLine {
     let text = if recording.tables().programs.is_some() {
         String::new()
     } else if let Some(leader) = view.leader() {
@@ -172,5 +172,5 @@ pub(super) fn state(recording: &Recording, view: &View) -> ScriptLine {
     } else {
         "Nobody leads.".into()
     };
-    ScriptLine { moment: view.after.unwrap_or_default(), ..ScriptLine::new(Weight::May, text, "", "") }
+    FilmLine { moment: view.after.unwrap_or_default(), ..FilmLine::new(Weight::May, text, "", "") }
 }

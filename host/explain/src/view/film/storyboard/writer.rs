@@ -1,7 +1,7 @@
 //! The state of a script while it is written, and the times on the screen that its events claim.
 
 use crate::view::Recording;
-use crate::view::film::line::ScriptLine;
+use crate::view::film::line::FilmLine;
 use crate::view::film::pace::Claim;
 use raftbox_event::sorted::Set;
 use raftbox_event::{Micros, NodeId};
@@ -53,9 +53,9 @@ pub(super) struct Writer<'a> {
     pub(super) winners: Set<(NodeId, Micros)>,
     /// A failed campaign is shown in slow motion only if it begins at this time or later.
     pub(super) next_failed_campaign: Micros,
-    pub(super) lines: Vec<ScriptLine>,
+    pub(super) lines: Vec<FilmLine>,
     pub(super) claims: Vec<Claim>,
-    pub(super) calm: Vec<Vec<ScriptLine>>,
+    pub(super) calm: Vec<Vec<FilmLine>>,
 }
 
 impl<'a> Writer<'a> {

@@ -26,7 +26,7 @@ mod traffic;
 mod writer;
 pub(super) mod writes;
 
-use super::line::{ScriptLine, Weight, count, kind, upper};
+use super::line::{FilmLine, Weight, count, kind, upper};
 use super::pace::Claim;
 use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
@@ -42,12 +42,12 @@ use writer::Writer;
 #[derive(Clone, Debug, Default)]
 pub struct Storyboard {
     /// The lines about important events, in order.
-    pub told: Vec<ScriptLine>,
+    pub told: Vec<FilmLine>,
     /// The claims for time on the screen.
     pub claims: Vec<Claim>,
     /// The lines for quiet times: about writes, and explanations of the picture. Each item has the alternatives for one
     /// time.
-    pub calm: Vec<Vec<ScriptLine>>,
+    pub calm: Vec<Vec<FilmLine>>,
 }
 
 /// An important event, before it has words.
@@ -84,7 +84,7 @@ impl Storyboard {
 
     /// Like [`new`](Self::new), with ideas of what the viewer could try. Each is shown in the first quiet time after
     /// its own time.
-    pub(super) fn with_ideas(recording: &Recording, detail: u64, ideas: Vec<ScriptLine>) -> Self {
+    pub(super) fn with_ideas(recording: &Recording, detail: u64, ideas: Vec<FilmLine>) -> Self {
         let mut writer = Writer::new(recording);
         if recording.tables().programs.is_some() {
             writer.narrate_programs(detail);
@@ -104,11 +104,11 @@ impl Storyboard {
     }
 }
 
-fn opening_line(servers: usize) -> ScriptLine {
+fn opening_line(servers: usize) -> FilmLine {
     let text = format!("{} servers start.", upper(&count(servers)));
     let because =
         "Each of them waits for a leader. The first one whose timer runs out asks the others for their votes.";
-    ScriptLine::new(Weight::Must, text, "They have no leader yet.", because).of(kind::START)
+    FilmLine::new(Weight::Must, text, "They have no leader yet.", because).of(kind::START)
 }
 
 /// Returns all important events of a run of guests, in order.
@@ -187,5 +187,5 @@ fn narrate(writer: &mut Writer<'_>, moment: EventRef, happening: Happening<'_>) 
 
     // The kind is the topic of a line, by which the film avoids repetition. The writer can have chosen a narrower one.
     let kind = if line.kind == kind::NONE { default_kind } else { line.kind };
-    writer.lines.push(ScriptLine { moment, kind, ..line });
+    writer.lines.push(FilmLine { moment, kind, ..line });
 }

@@ -3,7 +3,7 @@
 use super::writer::{Writer, lasts};
 use crate::view::band::Fault;
 use crate::view::client::{Attempt, Operation};
-use crate::view::film::line::{ScriptLine, Weight};
+use crate::view::film::line::{FilmLine, Weight};
 use crate::view::message::{Message, Shape};
 use raftbox_event::{Micros, NodeId};
 
@@ -32,7 +32,7 @@ impl Writer<'_> {
     }
 
     /// A client tries another node, because it got no answer.
-    pub(super) fn retry(&self, operation: &Operation, attempt: &Attempt, until: Micros, to: NodeId) -> ScriptLine {
+    pub(super) fn retry(&self, operation: &Operation, attempt: &Attempt, until: Micros, to: NodeId) -> FilmLine {
         let (client, from) = (operation.client, attempt.to);
         let mut bands = self.recording.tables().bands.between(attempt.asked.at, until);
         let why = if bands.any(|band| band.fault == Fault::Down(from)) {
@@ -42,6 +42,6 @@ impl Writer<'_> {
         };
         let because = format!("{why} C{client} can't tell, so it sends the same request again. It counts only once.");
         let text = format!("C{client} gets no answer from S{from}.");
-        ScriptLine::new(Weight::Once, text, format!("It tries S{to}."), because)
+        FilmLine::new(Weight::Once, text, format!("It tries S{to}."), because)
     }
 }

@@ -4,7 +4,7 @@
 
 use super::writer::{Writer, lasts};
 use crate::view::band::Fault;
-use crate::view::film::line::{ScriptLine, Weight, count};
+use crate::view::film::line::{FilmLine, Weight, count};
 use crate::view::message::{Message, Shape, What};
 use crate::view::{EventRef, Recording};
 use raftbox_event::sorted::SharedSort as _;
@@ -106,7 +106,7 @@ fn confirmed_at(recording: &Recording, append: &Message, last: u64) -> Option<Mi
 }
 
 impl Writer<'_> {
-    pub(super) fn repair(&mut self, repair: &Repair) -> ScriptLine {
+    pub(super) fn repair(&mut self, repair: &Repair) -> FilmLine {
         let Repair { node, missed, was_lost, from, until, .. } = *repair;
         self.claim(from, until.max(from + 1), lasts::REPAIR);
         if !was_lost {
@@ -114,7 +114,7 @@ impl Writer<'_> {
             let text = format!("S{node} gets the entries that it missed.");
             let because =
                 "The leader finds the last entry that both logs have, and sends all that follow (paper, 5.3).";
-            return ScriptLine::new(Weight::Must, text, "", because);
+            return FilmLine::new(Weight::Must, text, "", because);
         }
         let entries = match missed {
             1 => "the entry".to_owned(),
@@ -124,6 +124,6 @@ impl Writer<'_> {
         let more = if missed == 1 { "The leader sent it again." } else { "The leader sent them again." };
         let because =
             "A leader repeats what a server has not confirmed. So the network may lose any message (paper, 5.3).";
-        ScriptLine::new(Weight::Must, format!("S{node} gets {entries} after all."), more, because)
+        FilmLine::new(Weight::Must, format!("S{node} gets {entries} after all."), more, because)
     }
 }

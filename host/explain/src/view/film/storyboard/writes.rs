@@ -6,7 +6,7 @@
 use super::writer::{FIRST_FEW, Writer, lasts, slow_motion_gap};
 use crate::view::client::{Operation, Outcome};
 use crate::view::film::followed_write::FollowedWrite;
-use crate::view::film::line::{ScriptLine, Weight, count, kind, upper};
+use crate::view::film::line::{FilmLine, Weight, count, kind, upper};
 use crate::view::message::Shape;
 use crate::view::{EventRef, Recording, View, in_order, label};
 use raftbox_event::Micros;
@@ -58,7 +58,7 @@ impl Spacing {
 
 impl Writer<'_> {
     /// Reserves playback time for the writes that are shown, and adds the captions of the pauses between them.
-    pub(super) fn narrate_writes(&mut self, detail: u64, ideas: Vec<ScriptLine>) {
+    pub(super) fn narrate_writes(&mut self, detail: u64, ideas: Vec<FilmLine>) {
         let tables = self.recording.tables();
         let elections = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
         let operations = in_order(tables.operations.all().collect(), |operation| operation.asked.event);
@@ -130,10 +130,10 @@ impl Writer<'_> {
     }
 
     /// The explanation of the picture with this number, from 1. It is shown before this write.
-    fn explanation(&self, number: u32, operation: &Operation) -> Option<ScriptLine> {
+    fn explanation(&self, number: u32, operation: &Operation) -> Option<FilmLine> {
         let members = || self.recording.view(operation.asked.event).members().all().len() as usize;
         let calm = |text: String, more: String, because: &str| {
-            Some(ScriptLine::new(Weight::Calm, text, more, because).of(kind::LEADER))
+            Some(FilmLine::new(Weight::Calm, text, more, because).of(kind::LEADER))
         };
         match number {
             1 => calm(
@@ -160,19 +160,19 @@ impl Writer<'_> {
 }
 
 /// The line about a write.
-fn line_of(recording: &Recording, operation: &Operation) -> ScriptLine {
+fn line_of(recording: &Recording, operation: &Operation) -> FilmLine {
     let subject = FollowedWrite::of(&recording.tables().entries, operation);
     let (client, node) = (operation.client, operation.first_node());
     let because = "The leader commits an entry of its own term when a majority has it. A new leader needs the votes of a majority, too. \
                    A server votes only for a log that is at least as up to date as its own. So each later leader has every committed entry \
                    (paper, 5.4).";
     let text = format!("C{client} writes {}.", subject.label);
-    let line = ScriptLine::new(Weight::Calm, text, format!("S{node} copies it to the others."), because);
-    ScriptLine { moment: operation.asked, subject: Some(subject), ..line }
+    let line = FilmLine::new(Weight::Calm, text, format!("S{node} copies it to the others."), because);
+    FilmLine { moment: operation.asked, subject: Some(subject), ..line }
 }
 
 /// The line about the last write that was requested up to a state, if there was one.
-pub(in crate::view::film) fn last(recording: &Recording, view: &View) -> Option<ScriptLine> {
+pub(in crate::view::film) fn last(recording: &Recording, view: &View) -> Option<FilmLine> {
     let tables = recording.tables();
     // Nobody knows where programs keep their values.
     if tables.programs.is_some() {

@@ -7,7 +7,7 @@ use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
 use crate::view::entry::Entry;
 use crate::view::film::followed_write::FollowedWrite;
-use crate::view::film::line::{ScriptLine, Weight, count, kind, upper};
+use crate::view::film::line::{FilmLine, Weight, count, kind, upper};
 use crate::view::film::lost_write::LostWrite;
 use crate::view::{EventRef, Tables};
 use raftbox_check::{Breach, claim};
@@ -16,12 +16,12 @@ use raftbox_event::{Effect, Endpoint, Event, NodeId};
 use raftbox_observe::links::Link;
 
 /// An urgent line about a node, such as "S1 crashes". The timeline gets a mark with the same words.
-fn headline(clause: String, more: impl Into<String>, because: &str) -> ScriptLine {
-    ScriptLine::new(Weight::Now, format!("{clause}."), more, because).mark(clause)
+fn headline(clause: String, more: impl Into<String>, because: &str) -> FilmLine {
+    FilmLine::new(Weight::Now, format!("{clause}."), more, because).mark(clause)
 }
 
 impl Writer<'_> {
-    pub(super) fn fault_begins(&mut self, band: &Band) -> Option<ScriptLine> {
+    pub(super) fn fault_begins(&mut self, band: &Band) -> Option<FilmLine> {
         let at = band.from.at;
         if let Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) = band.fault {
             self.stop(at, lasts::STOP);
@@ -35,14 +35,14 @@ impl Writer<'_> {
                  others can't tell it from a crash.",
             ),
             Fault::Split(_) => splits(self.recording.tables().bands.sides(&band.fault), self.nodes),
-            Fault::Lies(node) => ScriptLine::new(
+            Fault::Lies(node) => FilmLine::new(
                 Weight::May,
                 format!("S{node}'s disk begins to lie."),
                 "It reports writes as saved, and saves nothing.",
                 "Some disks and drivers do this. The server can't notice until it restarts, and then its last entries \
                  and votes are gone.",
             ),
-            Fault::Stalled(node) => ScriptLine::new(
+            Fault::Stalled(node) => FilmLine::new(
                 Weight::Once,
                 format!("S{node}'s disk doesn't answer."),
                 "Its writes aren't safe yet.",
@@ -50,7 +50,7 @@ impl Writer<'_> {
                  silent, so is the server.",
             )
             .of(kind::DISK),
-            Fault::Clock(node, ppm) => ScriptLine::new(
+            Fault::Clock(node, ppm) => FilmLine::new(
                 Weight::Once,
                 format!("S{node}'s clock runs {}.", if *ppm > 0 { "fast" } else { "slow" }),
                 "",
@@ -58,7 +58,7 @@ impl Writer<'_> {
                  exception: they trust that clocks run at nearly the same rate.",
             )
             .of(kind::CLOCK),
-            Fault::Late((from, to)) => ScriptLine::new(
+            Fault::Late((from, to)) => FilmLine::new(
                 Weight::Once,
                 format!("Messages from {from} to {to} are slow."),
                 "",
@@ -70,7 +70,7 @@ impl Writer<'_> {
     }
 
     /// A node crashes, halts or traps in an event.
-    fn goes_down(&mut self, node: NodeId, event: u64) -> ScriptLine {
+    fn goes_down(&mut self, node: NodeId, event: u64) -> FilmLine {
         let led = self.leader == Some(node);
         if led {
             self.leader = None;
@@ -97,16 +97,16 @@ impl Writer<'_> {
         headline(TurningPoint::Stops(Stop::Crash).clause(Endpoint::Node(node)), more, because)
     }
 
-    pub(super) fn stuck_write(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> ScriptLine {
+    pub(super) fn stuck_write(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> FilmLine {
         self.stop(moment.at, 2 * lasts::STOP);
         let subject = FollowedWrite::of(&self.recording.tables().entries, operation);
         let because = "A cut-off leader still appends writes to its log. But it commits only what a majority has, and its \
                        client waits until then. A newer leader may replace these entries (paper, 5.3).";
         let text = format!("S{node} hasn't committed {}.", subject.label);
-        ScriptLine { subject: Some(subject), ..ScriptLine::new(Weight::Must, text, "It reaches no majority.", because) }
+        FilmLine { subject: Some(subject), ..FilmLine::new(Weight::Must, text, "It reaches no majority.", because) }
     }
 
-    pub(super) fn fault_ends(&mut self, band: &Band) -> Option<ScriptLine> {
+    pub(super) fn fault_ends(&mut self, band: &Band) -> Option<FilmLine> {
         let at = band.until?.at;
         let line = match &band.fault {
             Fault::Down(node) => {
@@ -132,7 +132,7 @@ impl Writer<'_> {
                 }
                 let because = "Messages arrive again. The next one from the newest leader brings its term along, and \
                                the highest term wins.";
-                ScriptLine::new(Weight::Now, "The network heals.", "All servers reach each other again.", because)
+                FilmLine::new(Weight::Now, "The network heals.", "All servers reach each other again.", because)
                     .mark("healed")
             }
             _ => return None,
@@ -141,7 +141,7 @@ impl Writer<'_> {
         Some(line)
     }
 
-    pub(super) fn links_cut(&mut self, moment: EventRef, links: &[Link]) -> ScriptLine {
+    pub(super) fn links_cut(&mut self, moment: EventRef, links: &[Link]) -> FilmLine {
         self.stop(moment.at, lasts::STOP);
         // The pairs of servers that are cut in both directions.
         let pairs: Vec<_> = links.iter().filter(|(from, to)| from < to && links.contains(&(*to, *from))).collect();
@@ -163,17 +163,17 @@ impl Writer<'_> {
                 (format!("{} links break.", upper(&count(links.len()))), more)
             }
         };
-        ScriptLine::new(Weight::Now, text, more, because).mark("links break")
+        FilmLine::new(Weight::Now, text, more, because).mark("links break")
     }
 
-    pub(super) fn violation(&mut self, breach: &Breach) -> ScriptLine {
+    pub(super) fn violation(&mut self, breach: &Breach) -> FilmLine {
         let moment = breach.moment();
         self.stop(moment.at, 2 * lasts::STOP);
         // In quotes, or the promise would read as a statement about this run.
         let promised = format!("Promised: “{}.”", claim(&breach.property));
-        let line = ScriptLine::new(Weight::Now, "A promise is broken.", promised, breach.to_string()).mark("✗ broken");
+        let line = FilmLine::new(Weight::Now, "A promise is broken.", promised, breach.to_string()).mark("✗ broken");
         let lost = LostWrite::of(self.recording, &self.recording.view(moment.event));
-        ScriptLine { subject: lost.map(|lost| lost.promised), ..line }
+        FilmLine { subject: lost.map(|lost| lost.promised), ..line }
     }
 }
 
@@ -199,19 +199,19 @@ pub(super) fn first_stuck_write<'a>(tables: &'a Tables, band: &Band) -> Option<(
 }
 
 /// The network splits into sides. Nodes on none of them reach all others.
-fn splits(sides: &[Vec<NodeId>], nodes: usize) -> ScriptLine {
+fn splits(sides: &[Vec<NodeId>], nodes: usize) -> FilmLine {
     if sides.iter().map(Vec::len).sum::<usize>() < nodes {
         let sides: Vec<String> = sides.iter().filter(|side| !side.is_empty()).map(node_names).collect();
         let because = "Some servers still reach both sides. So the servers disagree about who is alive.";
         let text = format!("{} can't reach each other.", sides.join(" and "));
-        return ScriptLine::new(Weight::Now, text, "The others reach everybody.", because).mark("links break");
+        return FilmLine::new(Weight::Now, text, "The others reach everybody.", because).mark("links break");
     }
     if sides.len() > 2 {
         let because = "Each message between the sides is lost. Only a side with a majority can elect a leader and \
                        store anything.";
         let text = format!("The network splits into {}.", count(sides.len()));
         let sides: Vec<String> = sides.iter().map(node_names).collect();
-        return ScriptLine::new(Weight::Now, text, format!("{}.", sides.join("; ")), because).mark("split");
+        return FilmLine::new(Weight::Now, text, format!("{}.", sides.join("; ")), because).mark("split");
     }
     // All but the largest side are cut off.
     let mut sides = sides.to_vec();
@@ -220,5 +220,5 @@ fn splits(sides: &[Vec<NodeId>], nodes: usize) -> ScriptLine {
     let because = "Each message between the sides is lost. All servers still run, and neither side can know whether the \
                    other one crashed.";
     let more = format!("{} can't reach the others.", node_names(&sides.concat()));
-    ScriptLine::new(Weight::Now, "The network splits.", more, because).mark("split")
+    FilmLine::new(Weight::Now, "The network splits.", more, because).mark("split")
 }

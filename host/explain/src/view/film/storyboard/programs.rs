@@ -3,7 +3,7 @@
 use super::writer::{Writer, lasts, slow_motion_gap};
 use crate::view::EventRef;
 use crate::view::client::Outcome;
-use crate::view::film::line::{ScriptLine, Weight, count, kind, upper};
+use crate::view::film::line::{FilmLine, Weight, count, kind, upper};
 use crate::view::message::Shape;
 use raftbox_check::Breach;
 use raftbox_event::Micros;
@@ -34,7 +34,7 @@ impl Writer<'_> {
         let servers = if self.nodes == 1 { "server starts" } else { "servers start" };
         let because = "The programs run in a simulated network. Its messages take milliseconds, so they are shown in slow motion.";
         let text = format!("{} {servers}.", upper(&count(self.nodes)));
-        self.lines.push(ScriptLine::new(Weight::Must, text, more, because));
+        self.lines.push(FilmLine::new(Weight::Must, text, more, because));
         for line in self.recording.narration().all() {
             if line.weight > Weight::May {
                 self.stop(line.moment.at, lasts::STOP);
@@ -51,7 +51,7 @@ impl Writer<'_> {
     }
 
     /// The line for a violation that is an answer to a client; `None` for any other violation.
-    fn wrong_answer(&mut self, breach: &Breach) -> Option<ScriptLine> {
+    fn wrong_answer(&mut self, breach: &Breach) -> Option<FilmLine> {
         let moment = breach.moment();
         let is_it = |(ended, _): &(EventRef, Outcome)| *ended == moment;
         let operation = self.recording.tables().operations.all().find(|one| one.ended.as_ref().is_some_and(is_it))?;
@@ -59,7 +59,7 @@ impl Writer<'_> {
         self.stop(moment.at, 2 * lasts::STOP);
         let text = format!("Wrong answer: P{}'s {} → {answer}.", operation.client, operation.words);
         let more = "No order of the operations explains it.";
-        Some(ScriptLine::new(Weight::Now, text, more, breach.to_string()).mark("✗ wrong answer"))
+        Some(FilmLine::new(Weight::Now, text, more, breach.to_string()).mark("✗ wrong answer"))
     }
 
     /// Shows some messages in slow motion, and all of them if the film shows every event.
@@ -72,7 +72,7 @@ impl Writer<'_> {
                 shown += 1;
                 due = at + slow_motion_gap(EXCHANGE_EVERY, shown, detail).max(EXCHANGE);
                 self.claim(at, at + EXCHANGE, EXCHANGE_LASTS);
-                let calm = CALM.map(|[text, more]| ScriptLine::new(Weight::Calm, text, more, "").at(message.sent));
+                let calm = CALM.map(|[text, more]| FilmLine::new(Weight::Calm, text, more, "").at(message.sent));
                 self.calm.push(calm.to_vec());
             }
         }

@@ -4,7 +4,7 @@ use super::writer::{Writer, lasts};
 use crate::phrases::{self, INSTALLS, names, node_names};
 use crate::refusals;
 use crate::turning_point::TurningPoint;
-use crate::view::film::line::{ScriptLine, Weight, kind};
+use crate::view::film::line::{FilmLine, Weight, kind};
 use crate::view::message::Shape;
 use crate::view::milestone::{Milestone, Reason, What};
 use crate::view::tally::Tally;
@@ -20,7 +20,7 @@ const DENIAL_EVERY: Micros = 2_000_000;
 
 impl Writer<'_> {
     /// Claims the time for a milestone, and returns its line if it gets one.
-    pub(super) fn milestone(&mut self, Milestone { moment, node, what }: &Milestone) -> Option<ScriptLine> {
+    pub(super) fn milestone(&mut self, Milestone { moment, node, what }: &Milestone) -> Option<FilmLine> {
         let (node, at) = (*node, moment.at);
         match *what {
             What::Asks { since, tries, forced, told_by, first, .. } => {
@@ -64,7 +64,7 @@ impl Writer<'_> {
                 self.stop(at, 2 * lasts::STOP);
                 let (more, because) = refusals::caption(node, candidate, refusal)?;
                 let weight = if tries == 1 { Weight::Must } else { Weight::May };
-                Some(ScriptLine::new(weight, format!("S{node} denies S{candidate} its vote."), more, because))
+                Some(FilmLine::new(weight, format!("S{node} denies S{candidate} its vote."), more, because))
             }
             What::StepsDown(reason) => {
                 self.stop(at, lasts::STOP / 2);
@@ -93,7 +93,7 @@ impl Writer<'_> {
     }
 
     /// A node deletes `dropped` entries, of which `entries` are the first.
-    fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> ScriptLine {
+    fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> FilmLine {
         let known = &self.recording.tables().entries;
         let is_noop = |index, term| known.get(index, term).is_some_and(|entry| entry.kind == EntryKind::Noop);
         let named = entries.iter().filter(|(index, term)| !is_noop(*index, *term));
@@ -107,13 +107,13 @@ impl Writer<'_> {
         if committed {
             let because = "A committed entry is on a majority of the servers, and each later leader must have it. Here \
                            one did not.";
-            return ScriptLine::new(Weight::Must, text, "But it was committed!", because).mark("deleted");
+            return FilmLine::new(Weight::Must, text, "But it was committed!", because).mark("deleted");
         }
         let because = format!(
             "The leader's log decides. S{node} replaces each entry that differs from the leader's. Only entries that \
              were never committed can be lost like this (paper, 5.3)."
         );
-        ScriptLine::new(Weight::Must, text, "The leader has other entries there.", because)
+        FilmLine::new(Weight::Must, text, "The leader has other entries there.", because)
     }
 }
 
@@ -128,7 +128,7 @@ fn needs(node: NodeId, reach: Tally) -> String {
     format!("It reaches only {} voters, and needs {}.", reach.count(), reach.needed())
 }
 
-fn asks(node: NodeId, is_pre_vote: bool, reach: Tally) -> ScriptLine {
+fn asks(node: NodeId, is_pre_vote: bool, reach: Tally) -> FilmLine {
     let how = if is_pre_vote {
         "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
     } else {
@@ -136,10 +136,10 @@ fn asks(node: NodeId, is_pre_vote: bool, reach: Tally) -> ScriptLine {
     };
     let because =
         format!("S{node}'s timer ran out first. Each server waits for a random time, so usually only one asks. {how}");
-    ScriptLine::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
+    FilmLine::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
 }
 
-fn asks_again(node: NodeId, reach: Tally) -> ScriptLine {
+fn asks_again(node: NodeId, reach: Tally) -> FilmLine {
     let (weight, more) = if reach.is_quorum() {
         (Weight::Must, "Nobody got enough votes.".into())
     } else {
@@ -147,39 +147,39 @@ fn asks_again(node: NodeId, reach: Tally) -> ScriptLine {
     };
     let because =
         "Each attempt is for a new term. Timeouts are random, so two servers rarely keep asking at the same time.";
-    ScriptLine::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
+    FilmLine::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
 }
 
-fn forced_to_ask(node: NodeId, reach: Tally) -> ScriptLine {
+fn forced_to_ask(node: NodeId, reach: Tally) -> FilmLine {
     let because = "Any server may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
-    ScriptLine::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
+    FilmLine::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
 }
 
-fn leads(node: NodeId, more: String) -> ScriptLine {
+fn leads(node: NodeId, more: String) -> FilmLine {
     let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
                    one leader (paper, 5.2).";
     let text = TurningPoint::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
-    ScriptLine::new(Weight::Must, text, more, because).mark(format!("S{node} leads"))
+    FilmLine::new(Weight::Must, text, more, because).mark(format!("S{node} leads"))
 }
 
-fn installs(node: NodeId, index: u64) -> ScriptLine {
+fn installs(node: NodeId, index: u64) -> FilmLine {
     let because = format!(
         "A log can't grow forever. So a server saves its data as a snapshot, and deletes the entries behind it. A server \
          that is too far behind gets the snapshot, here up to entry {index} (paper, 7)."
     );
     let more = "The log entries that it missed are gone.";
-    ScriptLine::new(Weight::May, format!("S{node} {INSTALLS}."), more, because).mark("snapshot")
+    FilmLine::new(Weight::May, format!("S{node} {INSTALLS}."), more, because).mark("snapshot")
 }
 
-fn transfers(leader: NodeId, node: NodeId) -> ScriptLine {
+fn transfers(leader: NodeId, node: NodeId) -> FilmLine {
     let because = "A leader can choose its successor: it brings the log of that server up to date, and tells it to ask \
                    for votes at once (thesis, 3.10).";
     let text = format!("S{leader} transfers leadership to S{node}.");
-    ScriptLine::new(Weight::Must, text, format!("S{node} asks for votes at once."), because)
+    FilmLine::new(Weight::Must, text, format!("S{node} asks for votes at once."), because)
 }
 
-fn steps_down(node: NodeId, reason: Reason) -> ScriptLine {
+fn steps_down(node: NodeId, reason: Reason) -> FilmLine {
     let (more, because) = match reason {
         Reason::Newer => (
             "It discovers a newer term.",
@@ -200,10 +200,10 @@ fn steps_down(node: NodeId, reason: Reason) -> ScriptLine {
              4.2.2).",
         ),
     };
-    ScriptLine::new(Weight::Must, format!("S{node} steps down."), more, because)
+    FilmLine::new(Weight::Must, format!("S{node} steps down."), more, because)
 }
 
-fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> ScriptLine {
+fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> FilmLine {
     let because = if joint {
         "While several members change, each decision needs a majority of the old voters and one of the new ones. So \
          the two groups can't decide apart (paper, 6)."
@@ -214,5 +214,5 @@ fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) ->
     let members = phrases::describe_members(voters, &[], learners);
     let more =
         if joint { "Old and new voters both count now.".into() } else { format!("The cluster now has {members}.") };
-    ScriptLine::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
+    FilmLine::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
 }
