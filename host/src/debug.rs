@@ -4,8 +4,10 @@
 //! first one counts whose events are those of the run. The cache keeps the result for further questions.
 
 pub(crate) mod cover;
+pub(crate) mod errors;
 mod rebuild;
 
+pub(crate) use errors::convert;
 pub(crate) use rebuild::{Build, can_open, compile_programs};
 
 use crate::Error;
@@ -17,7 +19,6 @@ use raftbox_scenario::judgement::Known;
 use raftbox_scenario::plan::Header;
 use raftbox_toolchain::debug::Variant;
 use raftbox_toolchain::memo::Memo;
-use raftbox_tools::error::wrong;
 use raftbox_tools::run_file::RunFile;
 use rebuild::{Compile, Rebuild};
 use serde::{Deserialize, Serialize};
@@ -108,17 +109,6 @@ impl<'a> Target<'a> {
             }
         }
         Err(Error::File(format!("the debugger cannot show this run, because even {}", refusal.unwrap_or_default())))
-    }
-}
-
-/// Returns the error of the command for one of the debugger. Only a wrong question is an invalid input.
-pub(crate) fn convert(error: raftbox_debug::Error) -> Error {
-    match error {
-        raftbox_debug::Error::Question(text) => wrong(text),
-        raftbox_debug::Error::Unable(text) => Error::File(text),
-        raftbox_debug::Error::OtherRun(reason) => Error::File(format!(
-            "the replay gives another run: {reason}. If a file that the programs read has changed, run `raftbox cache --clear`"
-        )),
     }
 }
 

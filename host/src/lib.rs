@@ -55,13 +55,19 @@
     allow(dead_code, unreachable_pub, unused_imports, reason = "the command uses these items")
 )]
 
+#[cfg(feature = "run")]
+mod admissions;
 mod api;
+#[cfg(feature = "run")]
+mod assets;
 #[cfg(feature = "cli")]
 mod checked_lesson;
 #[cfg(feature = "run")]
 mod cluster;
 #[cfg(feature = "run")]
 mod compat;
+#[cfg(feature = "run")]
+mod compilers;
 #[cfg(feature = "cli")]
 mod debug;
 #[cfg(feature = "run")]
@@ -75,16 +81,22 @@ mod kept;
 #[cfg(feature = "run")]
 mod pack;
 #[cfg(feature = "run")]
+mod paths;
+#[cfg(feature = "run")]
 mod progress;
+#[cfg(feature = "run")]
+mod scheduling;
 #[cfg(feature = "run")]
 mod site;
 #[cfg(feature = "run")]
 mod test;
 #[cfg(feature = "run")]
+mod test_binary;
+#[cfg(feature = "run")]
 mod tool;
 
 #[cfg(feature = "run")]
-pub use {cluster::Cluster, test::Test};
+pub use api::{cluster::Cluster, test::Test};
 #[cfg(not(target_family = "wasm"))]
 #[doc(inline)]
 pub use {

@@ -1,12 +1,9 @@
-//! A pack holds a built cluster or built tests, for machines that have neither the sources nor a compiler.
+//! Reads and writes *packs*. A pack holds a built cluster or built tests, for machines without sources or a compiler.
 //!
-//! A pack has a [`Head`] and a list of parts. [`pack_file`] turns them into bytes.
+//! A pack has a [`Head`], and a list of *parts*: the bytes of modules or files. [`pack_file`] has their encoding.
 
 use crate::Error;
-use crate::cluster::guests::Guests;
-use crate::cluster::{Built, Nodes, PackedServers};
-use crate::environment::Environment;
-use crate::test::Binary;
+use crate::test_binary::Binary;
 use raftbox_programs::{Disk, Recording};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::stored;
@@ -20,6 +17,7 @@ use std::path::{Path, PathBuf};
 /// The most bytes of the files that the programs see.
 const FILES_MAX: u64 = 256 << 20;
 
+/// Describes the content of a pack.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Head {
@@ -31,6 +29,7 @@ enum Head {
         scope: Scope,
     },
     /// The parts are the module of each test program, and then the files with these paths.
+    /// `machine` has the rest of what the programs can see of the host's file system, such as its folders.
     Tests { binaries: Vec<Binary>, machine: Recording, files: Vec<PathBuf> },
 }
 
@@ -54,7 +53,7 @@ fn write(file: &Path, head: &Head, parts: &[&[u8]]) -> Result<u64, Error> {
     files::write_new("--pack", file, &bytes)
 }
 
-fn damaged(file: &Path) -> Error {
+pub(crate) fn damaged_error(file: &Path) -> Error {
     wrong(format!("{}: this pack is damaged or incomplete; copy it again", file.display()))
 }
 
@@ -62,101 +61,91 @@ fn read(file: &Path) -> Result<(Head, Vec<Vec<u8>>), Error> {
     let bytes = files::read(file, "pack")?;
     pack_file::decode(&bytes).map_err(|reason| match reason {
         Unreadable::Newer => wrong(format!("{}: a newer raftbox wrote this pack; use that version", file.display())),
-        Unreadable::Damaged => damaged(file),
+        Unreadable::Damaged => damaged_error(file),
     })
 }
 
-/// Returns a disk that has recorded every file below these paths.
-fn everything(disk: &Disk, paths: impl IntoIterator<Item = PathBuf>) -> Result<Disk, Error> {
-    let (disk, mut room, mut paths) = (disk.recorder(), FILES_MAX, Vec::from_iter(paths));
+/// Returns a copy of `disk`, the programs' view of the host's files, that has recorded every file below these paths.
+///
+/// Any seed can run from a pack, so it needs all files that a program could read.
+pub(crate) fn record_all_files(disk: &Disk, paths: impl IntoIterator<Item = PathBuf>) -> Result<Disk, Error> {
+    let recorder = disk.recorder();
+    let mut paths = Vec::from_iter(paths);
     paths.sort();
     paths.dedup_by(|inner, outer| inner.starts_with(outer));
-    paths.iter().try_for_each(|path| disk.visit(path, &mut room)).map_err(|file| {
-        let what = format!("the programs see more than {} MiB of files, such as {}", FILES_MAX >> 20, file.display());
-        wrong(format!("--pack: {what}; move large files out of their folder"))
-    })?;
-    disk.check().map_err(|what| wrong(format!("--pack: {what}")))?;
-    Ok(disk)
-}
 
-/// Writes a cluster, and returns the size of the file.
-pub(crate) fn write_cluster(file: &Path, built: &Built) -> Result<u64, Error> {
-    let head =
-        Head::Cluster { scenario: Box::new(built.scenario.store()), seed: built.seed, scope: built.scope.clone() };
-    match &built.nodes {
-        Nodes::Guests(guests, _) => write(file, &head, &guests.modules()),
-        Nodes::Programs(servers) => {
-            let surroundings = servers.surroundings(&everything(&servers.disk, servers.sources(&built.scenario))?)?;
-            let parts: Vec<&[u8]> = servers.modules.iter().chain([&surroundings]).map(Vec::as_slice).collect();
-            write(file, &head, &parts)
+    let mut bytes_left = FILES_MAX;
+    for path in &paths {
+        if let Err(file) = recorder.visit(path, &mut bytes_left) {
+            let limit_mib = FILES_MAX >> 20;
+            let what = format!("the programs see more than {limit_mib} MiB of files, such as {}", file.display());
+            return Err(wrong(format!("--pack: {what}; move large files out of their folder")));
         }
     }
+    recorder.check().map_err(|what| wrong(format!("--pack: {what}")))?;
+    Ok(recorder)
 }
 
-/// The nodes of a cluster in a pack.
-pub(crate) struct Packed {
-    file: PathBuf,
-    /// The names of the guests in its scenario.
-    names: Vec<Option<String>>,
-    parts: Vec<Vec<u8>>,
+/// Writes a cluster, and returns the size of the file. `scope` lists what a search of it must test.
+pub(crate) fn write_cluster(
+    file: &Path,
+    scenario: &Scenario,
+    seed: Option<u64>,
+    scope: &Scope,
+    parts: &[&[u8]],
+) -> Result<u64, Error> {
+    write(file, &Head::Cluster { scenario: Box::new(scenario.store()), seed, scope: scope.clone() }, parts)
+}
+
+/// The nodes of a cluster in a pack, before their compilation.
+pub(crate) struct PackedNodes {
+    pub(crate) file: PathBuf,
+    /// If the parts are Raft guests, the name of each in the scenario. The default guest has none.
+    pub(crate) guest_names: Vec<Option<String>>,
+    pub(crate) parts: Vec<Vec<u8>>,
     pub(crate) scope: Scope,
 }
 
 /// Reads a cluster: its scenario, the seed in its file, and its nodes.
-pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed), Error> {
+pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, PackedNodes), Error> {
     let (Head::Cluster { scenario, seed, scope }, parts) = read(file)? else {
-        return Err(wrong(format!(
-            "{}: this pack has tests, not a cluster; run it with `raftbox test`",
-            file.display()
-        )));
+        let path = file.display();
+        return Err(wrong(format!("{path}: this pack has tests, not a cluster; run it with `raftbox test`")));
     };
-    let scenario = scenario.load_checked().map_err(|_| damaged(file))?;
-    let names = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
-    Ok((scenario, seed, Packed { file: file.to_owned(), names, parts, scope }))
-}
-
-impl Packed {
-    /// Compiles the nodes for their scenario, which can have changed.
-    pub(crate) fn compile(self, scenario: &Scenario, environment: &Environment) -> Result<Nodes, Error> {
-        let Self { file, names, parts, .. } = self;
-        if scenario.has_programs() {
-            let servers = PackedServers::read(parts).ok_or_else(|| damaged(&file))?;
-            return servers.compile(environment).map(Nodes::Programs);
-        }
-        let module = |name: Option<&str>| {
-            let module = names.iter().zip(&parts).find(|(known, _)| known.as_deref() == name);
-            module.map(|(_, bytes)| (name.map(str::to_owned), bytes.clone()))
-        };
-        let modules = scenario.guests().into_iter().map(module).collect::<Option<Vec<_>>>();
-        let modules =
-            modules.ok_or_else(|| wrong(format!("{}: this pack lacks a guest for these nodes", file.display())))?;
-        Nodes::compile_guests(Guests::from_pack(modules, &file), scenario, environment)
-    }
+    let scenario = scenario.load_checked().map_err(|_| damaged_error(file))?;
+    let guest_names = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
+    Ok((scenario, seed, PackedNodes { file: file.to_owned(), guest_names, parts, scope }))
 }
 
 /// Writes test programs, and returns the size of the file.
 pub(crate) fn write_tests(file: &Path, binaries: &[Binary]) -> Result<u64, Error> {
     let disk = binaries.first().map(|first| first.settings.disk.clone()).unwrap_or_default();
-    let sources = binaries.iter().flat_map(|binary| &binary.settings.mounts).map(|(_, source)| source.clone());
-    let mut machine = everything(&disk, sources)?.take_recording();
+    let mounts = binaries.iter().flat_map(|binary| &binary.settings.mounts);
+    let mut machine = record_all_files(&disk, mounts.map(|(_, host_path)| host_path.clone()))?.take_recording();
+
+    // The contents of the files become parts, because JSON would inflate them.
     let (files, contents): (_, Vec<_>) = std::mem::take(&mut machine.files).into_iter().unzip();
     let modules = binaries.iter().map(|binary| binary.module.as_slice());
     let parts: Vec<&[u8]> = modules.chain(contents.iter().map(Vec::as_slice)).collect();
     write(file, &Head::Tests { binaries: binaries.to_vec(), machine, files }, &parts)
 }
 
-/// Reads test programs.
+/// Reads test programs. They see the files in the pack, and none of this host.
 pub(crate) fn read_tests(file: &Path) -> Result<Vec<Binary>, Error> {
     let (Head::Tests { mut binaries, mut machine, files }, parts) = read(file)? else {
-        return Err(wrong(format!(
-            "{}: this pack has a cluster, not tests; run it with `raftbox hunt`",
-            file.display()
-        )));
+        let path = file.display();
+        return Err(wrong(format!("{path}: this pack has a cluster, not tests; run it with `raftbox hunt`")));
     };
+
     let mut parts = parts.into_iter();
-    binaries.iter_mut().zip(&mut parts).for_each(|(binary, module)| binary.module = module);
+    for (binary, module) in binaries.iter_mut().zip(&mut parts) {
+        binary.module = module;
+    }
     machine.files = files.into_iter().zip(parts).collect();
+
     let disk = Disk::replay(machine);
-    binaries.iter_mut().for_each(|binary| binary.settings.disk = disk.clone());
+    for binary in &mut binaries {
+        binary.settings.disk = disk.clone();
+    }
     Ok(binaries)
 }

@@ -34,12 +34,12 @@ use super::{
     Environment, Error, OutputOptions, Sharing, brief, code, files, harm, interrupts, json, output_if, plan, project,
     saved_files, wrong,
 };
+use crate::Summary;
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::debug::cover::CountedCluster;
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
 use crate::tool::Tool;
-use crate::{Summary, pack};
 use raftbox_scenario::judgement::first_breach;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::search::{About, examples};
@@ -580,7 +580,7 @@ fn inherited_variables(built: &Built) -> Option<String> {
 
 /// Writes a built cluster into a pack, and warns of the user's data in it. Returns the exit code.
 fn write_pack(file: &Path, built: &Built, out: &mut dyn Write) -> Result<u8, Error> {
-    let kibibytes = format_thousands(pack::write_cluster(file, built)? / 1024);
+    let kibibytes = format_thousands(built.write_pack(file)? / 1024);
     writeln!(out, "packed {}, {kibibytes} KiB: raftbox hunt {}", built.name, quoted(&file.to_string_lossy()))?;
 
     if built.scenario.has_programs() {

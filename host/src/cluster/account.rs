@@ -6,7 +6,7 @@
 //!
 //! Nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
 
-use super::{Engine, Nodes, with_engine};
+use super::nodes::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_check::Caveat;
 use raftbox_check::{Breach, LINEARIZABILITY};

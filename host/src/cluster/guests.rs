@@ -9,13 +9,11 @@
 //! A new run finds its guests by their names, and a recorded run by their hashes. The *gate* then *admits* each one:
 //! it checks that the module can run as a guest, and rewrites it. The *arena* is the size of a node's memory.
 
-use super::admissions::{Admission, StoredGlobal};
-use super::stacks::Readable;
-use super::{admissions, crates, scripts};
+use super::{crates, scripts};
 use crate::Error;
+use crate::admissions::{self, built_in};
+use crate::assets;
 use crate::environment::Environment;
-use crate::site;
-use raftbox_abi::boundary::Type;
 use raftbox_abi::figure2::SCRIPT_DECLARATION;
 use raftbox_gate as gate;
 use raftbox_guest_bytes::BYTES;
@@ -23,7 +21,7 @@ use raftbox_scenario::builds::is_module;
 use raftbox_scenario::compat::kept_releases::{self, Release};
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_scenario::{Declaration, Scenario};
-use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
+use raftbox_sim::engine::wasmtime::{Compiled, Options, Unwinder, Wasmtime};
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::error::wrong;
 use raftbox_tools::run_file::PackedGuest;
@@ -33,13 +31,18 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::OnceLock;
 
-const WASM_PAGE_BYTES: u64 = 64 << 10;
-
 /// The guests of a run. Either one guest runs all nodes, or each of several guests runs some of them.
 pub(crate) struct Guests {
     pub(super) all: Vec<Guest>,
-    /// The guests with line tables, for the stacks in an account. They are built at their first use.
-    pub(super) readable: OnceLock<Readable>,
+    /// A second build, made when a failure first needs stack traces. The error says why there is none.
+    pub(super) with_line_tables: OnceLock<Result<WithLineTables, String>>,
+}
+
+/// The guests, built so that their stack traces name lines of the source.
+pub(super) struct WithLineTables {
+    pub(super) compiled: Compiled,
+    /// One for each guest. Only the user's own guests have one.
+    pub(super) unwinders: Vec<Option<Unwinder>>,
 }
 
 pub(super) struct Guest {
@@ -145,7 +148,7 @@ impl GuestSources<'_> {
 
         // The last resort is a broken node of this name, which may have to be built.
         let name = name?;
-        let bytes = site::load_broken_nodes(&[name], self.environment).ok()?.remove(name)?;
+        let bytes = assets::load_broken_nodes(&[name], self.environment).ok()?.remove(name)?;
         if_hash_matches(bytes, format!("the broken node {name}"))
     }
 
@@ -174,7 +177,7 @@ impl GuestSources<'_> {
 
 impl Guests {
     fn new(all: Vec<Guest>) -> Self {
-        Self { all, readable: OnceLock::new() }
+        Self { all, with_line_tables: OnceLock::new() }
     }
 
     /// Returns the guests that a scenario names, in its order. The default guest is the one in `file`, or the built-in
@@ -196,7 +199,7 @@ impl Guests {
         let mut broken_modules = if broken_names.is_empty() {
             BTreeMap::new()
         } else {
-            site::load_broken_nodes(&broken_names, environment)?
+            assets::load_broken_nodes(&broken_names, environment)?
         };
 
         let mut guests = Vec::new();
@@ -400,18 +403,6 @@ pub(crate) fn declaration(file: &Path) -> Result<Declaration, Error> {
         return Ok(Declaration::read(SCRIPT_DECLARATION).expect("the gate admits the interpreter, which has this text"));
     }
     Ok(gate::declaration(&crates::read_guest(file)?))
-}
-
-/// Returns the built-in guest without a check, which saves time at each start. A test does the check.
-pub(crate) fn built_in(arena: u64) -> gate::Admitted {
-    let admission = Admission {
-        memory_bytes: arena.next_multiple_of(WASM_PAGE_BYTES),
-        globals: vec![StoredGlobal { name: "__stack_pointer".into(), kind: Type::I32 }],
-        has_inspect: true,
-        has_describe: true,
-        has_initialize: false,
-    };
-    admission.with_module(gate::resize(BYTES, arena))
 }
 
 #[cfg(test)]

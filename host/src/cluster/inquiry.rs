@@ -5,7 +5,7 @@
 //! stops when its flag `interrupted` is set. The last two methods repeat the run unchanged, for its trace or its files.
 
 use super::account::unless_interrupted;
-use super::{Nodes, with_engine};
+use super::nodes::{Nodes, with_engine};
 use raftbox_check::Breach;
 use raftbox_event::Endpoint;
 use raftbox_event::trace::Keep;

@@ -1,11 +1,11 @@
 //! Turns a failing run of a cluster into a kept file. `raftbox_tools::keep` chooses and measures its situation.
 
+use super::built::Built;
 use super::inquiry::with_engine_factory;
-use super::{Built, Nodes};
+use super::nodes::Nodes;
 use crate::Error;
-use crate::cluster::Recipe;
 use crate::environment::Environment;
-use crate::kept::relative_path;
+use crate::paths::{is_scenario_file, relative_path};
 use raftbox_check::Breach;
 use raftbox_scenario::Pace;
 use raftbox_scenario::kept::Kept;
@@ -72,7 +72,7 @@ impl Built {
         if self.scenario.has_programs() {
             kept.cluster = Some(path);
         } else {
-            kept.scenario = Some(if Recipe::is_file(&self.name) { path } else { self.name.clone() });
+            kept.scenario = Some(if is_scenario_file(&self.name) { path } else { self.name.clone() });
         }
         kept
     }

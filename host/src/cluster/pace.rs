@@ -16,8 +16,8 @@
 //!
 //! If the user fixes the pace with its key, one probe still runs. It shows which faults the servers can have.
 
-use super::built::Nodes;
-use super::{Built, Engine};
+use super::built::Built;
+use super::nodes::{Engine, Nodes};
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_abi::note::Role;

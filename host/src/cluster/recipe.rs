@@ -12,19 +12,21 @@
 //! | declaration | a guest's list of the settings and features that it supports |
 //! | scope | the list of what a search was asked to test, and what it has tested or left out |
 
+use super::built::Built;
+use super::changes::Changes;
 use super::guests::{Guests, declaration};
+use super::nodes::Nodes;
 use super::pace;
 use super::scripts::is_script;
 use super::servers::Servers;
-use super::{Built, Nodes, pitfalls};
+use super::{packing, pitfalls};
 use crate::Error;
-use crate::environment::{Environment, quoted};
+use crate::compilers::scope_of_builds;
+use crate::environment::Environment;
 use crate::kept::KeptFile;
-use crate::pack::{self, Packed};
-use crate::test::Scheduling;
-use crate::tool::Tool;
+use crate::pack::{self, PackedNodes};
+use crate::paths::is_scenario_file;
 use raftbox_event::SERVERS_MAX;
-use raftbox_event::units::{Size, Span};
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
@@ -33,83 +35,10 @@ use raftbox_scenario::{
     OwnFile, PROFILES, Pace, Program, Scenario, Setting, Source, WrongKey, node_settings, profile_text,
 };
 use raftbox_tools::error::wrong;
-use raftbox_tools::scope::{Item, KeptGoal, Scope, Topic};
-use raftbox_tools::search::About;
+use raftbox_tools::scope::{Item, Scope, Topic};
 use raftbox_tools::{conformance, files};
 use std::io::Write;
-use std::path::{Path, PathBuf};
-
-/// The changes of a scenario. Each has a flag of the command.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Changes {
-    pub(crate) nodes: Option<u32>,
-    pub(crate) profile: Option<String>,
-    pub(crate) duration: Option<Span>,
-    /// Settings of the nodes, as names and values.
-    pub(crate) set: Vec<(String, String)>,
-    /// The kinds of faults to switch off.
-    pub(crate) without: Vec<String>,
-    pub(crate) guest: Option<PathBuf>,
-    /// An earlier build of the guest, for upgrades.
-    pub(crate) old: Option<PathBuf>,
-    /// The size of each guest's memory.
-    pub(crate) arena: Option<Size>,
-    pub(crate) scheduling: Scheduling,
-    /// The further changes of a kept file. The fields above then have both its keys and the user's flags.
-    pub(crate) kept: Option<Box<KeptChanges>>,
-}
-
-/// The changes of a kept file that have no flag.
-#[derive(Clone, Debug)]
-pub(crate) struct KeptChanges {
-    pub(crate) goal: KeptGoal,
-    /// The user's own flags. A command that names the kept file needs no others.
-    pub(crate) flags: Changes,
-}
-
-impl Changes {
-    /// Describes a search of a scenario with these changes, as far as the command line shows it.
-    pub(crate) fn about(&self, tool: Tool, name: &str) -> About {
-        // The command that repeats a seed has two parts, and the seed goes between them.
-        let word = quoted(name);
-        let flags = self.flags();
-        let before =
-            if tool == Tool::Cluster { format!("cluster {word} --seeds") } else { format!("run {word} --seed") };
-        let command = Some([format!("raftbox {before} "), flags.clone()]);
-
-        About {
-            tool: tool.name().to_owned(),
-            name: name.to_owned(),
-            // The number of nodes is unknown until the scenario is read.
-            scenario: (name.to_owned(), 0),
-            command,
-            flags,
-            ..About::default()
-        }
-    }
-
-    /// Returns the flags, each with a leading space.
-    pub(crate) fn flags(&self) -> String {
-        if let Some(kept) = &self.kept {
-            return kept.flags.flags();
-        }
-
-        let mut words = Vec::new();
-        words.extend(self.nodes.map(|nodes| format!("--nodes {nodes}")));
-        words.extend(self.profile.as_ref().map(|profile| format!("--profile {}", quoted(profile))));
-        words.extend(self.duration.map(|duration| format!("--for {duration}")));
-        words.extend(self.set.iter().map(|(name, value)| format!("--set {}", quoted(&format!("{name}={value}")))));
-        if !self.without.is_empty() {
-            words.push(format!("--without {}", quoted(&self.without.join(","))));
-        }
-        let path = |flag: &str, path: &PathBuf| format!("--{flag} {}", quoted(&path.to_string_lossy()));
-        words.extend(self.guest.as_ref().map(|guest| path("guest", guest)));
-        words.extend(self.old.as_ref().map(|old| path("old", old)));
-        words.extend(self.arena.map(|arena| format!("--arena {arena}")));
-
-        words.iter().map(|word| format!(" {word}")).collect::<String>() + &self.scheduling.flags()
-    }
-}
+use std::path::Path;
 
 /// A cluster whose nodes are not built yet.
 pub(crate) struct Recipe {
@@ -126,7 +55,7 @@ pub(crate) struct Recipe {
 enum Origin {
     BuiltIn,
     File(ScenarioFile),
-    Pack(Packed),
+    Pack(PackedNodes),
 }
 
 /// A user's scenario file. Its text locates mistakes, and shows which keys the user has set.
@@ -180,15 +109,11 @@ impl ScenarioFile {
 impl Recipe {
     /// Whether a name on the command line is that of a file, and not of a built-in scenario.
     pub(crate) fn is_file(name: &str) -> bool {
-        name.contains(['/', '\\'])
-            || name.contains(".toml:")
-            || Path::new(name).extension().is_some_and(|end| end == "toml")
-            || name.contains('.') && Path::new(name).is_file()
-            || name.ends_with(".pack")
+        is_scenario_file(name)
     }
 
     /// Reports the mistakes of a scenario or a kept file that do not depend on its changes.
-    pub(super) fn check(name: &str, is_file: bool) -> Result<(), Error> {
+    pub(crate) fn check(name: &str, is_file: bool) -> Result<(), Error> {
         Self::read_without_applying(name, is_file, &Changes::default()).map(drop)
     }
 
@@ -436,11 +361,11 @@ impl Recipe {
                 for kind in &scenario.faults.without {
                     scope.remove(Topic::Fault, kind);
                 }
-                packed.compile(&scenario, environment)?
+                packing::compile(packed, &scenario, environment)?
             }
             _ if scenario.has_programs() => {
                 let servers = Servers::build(&scenario, environment, warnings)?;
-                scope.merge(&crate::test::build::scope_of_builds(&servers.modules));
+                scope.merge(&scope_of_builds(&servers.modules));
                 for text in pitfalls::find(&scenario, servers.sources(&scenario)) {
                     writeln!(warnings, "warning: {text}")?;
                 }

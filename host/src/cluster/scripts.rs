@@ -1,8 +1,8 @@
 //! Turns a *script*, a Raft in JavaScript, into a guest.
 
 use crate::Error;
+use crate::assets;
 use crate::environment::Environment;
-use crate::site;
 use raftbox_gate::script::{self, BYTES_MAX, TooLong};
 use raftbox_guest_build::script::{self as build, Unbuilt};
 use raftbox_guest_bytes::ABI;
@@ -43,7 +43,7 @@ pub(crate) fn interpreter(environment: &Environment) -> Result<Vec<u8>, Error> {
 
 /// Like [`interpreter`], but returns `None` if the build lacks zig.
 pub(crate) fn available_interpreter(environment: &Environment) -> Result<Option<Vec<u8>>, Error> {
-    if let Some(module) = site::read_embedded_file(build::PAGE_PATH, environment)? {
+    if let Some(module) = assets::read_embedded_file(build::PAGE_PATH, environment)? {
         return Ok(Some(module));
     }
 

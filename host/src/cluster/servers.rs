@@ -60,12 +60,12 @@ fn unnumbered() -> Version {
 }
 
 /// Programs that are not compiled yet.
-pub(crate) struct Packed {
+pub(crate) struct PackedServers {
     modules: Vec<Vec<u8>>,
     surroundings: Surroundings,
 }
 
-impl Packed {
+impl PackedServers {
     /// Reads the parts of a run file or a pack: the modules, and then their `Surroundings`. Returns `None` if they are damaged.
     pub(crate) fn read(mut modules: Vec<Vec<u8>>) -> Option<Self> {
         let last = modules.pop()?;
@@ -141,7 +141,8 @@ impl Servers {
         let unpack = |part: &PackedGuest| part.unpack_within(room).inspect(|bytes| room -= bytes.len());
         let is_complete = hashes.eq(&file.head.header.guests)
             && file.guests().len() <= file.header().plan.scenario.programs().count() + 1;
-        let packed = is_complete.then(|| file.guests().iter().map(unpack).collect()).flatten().and_then(Packed::read);
+        let packed =
+            is_complete.then(|| file.guests().iter().map(unpack).collect()).flatten().and_then(PackedServers::read);
         let servers =
             packed.ok_or_else(|| wrong("this run file lacks a program; copy it again"))?.compile(environment)?;
         Ok(Self { packed: file.guests()[..servers.modules.len()].to_vec().into(), ..servers })

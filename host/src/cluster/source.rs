@@ -8,9 +8,8 @@
 //! Go programs use a patched standard library. The versions of that patch are numbered, and called *schedules*.
 
 use crate::Error;
-use crate::environment::Environment;
-use crate::environment::variables;
-use crate::test::build::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
+use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
+use crate::environment::{Environment, variables};
 use raftbox_client::{Calls, Config, Dialect, Protocol};
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;

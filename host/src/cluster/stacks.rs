@@ -1,22 +1,20 @@
 //! Adds the places in the user's source to an account. It repeats the run with an engine that records stacks.
 
-use super::guests::Guests;
-use super::{Nodes, crates};
+use super::crates;
+use super::guests::{Guests, WithLineTables};
+use super::nodes::Nodes;
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_explain::failure::FailureAccount;
 use raftbox_programs::unwind;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::Abort;
-use raftbox_sim::engine::wasmtime::{Compiled, Unwinder, Wasmtime};
+use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::stacks::{Events, Wanted};
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// The guests with line tables, and an unwinder for each of the user's own. The error tells an account why it has no stacks.
-pub(super) type Readable = Result<(Compiled, Vec<Option<Unwinder>>), String>;
-
 /// Builds the crates of guests again with line tables. A guest that is given as a `.wasm` file must have them already.
-fn readable(guests: &Guests, arena: u64, environment: &Environment) -> Readable {
+fn readable(guests: &Guests, arena: u64, environment: &Environment) -> Result<WithLineTables, String> {
     let (mut admitted, mut unwinders) = (Vec::new(), Vec::new());
     for guest in &guests.all {
         let path = guest.path.as_deref();
@@ -41,7 +39,8 @@ fn readable(guests: &Guests, arena: u64, environment: &Environment) -> Readable 
         unwinders.push(path.map(unwinder).transpose()?);
         admitted.push(runs);
     }
-    Ok((super::guests::compile(admitted, environment).map_err(|error| error.to_string())?, unwinders))
+    let compiled = super::guests::compile(admitted, environment).map_err(|error| error.to_string())?;
+    Ok(WithLineTables { compiled, unwinders })
 }
 
 impl Nodes {
@@ -66,8 +65,11 @@ impl Nodes {
             _ if wanted.numbers.is_empty() => return Ok(()),
             Self::Programs(servers) => servers.engine(&servers.disk).stacks(wanted),
             Self::Guests(guests, _) => {
-                match guests.readable.get_or_init(|| readable(guests, header.plan.scenario.arena.0, environment)) {
-                    Ok((compiled, unwinders)) => Wasmtime::stacks(compiled, unwinders, wanted),
+                match guests
+                    .with_line_tables
+                    .get_or_init(|| readable(guests, header.plan.scenario.arena.0, environment))
+                {
+                    Ok(WithLineTables { compiled, unwinders }) => Wasmtime::stacks(compiled, unwinders, wanted),
                     Err(reason) => {
                         account.no_source = Some(format!("not known: {}", raftbox_event::printable(reason)));
                         return Ok(());

@@ -2,8 +2,8 @@
 //!
 //! Only the seeds of the search have probes. Accounts, shrinking and run files use the usual nodes.
 
-use super::convert;
-use super::rebuild::Rebuild;
+use super::errors::{changed_run, convert};
+use super::rebuild::{Rebuild, can_open};
 use crate::Error;
 use crate::cluster::{Built, Engine, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
@@ -68,7 +68,7 @@ pub(crate) struct CountedCluster {
 impl CountedCluster {
     /// Builds the nodes with probes, and runs the first seed of the search. That must keep its digest.
     pub(crate) fn prepare(built: &Built, first_seed: u64, environment: &Environment) -> Result<Self, Error> {
-        if !super::can_open(&built.nodes, &built.scenario) {
+        if !can_open(&built.nodes, &built.scenario) {
             return Err(wrong("--cover needs your sources: servers in Go or Rust, or the folder of a guest's crate"));
         }
         let rebuild = Rebuild::of(&built.nodes, &built.scenario, environment)?;
@@ -120,9 +120,4 @@ impl CountedCluster {
         }
         coverage
     }
-}
-
-/// Returns the error for probes that the program has noticed.
-pub(crate) fn changed_run(seed: u64, difference: &str) -> Error {
-    Error::File(format!("raftbox cannot count lines here without changing the run of seed {seed}: {difference}"))
 }

@@ -6,9 +6,10 @@
 mod document;
 
 use super::dockerfile::{BuildSettings, USUAL_NAME};
-use super::{normalize, shell};
+use super::project_files::normalize;
+use super::shell;
 use crate::Error;
-use crate::kept::folder_of;
+use crate::paths::folder_of;
 use raftbox_tools::error::wrong;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

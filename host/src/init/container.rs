@@ -5,10 +5,11 @@
 
 use super::compose::Service;
 use super::dockerfile::Image;
-use super::{Question, base_name, secrets, shell, text};
-use raftbox_event::Micros;
+use super::launch::Launch;
+use super::project_files::base_name;
+use super::question::Question;
+use super::{secrets, shell, toml_syntax};
 use raftbox_event::units::Span;
-use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
 /// The variables of an image that describe its system or its compiler, and not the server.
@@ -24,18 +25,6 @@ const SYSTEM_VARIABLES: [&str; 10] = [
     "GOPROXY",
     "PATH",
 ];
-
-/// The keys of a program's table that a container decides.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Launch {
-    pub(super) args: Vec<String>,
-    pub(super) env: BTreeMap<String, String>,
-    pub(super) files: BTreeMap<String, String>,
-    pub(super) folders: Vec<String>,
-    pub(super) restarts: bool,
-    /// The time of its first start.
-    pub(super) start: Micros,
-}
 
 /// A service with its image.
 #[derive(Clone, Debug)]
@@ -63,7 +52,7 @@ impl Container {
         let words = container.command_line();
         container.find_program(&words, programs, has_image);
         if !has_image && container.service.entrypoint.is_none() {
-            container.ask("raftbox has found no Dockerfile. Add the arguments and files that the image has.", "");
+            container.ask("raftbox has found no Dockerfile. Add the arguments and files that the image has.");
         }
         container.add_files(programs);
         container.hide_secrets();
@@ -71,8 +60,12 @@ impl Container {
         container
     }
 
-    fn ask(&mut self, text: impl Into<String>, example: impl Into<String>) {
-        self.questions.push(Question::new(text, example));
+    fn ask(&mut self, text: impl Into<String>) {
+        self.questions.push(Question::new(text));
+    }
+
+    fn ask_with_example(&mut self, text: impl Into<String>, example: impl Into<String>) {
+        self.questions.push(Question::with_example(text, example));
     }
 
     /// Returns the words that start the program, without a shell around them.
@@ -118,7 +111,6 @@ impl Container {
         if !is_understood {
             self.ask(
                 "The containers start through a script. raftbox has taken only its last command, so check `args`.",
-                "",
             );
         }
 
@@ -144,7 +136,7 @@ impl Container {
             [first, ..] if first.ends_with(".sh") || is_shell(first) => {
                 let script_count = if is_shell(first) { 2 } else { 1 }.min(words.len());
                 let script = &words[script_count - 1];
-                self.ask(format!("The containers start through {script}, which raftbox does not run. Add the arguments that it passes."), "");
+                self.ask(format!("The containers start through {script}, which raftbox does not run. Add the arguments that it passes."));
                 let program = names.get(script_count).copied().filter(is_known);
                 (program, script_count + usize::from(program.is_some()))
             }
@@ -200,11 +192,11 @@ impl Container {
         launch.folders.dedup();
         for target in writable {
             let advice = "If that has the data of an earlier run, list the path in `folders` instead of `files`.";
-            self.ask(format!("The servers start with a copy of your folder in {target}. {advice}"), "");
+            self.ask(format!("The servers start with a copy of your folder in {target}. {advice}"));
         }
         for target in outside {
-            let example = format!("files.{} = \"path/in/project\"", text::key(&target));
-            self.ask(
+            let example = format!("files.{} = \"path/in/project\"", toml_syntax::key(&target));
+            self.ask_with_example(
                 format!(
                     "The containers mount {target} from outside the project. Give it a source if the server needs it."
                 ),
@@ -216,21 +208,23 @@ impl Container {
     /// Replaces each password in the variables and the arguments, and asks for the secrets that are files.
     fn hide_secrets(&mut self) {
         for name in secrets::hide(&mut self.launch) {
-            self.ask(
-                format!("{name} looks like a secret, so it has another value here. Check that the server accepts it."),
-                "",
-            );
+            self.ask(format!(
+                "{name} looks like a secret, so it has another value here. Check that the server accepts it."
+            ));
         }
         for name in self.service.secrets.clone() {
-            let example = format!("files.{} = \"testdata/secret\"", text::key(&format!("/run/secrets/{name}")));
-            self.ask(format!("raftbox does not copy the secret {name}. Give the servers a file for tests."), example);
+            let example = format!("files.{} = \"testdata/secret\"", toml_syntax::key(&format!("/run/secrets/{name}")));
+            self.ask_with_example(
+                format!("raftbox does not copy the secret {name}. Give the servers a file for tests."),
+                example,
+            );
         }
     }
 
     /// Asks for the values that come from `.env` or the user's shell.
     fn ask_for_variables(&mut self) {
         for file in self.service.env_files.clone() {
-            self.ask(
+            self.ask_with_example(
                 format!("raftbox does not read {file}. Add the variables from it that the server needs."),
                 "env.NAME = \"value\"",
             );
@@ -242,17 +236,17 @@ impl Container {
                 self.launch.env.insert(name, value);
                 continue;
             };
-            let example = format!("env.{} = \"value\"", text::key(&name));
-            self.ask(format!("{variable} comes from .env or your shell. Write a value for tests."), example);
+            let example = format!("env.{} = \"value\"", toml_syntax::key(&name));
+            self.ask_with_example(
+                format!("{variable} comes from .env or your shell. Write a value for tests."),
+                example,
+            );
         }
 
         let unknown =
             Vec::from_iter(self.launch.args.iter().flat_map(|word| shell::unknown_variables(word)).map(str::to_owned));
         for variable in unknown {
-            self.ask(
-                format!("{variable} comes from .env or your shell. In `args`, replace it by a value for tests."),
-                "",
-            );
+            self.ask(format!("{variable} comes from .env or your shell. In `args`, replace it by a value for tests."));
         }
     }
 }
@@ -272,6 +266,7 @@ fn is_in_project(path: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeMap;
 
     fn container(line: &str) -> Container {
         let env = BTreeMap::from([("ID".to_owned(), "7".to_owned())]);

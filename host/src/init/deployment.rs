@@ -8,9 +8,10 @@ use super::container::Container;
 use super::dockerfile::{Build, Image};
 use super::grouping::{self, Group};
 use super::packages::Package;
-use super::{Question, base_name, find_files};
+use super::project_files::{base_name, find_files};
+use super::question::Question;
 use crate::Error;
-use crate::kept::folder_of;
+use crate::paths::folder_of;
 use raftbox_event::Micros;
 use raftbox_scenario::{Hosts, NODES_MAX};
 use raftbox_tools::error::wrong;
@@ -103,13 +104,11 @@ impl Deployment {
 
         if evidence == Evidence::Count {
             let image = containers[0].service.image.as_deref().unwrap_or_default();
-            questions.push(Question::new(format!("Check that the image {image} is the server of this project."), ""));
+            questions.push(Question::new(format!("Check that the image {image} is the server of this project.")));
         }
         if folder_of(&file).join(".env").exists() {
-            questions.push(Question::new(
-                "raftbox does not read .env, so variables have the defaults of the compose file.",
-                "",
-            ));
+            questions
+                .push(Question::new("raftbox does not read .env, so variables have the defaults of the compose file."));
         }
         questions.extend(replace_fixed_addresses(&mut containers));
         for question in containers.iter().flat_map(|container| &container.questions) {
@@ -242,7 +241,7 @@ fn remove_job(containers: &mut Vec<Container>) -> Option<Question> {
     let name = containers.remove(index).service.name;
     let text =
         format!("The service {name} seems to be no server, and does not run. If it forms the cluster, add [setup].");
-    Some(Question::new(text, ""))
+    Some(Question::new(text))
 }
 
 /// Returns the last number in a name.
@@ -295,7 +294,6 @@ fn replace_fixed_addresses(containers: &mut [Container]) -> Option<Question> {
     }
     Some(Question::new(
         "The servers have the addresses 10.0.0.1, 10.0.0.2 and so on here. Check that no file has their fixed ones.",
-        "",
     ))
 }
 

@@ -1,6 +1,7 @@
 //! Reads a Dockerfile: the program that it builds, and the command, variables and files of its image.
 
-use super::{base_name, normalize, shell};
+use super::project_files::{base_name, normalize};
+use super::shell;
 use crate::Error;
 use parse_dockerfile::{
     self as parser, Command, Dockerfile, HealthcheckArguments, Instruction, JsonOrStringArray, Stage,

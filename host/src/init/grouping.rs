@@ -8,7 +8,7 @@
 //!
 //! A cluster has at most nine servers, so each number is one digit, also within `8001`.
 
-use super::container::Launch;
+use super::launch::Launch;
 use raftbox_scenario::Hosts;
 use raftbox_scenario::placeholder::{escape, fill_node};
 use std::cmp::Reverse;
@@ -30,7 +30,7 @@ pub(super) fn groups(launches: &[Launch]) -> Vec<Group> {
         // because the first one is often the founder.
         let pairs = remaining.iter().flat_map(|one| remaining.iter().map(move |other| (*one, *other)));
         let candidates = pairs.filter_map(|(one, other)| launch_pattern(one, other)).map(|launch| {
-            let fits = |(node, own): &&(u32, &Launch)| launch.map_texts(&|text| fill_node(text, *node)) == **own;
+            let fits = |(node, own): &&(u32, &Launch)| fill_in(&launch, *node) == **own;
             Group { nodes: remaining.iter().filter(fits).map(|(node, _)| *node).collect(), launch }
         });
         let largest = candidates.max_by_key(|group| group.nodes.len()).filter(|group| !group.nodes.is_empty());
@@ -89,17 +89,13 @@ fn launch_pattern((node, launch): (u32, &Launch), (other_node, other): (u32, &La
     Some(pattern)
 }
 
-impl Launch {
-    /// Returns the texts that can have placeholders.
-    fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        self.args.iter_mut().chain(self.env.values_mut()).chain(self.files.values_mut()).chain(&mut self.folders)
+/// Returns the launch that a pattern gives for one server.
+fn fill_in(pattern: &Launch, node: u32) -> Launch {
+    let mut launch = pattern.clone();
+    for text in launch.texts_mut() {
+        *text = fill_node(text, node);
     }
-
-    fn map_texts(&self, new_text: &dyn Fn(&str) -> String) -> Self {
-        let mut mapped = self.clone();
-        mapped.texts_mut().for_each(|text| *text = new_text(text));
-        mapped
-    }
+    launch
 }
 
 #[cfg(test)]

@@ -3,9 +3,9 @@
 //! Go and cargo list the packages. Neither command builds anything, or changes a file of the project.
 
 use super::dockerfile::Build;
-use super::{base_name, find_files, normalize};
+use super::project_files::{base_name, find_files, normalize};
 use crate::Error;
-use crate::kept::folder_of;
+use crate::paths::folder_of;
 use raftbox_scenario::Source;
 use raftbox_tools::error::wrong;
 use serde::Deserialize;

@@ -3,7 +3,7 @@
 //! Only its name or its place in a URL shows that a value is secret. So this is a guess, and each replacement gets a
 //! marked line.
 
-use super::container::Launch;
+use super::launch::Launch;
 use super::shell;
 
 /// The value that stands in for a password. All servers get the same one, so they still accept each other.

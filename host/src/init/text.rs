@@ -1,10 +1,12 @@
 //! Writes the text of a new cluster file, with its comments. A line that needs the user begins with [`MARK`].
 
-use super::container::Launch;
 use super::deployment::Deployment;
+use super::draft::Draft;
 use super::grouping::Group;
+use super::launch::Launch;
 use super::packages::{Choice, Package};
-use super::{Draft, Question};
+use super::question::Question;
+use super::toml_syntax::{key, quoted};
 use raftbox_event::units::Span;
 use raftbox_event::{names, one_line, printable};
 use raftbox_scenario::Hosts;
@@ -89,7 +91,6 @@ impl ClusterText {
         if server_count == 1 {
             self.ask(&Question::new(
                 "The compose file has one server. For a cluster, write 3 here, and put {node} into `hosts` and `args`.",
-                "",
             ));
         }
         self.add(format!("nodes = {server_count}"));
@@ -105,7 +106,7 @@ impl ClusterText {
         if !alternatives.is_empty() {
             let describe = |other: &Package| format!("{} in {}", other.name, relative(&other.folder));
             let others = names(alternatives.iter().take(3).map(describe));
-            self.ask(&Question::new(format!("Check that this is the server. The project also has {others}."), ""));
+            self.ask(&Question::new(format!("Check that this is the server. The project also has {others}.")));
         }
         self.add_package(package);
     }
@@ -162,7 +163,7 @@ impl ClusterText {
     }
 
     fn add_launch_example(&mut self) {
-        self.ask(&Question::new(
+        self.ask(&Question::with_example(
             "Write the arguments of a server. {node} is 1, 2 or 3, and the machines are s1, s2 and s3.",
             "args = [\"--id={node}\", \"--listen=s{node}:7000\", \"--peers=s1:7000,s2:7000,s3:7000\"]",
         ));
@@ -179,12 +180,12 @@ impl ClusterText {
     fn add_port(&mut self, candidates: &[Vec<u16>]) {
         let known = candidates.iter().find(|ports| !ports.is_empty()).map_or(&[][..], Vec::as_slice);
         match known {
-            [] => self.ask(&Question::new("Write the port of your API.", "")),
+            [] => self.ask(&Question::new("Write the port of your API.")),
             [_] => {}
-            _ => self.ask(&Question::new(
-                format!("Check that this is the port of your API. A container has {}.", names(known)),
-                "",
-            )),
+            _ => self.ask(&Question::new(format!(
+                "Check that this is the port of your API. A container has {}.",
+                names(known)
+            ))),
         }
 
         // Often only one service publishes its port, and the others have the same one.
@@ -209,7 +210,7 @@ impl ClusterText {
 
         self.add("protocol = \"http\"     # or \"redis\" or \"etcd\"; gRPC and other APIs need an \"adapter\"");
         self.add_port(ports);
-        self.ask(&Question::new(
+        self.ask(&Question::with_example(
             "Write the requests that read and write a key: the method, the path and the body.",
             "read = \"GET /kv/{key}\"\nwrite = 'PUT /kv/{key} {\"value\": \"{value}\"}'",
         ));
@@ -223,19 +224,6 @@ fn can_inherit(launch: &Launch, main: &Launch) -> bool {
     main.env.keys().all(|name| launch.env.contains_key(name))
         && main.files.keys().all(|path| launch.files.contains_key(path))
         && (launch.restarts || !main.restarts)
-}
-
-/// Returns a text as a value of TOML, in one line.
-fn quoted(text: &str) -> String {
-    // The strings of JSON are valid in TOML, except for one control character.
-    serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f")
-}
-
-/// Returns a name as a key of TOML.
-pub(super) fn key(name: &str) -> String {
-    let is_bare =
-        !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
-    if is_bare { name.to_owned() } else { quoted(name) }
 }
 
 /// Returns the path of a package as Go writes it, such as `./cmd/server`.

@@ -1,7 +1,7 @@
 //! The workflow that runs `raftbox test` in GitHub Actions, for `raftbox init --ci`.
 
 use crate::Error;
-use crate::kept::relative_path;
+use crate::paths::relative_path;
 use raftbox_tools::error::wrong;
 use std::path::{Path, PathBuf};
 

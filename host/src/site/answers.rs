@@ -8,8 +8,8 @@
 //!
 //! The questions inside a lesson keep their answers, because the next beat shows what happens.
 
-use super::outdated_page_error;
 use crate::Error;
+use crate::assets::outdated_page_error;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -3,7 +3,8 @@
 //! `cargo web` and `site` write these files. The server of an installed command makes one when a user opens it.
 
 use crate::Error;
-use crate::cluster::guests::{built_in, compile};
+use crate::admissions::built_in;
+use crate::cluster::guests::compile;
 use crate::environment::Environment;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::wasmtime::Wasmtime;

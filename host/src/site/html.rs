@@ -12,13 +12,14 @@
 //!
 //! A *lesson* teaches Raft with several runs, and can end with a task. An *account* is the explanation of a failure.
 
+use super::poster;
 use crate::Error;
+use crate::assets;
 #[cfg(feature = "cli")]
 use crate::checked_lesson::Checked;
 use crate::cluster::Nodes;
 use crate::cluster::guests::Guests;
 use crate::environment::Environment;
-use crate::site;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use raftbox_check::history::linearizability::drawing::escaped;
@@ -118,7 +119,7 @@ impl<'a> HtmlWriter<'a> {
     /// Checks that `file` can be written, and finds the page. The first build of the page takes minutes.
     pub(crate) fn prepare(file: &'a Path, environment: &'a Environment) -> Result<Self, Error> {
         files::check_new("--html", file, SIGNATURE, "page by raftbox")?;
-        let page_folder = site::find_or_build_page(environment, &mut io::stderr())?;
+        let page_folder = assets::find_or_build_page(environment, &mut io::stderr())?;
         Ok(Self { file, page_folder, environment })
     }
 
@@ -196,10 +197,10 @@ impl<'a> HtmlWriter<'a> {
         account: Option<&FailureAccount>,
     ) -> Result<(), Error> {
         // The browser shows the poster, a static picture of the failure, until the page has started.
-        let poster = site::poster::html(account);
+        let poster = poster::html(account);
 
         // An extra file replaces a file of the page that has the same path.
-        let page_files = site::read_page_files(&self.page_folder, SKIPPED_PREFIXES)?;
+        let page_files = assets::read_page_files(&self.page_folder, SKIPPED_PREFIXES)?;
         let mut encoded_files = Map::new();
         for (path, bytes) in page_files.into_iter().chain(extra_files) {
             encoded_files.insert(path, BASE64.encode(gzip::pack(&bytes)).into());
@@ -241,7 +242,7 @@ impl<'a> HtmlWriter<'a> {
     }
 
     fn read_page_text(&self, name: &str) -> Result<String, Error> {
-        fs::read_to_string(self.page_folder.join(name)).map_err(|_| site::outdated_page_error())
+        fs::read_to_string(self.page_folder.join(name)).map_err(|_| assets::outdated_page_error())
     }
 }
 
@@ -337,7 +338,7 @@ fn current_broken_nodes(header: &Header, environment: &Environment) -> BTreeMap<
         return BTreeMap::new();
     }
     // Without them, the page still shows the recorded run. So an error is no reason to fail.
-    site::load_broken_nodes(&names, environment).unwrap_or_default()
+    assets::load_broken_nodes(&names, environment).unwrap_or_default()
 }
 
 /// Makes the name of a guest fit for a file, because the page finds a module by that name.

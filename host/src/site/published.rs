@@ -4,6 +4,7 @@ use super::address::{SiteAddress, node_path};
 use super::repository::Repository;
 use super::{answers, experiments, folder, html, lessons};
 use crate::Error;
+use crate::assets::{find_or_build_page, outdated_page_error, read_page_files};
 use crate::checked_lesson::Checked;
 use crate::cluster::guests::{admit, read_guest};
 use crate::cluster::scripts;
@@ -82,7 +83,7 @@ fn name_of(path: &Path) -> String {
 impl<'a> Published<'a> {
     /// Reads the page, and runs the built-in lessons and experiments that it lacks.
     pub(crate) fn new(environment: &'a Environment, out: &mut dyn Write) -> Result<Self, Error> {
-        let mut files = super::read_page_files(&super::find_or_build_page(environment, out)?, &[])?;
+        let mut files = read_page_files(&find_or_build_page(environment, out)?, &[])?;
         if let Entry::Vacant(file) = files.entry(PAGE_PATH.into()) {
             match scripts::available_interpreter(environment)? {
                 Some(interpreter) => _ = file.insert(interpreter),
@@ -126,7 +127,7 @@ impl<'a> Published<'a> {
             self.files.entry(path).or_insert(bytes);
         }
         self.files.insert(lessons::path(name), lessons::beats(&checked));
-        self.append("lessons", lessons::own(&checked))?;
+        self.append("lessons", lessons::own_lesson_entry(&checked))?;
         Ok(("lesson", format!("lesson.html#lesson={name}")))
     }
 
@@ -144,9 +145,9 @@ impl<'a> Published<'a> {
 
     /// Appends an item to a list in `lessons.json`.
     fn append(&mut self, list: &str, item: Value) -> Result<(), Error> {
-        let bytes = self.files.get_mut("lessons.json").ok_or_else(super::outdated_page_error)?;
-        let mut json: Value = serde_json::from_slice(bytes).map_err(|_| super::outdated_page_error())?;
-        json.get_mut(list).and_then(Value::as_array_mut).ok_or_else(super::outdated_page_error)?.push(item);
+        let bytes = self.files.get_mut("lessons.json").ok_or_else(outdated_page_error)?;
+        let mut json: Value = serde_json::from_slice(bytes).map_err(|_| outdated_page_error())?;
+        json.get_mut(list).and_then(Value::as_array_mut).ok_or_else(outdated_page_error)?.push(item);
         *bytes = json.to_string().into();
         Ok(())
     }
@@ -160,7 +161,7 @@ impl<'a> Published<'a> {
     pub(crate) fn link_to(&mut self, repository: &Repository) -> Result<(), Error> {
         // An older page has no manual, and no marks for these links.
         if !self.files.contains_key("manual/index.html") {
-            return Err(super::outdated_page_error());
+            return Err(outdated_page_error());
         }
         for (_, page) in self.files.iter_mut().filter(|(path, _)| path.ends_with(".html")) {
             *page = repository.link_from(&String::from_utf8_lossy(page)).into();

@@ -11,25 +11,20 @@
 //!
 //! The crate `raftbox_toolchain` drives the compilers. This file adds progress messages and warnings, and sorts the
 //! errors: a failed compilation is an `Error::Build`, and [`wrong`] reports a mistake in the user's input or setup.
-//! Clusters also find their Go and cargo here.
 
+pub(crate) use crate::compilers::find_go;
+
+use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, print_go_warnings};
 use crate::environment::{Environment, variables};
+use crate::test_binary::{Binary, Language};
 use crate::{Error, pack};
 use raftbox_programs::Settings;
-use raftbox_toolchain::build_notes::built_with;
-use raftbox_toolchain::census::LeftOut;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled, harness};
-use raftbox_toolchain::rust::{Cargo, Limits};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
-use raftbox_tools::scope::{Item, Scope, Topic};
-use serde::{Deserialize, Serialize};
 use std::io::Write;
-use std::path::{Path, PathBuf};
-
-/// The kind of file that an error asks for, if a module cannot be read.
-pub(crate) const WASI_COMMAND_DESCRIPTION: &str = "WASI command; `cargo build --target wasm32-wasip1` makes one";
+use std::path::Path;
 
 /// The first bytes of every WebAssembly module.
 const WASM_MAGIC: &[u8] = b"\0asm";
@@ -54,85 +49,6 @@ const CARGO_FLAGS_WITH_VALUE: [&str; 17] = [
     "--lockfile-path",
     "-m",
 ];
-
-/// The flags of cargo that raftbox refuses, each with the reason.
-const REFUSED_CARGO_FLAGS: [(&str, &str); 4] = [
-    ("--doc", "raftbox does not run doctests; use `cargo test --doc`"),
-    ("--target", "raftbox always builds for WASI"),
-    ("--target-dir", "raftbox builds in its cache; see `raftbox cache`"),
-    ("--message-format", "use --format json"),
-];
-
-/// The language of a test program, which says how it reports failures.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Language {
-    Go,
-    Rust,
-    /// A WASI command in any language. It fails if its exit code is not 0.
-    Wasi,
-}
-
-/// A test program as WebAssembly, with all that is needed to run it. Packs store these fields by name.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Binary {
-    /// Its package, its main source file or its path.
-    pub(crate) name: String,
-    pub(crate) language: Language,
-    /// The module. It is empty if raftbox can run none of the tests.
-    #[serde(skip)]
-    pub(crate) module: Vec<u8>,
-    /// Its arguments, its environment variables, and the folders that it sees.
-    pub(crate) settings: Settings,
-    /// Whether the user wants the output of a run that passes.
-    pub(crate) is_verbose: bool,
-    /// Whether each Go test runs in a process of its own.
-    #[serde(default)]
-    pub(crate) runs_apart: bool,
-    /// Whether some seeds also run all Go tests in one process, as `go test` does.
-    #[serde(default)]
-    pub(crate) also_together: bool,
-    /// Whether seed 0 also runs all Go tests twice in one process, because the user passed a `-count` above 1.
-    #[serde(default)]
-    pub(crate) repeats: bool,
-    /// The tests that the build has left out because raftbox cannot run them, each with the reason.
-    #[serde(default)]
-    pub(crate) left_out: LeftOut,
-}
-
-impl Binary {
-    /// Finds a source file that a test has printed. Go names it from the package's folder, and Rust from the workspace.
-    pub(crate) fn find_source(&self, file: &str) -> Option<PathBuf> {
-        let (_, folder) = self.settings.environment.iter().find(|(name, _)| name == "PWD")?;
-        let mut paths = Path::new(folder).ancestors().map(|folder| folder.join(file));
-        paths.find_map(|path| {
-            let on_host = |(inside, source): &(String, PathBuf)| Some(source.join(path.strip_prefix(inside).ok()?));
-            self.settings.mounts.iter().filter_map(on_host).find(|path| path.is_file())
-        })
-    }
-
-    /// Returns a program whose tests run together and print their output.
-    fn new(name: String, language: Language, module: Vec<u8>, settings: Settings) -> Self {
-        Self {
-            name,
-            language,
-            module,
-            settings,
-            is_verbose: true,
-            runs_apart: false,
-            also_together: false,
-            repeats: false,
-            left_out: Vec::new(),
-        }
-    }
-
-    /// Returns the name that identifies the program in saved results.
-    ///
-    /// It is empty for a WASI command: that has only a path, and its first argument already names the file.
-    pub(super) fn package(&self) -> String {
-        if self.language == Language::Wasi { String::new() } else { self.name.clone() }
-    }
-}
 
 /// Reads a WASI command, or the programs in a pack. Only a command uses `root`, the folder that it sees as `/`.
 pub(crate) fn read_command_or_pack(
@@ -166,22 +82,6 @@ fn read_wasi_command(file: &Path, root: &Path) -> Result<Binary, Error> {
     let mut settings = Settings::new(file_name.to_owned());
     settings.mounts = vec![("/".into(), root.to_owned())];
     Ok(Binary::new(path, Language::Wasi, module, settings))
-}
-
-/// Finds the user's Go, or a tested one in its place, and warns of the edits of its library that do not fit.
-pub(crate) fn find_go(flags: &Flags, environment: &Environment, warnings: &mut dyn Write) -> Result<Toolchain, Error> {
-    let cache_folder = environment.builds().join("go");
-    let go = Toolchain::find(&cache_folder, flags).map_err(|failure| wrong(failure.0))?;
-    print_go_warnings(&go, warnings)?;
-    Ok(go)
-}
-
-/// Prints the warnings that the toolchain has collected since the last call.
-pub(crate) fn print_go_warnings(go: &Toolchain, warnings: &mut dyn Write) -> std::io::Result<()> {
-    for warning in go.take_warnings() {
-        writeln!(warnings, "warning: {warning}")?;
-    }
-    Ok(())
 }
 
 /// Builds the tests of a Go package. Also returns the test files that it left out because they do not compile for WASI.
@@ -232,7 +132,7 @@ pub(crate) fn build_go_package(
 }
 
 /// Builds the tests of all Go packages that the flags select. Stops at the first package that fails to build.
-pub(super) fn build_go_packages(
+pub(crate) fn build_go_packages(
     flags: &Flags,
     environment: &Environment,
     warnings: &mut dyn Write,
@@ -246,36 +146,6 @@ pub(super) fn build_go_packages(
         binaries.push(binary);
     }
     Ok(binaries)
-}
-
-/// Finds the cargo workspace of a folder, and checks that raftbox can build it with these flags.
-///
-/// `for_tests` is false for the servers of a cluster. Warnings go to `out`.
-pub(crate) fn find_cargo_workspace(
-    folder: &Path,
-    flags: Vec<String>,
-    for_tests: bool,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<Cargo, Error> {
-    for (refused, reason) in REFUSED_CARGO_FLAGS {
-        if flags.iter().any(|flag| flag.split('=').next() == Some(refused)) {
-            return Err(wrong(format!("{refused}: {reason}")));
-        }
-    }
-    let mut workspace = Cargo::find(folder, flags, &environment.builds()).map_err(|failure| wrong(failure.0))?;
-    let limits = workspace.resolve(for_tests);
-    for warning in workspace.warnings() {
-        writeln!(out, "warning: {warning}")?;
-    }
-
-    // Report the parts of the workspace that cannot work in raftbox, before a long build starts.
-    let Limits { errors, warnings } = limits.map_err(|failure| wrong(failure.0))?;
-    for warning in warnings {
-        writeln!(out, "warning: {warning}")?;
-    }
-    out.flush()?;
-    if errors.is_empty() { Ok(workspace) } else { Err(wrong(errors.join("\n"))) }
 }
 
 /// Builds the tests of the Rust packages in a folder. `words` are the arguments of `cargo test`.
@@ -346,17 +216,6 @@ fn split_cargo_args(words: &[String]) -> CargoArgs {
         }
     }
     CargoArgs { cargo_flags, test_args }
-}
-
-/// Lists how these modules were built, such as the C compiler and replaced allocators.
-///
-/// The list is a *scope*: the part of a result that tells the user what exactly was tested.
-pub(crate) fn scope_of_builds<'a>(modules: impl IntoIterator<Item = &'a Vec<u8>>) -> Scope {
-    let mut scope = Scope::default();
-    for choice in modules.into_iter().flat_map(|module| built_with(module)) {
-        scope.add(Topic::Build, choice, Item::counted(1));
-    }
-    scope
 }
 
 #[cfg(test)]

@@ -8,9 +8,10 @@
 //!
 //! Both rely on the *watcher*, which checks the lab's RPCs. Its *finding* explains which rule the lab has broken.
 
-use super::lab::{FaultSteps, LabJudge};
+use super::lab::LabJudge;
 use super::runner::{JudgedRun, Runner};
 use super::shrink::remove_unneeded;
+use crate::scheduling::FaultSteps;
 use raftbox_check::{Breach, claim};
 use raftbox_course::faults::FaultSchedule;
 use raftbox_explain::failure::{FailureAccount, LabHints};

@@ -2,8 +2,7 @@
 
 use super::runner::Runner;
 use crate::Error;
-use crate::debug::convert;
-use crate::debug::cover::changed_run;
+use crate::debug::errors::{changed_run, convert};
 use crate::environment::Environment;
 use raftbox_debug::cover::LineCounter;
 use raftbox_debug::{Subject, TestRuns, compare_tests};

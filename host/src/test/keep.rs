@@ -3,6 +3,7 @@
 //! Each seed draws the parts of its schedule, such as its kind of interruptions, and most of them do not suit a given
 //! bug. A kept file fixes the parts that do. Its seeds then draw only the details, so an edit does not lose the bug.
 
+use super::needs::FailureCondition;
 use super::runner::{Isolation, Runner};
 use raftbox_event::units::Span;
 use raftbox_programs::Schedule;
@@ -77,7 +78,7 @@ impl Runner {
 
         // A variation is fixed only if the failure needs it.
         let needed = self.find_failure_conditions(seed, test)?;
-        let variations = Variations::from_iter(needed.iter().filter_map(super::FailureCondition::variation));
+        let variations = Variations::from_iter(needed.iter().filter_map(FailureCondition::variation));
 
         let drawn = Schedule::for_test(seed).with_overrides(&own);
         let to_span = |nanos: u64| Some(Span(nanos / 1_000));

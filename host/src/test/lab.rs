@@ -8,11 +8,10 @@
 //! - A *wrong step* breaks a rule, and stops the test at once. This finding becomes the failure of the test.
 //! - A *diagnosis* explains why a test has failed by itself. It is appended to the test's own message.
 //!
-//! This file also prepares two inputs of a lab: the faults of `--faults`, and the student's names for fields of RPCs.
+//! This file also reads the student's own names for the fields of RPCs.
 
 use super::judge::{FailedTests, Judge};
 use crate::Error;
-use raftbox_course::faults::{FaultSchedule, VARIABLE};
 use raftbox_course::{NO_PANIC, Names, Options, Report, Watcher};
 use raftbox_event::Micros;
 use raftbox_programs::{Ending, Monitor, Outcome as Run, Program, ProgramError, Schedule, Settings};
@@ -24,46 +23,6 @@ use std::path::Path;
 
 /// Under `--faults`, no test of the course runs. A failure then has this name in place of a test's name.
 pub(super) const FAULTS_TEST_NAME: &str = "faults";
-
-/// Selects steps for `--faults`. With that flag, a seed draws numbered steps, such as crashes, which replace the tests.
-#[derive(Clone, Debug)]
-pub(crate) enum FaultSteps {
-    /// All steps that the seed draws.
-    All,
-    /// Only the steps with these numbers, from `--steps` or from shrinking.
-    Only(Vec<usize>),
-}
-
-impl FaultSteps {
-    /// Formats this selection as flags of the command, with a leading space.
-    pub(super) fn flags(&self) -> String {
-        match self {
-            Self::All => " --faults".into(),
-            // The flag needs a value, and no step has the number 0.
-            Self::Only(numbers) if numbers.is_empty() => " --faults --steps 0".into(),
-            Self::Only(numbers) => {
-                let numbers: Vec<String> = numbers.iter().map(usize::to_string).collect();
-                format!(" --faults --steps {}", numbers.join(","))
-            }
-        }
-    }
-
-    /// Draws the steps of a seed, and keeps the selected ones.
-    pub(super) fn plan(&self, seed: u64) -> FaultSchedule {
-        let mut plan = FaultSchedule::of(seed);
-        if let Self::Only(numbers) = self {
-            plan.steps.retain(|step| numbers.contains(&step.number));
-        }
-        plan
-    }
-
-    /// Returns settings that pass the steps of a seed to the program, in an environment variable.
-    pub(super) fn settings_with_plan(&self, settings: &Settings, seed: u64) -> Settings {
-        let mut settings = settings.clone();
-        settings.environment.insert(0, (VARIABLE.into(), self.plan(seed).encode()));
-        settings
-    }
-}
 
 /// Reads the student's own names for the fields of RPCs, from an optional file in the folder of the tests.
 pub(super) fn read_field_names(settings: &Settings) -> Result<Names, Error> {

@@ -15,9 +15,9 @@
 //! 2 ms       A            fails
 //! ```
 
-use super::build::Language;
 use super::judge::OutputJudge;
 use super::runner::Runner;
+use crate::test_binary::Language;
 use raftbox_programs::Schedule;
 use raftbox_scenario::schedule::{Variation, Variations};
 use raftbox_sim::engine::Abort;

@@ -12,16 +12,17 @@
 //! - A [`Census`] counts the tests that ran, and lists those that did not. A seed without any test must not pass.
 //! - The *listener* in the [`Settings`] is an optional channel that receives the output while the program runs.
 
-use super::build::{Binary, Language};
 use super::count::{self, GoCounter};
 use super::judge::{
     FailedTests, Judge, OutputJudge, RunInstance, WHOLE_PROGRAM, describe_failed_exit, send_to_listener,
 };
-use super::lab::{self, FaultSteps, LabJudge};
+use super::lab::{self, LabJudge};
 use super::{go, go_output, raft};
 use crate::Error;
 use crate::compat::v0_1_4;
 use crate::environment::{ENDS_SEEDS, Environment};
+use crate::scheduling::{FaultSteps, Scheduling};
+use crate::test_binary::{Binary, Language};
 use raftbox_check::{OWN_PROPERTIES, assertions, reasons};
 use raftbox_course::{Names as RpcFieldNames, Report as LabReport};
 use raftbox_programs::{
@@ -37,39 +38,6 @@ use raftbox_tools::error::wrong;
 
 /// The most bytes of removed files that a run keeps for the user.
 const REMOVED_BYTES_MAX: usize = 256 << 20;
-
-/// The user's flags that change the run of a seed. A command that repeats the run must have them too.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Scheduling {
-    /// The parts of the schedule that the user has chosen. The seed draws the others.
-    pub(crate) overrides: Overrides,
-    /// With `--faults`: raftbox's own faults, which run in place of a lab's tests.
-    pub(crate) fault_steps: Option<FaultSteps>,
-    /// With `--strict-raft`: a broken rule of Raft fails its test. Otherwise it is a warning.
-    pub(crate) is_strict: bool,
-}
-
-impl Scheduling {
-    /// Completes the command that repeats a run. The argument and the result are the texts before and after the seed.
-    pub(crate) fn command_around_seed(&self, [before_seed, after_seed]: &[String; 2]) -> [String; 2] {
-        [format!("raftbox {before_seed} --seeds "), format!("{}{after_seed}", self.flags())]
-    }
-
-    /// Formats these choices as flags of the command, each with a leading space.
-    pub(crate) fn flags(&self) -> String {
-        let mut flags = String::new();
-        for (name, value) in self.overrides.settings() {
-            flags += &format!(" --{} {value}", name.replace('_', "-"));
-        }
-        if let Some(steps) = &self.fault_steps {
-            flags += &steps.flags();
-        }
-        if self.is_strict {
-            flags += " --strict-raft";
-        }
-        flags
-    }
-}
 
 /// The way in which the tests of a program are spread over instances.
 pub(super) enum Isolation {

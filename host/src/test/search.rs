@@ -9,11 +9,12 @@
 //!
 //! The command can also run a single seed here, and print its output live.
 
-use super::build::{Binary, scope_of_builds};
 use super::runner::{Isolation, JudgedRun, RunObserver, Runner};
 use super::{count, go_output, raft};
+use crate::compilers::scope_of_builds;
 use crate::environment::ENDS_SEEDS;
 use crate::inputs::Disks;
+use crate::test_binary::Binary;
 use crate::tool::Tool;
 use raftbox_check::assertions;
 use raftbox_event::trace::Digest;
@@ -74,7 +75,7 @@ impl Runner {
     }
 
     /// Runs a seed of several programs. With `runs_twice`, each program also fails if a second run differs.
-    pub(super) fn run_all(
+    pub(crate) fn run_all(
         runners: &[Self],
         seed: u64,
         runs_twice: bool,
@@ -98,7 +99,7 @@ impl Runner {
     }
 
     /// Runs a seed of several programs, and returns all that they print.
-    pub(super) fn collect_output(runners: &[Self], seed: u64) -> Result<String, Abort> {
+    pub(crate) fn collect_output(runners: &[Self], seed: u64) -> Result<String, Abort> {
         let mut output = String::new();
         for runner in runners {
             let judged = runner.run(seed, &runner.settings())?;

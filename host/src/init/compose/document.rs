@@ -1,8 +1,8 @@
 //! Loads the services of a compose file as plain YAML: with their merge keys, `extends`, and the file that overrides them.
 
 use crate::Error;
-use crate::init::normalize;
-use crate::kept::folder_of;
+use crate::init::project_files::normalize;
+use crate::paths::folder_of;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::collections::BTreeMap;

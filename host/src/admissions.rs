@@ -1,28 +1,34 @@
-//! Keeps the guests that have passed the gate in the cache. Checking and rewriting a guest takes longer than a short run of it.
+//! Avoids checking the same guest twice. A *guest* is a Raft node written for raftbox, as a WebAssembly module.
+//!
+//! Before a guest runs, the crate `raftbox-gate` *admits* it: it checks the module, and rewrites it. That takes longer
+//! than a short run. So [`cached`] keeps the result on disk, and [`built_in`] knows it for the built-in guest.
 
 use crate::Error;
 use raftbox_abi::boundary::Type;
 use raftbox_gate::{Admitted, Global};
+use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Declaration;
 use raftbox_toolchain::memo::Memo;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
+const WASM_PAGE_BYTES: u64 = 64 << 10;
+
 /// The facts about an admitted module that an engine needs. Only `raftbox lint` reads the other fields of [`Admitted`].
 #[derive(Serialize, Deserialize)]
-pub(super) struct Admission {
-    pub(super) memory_bytes: u64,
-    pub(super) globals: Vec<StoredGlobal>,
-    pub(super) has_inspect: bool,
-    pub(super) has_describe: bool,
-    pub(super) has_initialize: bool,
+struct Admission {
+    memory_bytes: u64,
+    globals: Vec<StoredGlobal>,
+    has_inspect: bool,
+    has_describe: bool,
+    has_initialize: bool,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct StoredGlobal {
-    pub(super) name: String,
+struct StoredGlobal {
+    name: String,
     #[serde(with = "StoredType")]
-    pub(super) kind: Type,
+    kind: Type,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -33,7 +39,7 @@ enum StoredType {
 }
 
 /// Returns the module that `admit` has returned for this key before, or else calls it. A refusal is not kept.
-pub(super) fn cached(
+pub(crate) fn cached(
     cache: Option<&Path>,
     key: &str,
     admit: &dyn Fn() -> Result<Admitted, Error>,
@@ -52,8 +58,20 @@ pub(super) fn cached(
     Ok(admission.with_module(bytes))
 }
 
+/// Returns the built-in guest without a check, which saves time at each start. A test does the check.
+pub(crate) fn built_in(arena: u64) -> Admitted {
+    let admission = Admission {
+        memory_bytes: arena.next_multiple_of(WASM_PAGE_BYTES),
+        globals: vec![StoredGlobal { name: "__stack_pointer".into(), kind: Type::I32 }],
+        has_inspect: true,
+        has_describe: true,
+        has_initialize: false,
+    };
+    admission.with_module(raftbox_gate::resize(BYTES, arena))
+}
+
 impl Admission {
-    pub(super) fn with_module(self, bytes: Vec<u8>) -> Admitted {
+    fn with_module(self, bytes: Vec<u8>) -> Admitted {
         Admitted {
             bytes,
             memory_bytes: self.memory_bytes,
@@ -73,7 +91,6 @@ impl Admission {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::guests::built_in;
     use std::cell::Cell;
     use std::fs;
 

@@ -1,0 +1,81 @@
+//! The flags that change how a seed runs a program, such as `--interrupt` or `--faults`. Tests and clusters share them.
+//!
+//! A seed draws a *schedule*: the order of a program's threads, their delays, and the forced switches between them.
+//! These flags fix parts of it. `--faults` is only for a *lab*, a student's Raft with the tests of a university course.
+
+use raftbox_course::faults::{FaultSchedule, VARIABLE};
+use raftbox_programs::Settings;
+use raftbox_scenario::schedule::Overrides;
+
+/// The user's flags that change the run of a seed. A command that repeats the run must have them too.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Scheduling {
+    /// The parts of the schedule that the user has chosen. The seed draws the others.
+    pub(crate) overrides: Overrides,
+    /// With `--faults`: raftbox's own faults, which run in place of a lab's tests.
+    pub(crate) fault_steps: Option<FaultSteps>,
+    /// With `--strict-raft`: a broken rule of Raft fails its test. Otherwise it is a warning.
+    pub(crate) is_strict: bool,
+}
+
+impl Scheduling {
+    /// Completes the command that repeats a run. The argument and the result are the texts before and after the seed.
+    pub(crate) fn command_around_seed(&self, [before_seed, after_seed]: &[String; 2]) -> [String; 2] {
+        [format!("raftbox {before_seed} --seeds "), format!("{}{after_seed}", self.flags())]
+    }
+
+    /// Formats these choices as flags of the command, each with a leading space.
+    pub(crate) fn flags(&self) -> String {
+        let mut flags = String::new();
+        for (name, value) in self.overrides.settings() {
+            flags += &format!(" --{} {value}", name.replace('_', "-"));
+        }
+        if let Some(steps) = &self.fault_steps {
+            flags += &steps.flags();
+        }
+        if self.is_strict {
+            flags += " --strict-raft";
+        }
+        flags
+    }
+}
+
+/// Selects steps for `--faults`. With that flag, a seed draws numbered steps, such as crashes, which replace the tests.
+#[derive(Clone, Debug)]
+pub(crate) enum FaultSteps {
+    /// All steps that the seed draws.
+    All,
+    /// Only the steps with these numbers, from `--steps` or from shrinking.
+    Only(Vec<usize>),
+}
+
+impl FaultSteps {
+    /// Formats this selection as flags of the command, with a leading space.
+    fn flags(&self) -> String {
+        match self {
+            Self::All => " --faults".into(),
+            // The flag needs a value, and no step has the number 0.
+            Self::Only(numbers) if numbers.is_empty() => " --faults --steps 0".into(),
+            Self::Only(numbers) => {
+                let numbers: Vec<String> = numbers.iter().map(usize::to_string).collect();
+                format!(" --faults --steps {}", numbers.join(","))
+            }
+        }
+    }
+
+    /// Draws the steps of a seed, and keeps the selected ones.
+    pub(crate) fn plan(&self, seed: u64) -> FaultSchedule {
+        let mut plan = FaultSchedule::of(seed);
+        if let Self::Only(numbers) = self {
+            plan.steps.retain(|step| numbers.contains(&step.number));
+        }
+        plan
+    }
+
+    /// Returns settings that pass the steps of a seed to the program, in an environment variable.
+    pub(crate) fn settings_with_plan(&self, settings: &Settings, seed: u64) -> Settings {
+        let mut settings = settings.clone();
+        settings.environment.insert(0, (VARIABLE.into(), self.plan(seed).encode()));
+        settings
+    }
+}
