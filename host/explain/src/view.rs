@@ -18,7 +18,7 @@
 //! | the state after one event | [`frame`], with each [`node`] and its state [`machine`] or its [`program`] |
 //! | [`tables`] of the whole run | each [`message`], each operation of a [`client`], each log [`entry`], the period of each fault ([`band`]), the [`marker`]s on the time axis, [`milestone`]s such as elections, the [`causality`] between events, and the [`replication`] to each follower |
 //! | texts | a [`sentence`] for each event, the rule behind it ([`why`]), the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, and a `tally` of voters |
-//! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], a [`film`] with captions, and the [`board`] of a released lesson |
+//! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], and a [`film`] with captions |
 //!
 //! This example records two events, and asks for the state after each:
 //!
@@ -51,7 +51,6 @@
 //! guest knows the format of messages between nodes, so a recording needs a function that describes them.
 
 pub mod band;
-pub mod board;
 pub mod causality;
 pub mod client;
 pub mod diagram;

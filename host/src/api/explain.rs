@@ -71,7 +71,7 @@ pub mod view {
     /// The board: the subject of a lesson's step as a table, as in the figures of the Raft paper. Each entry of a log
     /// shows its term.
     pub mod board {
-        pub use raftbox_explain::view::board::{Board, Cell, Request, Row};
+        pub use raftbox_explain::compat::board::{Board, Cell, Request, Row};
     }
 
     /// The causal past and future of an event: Lamport's happens-before.

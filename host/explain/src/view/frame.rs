@@ -67,7 +67,7 @@ impl View {
     }
 
     /// The number of the event; 0 before the first.
-    pub(super) fn last_event(&self) -> u64 {
+    pub(crate) fn last_event(&self) -> u64 {
         self.after.map_or(0, |moment| moment.event)
     }
 

@@ -353,7 +353,7 @@ impl Messages {
     }
 
     /// The number of votes or pre-votes that a node has, with its own; 0 if it asks for none. Votes for earlier terms do not count.
-    pub(super) fn votes(&self, id: NodeId, node: &Node, event: u64) -> usize {
+    pub(crate) fn votes(&self, id: NodeId, node: &Node, event: u64) -> usize {
         let (shape, term) = match node.noted.role {
             Some(Role::PreCandidate) => (Shape::PreVoteReply, 0),
             Some(Role::Candidate) => (Shape::VoteReply, node.noted.term),

@@ -2,11 +2,11 @@
 //!
 //! Only users' programs need it. The command and the page show a figure instead.
 
-use super::band::Fault;
-use super::client::{Operation, Outcome};
-use super::node::{Members, Node, Vote};
-use super::{Recording, View};
 use crate::phrases::node_names;
+use crate::view::band::Fault;
+use crate::view::client::{Operation, Outcome};
+use crate::view::node::{Members, Node, Vote};
+use crate::view::{Recording, View};
 use raftbox_abi::note::Role;
 use raftbox_event::{ClientId, NodeId, printable};
 use raftbox_observe::nodes::State;
