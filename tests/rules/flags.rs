@@ -97,7 +97,7 @@ pub(crate) fn exit_codes() -> String {
 
 /// Returns the table of the lines that a search prints beside its summary.
 pub(crate) fn lines() -> String {
-    let rows = members(&read("host/src/cli/json.rs"), "enum Line {").into_iter().map(|line| {
+    let rows = members(&read("host/src/cli/output/json.rs"), "enum Line {").into_iter().map(|line| {
         // `names` is flattened, and the comment of its variant lists its fields.
         let keys = line.code.split_whitespace().filter_map(|word| word.strip_suffix(':')).filter(|key| *key != "names");
         [Vec::from_iter(keys.map(|key| format!("`{key}`"))).join(", "), line.doc]

@@ -4,7 +4,7 @@ use crate::docs::read;
 use crate::generated::part;
 use std::fs;
 
-const FILE: &str = "host/src/cli/help/words.tsv";
+const FILE: &str = "host/src/cli/output/words.tsv";
 
 /// The generated references: the name of each, the kind of its words, and its page.
 const REFERENCES: [[&str; 3]; 21] = [

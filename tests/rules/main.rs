@@ -1,6 +1,7 @@
 //! Tests that read the sources and the manual, and hold them to the rules of ARCHITECTURE.md.
 
 mod boundary;
+mod command_flow;
 mod docs;
 mod exports;
 mod flags;

@@ -2,7 +2,7 @@
 //!
 //! Any other command is a batch of its own.
 
-use super::last_failure::LastFailure;
+use super::results::last_failure::LastFailure;
 use crate::kept::KeptFile;
 use quick_junit::TestSuite;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,14 +16,14 @@ struct Results {
 
 /// One command's access to its batch.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Batch {
+pub(crate) struct Batch {
     results: Arc<Mutex<Results>>,
     /// The number of JUnit suites that the earlier commands have.
     earlier_suites: usize,
     /// The kept file that the command runs.
-    pub(super) kept_file: Option<String>,
+    pub(crate) kept_file: Option<String>,
     /// The test or the property of that file.
-    pub(super) kept_property: Option<String>,
+    pub(crate) kept_property: Option<String>,
 }
 
 impl Batch {
@@ -32,7 +32,7 @@ impl Batch {
     }
 
     /// Returns the access for a further command.
-    pub(super) fn next_command(&self, kept_file: Option<&KeptFile>) -> Self {
+    pub(crate) fn next_command(&self, kept_file: Option<&KeptFile>) -> Self {
         let mut results = self.results();
         results.command_count += 1;
         Self {
@@ -43,24 +43,24 @@ impl Batch {
         }
     }
 
-    pub(super) fn has_begun(&self) -> bool {
+    pub(crate) fn has_begun(&self) -> bool {
         self.results().command_count > 0
     }
 
     /// Replaces the JUnit suites of this command, and returns those of all commands.
-    pub(super) fn set_suites(&self, suites: Vec<TestSuite>) -> Vec<TestSuite> {
+    pub(crate) fn set_suites(&self, suites: Vec<TestSuite>) -> Vec<TestSuite> {
         let mut results = self.results();
         results.suites.truncate(self.earlier_suites);
         results.suites.extend(suites);
         results.suites.clone()
     }
 
-    pub(super) fn set_last_failure(&self, failure: &LastFailure) {
+    pub(crate) fn set_last_failure(&self, failure: &LastFailure) {
         self.results().last_failure = Some(failure.clone());
     }
 
     /// Returns the last failure of these commands. The one in the cache can be from an earlier day.
-    pub(super) fn last_failure(&self) -> Option<LastFailure> {
+    pub(crate) fn last_failure(&self) -> Option<LastFailure> {
         self.results().last_failure.clone()
     }
 }

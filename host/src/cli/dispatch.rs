@@ -1,35 +1,39 @@
 //! Parses a command line, and runs its subcommand.
 
+use super::arguments::command_line::{Cli, Command};
+use super::arguments::run::Seeds;
+use super::arguments::{collisions, run};
 use super::batch::Batch;
-use super::deferred::DeferredErrors;
-use super::last_failure::LastFailure;
-use super::paint::FAINT;
-use super::words::Words;
-use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs};
-use super::{
+use super::commands::nested::Dispatch;
+use super::commands::{
     cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, init, keep, lesson,
-    lint, merge, new,
+    lint, merge, new, repeat, replay, scenarios, serve, show, shrink, site, test, test_program, workshop,
 };
-use super::{programs, replay, run, scenarios, serve, show, shrink, site, test, workshop};
+use super::output::deferred::DeferredErrors;
+use super::output::{frame, hints};
+use super::words::Words;
+use super::work::last_failure;
+use super::{commands, exit_code};
+use crate::Error;
+use crate::environment::Environment;
 use clap::error::ErrorKind;
-use raftbox_scenario::GUIDE;
-use std::io::{self, Write};
+use std::io::Write;
 
 /// Runs a command line, and returns its exit code.
-pub(super) fn execute(
+pub(crate) fn execute(
     words: &Words,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     if words.has_verb("test") {
-        return test::run(words.without_verb(), environment, out, err);
+        return test::run(words.without_verb(), &Dispatcher, environment, out, err);
     }
     execute_in_batch(words, &Batch::default(), environment, out, err)
 }
 
 /// Runs a command line as a part of `raftbox test`, or alone. Here `test` stands only for the test of a program.
-pub(super) fn execute_in_batch(
+fn execute_in_batch(
     words: &Words,
     batch: &Batch,
     environment: &Environment,
@@ -37,18 +41,18 @@ pub(super) fn execute_in_batch(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let flags = &words.without_verb();
-    match outputs::parse::<Cli>(words.arguments()) {
+    match collisions::parse::<Cli>(words.arguments()) {
         Ok(Cli { command: Some(command), .. }) => run_command(command, flags, batch, environment, out, err),
         Ok(Cli { command: None, .. }) => {
             let exit_code = execute(&Words::new(&["run"]).with(flags), environment, out, err)?;
-            if exit_code == code::SUCCESS {
-                brief::print_next(&help::AFTER_TOUR, out)?;
+            if exit_code == exit_code::SUCCESS {
+                frame::print_next(&frame::AFTER_TOUR, out)?;
             }
             Ok(exit_code)
         }
         Err(help) if !help.use_stderr() => {
             write!(out, "{}", help.render().ansi())?;
-            Ok(code::SUCCESS)
+            Ok(exit_code::SUCCESS)
         }
         Err(error) => {
             // A bare `replay` passes its flags to the command that it stands for. So only that one can refuse a flag.
@@ -56,31 +60,40 @@ pub(super) fn execute_in_batch(
             let has_foreign_flag = error.kind() == ErrorKind::UnknownArgument && !has_argument;
             if has_foreign_flag
                 && words.has_verb("replay")
-                && let Ok(failure) = LastFailure::recall(environment)
+                && let Ok(failure) = last_failure::recall(environment)
             {
-                return failure.repeat(flags, environment, out, err);
+                return repeat::run(&failure, flags, &Dispatcher, environment, out, err);
             }
             drop(write!(err, "{}", error.render().ansi()));
-            Ok(code::INVALID_INPUT)
+            Ok(exit_code::INVALID_INPUT)
         }
     }
 }
 
-/// Prints a command that the user's own one stands for. The line goes to `err`, because `out` can be JSON.
-pub(super) fn print_command(words: &Words, out: &mut dyn Write, err: &mut dyn Write) -> io::Result<()> {
-    out.flush()?;
-    writeln!(err, "{FAINT}running{FAINT:#} {words}")
-}
+/// Runs the command lines that other commands stand for.
+struct Dispatcher;
 
-/// Prints such a command, and runs it.
-pub(super) fn execute_in_place(
-    words: &Words,
-    environment: &Environment,
-    out: &mut DeferredErrors<'_>,
-    err: &mut dyn Write,
-) -> Result<u8, Error> {
-    print_command(words, out, err)?;
-    execute(words, environment, out, err)
+impl Dispatch for Dispatcher {
+    fn execute(
+        &self,
+        words: &Words,
+        environment: &Environment,
+        out: &mut DeferredErrors<'_>,
+        err: &mut dyn Write,
+    ) -> Result<u8, Error> {
+        execute(words, environment, out, err)
+    }
+
+    fn execute_in_batch(
+        &self,
+        words: &Words,
+        batch: &Batch,
+        environment: &Environment,
+        out: &mut DeferredErrors<'_>,
+        err: &mut dyn Write,
+    ) -> Result<u8, Error> {
+        execute_in_batch(words, batch, environment, out, err)
+    }
 }
 
 /// Runs a subcommand. `flags` has the other words of its command line.
@@ -94,25 +107,22 @@ fn run_command(
 ) -> Result<u8, Error> {
     match command {
         Command::Run(args) => run_seeds(&args, flags, environment, out, err),
-        Command::Replay(args) => match &args.run {
-            Some(file) => replay::replay(file, &args, environment, out),
-            None => LastFailure::recall(environment)?.repeat(flags, environment, out, err),
-        },
+        Command::Replay(args) => replay::run(&args, flags, &Dispatcher, environment, out, err),
         Command::Diff(args) => diff::run(&args, environment, out),
         Command::Hunt(mut args) => {
             args.flags.options.join(batch);
-            hunt::hunt(&args, environment, out, err)
+            hunt::run(&args, environment, out, err)
         }
         Command::Merge(args) => merge::run(&args, environment, out, err),
         Command::Conformance(args) => conformance::run(&args, environment, out, err),
-        Command::Shrink(args) => shrink::run(&args, flags, environment, out, err),
+        Command::Shrink(args) => shrink::run(&args, flags, &Dispatcher, environment, out, err),
         Command::Keep(args) => keep::run(&args, environment, out, err),
         Command::Check(args) => check::run(&args, environment, out),
         Command::Test(mut args) => {
             args.options.join(batch);
-            programs::test(&args, environment, out, err)
+            test_program::run(&args, environment, out, err)
         }
-        Command::Show(args) => show::run(&args, environment, out, err),
+        Command::Show(args) => show::run(&args, &Dispatcher, environment, out, err),
         Command::Debug(args) => debug::run(&args, environment, out, err),
         Command::Help(args) => help::run(&args, environment, out),
         Command::Cargo(args) => cargo::run(&args, batch, environment, out, err),
@@ -123,28 +133,21 @@ fn run_command(
         }
         Command::New(args) => new::run(&args, out),
         Command::Init(args) => init::run(&args, environment, out),
-        Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, environment, out),
-        Command::Lesson(args) => lesson::lesson(&args, environment, out),
+        Command::Lint(args) => lint::run(&args, environment, out),
+        Command::Lesson(args) => lesson::run(&args, environment, out),
         Command::Workshop(args) => workshop::run(&args, environment, out, err),
-        Command::Site(args) => site::site(&args, environment, out),
-        Command::Serve(args) => serve::serve(&args, environment, out),
+        Command::Site(args) => site::run(&args, environment, out),
+        Command::Serve(args) => serve::run(&args, environment, out),
         Command::Edits(args) => edits::run(&args, environment, out),
         Command::Cache(args) => cache::run(&args, environment, out),
-        Command::Completions(args) => completions::print(&args, out),
-        Command::Scenarios(Scenarios { guide: true, .. }) => {
-            // The comments around the generated tables would only disturb in a terminal.
-            let mut paragraphs = GUIDE.split_inclusive("\n\n").filter(|text| !text.starts_with("<!--"));
-            paragraphs.try_for_each(|text| out.write_all(text.as_bytes()))?;
-            Ok(code::SUCCESS)
-        }
-        Command::Scenarios(Scenarios { schema: true, .. }) => scenarios::print_schema(out),
-        Command::Scenarios(Scenarios { name, .. }) => scenarios::list(name.as_deref(), environment, out),
+        Command::Completions(args) => completions::run(&args, out),
+        Command::Scenarios(args) => scenarios::run(&args, environment, out),
     }
 }
 
 /// Runs `run`, which leaves a range of seeds to `hunt`.
 fn run_seeds(
-    args: &Run,
+    args: &run::Args,
     flags: &Words,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
@@ -154,13 +157,13 @@ fn run_seeds(
         // The two commands have different default scenarios.
         let names_scenario = flags.0.iter().any(|word| *word == *args.scenario);
         let hunt = if names_scenario { Words::new(&["hunt"]) } else { Words::new(&["hunt", &args.scenario]) };
-        return execute_in_place(&hunt.with(flags), environment, out, err);
+        return Dispatcher.execute_in_place(&hunt.with(flags), environment, out, err);
     }
 
-    let exit_code = run::run(args, environment, out, err)?;
+    let exit_code = commands::run::run(args, environment, out, err)?;
     if let Some(Seeds::One(seed)) = args.seed
         && flags.has_flag("--seeds")
-        && let Some(note) = brief::search::only_seed_note(seed)
+        && let Some(note) = hints::only_seed_note(seed)
     {
         writeln!(err, "note: {note}")?;
     }

@@ -3,7 +3,7 @@
 //! The first Ctrl-C waits for the running seeds. The second one ends them, and so does a signal to terminate, because a
 //! CI system soon kills the process. A third one ends the process at once.
 
-use super::Error;
+use crate::Error;
 use crate::environment::ENDS_SEEDS;
 use raftbox_tools::search::Conclusion;
 use std::io::Write;
@@ -31,12 +31,16 @@ impl Signal {
 
 /// The exit code of the first signal, or 0 before any signal.
 static FIRST: AtomicU8 = AtomicU8::new(0);
+
 /// The number of signals.
 static COUNT: AtomicU8 = AtomicU8::new(0);
+
 /// Whether there was a signal.
 static IS_RECEIVED: AtomicBool = AtomicBool::new(false);
+
 /// Whether the running command handles signals.
 static IS_HANDLED: AtomicBool = AtomicBool::new(false);
+
 /// Whether the first signal ends the running seeds.
 static IS_IMPATIENT: AtomicBool = AtomicBool::new(false);
 
@@ -45,8 +49,8 @@ pub fn interrupt() -> bool {
     signal(Signal::Interrupt)
 }
 
-/// Asks the command to stop. Returns `false` if the command does not handle signals, or was asked too often. The process
-/// must then end at once, with the [exit code](Signal::code) of the signal.
+/// Asks the command to stop. Returns `false` if the command does not handle signals, or was asked too often. The
+/// process must then end at once, with the [exit code](Signal::code) of the signal.
 pub fn signal(signal: Signal) -> bool {
     let before = COUNT.fetch_add(1, Ordering::Relaxed);
     if before == 0 {
@@ -60,7 +64,7 @@ pub fn signal(signal: Signal) -> bool {
 }
 
 /// Forgets the signals of an earlier command in this process.
-pub(super) fn reset() {
+pub(crate) fn reset() {
     for flag in [&IS_RECEIVED, &ENDS_SEEDS, &IS_HANDLED, &IS_IMPATIENT] {
         flag.store(false, Ordering::Relaxed);
     }
@@ -70,32 +74,33 @@ pub(super) fn reset() {
 }
 
 /// Declares that the command polls for signals from here on. Until then, a signal ends the process.
-pub(super) fn start_handling() {
+pub(crate) fn start_handling() {
     IS_HANDLED.store(true, Ordering::Relaxed);
 }
 
 /// Returns the first signal, if there was one. A command that calls this must then stop.
-pub(super) fn received() -> Option<Signal> {
+pub(crate) fn received() -> Option<Signal> {
     start_handling();
     let first = FIRST.load(Ordering::Relaxed);
     [Signal::Interrupt, Signal::Terminate].into_iter().find(|signal| signal.code() == first)
 }
 
-/// Returns a flag that the first signal sets. Shrinking and similar work poll it, and then return their best result so far.
-pub(super) fn stop_flag() -> &'static AtomicBool {
+/// Returns a flag that the first signal sets. Shrinking and similar work poll it, and then return their best result so
+/// far.
+pub(crate) fn stop_flag() -> &'static AtomicBool {
     start_handling();
     &IS_RECEIVED
 }
 
 /// Lets the first signal end the running seed, because there is only one.
-pub(super) fn ends_seeds_at_once() {
+pub(crate) fn ends_seeds_at_once() {
     [&IS_HANDLED, &IS_IMPATIENT].into_iter().for_each(|flag| flag.store(true, Ordering::Relaxed));
 }
 
 /// Turns the errors of runs that a signal has ended into a warning, if the command has found a violation before.
 ///
 /// Files and links need such further runs. Their error would replace the exit code of the violation.
-pub(super) fn forgive_ended_runs(results: &mut Vec<Result<(), Error>>, conclusion: Conclusion, err: &mut dyn Write) {
+pub(crate) fn forgive_ended_runs(results: &mut Vec<Result<(), Error>>, conclusion: Conclusion, err: &mut dyn Write) {
     let is_ended_run = |result: &Result<(), Error>| matches!(result, Err(Error::Aborted(_)));
     if conclusion == Conclusion::Failure && ENDS_SEEDS.load(Ordering::Relaxed) && results.iter().any(is_ended_run) {
         results.retain(|result| !is_ended_run(result));

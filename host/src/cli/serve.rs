@@ -1,4 +1,4 @@
-//! `serve`: serves the page, which shows runs in a browser, on this machine only.
+//! The web server of `raftbox serve`. It serves the page, which shows runs in a browser, on this machine only.
 //!
 //! [`Site`] answers requests, and [`Server`] listens for them. The page is static, so a response is a file of its
 //! folder. A browser asks for each file every time, and receives it only if it has changed. The content security policy
@@ -12,32 +12,20 @@
 //! address. So no other website can read a run through a host name of its own.
 
 mod http;
-mod live;
 
-use super::account::{Explainer, Questions};
-use super::{Environment, Error, Serve, code, files, wrong};
-use crate::checked_lesson::Checked;
 use crate::cluster::scripts;
-use crate::cluster::{Changes, Nodes, Recipe, with_engine};
+use crate::environment::Environment;
+use crate::site;
 use crate::site::folder::is_plain;
-use crate::{pack, site};
 use http::{Request, Response};
-use live::Live;
-use raftbox_event::trace::Keep;
-use raftbox_scenario::compat::lesson::LessonFile;
-use raftbox_scenario::plan::Header;
-use raftbox_tools::hunt::{cores, judge};
-use raftbox_tools::run_file::RunFile;
 use std::collections::BTreeMap;
-use std::fmt;
-use std::fs;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
 use std::time::Duration;
+use std::{fmt, fs, thread};
 
 /// The path of the run in the arguments.
 const RUN_PATH: &str = "given.run";
@@ -57,11 +45,11 @@ pub struct Site {
     run: Option<Vec<u8>>,
     cluster: Option<Cluster>,
     /// The name of the user's lesson.
-    lesson: Option<String>,
+    pub(crate) lesson: Option<String>,
     /// The files of a lesson or the explanation of a failure. They hide those of the folder.
-    extra_files: BTreeMap<String, Vec<u8>>,
+    pub(crate) extra_files: BTreeMap<String, Vec<u8>>,
     /// The environment for running a built-in lesson or an experiment on demand, if the folder lacks its JSON file.
-    environment: Option<Environment>,
+    pub(crate) environment: Option<Environment>,
 }
 
 /// Takes a run file with a plan, and returns the one with all events, or a message for people.
@@ -347,123 +335,6 @@ impl Server {
         // The server waits for a connection, so this makes one.
         drop(TcpStream::connect(self.address));
     }
-}
-
-/// Runs the command. It ends only by a signal or an error.
-pub(super) fn serve(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let mut site = build_site(args, environment, out)?;
-    site.environment = Some(environment.clone());
-    let server = Arc::new(Server::listen(args.port, site).map_err(|error| listen_error(args.port, &error))?);
-
-    writeln!(out, "{}", server.url())?;
-    writeln!(out, "Open this address in a browser. Press Ctrl-C to stop the server.")?;
-    out.flush()?;
-    server.serve();
-    Ok(code::SUCCESS)
-}
-
-fn listen_error(port: u16, error: &io::Error) -> Error {
-    wrong(match error.kind() {
-        ErrorKind::AddrInUse => {
-            format!("--port {port}: another program uses this port; use another port, or 0 for a free one")
-        }
-        ErrorKind::PermissionDenied => format!("--port {port}: you may not use this port; use one above 1023"),
-        _ => format!("--port {port}: cannot listen on this port: {error}"),
-    })
-}
-
-/// Returns the site for the file in the arguments: a lesson, a scenario, a pack of built programs, or a run file.
-fn build_site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
-    let Some(file) = &args.run else { return Ok(Site::new(site::find_or_build_page(environment, out)?, None)) };
-
-    let is_toml = file.extension().is_some_and(|extension| extension == "toml");
-    if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
-        let lesson = Checked::read(&file.to_string_lossy(), environment)?;
-        let extra_files = site::html::lesson_files(&lesson, environment).into_iter().collect();
-        return Ok(Site {
-            lesson: Some(lesson.name),
-            extra_files,
-            ..Site::new(site::find_or_build_page(environment, out)?, None)
-        });
-    }
-
-    if is_toml || pack::is_one(file) {
-        let (nodes, run) = run_usual_seed(file, environment, out)?;
-        return site_with_nodes(nodes, &run, &args.questions, environment, out);
-    }
-
-    // The nodes of a run file are loaded only if this process must run them.
-    let run = files::read_run(file)?;
-    if run.head.header.plan.scenario.has_programs() || args.questions.likelihood {
-        let nodes = Nodes::from_run_file(file, &run, None, environment)?;
-        site_with_nodes(nodes, &run, &args.questions, environment, out)
-    } else {
-        Ok(Site::new(site::find_or_build_page(environment, out)?, Some(run.write())))
-    }
-}
-
-/// Builds the cluster of a scenario or a pack, and runs it once.
-fn run_usual_seed(file: &Path, environment: &Environment, out: &mut dyn Write) -> Result<(Nodes, RunFile), Error> {
-    let is_file = true;
-    let built = Recipe::read(&file.to_string_lossy(), is_file, &Changes::default())?.build(environment, out)?;
-    writeln!(out, "Running the cluster with seed {}…", built.default_seed())?;
-    out.flush()?;
-
-    // The page runs guests by itself, so it needs only their plan.
-    let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
-    let run = built.nodes.record(&built.header(built.default_seed()), keep)?;
-    Ok((built.nodes, run))
-}
-
-/// Returns the site for a run whose nodes can run again: for `--likelihood`, and for the page if they are programs.
-fn site_with_nodes(
-    nodes: Nodes,
-    run: &RunFile,
-    questions: &Questions,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<Site, Error> {
-    let mut extra_files = BTreeMap::new();
-    if questions.likelihood {
-        let findings = measure_likelihood(&nodes, &run.header(), environment, out)?;
-        extra_files.insert(site::html::FINDINGS_PATH.to_owned(), findings);
-    }
-
-    let has_programs = nodes.guests().is_none();
-    if has_programs {
-        let contents = "its programs, their variables and the files that they read";
-        writeln!(out, "note: all users of this machine can download this run, with {contents}")?;
-    }
-
-    let site = Site { extra_files, ..Site::new(site::find_or_build_page(environment, out)?, Some(run.write())) };
-    if !has_programs {
-        return Ok(site);
-    }
-    let live = Live::new(nodes, run);
-    Ok(site.with_cluster(move |plan| live.answer(plan)))
-}
-
-/// Measures when the failure of a plan became certain, and returns that as JSON for the page.
-fn measure_likelihood(
-    nodes: &Nodes,
-    header: &Header,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<Vec<u8>, Error> {
-    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
-    let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
-    let mut accounts = explainer.explain_run(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
-
-    // This run is not the last failure of its folder, so the debugger would open another one.
-    for seed_account in &mut accounts {
-        seed_account.account.debugger = None;
-    }
-
-    // From here on, Ctrl-C ends the server.
-    super::interrupts::reset();
-
-    let account = accounts.first().ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
-    Ok(account.to_findings_json())
 }
 
 #[cfg(test)]

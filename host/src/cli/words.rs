@@ -6,15 +6,16 @@ use std::fmt;
 
 /// The words of a command line, after the name of the program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Words(pub(super) Vec<OsString>);
+pub(crate) struct Words(pub(crate) Vec<OsString>);
 
 impl Words {
-    pub(super) fn new(words: &[&str]) -> Self {
+    pub(crate) fn new(words: &[&str]) -> Self {
         Self(words.iter().map(OsString::from).collect())
     }
 
-    /// Splits a command that raftbox has printed, as a shell would. It undoes [`quoted`], and drops the name of the program.
-    pub(super) fn of_printed(command: &str) -> Self {
+    /// Splits a command that raftbox has printed, as a shell would. It undoes [`quoted`], and drops the name of the
+    /// program.
+    pub(crate) fn of_printed(command: &str) -> Self {
         let mut words = vec![String::new()];
         let mut is_quoted = false;
         let mut letters = command.chars();
@@ -36,18 +37,18 @@ impl Words {
     }
 
     /// Whether it has this subcommand.
-    pub(super) fn has_verb(&self, verb: &str) -> bool {
+    pub(crate) fn has_verb(&self, verb: &str) -> bool {
         self.verb_index().is_some_and(|index| self.0[index] == verb)
     }
 
     /// Removes the words before the first flag, and returns them.
-    pub(super) fn take_arguments(&mut self) -> Self {
+    pub(crate) fn take_arguments(&mut self) -> Self {
         let first_flag = self.0.iter().position(is_flag).unwrap_or(self.0.len());
         Self(self.0.drain(..first_flag).collect())
     }
 
     /// Returns all words but the subcommand.
-    pub(super) fn without_verb(&self) -> Self {
+    pub(crate) fn without_verb(&self) -> Self {
         let mut words = self.0.clone();
         if let Some(index) = self.verb_index() {
             words.remove(index);
@@ -56,12 +57,12 @@ impl Words {
     }
 
     /// Whether it has a long flag, with or without `=`.
-    pub(super) fn has_flag(&self, flag: &str) -> bool {
+    pub(crate) fn has_flag(&self, flag: &str) -> bool {
         self.0.iter().any(|word| word.to_string_lossy().split('=').next() == Some(flag))
     }
 
     /// Whether it chooses seeds. In `go test`, `-count` does that too.
-    pub(super) fn has_seeds(&self) -> bool {
+    pub(crate) fn has_seeds(&self) -> bool {
         ["--seed", "--seeds", "-count"].iter().any(|flag| self.has_flag(flag))
     }
 
@@ -72,20 +73,20 @@ impl Words {
     }
 
     /// Adds more words, before the arguments of a test program.
-    pub(super) fn with(mut self, more: &Self) -> Self {
+    pub(crate) fn with(mut self, more: &Self) -> Self {
         let end = self.end_of_flags();
         self.0.splice(end..end, more.0.iter().cloned());
         self
     }
 
     /// Removes each use of some switches, and returns the removed words.
-    pub(super) fn take_switches(&mut self, switches: &[&str]) -> Self {
+    pub(crate) fn take_switches(&mut self, switches: &[&str]) -> Self {
         let end = self.end_of_flags();
         Self(self.0.extract_if(..end, |word| switches.iter().any(|switch| word == switch)).collect())
     }
 
     /// Removes each use of some flags with their values, and returns the removed words.
-    pub(super) fn take_flags(&mut self, flags: &[&str]) -> Self {
+    pub(crate) fn take_flags(&mut self, flags: &[&str]) -> Self {
         let end = self.end_of_flags();
         let mut expects_value = false;
         let taken = self.0.extract_if(..end, |word| {
@@ -98,19 +99,19 @@ impl Words {
     }
 
     /// Returns the last value among the words that [`Self::take_flags`] has removed.
-    pub(super) fn last_value(&self) -> Option<String> {
+    pub(crate) fn last_value(&self) -> Option<String> {
         let word = self.0.last()?.to_string_lossy();
         let value = if word.starts_with("--") { word.split_once('=')?.1 } else { &word };
         Some(value.to_owned())
     }
 
     /// Returns the words as text.
-    pub(super) fn to_strings(&self) -> Vec<String> {
+    pub(crate) fn to_strings(&self) -> Vec<String> {
         self.0.iter().map(|word| word.to_string_lossy().into_owned()).collect()
     }
 
     /// Returns the arguments for the parser, which begin with the name of the program.
-    pub(super) fn arguments(&self) -> impl Iterator<Item = OsString> {
+    pub(crate) fn arguments(&self) -> impl Iterator<Item = OsString> {
         ["raftbox".into()].into_iter().chain(self.0.clone())
     }
 }

@@ -1,8 +1,8 @@
 //! Replays a cluster run that release 0.1.1 saved, and prints the result. Such a file has a digest, but no events.
 
 use crate::Error;
-use crate::cli::paint::{BAD, GOOD};
-use crate::cli::scope::status_line;
+use crate::cli::output::paint::{BAD, GOOD};
+use crate::cli::output::scope::status_line;
 use crate::environment::Environment;
 use raftbox_programs::ProgramError;
 use raftbox_programs::compat::v0_1_1;

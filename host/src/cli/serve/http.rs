@@ -13,7 +13,8 @@ use std::time::Duration;
 const HEAD_BYTES_MAX: usize = 32 * 1024;
 /// The timeout for a request, and for a response.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The maximum size of a request's body. Unneeded bytes are read too: closing a connection with unread bytes loses the response.
+/// The maximum size of a request's body. Unneeded bytes are read too: closing a connection with unread bytes loses the
+/// response.
 const BODY_BYTES_MAX: u64 = 1 << 20;
 /// The timeout for the rest of a body that is not needed.
 const BODY_PATIENCE: Duration = Duration::from_secs(1);

@@ -1,0 +1,56 @@
+//! Refuses a command line in which two flags would write the same file.
+
+use super::bug_report;
+use clap::error::ErrorKind;
+use clap::{ArgMatches, Command, Parser};
+use raftbox_tools::files;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+/// The heading of the help under which each flag with an output file stands.
+const HEADING: &str = "Files to write";
+
+/// Parses a command line, and checks its outputs.
+pub(crate) fn parse<T: Parser>(args: impl IntoIterator<Item = impl Into<OsString> + Clone>) -> Result<T, clap::Error> {
+    let mut command = T::command();
+    let matches = command.try_get_matches_from_mut(args)?;
+    match collision(&command, &matches) {
+        Some(message) => Err(clap::Error::raw(ErrorKind::ArgumentConflict, message + "\n")),
+        None => T::from_arg_matches(&matches),
+    }
+}
+
+fn collision(command: &Command, matches: &ArgMatches) -> Option<String> {
+    if let Some((name, inner)) = matches.subcommand() {
+        return collision(command.find_subcommand(name)?, inner);
+    }
+
+    let mut writers = BTreeMap::new();
+    for arg in command.get_arguments().filter(|arg| arg.get_help_heading() == Some(HEADING)) {
+        let Ok(Some(path)) = matches.try_get_one::<PathBuf>(arg.get_id().as_str()) else { continue };
+        let flag = arg.get_long().unwrap_or_default();
+        let mut outputs = vec![path.clone()];
+        if flag == "report" {
+            outputs.extend(bug_report::picture_files(path));
+        }
+
+        // Several outputs can share a device, such as `/dev/stdout`.
+        for file in outputs.iter().filter(|file| !files::is_device(file)) {
+            if let Some(other) = writers.insert(resolved(file), flag).filter(|other| *other != flag) {
+                return Some(format!(
+                    "--{other} and --{flag} would both write {}; give them different names",
+                    file.display()
+                ));
+            }
+        }
+    }
+    None
+}
+
+/// Returns the same path for all spellings of a file, which need not exist.
+fn resolved(file: &Path) -> PathBuf {
+    let file = Path::new(".").join(file);
+    let in_real_folder = || Some(file.parent()?.canonicalize().ok()?.join(file.file_name()?));
+    file.canonicalize().ok().or_else(in_real_folder).unwrap_or(file)
+}

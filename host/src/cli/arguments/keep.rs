@@ -1,0 +1,31 @@
+//! The arguments of `raftbox keep`, which `commands/keep.rs` runs.
+//!
+//! `clap` turns the doc comments of the fields into the text of `--help`.
+
+use super::execution::Jobs;
+use clap::ValueHint;
+use std::path::PathBuf;
+
+const DETAILS: &str = "\
+raftbox looks for the moves, faults or schedule with which many seeds fail in
+the same way. It measures that rate on fresh seeds, and writes enough seeds to
+bring the chance of a miss below 1 %. `raftbox test` runs the file first.
+
+Exit codes:
+  0  the file is written
+  2  there is no failure to keep, or it does not repeat
+  3  raftbox found no reliable file, and wrote none";
+
+#[derive(clap::Args, Debug)]
+#[command(after_help = DETAILS)]
+pub(crate) struct Args {
+    /// Most runs to look for a reliable file; its measurement can take as many again [default: 300 for servers,
+    /// otherwise 3000]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(10..=1_000_000), help_heading = "Execution")]
+    pub(crate) runs: Option<u64>,
+    #[command(flatten)]
+    pub(crate) jobs: Jobs,
+    /// Write this new file [default: raftbox-kept/PROPERTY.toml, beside the cluster file or in the project]
+    #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    pub(crate) out: Option<PathBuf>,
+}

@@ -1,0 +1,115 @@
+//! The prompt of `debug`. It takes the same questions, and has a current moment that steps move in both directions.
+
+use super::question::Asker;
+use crate::Error;
+use crate::cli::arguments::debug::prompt::{Line, Movement};
+use crate::cli::output::debug::Printer;
+use crate::cli::words::Words;
+use crate::debug::convert;
+use clap::Parser as _;
+use raftbox_debug::{Direction, Focus, Moment, Motion};
+use raftbox_tools::error::wrong;
+use std::collections::BTreeSet;
+use std::io::{BufRead, Write};
+
+struct Prompt<'a> {
+    asker: Asker<'a>,
+    /// The moments at which a breakpoint stops.
+    stops: BTreeSet<Moment>,
+}
+
+/// Takes lines up to `quit` or to the end of the input. A wrong one only prints its error.
+pub(crate) fn run(
+    mut asker: Asker<'_>,
+    input: &mut dyn BufRead,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<(), Error> {
+    writeln!(err, "`help` lists the commands, and an empty line repeats the last one")?;
+    asker.printer.command = String::new();
+    let mut prompt = Prompt { asker, stops: BTreeSet::new() };
+    prompt.go_to(prompt.asker.current, out)?;
+
+    let mut last_text = String::new();
+    loop {
+        out.flush()?;
+        write!(err, "({}) ", prompt.asker.current)?;
+        let mut text = String::new();
+        if input.read_line(&mut text)? == 0 {
+            return Ok(writeln!(err)?);
+        }
+        if !text.trim().is_empty() {
+            last_text = text;
+        }
+
+        let Words(mut words) = Words::of_printed(&format!("raftbox {}", last_text.trim()));
+        words.retain(|word| !word.is_empty());
+        match Line::try_parse_from(words) {
+            Ok(Line::Quit) => return Ok(()),
+            Ok(line) => match prompt.take(line, out) {
+                Err(error @ (Error::Input(_) | Error::File(_))) => writeln!(err, "error: {error}")?,
+                other => other?,
+            },
+            Err(error) => write!(err, "{}", error.render().ansi())?,
+        }
+    }
+}
+
+impl Prompt<'_> {
+    pub(crate) fn take(&mut self, line: Line, out: &mut dyn Write) -> Result<(), Error> {
+        let Asker { session, current, .. } = self.asker;
+        match line {
+            Line::Question(question) => self.asker.ask(&question, out),
+            Line::Show { expressions } => {
+                let state = session.at(current, &expressions, Focus::default()).map_err(convert)?;
+                self.asker.print(&state.values, |printer, values, out| printer.values(values, 0, out), out)
+            }
+            Line::Go { moment } => self.go_to(self.asker.resolve(moment)?, out),
+            Line::Next => self.step(Movement::Next, Direction::Forward, out),
+            Line::Step => self.step(Movement::Step, Direction::Forward, out),
+            Line::Finish => self.step(Movement::Finish, Direction::Forward, out),
+            Line::Continue => self.step(Movement::Continue, Direction::Forward, out),
+            Line::Back { step } => self.step(step.unwrap_or(Movement::Next), Direction::Backward, out),
+            Line::Break(visits) => self
+                .add_stops(session.breakpoint_moments(&visits.line, &visits.filter(usize::MAX)).map_err(convert)?, out),
+            Line::Watch { expression } => {
+                self.add_stops(session.change_moments(current, &expression, Focus::default()).map_err(convert)?, out)
+            }
+            Line::Clear | Line::Quit => {
+                self.stops.clear();
+                Ok(())
+            }
+        }
+    }
+
+    fn add_stops(&mut self, stops: Vec<Moment>, out: &mut dyn Write) -> Result<(), Error> {
+        let earlier_count = stops.iter().filter(|stop| **stop < self.asker.current).count();
+        if !self.asker.is_json {
+            writeln!(out, "stops in the run: {}, and {earlier_count} of them are earlier", stops.len())?;
+        }
+        self.stops.extend(stops);
+        Ok(())
+    }
+
+    pub(crate) fn step(&mut self, step: Movement, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
+        let Asker { session, current, .. } = self.asker;
+        let side = if direction == Direction::Forward { "later" } else { "earlier" };
+        let motion = match step {
+            Movement::Next => Motion::Over,
+            Movement::Step => Motion::Into,
+            Movement::Finish => Motion::Out,
+            Movement::Continue => {
+                let stop = direction.nearest(current, self.stops.iter().copied());
+                return self.go_to(stop.ok_or_else(|| wrong(format!("no breakpoint stops {side}")))?, out);
+            }
+        };
+        let task_word = session.position(current).language.task_word();
+        let moment = session.step(current, motion, direction);
+        self.go_to(moment.ok_or_else(|| wrong(format!("this {task_word} has no such line {side}")))?, out)
+    }
+
+    fn go_to(&mut self, moment: Moment, out: &mut dyn Write) -> Result<(), Error> {
+        self.asker.current = moment;
+        self.asker.print(&self.asker.session.position(moment), Printer::position, out)
+    }
+}

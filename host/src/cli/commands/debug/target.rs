@@ -1,0 +1,148 @@
+//! Finds the run that the flags of `debug` mean, opens it, and tells the user which run and which build it is.
+
+use crate::Error;
+use crate::cli::arguments::debug::RunChoice;
+use crate::cli::output::paint::FAINT;
+use crate::cli::results::last_failure::{FailureKind, LastFailure};
+use crate::cli::words::Words;
+use crate::cli::work::last_failure::build_cluster;
+use crate::cli::work::last_test::LastTest;
+use crate::cli::work::{last_events, last_failure};
+use crate::cluster::{Nodes, Servers};
+use crate::debug::{Build, Choice, Target, Violation, compile_programs};
+use crate::environment::Environment;
+use raftbox_debug::Session;
+use raftbox_event::printable;
+use raftbox_scenario::plan::sha256;
+use raftbox_toolchain::debug::Variant;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use std::io::{self, Write};
+use std::path::Path;
+
+/// A run with the words that describe it.
+struct Found<'a> {
+    target: Target<'a>,
+    /// Its name and its result.
+    title: String,
+    /// The words for a change of the sources since the run, if there is one.
+    change: Option<&'static str>,
+}
+
+const CHANGED_SINCE_FAILURE: &str =
+    "your code has changed since the last failure, so this is the run of that seed with today's code";
+
+const CHANGED_SINCE_FILE: &str =
+    "your code or raftbox has changed since this run was saved; the answers show today's lines";
+
+/// Opens the run, and prints what it is.
+pub(crate) fn open(choice: &RunChoice, environment: &Environment, err: &mut dyn Write) -> Result<Session, Error> {
+    let Found { mut target, title, change } = find(choice, environment, err)?;
+    writeln!(err, "{FAINT}{}{FAINT:#}", printable(&title))?;
+    if let Some(change) = change {
+        writeln!(err, "note: {change}")?;
+    }
+
+    if choice.optimised && target.variants.contains(&Variant::Optimised) {
+        target.variants.retain(|variant| *variant != Variant::Unoptimised);
+    }
+    let (session, Choice { variant, refusal, .. }) = target.open(&choice.included, environment)?;
+    let reason = refusal.map(|refusal| format!("{refusal}. ")).unwrap_or_default();
+    match variant {
+        Variant::Unoptimised => {}
+        Variant::Optimised => {
+            writeln!(err, "note: {reason}This build is optimised: it lacks some values, and can reorder lines")?;
+        }
+        Variant::LinesOnly => {
+            writeln!(err, "note: {reason}This build has no variables; it shows stacks, turns and the visits of lines")?;
+        }
+    }
+    Ok(session)
+}
+
+fn find<'a>(choice: &RunChoice, environment: &'a Environment, err: &mut dyn Write) -> Result<Found<'a>, Error> {
+    if let Some(file) = &choice.run {
+        return find_in_file(file, choice.property.as_deref(), environment);
+    }
+    if let Some(file) = &choice.cluster {
+        return find_in_cluster(choice, &Words(vec!["cluster".into(), file.into()]), None, environment, err);
+    }
+
+    let failure = last_failure::recall(environment)?;
+    match failure.kind {
+        FailureKind::Test | FailureKind::Lab => find_in_tests(choice, &failure, environment),
+        FailureKind::Violation | FailureKind::Unexplained => {
+            find_in_cluster(choice, &failure.words(), Some(&failure), environment, err)
+        }
+    }
+}
+
+/// Returns the run of a command for one seed of a cluster.
+fn find_in_cluster<'a>(
+    choice: &RunChoice,
+    words: &Words,
+    failure: Option<&LastFailure>,
+    environment: &'a Environment,
+    err: &mut dyn Write,
+) -> Result<Found<'a>, Error> {
+    // The search has printed the warnings of the last failure's build.
+    let warnings: &mut dyn Write = if failure.is_some() { &mut io::sink() } else { err };
+    let (built, mut header) = build_cluster(words, environment, warnings)?
+        .ok_or_else(|| wrong(format!("the debugger cannot repeat `{words}`")))?;
+    let failure = failure.filter(|_| choice.seed.is_none_or(|seed| seed == header.plan.seed));
+    header.plan.seed = choice.seed.unwrap_or(header.plan.seed);
+
+    let earlier_events = failure.and_then(|_| last_events::recall(environment));
+    let change =
+        earlier_events.filter(|events| events.head.header.guests != header.guests).map(|_| CHANGED_SINCE_FAILURE);
+
+    let name = format!("seed {} of {}", header.plan.seed, built.name);
+    let property = choice.property.as_deref().or(failure.map(|failure| failure.property.as_str()));
+    let (target, violation) = Target::of_cluster(&built.nodes, &header, None, property, environment)?;
+    Ok(Found { target, title: title_of_cluster(&name, violation), change })
+}
+
+/// Returns the run of the last failure of `go test` or `cargo test`.
+fn find_in_tests<'a>(
+    choice: &RunChoice,
+    failure: &LastFailure,
+    environment: &'a Environment,
+) -> Result<Found<'a>, Error> {
+    let last_test = LastTest::build(failure, choice.seed, environment)?.ok_or_else(|| {
+        wrong(format!("the debugger needs sources in Go or Rust, and `{}` has none", failure.command))
+    })?;
+    let LastTest { runner, seed, test, variants, build } = last_test;
+
+    let name = runner.binary.name.clone();
+    let program = sha256(&runner.binary.module);
+    let has_changed = choice.seed.is_none() && failure.program.as_ref().is_some_and(|earlier| *earlier != program);
+    let result = test.as_ref().map_or("no test fails".into(), |test| format!("{test} fails"));
+    let title = format!("seed {seed} of {name}: {result}");
+
+    let key = format!("{} {program} {:?} {title}", failure.command, runner.binary.settings.environment);
+    let subject = runner.into_subject(seed, test.as_deref())?;
+    let build: Build<'a> = Box::new(move |variant| Ok(vec![build(&name, variant)?]));
+    Ok(Found {
+        target: Target { subject, key, variants, build, compile: compile_programs(environment) },
+        title,
+        change: has_changed.then_some(CHANGED_SINCE_FAILURE),
+    })
+}
+
+fn find_in_file<'a>(path: &Path, property: Option<&str>, environment: &'a Environment) -> Result<Found<'a>, Error> {
+    let file = files::read_run(path)?;
+    let nodes = Nodes::from_run_file(path, &file, None, environment)?;
+    let (mut target, violation) = Target::of_cluster(&nodes, &file.header(), Some(&file), property, environment)?;
+
+    let current = Servers::build(&file.header().plan.scenario, environment, &mut io::sink())?;
+    target.key += &current.sha256.concat();
+    let change = (current.sha256 != file.head.header.guests).then_some(CHANGED_SINCE_FILE);
+    Ok(Found { target, title: title_of_cluster(&path.to_string_lossy(), violation), change })
+}
+
+fn title_of_cluster(name: &str, violation: Option<Violation>) -> String {
+    match violation {
+        Some(Violation { property, event }) => format!("{name}: it violates {property} in e{event}"),
+        None => format!("{name}: it violates no property"),
+    }
+}

@@ -1,0 +1,99 @@
+//! `diff`: compares two run files, first by their headers, and then event by event.
+//!
+//! A header has all that determines a run: the *plan*, which is a scenario with a seed, and the hashes of the nodes'
+//! code. Any difference gives exit code 1.
+
+use crate::Error;
+use crate::cli::arguments::diff::Args;
+use crate::cli::output::difference;
+use crate::cli::output::difference::NO_DIFFERENCE;
+use crate::cli::output::paint::{BOLD, GOOD, format_thousands};
+use crate::cli::work::difference::{first_different_event, with_all_events};
+use crate::cli::{exit_code, work};
+use crate::cluster::Engine;
+use crate::cluster::guests::Guests;
+use crate::environment::Environment;
+use raftbox_programs::engine::Programs;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::Header;
+use raftbox_tools::files;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::rc::Rc;
+
+/// The memory of the node that describes messages.
+const DESCRIBER_ARENA_BYTES: u64 = 4 << 20;
+
+/// A value that differs between two headers.
+struct ChangedKey {
+    /// Its path, such as `scenario.nodes`.
+    key: String,
+    first: Value,
+    second: Value,
+}
+
+/// Runs the command, and returns its exit code.
+pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let first = files::read_run(&args.first)?;
+    let second = files::read_run(&args.second)?;
+    let first_name = args.first.display().to_string();
+    let second_name = args.second.display().to_string();
+
+    let mut changed_keys = Vec::new();
+    collect_changed_keys("", &to_json(&first.header()), &to_json(&second.header()), &mut changed_keys);
+
+    let first = with_all_events(&args.first, first, args.guest.as_deref(), environment)?;
+    let second = with_all_events(&args.second, second, args.guest.as_deref(), environment)?;
+
+    if !changed_keys.is_empty() {
+        writeln!(out, "{BOLD}the runs have different plans{BOLD:#}")?;
+        for ChangedKey { key, first, second } in &changed_keys {
+            writeln!(out, "  {key}: {first} in {first_name}, {second} in {second_name}")?;
+        }
+    }
+
+    let Some(event) = first_different_event(first.events(), second.events()) else {
+        let event_count = format_thousands(first.events().count() as u64);
+        if changed_keys.is_empty() {
+            writeln!(out, "{GOOD}✓{GOOD:#} the runs are the same: {event_count} events")?;
+            return Ok(exit_code::SUCCESS);
+        }
+        writeln!(out, "{NO_DIFFERENCE}: {event_count} events")?;
+        return Ok(exit_code::FAILURE);
+    };
+
+    // Only the Raft node of a run can describe its messages. The built-in one reports messages that it cannot read.
+    let engine = if first.head.header.plan.scenario.has_programs() {
+        Engine::Programs(Rc::new(Programs::new(Vec::new())))
+    } else {
+        let guests = Guests::read(&Scenario::default(), args.guest.as_deref(), environment)?;
+        Engine::Guests(guests.engine(DESCRIBER_ARENA_BYTES, environment)?)
+    };
+    let difference = work::difference::describe(event, first.events(), second.events(), &engine)?;
+    difference::print(&difference, [&first_name, &second_name], environment, out)?;
+    Ok(exit_code::FAILURE)
+}
+
+fn to_json(header: &Header) -> Value {
+    serde_json::from_slice(&header.bytes_of_format_1()).expect("what was written can be read")
+}
+
+/// Compares the values at a path. It descends into objects, where a missing key counts as `null`.
+fn collect_changed_keys(path: &str, first: &Value, second: &Value, changed: &mut Vec<ChangedKey>) {
+    if first == second {
+        return;
+    }
+
+    if let Value::Object(first_fields) = first
+        && let Value::Object(second_fields) = second
+    {
+        for name in BTreeSet::from_iter(first_fields.keys().chain(second_fields.keys())) {
+            let inner_path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
+            collect_changed_keys(&inner_path, &first[name], &second[name], changed);
+        }
+    } else {
+        let key = path.strip_prefix("plan.").unwrap_or(path).to_owned();
+        changed.push(ChangedKey { key, first: first.clone(), second: second.clone() });
+    }
+}

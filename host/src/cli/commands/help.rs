@@ -1,0 +1,66 @@
+//! `help`: prints the help of a command, or explains a word of the output.
+
+use super::test;
+use crate::Error;
+use crate::cli::arguments::command_line::Cli;
+use crate::cli::arguments::help::Args;
+use crate::cli::arguments::{cargo, go};
+use crate::cli::exit_code;
+use crate::cli::output::glossary::definitions;
+use crate::environment::Environment;
+use clap::CommandFactory as _;
+use raftbox_scenario::mistake::nearest;
+use raftbox_tools::error::wrong;
+use std::io::Write;
+
+/// Returns the same text for `Fault Window`, `fault-window` and `fault_window`.
+fn normalized(word: &str) -> String {
+    word.to_lowercase().replace(['_', ' '], "-")
+}
+
+fn command(name: &str) -> Option<clap::Command> {
+    let mut all = Cli::command();
+    all.build();
+    match name {
+        "" => Some(all),
+        "go" | "go-test" => Some(go::Test::command()),
+        "cargo" | "cargo-test" => Some(cargo::Test::command()),
+        _ => all.find_subcommand(name).cloned(),
+    }
+}
+
+/// Prints each meaning of a word.
+pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let asked = args.words.join(" ");
+    let name = normalized(&asked);
+    if name == "test" {
+        let is_long = true;
+        return test::help::print(&[], is_long, out);
+    }
+    if let Some(mut command) = command(&name) {
+        write!(out, "{}", command.render_long_help().ansi())?;
+        return Ok(exit_code::SUCCESS);
+    }
+
+    // The output names a key with its table, as in `faults.crash`, and often has a plural.
+    let key = name.rsplit('.').next().unwrap_or_default();
+    let forms = [key, key.strip_suffix('s').unwrap_or(key)];
+    let found = Vec::from_iter(definitions().filter(|one| forms.contains(&&*normalized(one.word))));
+    if found.is_empty() {
+        let commands = Cli::command();
+        let mut known = Vec::from_iter(commands.get_subcommands().map(clap::Command::get_name));
+        for definition in definitions() {
+            known.push(definition.word);
+        }
+        let hint = match nearest(&name, known) {
+            Some(word) => format!("did you mean {word}?"),
+            None => "expected a command, a property, a fault or a term, such as commit-rule".into(),
+        };
+        return Err(wrong(format!("there is no help on {asked:?}; {hint}")));
+    }
+
+    for definition in found {
+        definition.print(environment, out)?;
+    }
+    Ok(exit_code::SUCCESS)
+}

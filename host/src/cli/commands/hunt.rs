@@ -1,0 +1,29 @@
+//! `hunt`: runs many seeds of a scenario, and prints every failure.
+//!
+//! It shares its [flags](SearchFlags) and its search with `cluster`. This file reads the scenario into a [`Recipe`],
+//! which describes a cluster before its build.
+
+use super::search;
+use super::search::request;
+use super::search::request::Destination;
+use crate::Error;
+use crate::cli::arguments::hunt::Args;
+use crate::cli::output::deferred::DeferredErrors;
+use crate::cluster::Recipe;
+use crate::environment::Environment;
+use crate::tool::Tool;
+use std::io::Write;
+
+/// Runs the command, and returns its exit code.
+pub(crate) fn run(
+    args: &Args,
+    environment: &Environment,
+    out: &mut DeferredErrors<'_>,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
+    let search = request::of_flags(&args.flags, Tool::Hunt, &args.scenario, args.shrink.then_some(Destination::Output));
+
+    // This step builds the crate of a guest. The search gets its error too, to record a failed build in its reports.
+    let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &search.changes);
+    search::run(search, recipe, environment, out, err)
+}

@@ -1,0 +1,125 @@
+//! `init`: writes the first cluster file of a project, and reports what its servers do without faults.
+//!
+//! It replaces no file. So a second call only repeats the report, after the user has edited the file.
+
+use crate::Error;
+use crate::cli::arguments::init::Args;
+use crate::cli::exit_code;
+use crate::cli::output::calm_run;
+use crate::cli::output::frame::print_next;
+use crate::cli::output::paint::{DOUBT, print_marked, print_row};
+use crate::cli::work::project::CLUSTER_FILE;
+use crate::cluster::Recipe;
+use crate::environment::Environment;
+use crate::init::calm_run::CalmRun;
+use crate::init::text::ClusterText;
+use crate::init::workflow::Workflow;
+use crate::init::{Draft, text, workflow};
+use crate::kept::folder_of;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+/// A marked line of a new file.
+struct MarkedLine {
+    file: PathBuf,
+    line: usize,
+    text: String,
+}
+
+/// Runs the command, and returns its exit code.
+pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let mut marked_lines = write_cluster_file(args, environment, out)?;
+    if args.ci {
+        marked_lines.extend(write_workflow(environment, out)?);
+    }
+    out.flush()?;
+
+    // After a failed build, the marked lines can name its cause.
+    let result = CalmRun::of(CLUSTER_FILE, environment, out);
+    let is_ready = match &result {
+        Ok(run) => calm_run::print(run, environment, out)?,
+        Err(_) => false,
+    };
+
+    if !marked_lines.is_empty() {
+        writeln!(out, "\nLines marked TODO:")?;
+    }
+    for MarkedLine { file, line, text } in &marked_lines {
+        print_marked('·', DOUBT, &format!("{}:{line}: {text}", file.display()), environment.width, out)?;
+    }
+    result?;
+
+    writeln!(out)?;
+    let test = ("raftbox test", "runs the servers under faults");
+    if is_ready {
+        print_next(&[test], out)?;
+    } else {
+        let lines = ("raftbox cluster cluster.toml --profile calm --events", "prints all their output");
+        print_next(&[("raftbox init", "repeats this report after your edits"), lines, test], out)?;
+    }
+    Ok(exit_code::SUCCESS)
+}
+
+fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<Vec<MarkedLine>, Error> {
+    let path = Path::new(CLUSTER_FILE);
+    if path.symlink_metadata().is_ok() {
+        if args.compose.is_some() {
+            return Err(wrong(format!(
+                "--compose: {CLUSTER_FILE} exists, and `init` replaces no file; remove it first"
+            )));
+        }
+        print_row("unchanged", &format!("{CLUSTER_FILE} exists already"), environment.width, out)?;
+        return Ok(Vec::new());
+    }
+
+    let progress = environment.show_progress("listing the packages of the project");
+    let draft = Draft::of_current_folder(args.compose.as_deref())?;
+    drop(progress);
+    let file = ClusterText::of(&draft);
+    write_new(path, &file.text())?;
+
+    let package = &draft.server.package;
+    let library = package.library.as_ref().map(|library| format!(", on {library}")).unwrap_or_default();
+    print_row(
+        "server",
+        &format!("{} in {}{library}", package.name, text::relative(&package.folder)),
+        environment.width,
+        out,
+    )?;
+    let origin = match &draft.deployment {
+        Some(deployment) if deployment.server_count == 1 => format!("the server of {}", deployment.file.display()),
+        Some(deployment) => format!("the {} servers of {}", deployment.server_count, deployment.file.display()),
+        None => format!(
+            "examples for the arguments. If a compose file has them, remove {CLUSTER_FILE}, and add --compose FILE"
+        ),
+    };
+    print_row("wrote", &format!("{CLUSTER_FILE}, with {origin}"), environment.width, out)?;
+
+    Ok(file.questions.into_iter().map(|(line, text)| MarkedLine { file: path.into(), line, text }).collect())
+}
+
+fn write_workflow(environment: &Environment, out: &mut dyn Write) -> Result<Option<MarkedLine>, Error> {
+    let is_file = true;
+    let scenario = Recipe::read(CLUSTER_FILE, is_file, &Default::default())?.scenario;
+    let needs_go = scenario.programs().any(|(_, program)| program.go.is_some() || program.go_test.is_some());
+
+    let Workflow { path, text, marked_line } = Workflow::of_current_folder(needs_go)?;
+    if path.symlink_metadata().is_ok() {
+        print_row("unchanged", &format!("{} exists already", path.display()), environment.width, out)?;
+        return Ok(None);
+    }
+    write_new(&path, &text)?;
+    print_row("wrote", &path.to_string_lossy(), environment.width, out)?;
+    Ok(Some(MarkedLine { file: path, line: marked_line, text: workflow::QUESTION.into() }))
+}
+
+fn write_new(path: &Path, text: &str) -> Result<(), Error> {
+    let write = || {
+        fs::create_dir_all(folder_of(path))?;
+        fs::File::create_new(path)?.write_all(text.as_bytes())
+    };
+    write().map_err(|error| files::unwritten("init", path, &error))
+}

@@ -1,0 +1,125 @@
+//! Drafts the kept file of a cluster's violation, and checks the written file.
+
+use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, RUNS_OF_SERVERS, split};
+use crate::cli::interrupts;
+use crate::cli::output::waiting::Waiting;
+use crate::cli::results::last_failure::PASSES_NOW;
+use crate::cli::work::last_failure;
+use crate::cluster::scripts::is_script;
+use crate::cluster::{Built, Changes, Recipe, with_engine};
+use crate::kept::folder_of;
+use crate::{Error, pack};
+use raftbox_check::Breach;
+use raftbox_scenario::plan::Header;
+use raftbox_tools::error::wrong;
+use raftbox_tools::hunt::judge;
+use raftbox_tools::keep::Limits;
+use raftbox_tools::keep::cluster::Found;
+use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
+use std::io::{self, Write};
+use std::path::Path;
+
+/// Returns the folder in which `raftbox test` looks for the kept files of a cluster.
+fn project_folder(built: &Built) -> &Path {
+    match &built.changes.guest {
+        _ if built.scenario.has_programs() => folder_of(Path::new(&built.name)),
+        Some(guest) if guest.is_dir() => guest,
+        Some(guest) if is_script(guest) => folder_of(guest),
+        // A module mostly lies in a folder of builds, which no repository has.
+        _ => Path::new("."),
+    }
+}
+
+/// Runs a plan, and returns its violation of the property that has failed.
+fn violation_in(keeping: &Keeping<'_>, built: &Built, header: &Header) -> Result<Option<Breach>, Error> {
+    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let mut breaches = failures.into_iter().filter_map(|failure| failure.breach);
+    Ok(breaches.find(|breach| breach.property == keeping.failure.property))
+}
+
+pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending, Error> {
+    let (built, header) = &last_failure::build(keeping.failure, keeping.environment, &mut io::sink())?;
+    if built.name.is_empty() || pack::is_one(Path::new(&built.name)) {
+        return Err(wrong("a kept file refers to your sources, so it cannot come from a link or a pack"));
+    }
+    let breach = violation_in(keeping, built, header)?.ok_or_else(|| wrong(PASSES_NOW))?;
+    let path = keeping.choose_path(project_folder(built));
+
+    if built.scenario.faults.walk
+        && let Some(ending) = draft_large_steps(keeping, built, header, &path, err)?
+    {
+        return Ok(ending);
+    }
+
+    let default_runs = if built.scenario.has_programs() { RUNS_OF_SERVERS } else { RUNS_OF_OTHERS };
+    let found = keeping.with_limits(default_runs, err, |limits| built.nodes.find_situation((header, &breach), limits));
+    Ending::of(found.map(|found| {
+        let Found::Best(measured) = found else { return None };
+        let (candidate, measured) = split(*measured);
+        let description = candidate.situation.to_string();
+        let kept = built.kept_scenario(folder_of(&path), candidate.situation);
+        Some(Draft { path, own_scenario: String::new(), kept, description, measured })
+    }))
+}
+
+/// Drafts a file with the shrunk steps of a walk. Returns `None` if they are no reliable test.
+fn draft_large_steps(
+    keeping: &Keeping<'_>,
+    built: &Built,
+    header: &Header,
+    path: &Path,
+    err: &mut dyn Write,
+) -> Result<Option<Ending>, Error> {
+    // The steps would name the modules of the scenario by paths that do not hold in the kept file.
+    if built.scenario.modules().next().is_some() {
+        return Ok(None);
+    }
+    let Some(shrunk) = shrink(keeping, built, header, err)?.filter(Shrunk::is_row) else { return Ok(None) };
+    let row = &shrunk_header(header, shrunk.plan.clone());
+    let Some(breach) = violation_in(keeping, built, row)? else { return Ok(None) };
+
+    let measure = |limits: Limits<'_>| built.nodes.measure_row((row, &breach), limits, keeping.environment);
+    let measured = match keeping.with_limits(RUNS_OF_OTHERS, err, measure)? {
+        Some(Ok(measured)) if measured.rate.seeds_needed().is_some() => measured,
+        Some(Err(stop)) => return Ending::of(Err(stop)).map(Some),
+        Some(Ok(_)) | None => return Ok(None),
+    };
+
+    let (candidate, mut measured) = split(measured);
+    measured.total_runs += shrunk.runs;
+    Ok(Some(Ending::Drafted(Box::new(Draft {
+        path: path.to_owned(),
+        own_scenario: told(&shrunk, &format!("Shrunk from {}, seed {}.", built.name, header.plan.seed)) + "\n",
+        description: format!("{} large steps", shrunk.len()),
+        kept: built.kept_nodes(folder_of(path), candidate.situation),
+        measured,
+    }))))
+}
+
+fn shrink(keeping: &Keeping<'_>, built: &Built, header: &Header, err: &mut dyn Write) -> Result<Option<Shrunk>, Error> {
+    let mut waiting = Waiting::new(keeping.environment, err);
+    let progress = &mut |best: &Shrunk, _| waiting.update(|| format!("shrinking: {} runs", best.runs));
+    let property = Some(keeping.failure.property.as_str());
+    built.nodes.shrink(
+        header,
+        property,
+        keeping.environment,
+        keeping.args.jobs.threads(),
+        progress,
+        interrupts::stop_flag(),
+    )
+}
+
+/// Checks that a written file fails in a seed that has failed in its measurement.
+pub(crate) fn check_file(keeping: &Keeping<'_>, path: &Path, seed: u64) -> Result<(), Error> {
+    let is_file = true;
+    let recipe = Recipe::read(&path.to_string_lossy(), is_file, &Changes::default())?;
+    let built = recipe.build(keeping.environment, &mut io::sink())?;
+    match violation_in(keeping, &built, &built.header(seed))? {
+        Some(_) => Ok(()),
+        None => Err(Error::File(format!(
+            "seed {seed} failed in the measurement, but passes in {0}; raftbox has removed {0} again",
+            path.display()
+        ))),
+    }
+}

@@ -1,0 +1,106 @@
+//! The types that the searches for a *kept file* share. Such a file is a regression test that survives edits.
+//!
+//! A search tries many candidates, and measures how often the best one fails. The result is a [`Draft`].
+
+use crate::Error;
+use crate::cli::arguments::keep::Args;
+use crate::cli::interrupts;
+use crate::cli::output::waiting::Waiting;
+use crate::cli::results::last_failure::LastFailure;
+use crate::environment::Environment;
+use crate::kept::{FOLDER, shortest_form};
+use raftbox_scenario::kept::Kept;
+use raftbox_tools::keep::{Limits, Measured, Stop};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+/// The default of `--runs` for servers, whose seeds take seconds.
+pub(crate) const RUNS_OF_SERVERS: u64 = 300;
+
+/// The same for guests and tests.
+pub(crate) const RUNS_OF_OTHERS: u64 = 3_000;
+
+/// A failure that is being kept.
+pub(crate) struct Keeping<'a> {
+    pub(crate) args: &'a Args,
+    pub(crate) failure: &'a LastFailure,
+    pub(crate) environment: &'a Environment,
+}
+
+/// The best file that the search has found.
+pub(crate) struct Draft {
+    pub(crate) path: PathBuf,
+    /// The scenario above `[kept]`, or nothing.
+    pub(crate) own_scenario: String,
+    /// Its table, without the property and the seeds.
+    pub(crate) kept: Kept,
+    /// Its situation or schedule, in words.
+    pub(crate) description: String,
+    pub(crate) measured: Measured<()>,
+}
+
+/// The end of the search for a file.
+pub(crate) enum Ending {
+    Drafted(Box<Draft>),
+    /// No other seed has failed in the same way.
+    NeverAgain,
+    Interrupted,
+}
+
+impl Ending {
+    /// Takes the result of a search, which is `None` if nothing has failed.
+    pub(crate) fn of(result: Result<Option<Draft>, Stop>) -> Result<Self, Error> {
+        match result {
+            Ok(Some(draft)) => Ok(Self::Drafted(Box::new(draft))),
+            Ok(None) => Ok(Self::NeverAgain),
+            Err(Stop::Interrupted) => Ok(Self::Interrupted),
+            Err(Stop::Aborted(abort)) => Err(abort.into()),
+        }
+    }
+}
+
+impl Keeping<'_> {
+    /// Returns a path that no file has yet. By default it lies below `project`, where `raftbox test` looks.
+    pub(crate) fn choose_path(&self, project: &Path) -> PathBuf {
+        if let Some(file) = &self.args.out {
+            return file.clone();
+        }
+
+        // The name of a test can have any letters, such as the `/` of a subtest.
+        let is_separator = |letter: char| !letter.is_ascii_alphanumeric() && letter != '_';
+        let words = Vec::from_iter(self.failure.property.split(is_separator).filter(|word| !word.is_empty()));
+        let stem = if words.is_empty() { "failure".into() } else { words.join("-") };
+
+        let folder = shortest_form(&project.join(FOLDER));
+        let mut path = folder.join(format!("{stem}.toml"));
+        for number in 2.. {
+            if !path.exists() {
+                break;
+            }
+            path = folder.join(format!("{stem}-{number}.toml"));
+        }
+        path
+    }
+
+    /// Calls `search` with the limits of the flags, and shows its progress.
+    pub(crate) fn with_limits<T>(
+        &self,
+        default_runs: u64,
+        err: &mut dyn Write,
+        search: impl FnOnce(Limits<'_>) -> T,
+    ) -> T {
+        let mut waiting = Waiting::new(self.environment, err);
+        search(Limits {
+            threads: self.args.jobs.threads(),
+            runs: self.args.runs.unwrap_or(default_runs),
+            progress: &mut |runs| waiting.update(|| format!("looking for a reliable file: {runs} runs")),
+            interrupted: interrupts::stop_flag(),
+        })
+    }
+}
+
+/// Separates a measurement from its candidate.
+pub(crate) fn split<C>(measured: Measured<C>) -> (C, Measured<()>) {
+    let Measured { candidate, rate, other_failures, witnesses, total_runs } = measured;
+    (candidate, Measured { candidate: (), rate, other_failures, witnesses, total_runs })
+}

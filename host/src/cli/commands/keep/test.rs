@@ -1,0 +1,96 @@
+//! Drafts the kept file of a Go or Rust test.
+
+use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split};
+use crate::Error;
+use crate::cli::results::last_failure::PASSES_NOW;
+use crate::cli::words::Words;
+use crate::cli::work::last_test::LastTest;
+use crate::cli::work::project::Project;
+use crate::kept::{folder_of, relative_path};
+use crate::test::{KeptSchedule, Scheduling};
+use raftbox_scenario::kept::Kept;
+use raftbox_tools::error::wrong;
+use std::io::Write;
+use std::path::Path;
+
+/// The flags that the keys `seeds` and `schedule` replace.
+const REPLACED_FLAGS: [&str; 8] =
+    ["--seeds", "--look", "--oversleep", "--late", "--loop-pause", "--order", "--interrupt", "--vary"];
+
+pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending, Error> {
+    let failure = keeping.failure;
+    let LastTest { runner, seed, test, .. } =
+        LastTest::build(failure, None, keeping.environment)?.ok_or_else(|| {
+            wrong(format!("a kept file refers to sources in Go or Rust, and `{}` has none", failure.command))
+        })?;
+    if test.as_ref() != Some(&failure.property) {
+        return Err(wrong(PASSES_NOW));
+    }
+
+    let found =
+        keeping.with_limits(RUNS_OF_OTHERS, err, |limits| runner.find_schedule(&failure.property, seed, limits));
+    Ending::of(found.map(|found| found.map(|found| draft_of(keeping, found))))
+}
+
+fn draft_of(keeping: &Keeping<'_>, KeptSchedule { measured, filter }: KeptSchedule) -> Draft {
+    let (overrides, measured) = split(measured);
+    let current_folder = Path::new(".");
+    let project_folder = Project::find().map_or(current_folder.to_owned(), |(_, folder)| folder);
+    let path = keeping.choose_path(&project_folder);
+
+    let schedule = overrides.settings().into_iter().map(|(key, value)| (key.replace('_', "-"), value)).collect();
+    let kept = Kept {
+        test: command_with_filter(keeping.failure.words(), &filter),
+        folder: Some(relative_path(folder_of(&path), current_folder).to_string_lossy().into_owned()),
+        schedule,
+        ..Kept::default()
+    };
+
+    let flags = Scheduling { overrides, ..Scheduling::default() }.flags();
+    let description = if flags.is_empty() { "those that the seeds draw".into() } else { flags.trim().to_owned() };
+    Draft { path, own_scenario: String::new(), kept, description, measured }
+}
+
+/// Returns the words of a command without its seed and its schedule, and with the words that select one test.
+fn command_with_filter(mut command: Words, filter: &[String]) -> Vec<String> {
+    command.take_flags(&REPLACED_FLAGS);
+    if filter.is_empty() {
+        return command.to_strings();
+    }
+
+    if command.has_verb("go") {
+        command.take_flags(&["-run", "--run", "-test.run"]);
+        return command.with(&Words(filter.iter().map(Into::into).collect())).to_strings();
+    }
+
+    // The filter of Rust is for the test program, which refuses a second `--exact`.
+    let mut words = command.to_strings();
+    words.retain(|word| !filter.contains(word));
+    if !words.iter().any(|word| word == "--") {
+        words.push("--".into());
+    }
+    words.extend_from_slice(filter);
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_of_a_kept_test_selects_only_that_test() {
+        for (command, filter, expected) in [
+            (
+                "go test ./q --seeds 7 --late 1ms -run Pop -args x",
+                "-run ^TestPop$",
+                "go test ./q -run ^TestPop$ -args x",
+            ),
+            ("cargo test --seeds 7 -p q", "--exact a::pop", "cargo test -p q -- --exact a::pop"),
+            ("cargo test --seeds 7 a::pop -- --exact", "--exact a::pop", "cargo test -- --exact a::pop"),
+        ] {
+            let filter = Vec::from_iter(filter.split(' ').map(String::from));
+            let words = command_with_filter(Words::of_printed(&format!("raftbox {command}")), &filter);
+            assert_eq!(words.join(" "), expected);
+        }
+    }
+}

@@ -1,0 +1,361 @@
+//! The work after the seeds of a search have run: it explains the failures, shrinks them, and writes the files.
+//!
+//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to it, and
+//! its *trials* are further runs that find the faults which it needs. A [`Header`] has all that determines a run.
+//!
+//! A *walk* is a run of random large steps, as in `hunt deep`. One failing walk is shrunk without being asked for,
+//! and its steps replace the accounts. A *ledger* is a file with the result of each seed, also of earlier searches.
+
+use super::request::ClusterSearch;
+use super::shrink;
+use crate::cli::arguments::run_files::Questions;
+use crate::cli::output::annotation::Place;
+use crate::cli::output::cover::CoverFile;
+use crate::cli::output::deferred::output_if;
+use crate::cli::output::paint::FAINT;
+use crate::cli::output::scope::status_line;
+use crate::cli::output::search_printer::SearchPrinter;
+use crate::cli::output::{annotation, brief, bug_report, cover, json, junit, measure, search, shrunk_run, verbose};
+use crate::cli::results::account::SeedAccount;
+use crate::cli::results::last_failure;
+use crate::cli::results::last_failure::LastFailure;
+use crate::cli::results::shrunk_run::{FailingWalk, ShrunkExample};
+use crate::cli::work::explainer::{Explainer, cases_of_search};
+use crate::cli::work::run_files::OutputFiles;
+use crate::cli::work::sharing::link_of_run;
+use crate::cli::work::single_run::PrintedRun;
+use crate::cli::work::{harm, last_events, project, saved_files, shrinking};
+use crate::cli::{interrupts, work};
+use crate::cluster::{Built, Nodes};
+use crate::debug::cover::CountedCluster;
+use crate::site::address::SiteAddress;
+use crate::{Error, Summary};
+use raftbox_scenario::judgement::first_breach;
+use raftbox_scenario::plan::Header;
+use raftbox_tools::search::examples;
+use std::io::{self, Write};
+
+/// A search whose seeds have run.
+pub(crate) struct FinishedSearch<'a> {
+    pub(crate) request: &'a ClusterSearch<'a>,
+    pub(crate) built: &'a Built,
+    pub(crate) summary: &'a Summary,
+    pub(crate) printer: &'a SearchPrinter<'a>,
+    /// The only seed, if the user has seen its whole run.
+    pub(crate) printed_run: Option<PrintedRun>,
+    /// Whether a seed could not run. The failures before it then get no accounts, and are not shrunk.
+    pub(crate) is_aborted: bool,
+    /// For `--cover`: its file, and the nodes that have counted.
+    pub(crate) cover: Option<&'a (CoverFile, CountedCluster)>,
+}
+
+impl FinishedSearch<'_> {
+    /// Prints the results, and writes the files. The steps that may fail alone add to `deferred_results`.
+    pub(crate) fn report(
+        &self,
+        output_files: &OutputFiles<'_>,
+        deferred_results: &mut Vec<Result<(), Error>>,
+        explainer: &mut Explainer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let Self { request, built, summary, printer, .. } = *self;
+        let is_text = request.is_text();
+
+        let walk = self.walk_to_shrink();
+        let mut accounts = if let Some(run) = &self.printed_run {
+            // The short text has the result at its very end.
+            if !request.is_brief() {
+                self.print_result_after_run(run, out)?;
+            }
+            run.accounts.clone()
+        } else if walk.is_some() && request.is_brief() {
+            // The short text prints the causes together with the walk.
+            Vec::new()
+        } else {
+            self.print_causes(explainer, out)?
+        };
+        if is_text
+            && summary.first().is_some()
+            && let Some(names) = inherited_variables(built)
+        {
+            writeln!(out, "note: the programs got {names} from your shell; other values can give other runs")?;
+        }
+
+        // The files show the first failing seed, or the only seed. A shrunk walk replaces that example.
+        let mut example: Option<Header> = examples::to_save(summary).map(|seed| built.header(seed));
+        if let Some(walk) = walk {
+            match self.shrink_and_print_walk(walk, explainer, out) {
+                Ok(Some(shrunk)) => {
+                    example = Some(shrunk.header);
+                    accounts = Vec::from_iter(shrunk.account);
+                }
+                Ok(None) => {}
+                Err(error) => deferred_results.push(Err(error)),
+            }
+        }
+
+        if !self.is_aborted {
+            if let Some(destination) = request.shrink {
+                deferred_results.push(shrink::run(destination, built, summary, &mut accounts, is_text, explainer, out));
+            }
+            if let Some(file) = request.harm_file {
+                deferred_results.push(harm::write(file, built, summary, explainer, &mut output_if(is_text, out)));
+            }
+        }
+        verbose::search::print_speed_and_ledger(printer, summary, request.execution.ledger.as_deref(), out)?;
+
+        if !self.is_aborted {
+            deferred_results.push(self.write_bug_report(&mut accounts, explainer, out));
+        }
+        deferred_results.push(self.report_to_ci(&accounts, explainer.err));
+        deferred_results.push(output_files.save(built, example.as_ref(), &accounts, &mut output_if(is_text, out)));
+        deferred_results.push(self.save_written_files(out));
+        deferred_results.push(self.print_link(out));
+
+        if request.measuring.is_wanted() {
+            let summaries = std::slice::from_ref(summary);
+            deferred_results.push(measure::report(request.measuring, summaries, is_text, printer.environment, out));
+        }
+        deferred_results.push(self.report_coverage(out));
+        self.conclude(walk, out)?;
+        project::warn_of_untested_guest(built.nodes.guests(), explainer.err)?;
+        Ok(())
+    }
+
+    /// Returns the best example among the failing walks, if this is a search of walks.
+    fn failing_walk(&self) -> Option<FailingWalk<'_>> {
+        let (seed, property) = examples::walk_to_shrink(&self.built.scenario, self.summary)?;
+        Some(FailingWalk { seed, property })
+    }
+
+    /// Returns the walk that is shrunk without being asked for.
+    fn walk_to_shrink(&self) -> Option<FailingWalk<'_>> {
+        // The short text has each cause once, and `--likelihood` needs its account in place of its steps.
+        let needs_account = self.request.questions.likelihood && self.request.is_brief();
+        if self.is_aborted || needs_account || self.request.shrink.is_some() || interrupts::received().is_some() {
+            return None;
+        }
+        self.failing_walk()
+    }
+
+    fn shrink_and_print_walk(
+        &self,
+        walk: FailingWalk<'_>,
+        explainer: &mut Explainer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<Option<ShrunkExample>, Error> {
+        let Self { request, built, summary, printer, .. } = *self;
+        let shrunk_run = shrinking::shrink_walk(built, walk, explainer)?;
+
+        if request.is_brief() {
+            brief::search::print_walks(printer, built, summary, walk, shrunk_run.as_ref(), out)?;
+        } else if let Some(shrunk_run) = &shrunk_run {
+            shrunk_run::print_walk(shrunk_run, request.is_text(), printer.environment, out)?;
+        }
+        Ok(shrunk_run.map(|run| run.into_example(built)))
+    }
+
+    /// Prints the causes, and returns their accounts. JSON and the verbose text also get the verdict here.
+    fn print_causes(&self, explainer: &mut Explainer<'_>, out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
+        let Self { request, built, summary, printer, .. } = *self;
+        let questions = request.questions;
+
+        let explains_by_default = self.failing_walk().is_none() && !request.is_quiet;
+        let wants_accounts = !self.is_aborted && (explains_by_default || questions.likelihood);
+        if !wants_accounts {
+            if request.is_brief() {
+                brief::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+            } else {
+                search::print_summary(printer, summary, out)?;
+            }
+            return Ok(Vec::new());
+        }
+
+        if request.is_brief() {
+            explain_causes_briefly(printer, built, summary, questions, explainer, out)
+        } else if request.is_text() {
+            // The accounts need further runs, and the verdict must not wait for them.
+            verbose::search::print_verdict(printer, summary, "", out)?;
+            let accounts = explainer.explain_search(built, summary, questions, out)?;
+            verbose::search::print_statistics(printer, summary, out)?;
+            Ok(accounts)
+        } else {
+            let accounts = explainer.explain_search(built, summary, questions, &mut io::sink())?;
+            writeln!(out, "{}", json::search(summary, &accounts))?;
+            Ok(accounts)
+        }
+    }
+
+    /// Prints the result, without the parts that the user has seen in the printed run.
+    fn print_result_after_run(&self, run: &PrintedRun, out: &mut dyn Write) -> io::Result<()> {
+        let Self { summary, printer, .. } = *self;
+        let seed = run.outcome.seed;
+
+        // A ledger can add seeds that failed before, or skip this one.
+        let is_whole_search = summary.seeds == 1 && summary.first().is_none_or(|failed_seed| failed_seed == seed);
+        if is_whole_search && self.request.is_text() {
+            let status = status_line(&printer.about.name, summary.conclusion(), run.ended_at);
+            search::print_end_of_single_run(printer, summary, seed, &status, out)
+        } else {
+            search::print_summary(printer, summary, out)
+        }
+    }
+
+    /// Writes the bug report. It first adds the accounts that the report and `--html` need, but the terminal did not.
+    fn write_bug_report(
+        &self,
+        accounts: &mut Vec<SeedAccount>,
+        explainer: &mut Explainer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let Self { request, built, summary, .. } = *self;
+        if accounts.is_empty()
+            && (bug_report::is_wanted(request.bug_report) || request.execution.reports.needs_accounts())
+        {
+            *accounts = explainer.explain_search(built, summary, request.questions, &mut io::sink())?;
+        }
+        let cause_count = accounts.len();
+
+        // The page has the first failing seed, which need not be the shortest run of its cause. So that seed can need
+        // one more account, which the report leaves out. A walk's page has the shrunk run.
+        if let Some(seed) = summary.first()
+            && let Some(failures) = summary.failures.get(&seed)
+            && request.paths.html.is_some()
+            && (cause_count == 0 || self.failing_walk().is_none())
+            && let Some(breach) = first_breach(failures)
+            && !accounts.iter().any(|account| account.seed == seed && account.event == breach.event)
+        {
+            accounts.extend(explainer.explain_violation(built.header(seed), breach, failures)?);
+        }
+
+        *accounts = bug_report::with_commands_and_code(request.bug_report, accounts, built, &|seed| {
+            summary.about.reproduction_command(seed)
+        });
+        let cause_accounts = accounts[..cause_count].iter().map(|seed_account| &seed_account.account);
+        bug_report::write(request.bug_report, cause_accounts, &mut output_if(request.is_text(), out))
+    }
+
+    /// Prints the annotations, and adds the accounts to the JUnit report.
+    fn report_to_ci(&self, accounts: &[SeedAccount], err: &mut dyn Write) -> Result<(), Error> {
+        let Self { request, built, summary, .. } = *self;
+        let reports = &request.execution.reports;
+        if reports.annotate {
+            annotation::print(summary, &|cause| Place::in_cluster(cause, accounts, built), err)?;
+        }
+        if accounts.is_empty() || !reports.needs_accounts() {
+            return Ok(());
+        }
+        junit::write_with_accounts(reports, &summary.about.tool, std::slice::from_ref(summary), accounts)
+    }
+
+    /// For `--save-files`: saves the files of all simulated machines, as they were at the first failure.
+    fn save_written_files(&self, out: &mut dyn Write) -> Result<(), Error> {
+        let Self { request, built, summary, .. } = *self;
+        let files_at_failure = |seed| {
+            // Without the event of a failure, the seed runs to its end.
+            let failure_event = summary.failures.get(&seed).and_then(|failures| failures.first()?.event);
+            Ok(built.nodes.written_files(&built.header(seed), failure_event.unwrap_or(u64::MAX))?)
+        };
+        saved_files::save(request.files_folder, summary.first(), &files_at_failure, request.is_text(), out)
+    }
+
+    /// For `--cover`: prints the functions that never ran, and writes the file.
+    fn report_coverage(&self, out: &mut dyn Write) -> Result<(), Error> {
+        let Some((file, counted)) = self.cover else { return Ok(()) };
+        let coverage = counted.coverage();
+        cover::print(&coverage, Some(&self.built.scenario), self.request.is_text(), self.printer.environment, out)?;
+        file.write(&coverage)
+    }
+
+    /// For `--share`: prints the link to the first failing run, or to the only one.
+    fn print_link(&self, out: &mut dyn Write) -> Result<(), Error> {
+        let Self { request, built, summary, .. } = *self;
+        if !request.sharing.share {
+            return Ok(());
+        }
+        let Some(seed) = examples::to_save(summary) else {
+            writeln!(output_if(request.is_text(), out), "no seed failed, so there is no link")?;
+            return Ok(());
+        };
+
+        let header = built.header(seed);
+        let link = link_of_run(&built.nodes, &header)?;
+        let own_guest_hash = built.changes.guest.as_ref().and(header.guests.first());
+        let link = SiteAddress::of_link(request.sharing.site.as_ref(), link, own_guest_hash);
+        if request.is_text() {
+            writeln!(out, "{FAINT}link        {FAINT:#}{link}")?;
+        } else {
+            json::Line::Shared { seed, link }.print(out)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the short text with the verdict and the next commands.
+    ///
+    /// In any format, it remembers a failure for a bare `show`, `shrink` or `replay`: preferably the printed walk.
+    fn conclude(&self, walk: Option<FailingWalk<'_>>, out: &mut dyn Write) -> io::Result<()> {
+        let is_brief = self.request.is_brief();
+        if is_brief {
+            match &self.printed_run {
+                Some(run) => self.print_result_after_run(run, out)?,
+                None => brief::search::print_ending(self.printer, self.summary, "", out)?,
+            }
+        }
+
+        let environment = self.printer.environment;
+        let chosen_seed = walk.map(|walk| walk.seed);
+        if let Some((seed, failure)) = last_failure::example(self.summary, chosen_seed)
+            && let Some(last_failure) = LastFailure::of_search(self.summary, chosen_seed)
+        {
+            let last_failure = LastFailure { kept_file: self.built.kept_file(), ..last_failure };
+            self.request.execution.reports.batch.set_last_failure(&last_failure);
+            work::last_failure::remember(&last_failure, environment, &mut output_if(is_brief, out))?;
+            out.flush()?;
+            last_events::keep(&self.built.nodes, &self.built.header(seed), failure, environment);
+        }
+        out.flush()
+    }
+}
+
+/// Returns the names of the variables that the programs of a cluster have from the user's shell, if there are any.
+pub(crate) fn inherited_variables(built: &Built) -> Option<String> {
+    let Nodes::Programs(servers) = &built.nodes else { return None };
+    let names = Vec::from_iter(servers.inherited.iter().map(String::as_str)).join(", ");
+    if names.is_empty() { None } else { Some(names) }
+}
+
+/// Prints all causes, and returns the accounts of the commonest ones. The trials take longest, so they come last.
+fn explain_causes_briefly(
+    printer: &SearchPrinter<'_>,
+    built: &Built,
+    summary: &Summary,
+    questions: &Questions,
+    explainer: &mut Explainer<'_>,
+    out: &mut dyn Write,
+) -> Result<Vec<SeedAccount>, Error> {
+    let environment = printer.environment;
+    let cases = cases_of_search(built, summary, questions);
+    let all_causes = summary.causes_by_frequency();
+
+    let mut accounts = Vec::new();
+    for cause in &all_causes {
+        let Some(case) = cases.iter().find(|case| case.has_cause(cause)) else {
+            brief::search::print_cause_without_account(printer, cause, out)?;
+            continue;
+        };
+        let heading_height = brief::search::print_heading_of_account(printer, cause, out)?;
+
+        if interrupts::received().is_none()
+            && let Some(seed_account) = explainer.build_account(case)?
+        {
+            brief::search::print_account(printer, built, summary, &seed_account, heading_height, out)?;
+            accounts.push((seed_account, case));
+        }
+    }
+
+    for (seed_account, case) in &mut accounts {
+        explainer.run_trials(seed_account, case)?;
+        brief::causes::print_trials(seed_account, all_causes.len() == 1, environment, out)?;
+    }
+    Ok(accounts.into_iter().map(|(seed_account, _)| seed_account).collect())
+}

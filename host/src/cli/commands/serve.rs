@@ -1,0 +1,145 @@
+//! `serve`: finds or builds the page, adds the user's run or lesson, and starts the web server of `cli/serve.rs`.
+//!
+//! The page runs *guests*, the Raft nodes written for raftbox, by itself. It cannot run ordinary *programs*, so `live`
+//! runs those for it.
+
+mod live;
+
+use crate::checked_lesson::Checked;
+use crate::cli::arguments::run_files::Questions;
+use crate::cli::arguments::serve::Args;
+use crate::cli::serve::{Server, Site};
+use crate::cli::work::explainer::Explainer;
+use crate::cli::{exit_code, interrupts};
+use crate::cluster::{Changes, Nodes, Recipe, with_engine};
+use crate::environment::Environment;
+use crate::{Error, pack, site};
+use live::Live;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::compat::lesson::LessonFile;
+use raftbox_scenario::plan::Header;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use raftbox_tools::hunt::{cores, judge};
+use raftbox_tools::run_file::RunFile;
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind, Write};
+use std::path::Path;
+use std::sync::Arc;
+
+/// Runs the command. It ends only by a signal or an error.
+pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let mut site = build_site(args, environment, out)?;
+    site.environment = Some(environment.clone());
+    let server = Arc::new(Server::listen(args.port, site).map_err(|error| listen_error(args.port, &error))?);
+
+    writeln!(out, "{}", server.url())?;
+    writeln!(out, "Open this address in a browser. Press Ctrl-C to stop the server.")?;
+    out.flush()?;
+    server.serve();
+    Ok(exit_code::SUCCESS)
+}
+
+fn listen_error(port: u16, error: &io::Error) -> Error {
+    wrong(match error.kind() {
+        ErrorKind::AddrInUse => {
+            format!("--port {port}: another program uses this port; use another port, or 0 for a free one")
+        }
+        ErrorKind::PermissionDenied => format!("--port {port}: you may not use this port; use one above 1023"),
+        _ => format!("--port {port}: cannot listen on this port: {error}"),
+    })
+}
+
+/// Returns the site for the file in the arguments: a lesson, a scenario, a pack of built programs, or a run file.
+fn build_site(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
+    let Some(file) = &args.run else { return Ok(Site::new(site::find_or_build_page(environment, out)?, None)) };
+
+    let is_toml = file.extension().is_some_and(|extension| extension == "toml");
+    if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
+        let lesson = Checked::read(&file.to_string_lossy(), environment)?;
+        let extra_files = site::html::lesson_files(&lesson, environment).into_iter().collect();
+        let mut site = Site::new(site::find_or_build_page(environment, out)?, None);
+        site.lesson = Some(lesson.name);
+        site.extra_files = extra_files;
+        return Ok(site);
+    }
+
+    if is_toml || pack::is_one(file) {
+        let (nodes, run) = run_usual_seed(file, environment, out)?;
+        return site_with_nodes(nodes, &run, &args.questions, environment, out);
+    }
+
+    // The nodes of a run file are loaded only if this process must run them.
+    let run = files::read_run(file)?;
+    if run.head.header.plan.scenario.has_programs() || args.questions.likelihood {
+        let nodes = Nodes::from_run_file(file, &run, None, environment)?;
+        site_with_nodes(nodes, &run, &args.questions, environment, out)
+    } else {
+        Ok(Site::new(site::find_or_build_page(environment, out)?, Some(run.write())))
+    }
+}
+
+/// Builds the cluster of a scenario or a pack, and runs it once.
+fn run_usual_seed(file: &Path, environment: &Environment, out: &mut dyn Write) -> Result<(Nodes, RunFile), Error> {
+    let is_file = true;
+    let built = Recipe::read(&file.to_string_lossy(), is_file, &Changes::default())?.build(environment, out)?;
+    writeln!(out, "Running the cluster with seed {}…", built.default_seed())?;
+    out.flush()?;
+
+    // The page runs guests by itself, so it needs only their plan.
+    let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
+    let run = built.nodes.record(&built.header(built.default_seed()), keep)?;
+    Ok((built.nodes, run))
+}
+
+/// Returns the site for a run whose nodes can run again: for `--likelihood`, and for the page if they are programs.
+fn site_with_nodes(
+    nodes: Nodes,
+    run: &RunFile,
+    questions: &Questions,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<Site, Error> {
+    let mut extra_files = BTreeMap::new();
+    if questions.likelihood {
+        let findings = measure_likelihood(&nodes, &run.header(), environment, out)?;
+        extra_files.insert(site::html::FINDINGS_PATH.to_owned(), findings);
+    }
+
+    let has_programs = nodes.guests().is_none();
+    if has_programs {
+        let contents = "its programs, their variables and the files that they read";
+        writeln!(out, "note: all users of this machine can download this run, with {contents}")?;
+    }
+
+    let mut site = Site::new(site::find_or_build_page(environment, out)?, Some(run.write()));
+    site.extra_files = extra_files;
+    if !has_programs {
+        return Ok(site);
+    }
+    let live = Live::new(nodes, run);
+    Ok(site.with_cluster(move |plan| live.answer(plan)))
+}
+
+/// Measures when the failure of a plan became certain, and returns that as JSON for the page.
+fn measure_likelihood(
+    nodes: &Nodes,
+    header: &Header,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<Vec<u8>, Error> {
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
+    let mut accounts = explainer.explain_run(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
+
+    // This run is not the last failure of its folder, so the debugger would open another one.
+    for seed_account in &mut accounts {
+        seed_account.account.debugger = None;
+    }
+
+    // From here on, Ctrl-C ends the server.
+    interrupts::reset();
+
+    let account = accounts.first().ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
+    Ok(account.to_findings_json())
+}

@@ -1,0 +1,57 @@
+//! Runs a cluster of programs for the page. The run starts again from the beginning whenever the user adds a step, such
+//! as a crash.
+//!
+//! A waiting program has a native stack, which raftbox cannot save. So a run cannot resume from a checkpoint.
+
+use crate::Error;
+use crate::cluster::Nodes;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_tools::run_file::RunFile;
+use std::sync::{Mutex, PoisonError};
+
+/// The number of runs to cache, so that the user can return to an earlier branch without a wait.
+const RUNS_KEPT: usize = 8;
+
+/// A cluster whose programs are ready.
+pub(crate) struct Live {
+    /// The header of its first run.
+    pub(crate) header: Header,
+    pub(crate) nodes: Nodes,
+    /// The last runs, each with its plan.
+    runs: Mutex<Vec<(Plan, Vec<u8>)>>,
+}
+
+impl Live {
+    /// Returns the cluster of a run that these nodes have made.
+    pub(crate) fn new(nodes: Nodes, first: &RunFile) -> Self {
+        let header = first.header();
+        Self { runs: Mutex::new(vec![(header.plan.clone(), first.write())]), header, nodes }
+    }
+
+    /// Returns the run file of a plan, from the cache if possible.
+    pub(crate) fn run(&self, plan: Plan) -> Result<Vec<u8>, Error> {
+        // Runs use all of a processor, so there is only one at a time.
+        let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, run)) = runs.iter().find(|(known, _)| *known == plan) {
+            return Ok(run.clone());
+        }
+        let run = self.nodes.record(&self.nodes.header(plan.clone()), Keep::All)?.write();
+        if runs.len() == RUNS_KEPT {
+            // The first one is the run that the page opens with.
+            runs.remove(1);
+        }
+        runs.push((plan, run.clone()));
+        Ok(run)
+    }
+
+    /// Answers the page, which sends a run file with a plan.
+    pub(crate) fn answer(&self, asked: &[u8]) -> Result<Vec<u8>, String> {
+        let file = RunFile::read(asked).map_err(|broken| broken.to_string())?;
+        let Header { plan, guests, .. } = file.header();
+        if plan.scenario != self.header.plan.scenario || guests != self.header.guests {
+            return Err("this server runs another cluster; reload the page".into());
+        }
+        self.run(plan).map_err(|error| error.to_string())
+    }
+}

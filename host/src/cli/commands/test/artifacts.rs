@@ -1,0 +1,96 @@
+//! `--artifacts`: writes the files that a CI job uploads.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `junit.xml` | a case for each kept file and each cause |
+//! | `repeat.sh` | the command that repeats the last failure, in a checkout of the same commit |
+//! | `failure.svg` | its picture |
+//! | `failure.md` | its account; a Go or Rust test has none |
+//! | `failure.run` | the run of a cluster, which repeats without any sources |
+
+use crate::Error;
+use crate::cli::arguments::bug_report::BugReport;
+use crate::cli::commands::nested::Dispatch;
+use crate::cli::commands::show;
+use crate::cli::output::bug_report;
+use crate::cli::results::last_failure::{FailureKind, LastFailure};
+use crate::cli::words::Words;
+use crate::cli::work::last_failure;
+use crate::environment::Environment;
+use raftbox_event::printable;
+use raftbox_event::trace::Keep;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use std::fs;
+use std::io::{self, Write};
+use std::path::Path;
+
+const FLAG: &str = "--artifacts";
+
+/// The variables in which GitHub and GitLab name the commit of a job.
+const COMMIT_VARIABLES: [&str; 2] = ["GITHUB_SHA", "CI_COMMIT_SHA"];
+
+const SCRIPT: &str = "repeat.sh";
+
+const PICTURE: &str = "failure.svg";
+
+const REPORT: &str = "failure.md";
+
+const RUN_FILE: &str = "failure.run";
+
+/// Creates the folder before the first build. Returns the flags with those for the JUnit report.
+pub(crate) fn prepare(folder: &Path, mut flags: Words) -> Result<Words, Error> {
+    // Beside a new pass, the files of an old failure would mislead.
+    if let Some(name) = [SCRIPT, PICTURE, REPORT, RUN_FILE].into_iter().find(|name| folder.join(name).exists()) {
+        let why = format!("it has {name} from an earlier failure; remove this folder, or use another one");
+        return Err(wrong(format!("{FLAG} {}: {why}", folder.display())));
+    }
+    fs::create_dir_all(folder).map_err(|error| wrong(format!("{FLAG} {}: {error}", folder.display())))?;
+
+    if !flags.has_flag("--junit") {
+        if !flags.has_flag("--junit-by") {
+            flags = flags.with(&Words::new(&["--junit-by", "cause"]));
+        }
+        flags = flags.with(&Words(vec!["--junit".into(), folder.join("junit.xml").into()]));
+    }
+    Ok(flags)
+}
+
+/// Writes the files of a failure.
+pub(crate) fn write(
+    folder: &Path,
+    failure: &LastFailure,
+    dispatcher: &dyn Dispatch,
+    environment: &Environment,
+    err: &mut dyn Write,
+) -> Result<(), Error> {
+    // For a pull request, GitHub tests a merge that no branch has.
+    let commit = COMMIT_VARIABLES.iter().find_map(std::env::var_os);
+    let commit =
+        commit.map_or("the same commit".into(), |hash| format!("commit {}", printable(&hash.to_string_lossy())));
+    let version = env!("CARGO_PKG_VERSION");
+    let advice = format!("Run this with raftbox {version} in the folder of the search, at {commit}.");
+    let script = format!("#!/bin/sh\n# {advice}\n{}\n", failure.command);
+    files::write_new(FLAG, &folder.join(SCRIPT), script.as_bytes())?;
+
+    match failure.kind {
+        FailureKind::Test => show::draw_test(failure, "--svg", &folder.join(PICTURE), dispatcher, environment, err)?,
+        FailureKind::Lab => show::draw_test(failure, "--report", &folder.join(REPORT), dispatcher, environment, err)?,
+        FailureKind::Unexplained => {}
+        FailureKind::Violation => {
+            let (built, header, seed_account) = show::explain_failure(failure, environment, &mut io::sink())?;
+            bug_report::write_files(
+                &BugReport::of_file(&folder.join(REPORT)),
+                [&seed_account.account],
+                &mut io::sink(),
+            )?;
+            files::write_run(&folder.join(RUN_FILE), &built.nodes.record(&header, Keep::All)?)?;
+        }
+    }
+
+    // Drawing a test has run it again, and has replaced its record by one without the kept file.
+    if matches!(failure.kind, FailureKind::Test | FailureKind::Lab) {
+        last_failure::remember(failure, environment, &mut io::sink())?;
+    }
+    Ok(writeln!(err, "saved the files of the failure in {}", folder.display())?)
+}

@@ -1,0 +1,24 @@
+//! The exit codes of the command. `EXIT_CODES` in `arguments/help_texts.rs` explains them to the user.
+
+use super::interrupts;
+use super::interrupts::Signal;
+use raftbox_tools::search::Conclusion;
+
+pub(crate) const SUCCESS: u8 = 0;
+
+pub(crate) const FAILURE: u8 = 1;
+
+pub(crate) const INVALID_INPUT: u8 = 2;
+
+pub(crate) const NO_RESULT: u8 = 3;
+
+/// Returns the exit code of a run or a search.
+pub(crate) fn of_conclusion(conclusion: Conclusion) -> u8 {
+    match conclusion {
+        Conclusion::Failure => FAILURE,
+        Conclusion::FailedBuild => INVALID_INPUT,
+        Conclusion::NoResult => NO_RESULT,
+        Conclusion::Interrupted => interrupts::received().map_or(NO_RESULT, Signal::code),
+        Conclusion::Pass => SUCCESS,
+    }
+}

@@ -1,0 +1,62 @@
+//! The last step of each command: printing. A printer takes a value from `results` or from the library, and starts no
+//! run.
+//!
+//! Where a result needs long work, the command calls one printer before that work, and another one after it.
+//!
+//! | file | prints |
+//! |---|---|
+//! | `brief`, `verbose`, `json` | a run or a search, in the three formats |
+//! | `search`, `search_printer` | a search in the format that the flags choose, and its verdict |
+//! | `frame`, `footer`, `scope`, `remarks`, `hints` | the parts that both texts share, such as titles and limits |
+//! | `events`, `state` | the events of a run, and the states of its nodes |
+//! | `account`, `bug_report`, `source_files` | the explanation of a failure, also as Markdown with the user's code |
+//! | `shrunk_run`, `shrunk_test`, `lanes`, `course` | a shrunk failure of a cluster, of a test, and of a lab |
+//! | `difference`, `replay`, `opened_link` | comparisons of runs |
+//! | `junit`, `annotation` | reports for CI |
+//! | `measure`, `cover` | measurements, and the lines that ran |
+//! | `waiting`, `cost` | progress |
+//! | `calm_run`, `homework`, `glossary` | the results of `init`, `lesson --check` and `help` |
+//! | `check`, `conformance`, `debug`, `edits`, `lesson`, `scenarios`, `workshop` | the results of these commands |
+//! | `paint`, `screen`, `deferred` | colours, text that fits a screen, and an output that may fail |
+
+pub(crate) mod account;
+pub(crate) mod annotation;
+pub(crate) mod brief;
+pub(crate) mod bug_report;
+pub(crate) mod calm_run;
+pub(crate) mod check;
+pub(crate) mod conformance;
+pub(crate) mod cost;
+pub(crate) mod course;
+pub(crate) mod cover;
+pub(crate) mod debug;
+pub(crate) mod deferred;
+pub(crate) mod difference;
+pub(crate) mod edits;
+pub(crate) mod events;
+pub(crate) mod footer;
+pub(crate) mod frame;
+pub(crate) mod glossary;
+pub(crate) mod hints;
+pub(crate) mod homework;
+pub(crate) mod json;
+pub(crate) mod junit;
+pub(crate) mod lanes;
+pub(crate) mod lesson;
+pub(crate) mod measure;
+pub(crate) mod opened_link;
+pub(crate) mod paint;
+pub(crate) mod remarks;
+pub(crate) mod replay;
+pub(crate) mod scenarios;
+pub(crate) mod scope;
+pub(crate) mod screen;
+pub(crate) mod search;
+pub(crate) mod search_printer;
+pub(crate) mod shrunk_run;
+pub(crate) mod shrunk_test;
+pub(crate) mod source_files;
+pub(crate) mod state;
+pub(crate) mod verbose;
+pub(crate) mod waiting;
+pub(crate) mod workshop;

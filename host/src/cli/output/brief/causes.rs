@@ -1,0 +1,169 @@
+//! Prints each cause once: its message, the command that repeats it, and its account.
+
+use crate::cli::arguments::bug_report::BugReport;
+use crate::cli::output::paint::{BAD, BOLD, DOUBT, FAINT, format_seed_count};
+use crate::cli::output::screen::{Detail, Screen};
+use crate::cli::output::search_printer::SearchPrinter;
+use crate::cli::output::{account, bug_report};
+use crate::cli::results::account::SeedAccount;
+use crate::cluster::Built;
+use crate::environment::Environment;
+use anstyle::Style;
+use raftbox_check::{BreachKind, Caveat};
+use raftbox_explain::failure::{BriefRow, Line, RowKind};
+use raftbox_explain::timeline::FAULT;
+use raftbox_scenario::judgement::Failure;
+use raftbox_tools::hunt::causes::{Cause, Tested};
+use std::io::{self, Write};
+
+/// The lines that an account leaves for the results of its trials.
+pub(crate) const TRIAL_LINES: usize = 3;
+
+/// The line in which `chaos` says how fast the servers replace a leader. It comes before the title.
+pub(crate) fn pace_lines(tested: Tested) -> usize {
+    usize::from(tested == Tested::Programs)
+}
+
+/// Returns the message of a failure whose account follows.
+///
+/// The whole message of a wrong answer lists up to 17 operations. The account has the main ones, with their servers.
+pub(crate) fn message_above_account(failure: &Failure) -> String {
+    match &failure.breach {
+        Some(breach) if matches!(breach.kind, BreachKind::WrongAnswer { .. }) => {
+            // The account has a row for the caveat on file names.
+            let caveats = breach.caveats.iter().filter(|caveat| **caveat != Caveat::PosixNames);
+            let mut what = String::from("no order of the operations explains this answer");
+            what.extend(caveats.map(Caveat::to_string));
+            Failure { what, ..failure.clone() }.to_string()
+        }
+        _ => failure.to_string(),
+    }
+}
+
+/// Returns the heading of a cause in a search, with the command that repeats its example.
+pub(crate) fn heading_in_search(cause: &Cause, message: &str, printer: &SearchPrinter<'_>) -> Screen {
+    let mut screen = heading(cause, &format!("{}: {message}", failing_seeds(cause)), printer.environment);
+    add_command(&mut screen, cause, printer);
+    screen
+}
+
+/// Returns one paragraph with two lines for each cause: its seeds and property, and the command that repeats it.
+pub(crate) fn short_list(causes: &[&Cause], printer: &SearchPrinter<'_>) -> Screen {
+    let mut screen = Screen::new(printer.environment.width);
+    if !causes.is_empty() {
+        screen.add("\n".into());
+    }
+    for cause in causes {
+        let (mark, style) = mark_and_style(cause);
+        screen.add(screen.marked(mark, style, &format!("{}: {}", failing_seeds(cause), cause.first.property)));
+        add_command(&mut screen, cause, printer);
+    }
+    screen
+}
+
+/// Names the only seed of a cause, or counts its seeds.
+fn failing_seeds(cause: &Cause) -> String {
+    if cause.seeds == 1 { format!("seed {}", cause.seed) } else { format_seed_count(cause.seeds) }
+}
+
+fn add_command(screen: &mut Screen, cause: &Cause, printer: &SearchPrinter<'_>) {
+    if let Some(command) = printer.about.reproduction_command(cause.seed) {
+        screen.add(format!("  {FAINT}{command}{FAINT:#}\n"));
+    }
+}
+
+/// A failure without an event is a property that could not be judged, so it gets a question mark.
+fn mark_and_style(cause: &Cause) -> (char, Style) {
+    if cause.first.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) }
+}
+
+/// Returns the message of a cause, with the properties that failed after it.
+pub(crate) fn heading(cause: &Cause, message: &str, environment: &Environment) -> Screen {
+    let mut screen = Screen::new(environment.width);
+    let (mark, style) = mark_and_style(cause);
+    screen.add("\n".into());
+    screen.add(screen.marked(mark, style, message));
+
+    let later = Vec::from_iter(cause.later.keys().map(String::as_str));
+    if !later.is_empty() {
+        let names = screen.marked(' ', Style::new(), &format!("failed later: {}", later.join(", ")));
+        screen.add_either(names, Detail::Statistics, format!("  failed later: {} other properties\n", later.len()));
+        screen.fit(0);
+    }
+    screen
+}
+
+/// Returns a copy of an account that has the user's code. The original must stay without it, for `--no-source`.
+pub(crate) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccount {
+    bug_report::with_commands_and_code(&BugReport::default(), std::slice::from_ref(seed_account), built, &|_| None)
+        .remove(0)
+}
+
+/// Returns an account in this height, if leaving out its details suffices.
+///
+/// It ends with the question for the debugger, unless its trials will follow right below it.
+pub(crate) fn account(
+    seed_account: &SeedAccount,
+    height: usize,
+    trials_follow: bool,
+    environment: &Environment,
+) -> Screen {
+    let legend = match seed_account.account.chain.iter().any(Line::is_wrong) {
+        true => "! marks the wrong step",
+        false if seed_account.account.duty.is_some() => "a step is missing",
+        false => "raftbox cannot identify the wrong step",
+    };
+    let mut screen = Screen::new(environment.width);
+    screen.add(format!("\n{BOLD}{}{BOLD:#} ({legend})\n", account::title(seed_account.seed)));
+    add_rows(&mut screen, seed_account.account.brief_rows());
+
+    // The hint comes after the trials, and needs its room too.
+    let mut hint = Screen::new(environment.width);
+    add_rows(&mut hint, seed_account.account.brief_rows_of_trials());
+    let question = Vec::from_iter(seed_account.account.brief_row_of_debugger());
+    add_rows(if trials_follow { &mut hint } else { &mut screen }, question);
+    screen.fit(height.saturating_sub(hint.height()));
+    screen
+}
+
+/// Prints the results of the trials of an account. They name their failure, unless they stand right below it.
+pub(crate) fn print_trials(
+    seed_account: &SeedAccount,
+    is_only_cause: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut rows = seed_account.account.brief_rows_of_trials();
+    rows.extend(seed_account.account.brief_row_of_debugger().filter(|_| is_only_cause));
+
+    let mut screen = Screen::new(environment.width);
+    if !is_only_cause && !rows.is_empty() {
+        screen
+            .add(format!("\n{BOLD}Trials of seed {}{BOLD:#} ({})\n", seed_account.seed, seed_account.account.property));
+    }
+    add_rows(&mut screen, rows);
+    screen.print(out)
+}
+
+fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
+    let mut previous_label = String::new();
+    for BriefRow { label, mark, text, kind } in rows {
+        // Only the wrong step and the harm are red.
+        let style = match kind {
+            RowKind::MarkedStep => BAD,
+            RowKind::MarkedSource | RowKind::Duty => BOLD,
+            RowKind::Source => FAINT,
+            RowKind::Step(_) if mark == '✗' || mark == FAULT => DOUBT,
+            RowKind::Step(_) | RowKind::Finding | RowKind::Code => Style::new(),
+        };
+        let row = screen.row(&label, mark, style, &text);
+        match kind {
+            RowKind::Step(clause) => screen.add_either(row, Detail::Clauses, screen.row(&label, mark, style, &clause)),
+            RowKind::Code => screen.add_code(&text, 14),
+            RowKind::Source => screen.add_optional(row, Detail::Source),
+            RowKind::Finding if label == previous_label => screen.add_optional(row, Detail::Repetition),
+            RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Duty | RowKind::Finding => screen.add(row),
+        }
+        previous_label = label;
+    }
+}

@@ -1,0 +1,194 @@
+//! Prints one seed: the outline of its story, its causes, its limits, and its verdict.
+
+use super::causes;
+use super::causes::TRIAL_LINES;
+use crate::cli::output::paint::{DOUBT, FAINT, format_thousands, wrap};
+use crate::cli::output::scope::{Sign, add_acceptance, add_brief_limits};
+use crate::cli::output::screen::{FAILURE_LINES, Screen};
+use crate::cli::output::{paint, remarks};
+use crate::cli::results::account::SeedAccount;
+use crate::cli::results::report::Report;
+use crate::environment::Environment;
+use crate::{Error, Summary};
+use raftbox_check::{Ruling, Status};
+use raftbox_event::printable;
+use raftbox_explain::timeline::{Entry, FAULT, seconds};
+use raftbox_scenario::judgement::{EXPECTATION, first_breach};
+use raftbox_tools::hunt::causes::{Cause, Tested};
+use raftbox_tools::search::{About, Conclusion};
+use std::io::{self, Write};
+
+/// The lines of the title, the digest, the verdict and the next commands.
+const FRAME_LINES: usize = 8;
+
+/// Prints the replay of a run file, which has no trials. Without a failure, it needs no story.
+pub(crate) fn print_replay(
+    report: &Report<'_>,
+    accounts: &[SeedAccount],
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    if !report.failures().is_empty() {
+        let trials_follow = false;
+        print_story_and_causes(report, accounts, trials_follow, environment, out)?;
+    }
+    print_limits(report, environment, out)
+}
+
+/// Prints everything between the causes and the digest.
+pub(crate) fn print_limits(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    Ok(limits(report, environment)?.print(out)?)
+}
+
+/// Returns the causes of a run, the earliest first, and a library's bugs last. An unmet expectation has its own line
+/// among the limits.
+pub(crate) fn causes_of(report: &Report<'_>) -> Vec<Cause> {
+    let plan = &report.header.plan;
+    let mut failures = report.failures();
+    failures.retain(|failure| failure.property != EXPECTATION);
+
+    let about = About { tested: Tested::of(&plan.scenario), ..About::default() };
+    Summary::from_failures(about, 1, [(plan.seed, failures)]).causes_by_frequency().into_iter().cloned().collect()
+}
+
+/// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
+pub(crate) fn print_story_and_causes(
+    report: &Report<'_>,
+    accounts: &[SeedAccount],
+    trials_follow: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let frame = causes::pace_lines(Tested::of(&report.header.plan.scenario)) + FRAME_LINES;
+    let room = FAILURE_LINES.saturating_sub(frame + TRIAL_LINES + limits(report, environment)?.height());
+
+    let mut screens = Vec::new();
+    for cause in causes_of(report) {
+        let seed_account =
+            accounts.iter().find(|seed_account| cause.first.breach.as_ref() == Some(&seed_account.account.breach));
+        let message = match seed_account {
+            Some(_) => causes::message_above_account(&cause.first),
+            None => cause.first.to_string(),
+        };
+        let heading = causes::heading(&cause, &message, environment);
+        let height = room.saturating_sub(heading.height());
+        screens.push(heading);
+        screens
+            .extend(seed_account.map(|seed_account| causes::account(seed_account, height, trials_follow, environment)));
+    }
+
+    let outline = &report.summary.outline;
+    if let Some(breach) = first_breach(&report.failures()) {
+        // Only the end of a run shows that an answer was wrong. The account knows the time of that answer.
+        let shown_at = accounts.first().map_or(breach.at, |seed_account| seed_account.account.shown_at());
+        let before =
+            Vec::from_iter(outline.iter().filter(|entry| entry.event_number() <= breach.event && entry.at <= shown_at));
+        let height = room.saturating_sub(screens.iter().map(Screen::height).sum());
+        print_end_of_story(&before, height, environment, out)?;
+    } else if !outline.is_empty() {
+        let about = &report.header.plan.scenario.about;
+        if !about.is_empty() {
+            writeln!(out, "{}", wrap(&printable(about), 0, environment.width))?;
+        }
+        print_end_of_story(&Vec::from_iter(outline), room, environment, out)?;
+    }
+    Ok(screens.iter().try_for_each(|screen| screen.print(out))?)
+}
+
+/// Prints as many of the last entries of a story as fit a height.
+pub(crate) fn print_end_of_story(
+    entries: &[&Entry],
+    height: usize,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let screen = Screen::new(environment.width);
+    let mut rows = Vec::new();
+    // An empty line and the count of the earlier entries come before the rows.
+    let mut used = 2;
+    for entry in entries.iter().rev() {
+        let style = if entry.mark == FAULT { DOUBT } else { paint::tone(entry.tone) };
+        let row = screen.row(&seconds(entry.at), entry.mark, style, &entry.text);
+        used += row.lines().count();
+        if used > height {
+            break;
+        }
+        rows.push(row);
+    }
+    if rows.is_empty() {
+        return Ok(());
+    }
+
+    writeln!(out)?;
+    if rows.len() < entries.len() {
+        write!(out, "{}", screen.row("", '…', FAINT, "--verbose prints the earlier events"))?;
+    }
+    rows.iter().rev().try_for_each(|row| write!(out, "{row}"))
+}
+
+/// Returns everything between the causes and the digest: expectations, remarks, and what was not judged.
+fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Error> {
+    let has_failed = !report.failures().is_empty();
+    let mut screen = Screen::new(environment.width);
+    screen.add("\n".into());
+    add_acceptance(&mut screen, &report.failures());
+
+    let mut expectations = Vec::new();
+    remarks::print_expectations(report, environment, &mut expectations)?;
+    screen.add(String::from_utf8_lossy(&expectations).into_owned());
+
+    if !has_failed {
+        // The scenario expects these violations, or lists them as known.
+        if let Some(breach) = report.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event) {
+            let sentence = format!("{} is violated at {}: {breach}", breach.property, seconds(breach.at));
+            screen.add(screen.marked('·', DOUBT, &sentence));
+        }
+        let unobserved = report.rulings.iter().filter(|ruling| matches!(ruling.status, Status::Unobserved(_)));
+        let mut names = Vec::from_iter(unobserved.map(|ruling| ruling.property));
+        names.retain(|name| report.scope.disabled_properties().all(|(property, _)| property != *name));
+        if !names.is_empty() {
+            screen.add(screen.marked('·', DOUBT, &format!("inconclusive: {}", names.join(", "))));
+        }
+    }
+    add_brief_limits(&mut screen, &report.scope, !has_failed, &|gap| report.is_relevant(gap));
+
+    let mut errors = Vec::new();
+    remarks::print_errors(report, environment, &mut errors)?;
+    screen.add(String::from_utf8_lossy(&errors).into_owned());
+
+    if has_failed {
+        screen.fit(0);
+    }
+    Ok(screen)
+}
+
+/// Prints the verdict. `conclusion` also covers the comparison with a recording.
+pub(crate) fn print_verdict(report: &Report<'_>, conclusion: Conclusion, out: &mut dyn Write) -> io::Result<()> {
+    let seed = report.header.plan.seed;
+    let sentence = match conclusion {
+        Conclusion::Pass => describe_pass(report),
+        Conclusion::Failure if report.failures().is_empty() => "the run differs from its recording".into(),
+        Conclusion::Failure | Conclusion::FailedBuild => format!("seed {seed} failed"),
+        Conclusion::NoResult | Conclusion::Interrupted => format!("seed {seed} has no result"),
+    };
+    let Sign { mark, style, .. } = Sign::of(conclusion);
+    writeln!(out, "{style}{mark} {sentence}{style:#}")
+}
+
+/// Says how much a passing run has shown.
+pub(crate) fn describe_pass(report: &Report<'_>) -> String {
+    if report.rulings.iter().any(Ruling::is_violated) {
+        return "the run has only expected or known violations".into();
+    }
+
+    let held = Vec::from_iter(report.rulings.iter().filter(|ruling| ruling.status == Status::Held));
+    let judged = held.iter().filter(|ruling| ruling.is_judged()).count();
+    let mut sentence = if judged == 1 { "1 property held".to_owned() } else { format!("{judged} properties held") };
+    if let operations @ 2.. = report.summary.timeline.tally().acknowledged {
+        sentence += &format!(" over {} operations", format_thousands(operations));
+    }
+    if judged < held.len() {
+        sentence += &format!("; {} had nothing to examine", held.len() - judged);
+    }
+    sentence
+}

@@ -1,0 +1,202 @@
+//! Prints the result of many seeds: the causes, the limits, and the verdict.
+
+use super::causes::TRIAL_LINES;
+use super::{causes, walk};
+use crate::Summary;
+use crate::cli::output::hints::{hint_if_no_notes, only_seed_note};
+use crate::cli::output::measure::{describe_growth, describe_outages};
+use crate::cli::output::paint::{DOUBT, FAINT, GOOD, format_thousands};
+use crate::cli::output::scope::{add_acceptance, add_brief_limits};
+use crate::cli::output::screen::{Detail, FAILURE_LINES, Screen};
+use crate::cli::output::search_printer::SearchPrinter;
+use crate::cli::results::account::SeedAccount;
+use crate::cli::results::conclusion::is_relevant_gap;
+use crate::cli::results::shrunk_run::{FailingWalk, ShrunkRun};
+use crate::cluster::Built;
+use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::scope::{Scope, Topic};
+use std::io::{self, Write};
+
+/// The lines that a search without a failure should have at most.
+const PASS_LINES: usize = 8;
+
+/// The lines of the title, with the command that `raftbox test` prints before it.
+const TITLE_LINES: usize = 2;
+
+/// The lines of the next commands.
+const NEXT_LINES: usize = 4;
+
+/// The most properties that a pass names.
+const NAMED_MAX: usize = 3;
+
+/// Prints some causes without accounts.
+pub(crate) fn print_causes(printer: &SearchPrinter<'_>, causes: &[&Cause], out: &mut dyn Write) -> io::Result<()> {
+    causes.iter().try_for_each(|cause| {
+        causes::heading_in_search(cause, &printer.about.tested.describe(&cause.first), printer).print(out)
+    })
+}
+
+/// Returns the lines that the rest of the output leaves for a cause.
+fn room_for_cause(printer: &SearchPrinter<'_>, summary: &Summary) -> usize {
+    let above = causes::pace_lines(printer.about.tested) + TITLE_LINES;
+    FAILURE_LINES.saturating_sub(above + ending(printer, summary, "").height() + NEXT_LINES)
+}
+
+/// Prints a cause that gets no account, among others that do.
+pub(crate) fn print_cause_without_account(
+    printer: &SearchPrinter<'_>,
+    cause: &Cause,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    causes::heading_in_search(cause, &cause.first.to_string(), printer).print(out)
+}
+
+/// Prints the heading of a cause whose account follows. Returns its height.
+pub(crate) fn print_heading_of_account(
+    printer: &SearchPrinter<'_>,
+    cause: &Cause,
+    out: &mut dyn Write,
+) -> io::Result<usize> {
+    let heading = causes::heading_in_search(cause, &causes::message_above_account(&cause.first), printer);
+    heading.print(out)?;
+    Ok(heading.height())
+}
+
+/// Prints an account in the lines that its heading leaves.
+pub(crate) fn print_account(
+    printer: &SearchPrinter<'_>,
+    built: &Built,
+    summary: &Summary,
+    seed_account: &SeedAccount,
+    heading_height: usize,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let height = room_for_cause(printer, summary).saturating_sub(heading_height + TRIAL_LINES);
+    let is_only_cause = summary.causes_by_frequency().len() == 1;
+    causes::account(&causes::with_code(seed_account, built), height, is_only_cause, printer.environment).print(out)
+}
+
+/// Prints all causes of a search of walks. That of the shrunk walk comes first, with its steps.
+///
+/// One bug often breaks several properties, so each further cause gets only two lines.
+pub(crate) fn print_walks(
+    printer: &SearchPrinter<'_>,
+    built: &Built,
+    summary: &Summary,
+    failing_walk: FailingWalk<'_>,
+    shrunk_run: Option<&ShrunkRun>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let FailingWalk { seed, property } = failing_walk;
+    let all_causes = summary.causes_by_frequency();
+    let Some(shrunk_run) = shrunk_run else {
+        if let Some((first, others)) = all_causes.split_first() {
+            print_causes(printer, &[first], out)?;
+            causes::short_list(others, printer).print(out)?;
+        }
+        return Ok(());
+    };
+
+    let is_cause_of_walk = |cause: &&Cause| cause.first.cause == summary.failures[&seed][0].cause;
+    let (own, others): (Vec<&Cause>, Vec<&Cause>) = all_causes.into_iter().partition(is_cause_of_walk);
+    for cause in own {
+        // The steps end with the message of the shrunk run, so the heading needs none.
+        let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
+        heading.print(out)?;
+        let height = room_for_cause(printer, summary).saturating_sub(heading.height());
+        walk::print(shrunk_run, built, height, printer.environment, out)?;
+    }
+    causes::short_list(&others, printer).print(out)
+}
+
+/// Prints the limits and the verdict. `remark` is part of the verdict.
+pub(crate) fn print_ending(
+    printer: &SearchPrinter<'_>,
+    summary: &Summary,
+    remark: &str,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    ending(printer, summary, remark).print(out)
+}
+
+fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Screen {
+    let scope = summary.scope();
+    let is_kept = scope.total(Topic::Situation).is_some();
+    let mut screen = Screen::new(printer.environment.width);
+
+    if summary.failures.is_empty() && is_kept {
+        if let Some(line) = scope.situation_line() {
+            screen.add(screen.marked('·', FAINT, &format!("{line}, and none failed")));
+        }
+    } else if summary.failures.is_empty() {
+        if let Some(evidence) = evidence(&scope).filter(|_| summary.about.compared.is_none()) {
+            screen.add(screen.marked('·', FAINT, &evidence));
+        }
+        if let Some(coverage) = summary.tally.coverage.summary() {
+            screen.add_optional(screen.marked('·', FAINT, &coverage.to_string()), Detail::Statistics);
+        }
+        if let Some(outages) = describe_outages(summary).filter(|_| !printer.has_table) {
+            screen.add_optional(screen.marked('·', FAINT, &outages), Detail::Statistics);
+        }
+        if let Some(growth) = describe_growth(summary) {
+            screen.add_optional(screen.marked('·', FAINT, &growth), Detail::Statistics);
+        }
+    } else {
+        screen.add("\n".into());
+        add_acceptance(&mut screen, summary.failures.values().flatten());
+    }
+
+    if !summary.mended.is_empty() {
+        let seeds = Vec::from_iter(summary.mended.iter().map(u64::to_string)).join(", ");
+        let list = screen.marked('✓', GOOD, &format!("seeds that failed before, and pass now: {seeds}"));
+        let count = screen.marked('✓', GOOD, &format!("{} seeds failed before, and pass now", summary.mended.len()));
+        screen.add_either(list, Detail::Statistics, count);
+    }
+    add_brief_limits(&mut screen, &scope, summary.failures.is_empty(), &|gap| is_relevant_gap(gap, summary));
+    for note in hint_if_no_notes(summary).into_iter().chain(single_seed_note(summary)) {
+        screen.add(screen.marked('·', DOUBT, &note));
+    }
+
+    screen.add(printer.verdict_line(summary, remark) + "\n");
+    let seeds = &summary.about.seeds;
+    if summary.is_well()
+        && printer.subject.is_some()
+        && !is_kept
+        && !printer.has_table
+        && summary.stopped.is_none()
+        && summary.seeds > 1
+    {
+        let more = format!("--seeds {}..{}", seeds.end, seeds.end.saturating_add(summary.seeds.saturating_mul(9)));
+        screen.add_optional(
+            format!("{FAINT}next        {FAINT:#}the same with {more}, for rarer bugs\n"),
+            Detail::Statistics,
+        );
+    }
+    screen.fit(PASS_LINES - TITLE_LINES - causes::pace_lines(printer.about.tested));
+    screen
+}
+
+/// Says how many faults happened, and how much was judged.
+fn evidence(scope: &Scope) -> Option<String> {
+    scope.total(Topic::Property)?;
+    let judged = scope.judged_properties();
+    let mut sentence = match judged.len() {
+        1..=NAMED_MAX => format!("judged {}", judged.join(", ")),
+        count => format!("judged {count} properties"),
+    };
+
+    match scope.total(Topic::Fault) {
+        None | Some(0) => {}
+        Some(1) => sentence += " under 1 random fault",
+        Some(faults) => sentence += &format!(" under {} random faults", format_thousands(faults)),
+    }
+    if let idle @ 1.. = scope.items(Topic::Property).count() - judged.len() {
+        sentence += &format!("; {idle} had nothing to examine");
+    }
+    Some(sentence)
+}
+
+fn single_seed_note(summary: &Summary) -> Option<String> {
+    let seeds = &summary.about.seeds;
+    if summary.failures.is_empty() && seeds.end - seeds.start == 1 { only_seed_note(seeds.start) } else { None }
+}

@@ -1,0 +1,83 @@
+//! Prints a shrunk walk: its large steps, the nodes after each one, and the wrong step.
+
+use super::causes;
+use crate::cli::output::paint::{BAD, BOLD, FAINT, wrap};
+use crate::cli::output::screen::{Detail, Screen};
+use crate::cli::results::shrunk_run::ShrunkRun;
+use crate::cluster::Built;
+use crate::environment::Environment;
+use anstyle::Style;
+use raftbox_event::printable;
+use raftbox_explain::failure::{BriefRow, RowKind, WRONG};
+use raftbox_tools::steps::LEGEND;
+use std::io::{self, Write};
+
+/// Prints it in this height, if leaving out the states after its first steps suffices.
+pub(crate) fn print(
+    shrunk_run: &ShrunkRun,
+    built: &Built,
+    height: usize,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let ShrunkRun { shrunk, seed, rows, seed_account, .. } = shrunk_run;
+    let seed_account = &seed_account.as_ref().map(|seed_account| causes::with_code(seed_account, built));
+    if let (true, Some(seed_account)) = (rows.is_empty(), seed_account) {
+        let message = Screen::new(environment.width).marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
+        write!(out, "{message}")?;
+        return causes::account(seed_account, height.saturating_sub(message.lines().count()), false, environment)
+            .print(out);
+    }
+
+    let width = environment.width;
+    let mut screen = Screen::new(width);
+    screen.add(format!("\n{BOLD}Seed {seed}, shrunk from {} steps to {}{BOLD:#}\n", shrunk.before, shrunk.len()));
+    screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(LEGEND, 0, width)));
+
+    let settings = Vec::from_iter(shrunk.plan.scenario.node.iter().map(|(key, value)| format!("{key} = {value}")));
+    if !settings.is_empty() {
+        let sentence = format!("The nodes have {}.", settings.join(", "));
+        screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(&printable(&sentence), 0, width)));
+    }
+
+    // A run without harm ends with its violation. Otherwise its steps have the wrong step, and then the harm.
+    let account = seed_account.as_ref().map(|seed_account| seed_account.account.brief_rows()).unwrap_or_default();
+    let first_violated = rows.iter().position(|row| !row.violations.is_empty());
+    for (index, row) in rows.iter().enumerate() {
+        screen.add(format!("{:>2}. {}\n", index + 1, wrap(&printable(&row.sentence()), 4, width)));
+
+        let has_cause = index == first_violated.unwrap_or(rows.len() - 1);
+        let states = String::from_iter(row.lines().iter().map(|line| format!("      {line}\n")));
+        if has_cause || !row.violations.is_empty() {
+            screen.add(states);
+        } else {
+            screen.add_optional(states, Detail::States);
+        }
+
+        if has_cause {
+            let mark = if account.iter().any(|row| row.mark == WRONG) { WRONG } else { '✗' };
+            screen.add(screen.marked(mark, BAD, &format!("{}: {}", shrunk.property, shrunk.what)));
+            add_marked_step(&mut screen, &account, width);
+        }
+        for other in row.violations.iter().filter(|breach| breach.property != shrunk.property) {
+            screen.add(screen.marked('✗', BAD, &format!("{}: {other}", other.property)));
+        }
+    }
+
+    screen.fit(height);
+    screen.print(out)
+}
+
+/// Adds the turn in which the violation happened, with its place in the source, and any missing step.
+fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usize>) {
+    for BriefRow { label, mark, text, kind } in account {
+        match kind {
+            RowKind::MarkedStep if *mark == WRONG => screen.add(screen.marked(WRONG, Style::new(), text)),
+            RowKind::MarkedStep => screen.add(screen.marked(' ', Style::new(), text)),
+            RowKind::MarkedSource => screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(text, 2, width))),
+            RowKind::Duty => screen.add(screen.marked(' ', BOLD, &format!("{label}: {text}"))),
+            RowKind::Code => screen.add_code(text, 2),
+            RowKind::Step(_) | RowKind::Source | RowKind::Finding => {}
+        }
+    }
+}

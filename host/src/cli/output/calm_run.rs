@@ -1,0 +1,134 @@
+//! Words the observations of a calm run: who listens where, who leads, and which requests succeed.
+
+use super::paint::{BAD, DOUBT, GOOD, format_thousands, print_marked};
+use crate::environment::Environment;
+use crate::init::calm_run::{CalmRun, Results, Server};
+use raftbox_event::units::seconds;
+use raftbox_event::{NodeId, excerpt, names};
+use std::io::{self, Write};
+use std::net::SocketAddr;
+
+/// Prints the findings of a run, and returns whether none is a problem.
+pub(crate) fn print(run: &CalmRun, environment: &Environment, out: &mut dyn Write) -> io::Result<bool> {
+    writeln!(out, "\nOne seed without faults, for {}:", seconds(run.duration))?;
+    let findings = findings(run);
+    for (state, sentence) in &findings {
+        let (mark, style) = match state {
+            State::Works => ('✓', GOOD),
+            State::Unknown => ('·', DOUBT),
+            State::Problem => ('✗', BAD),
+        };
+        print_marked(mark, style, sentence, environment.width, out)?;
+    }
+    Ok(findings.iter().all(|(state, _)| *state != State::Problem))
+}
+
+/// The most letters of a quoted line.
+const QUOTE_MAX: usize = 200;
+
+/// The most failures that the report lists. Later ones mostly follow from the first.
+const FAILURES_MAX: usize = 2;
+
+/// The meaning of a finding for the user.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum State {
+    Works,
+    /// A search can run, but it judges less.
+    Unknown,
+    /// A search would fail, or have no result.
+    Problem,
+}
+
+type Finding = (State, String);
+
+fn findings(run: &CalmRun) -> Vec<Finding> {
+    let mut findings = by_server(run, &listening);
+    findings.extend(by_server(run, &refusals));
+    findings.push(leadership(run));
+    findings.extend(run.operations.iter().map(|(name, results)| operation(name, results)));
+    if run.operations.is_empty() {
+        findings.push((State::Unknown, "no client has sent a request, so raftbox cannot judge any answer".into()));
+    }
+    for location in &run.busy_loops {
+        findings.push((State::Unknown, format!("the loop at {location} never waits, which makes each seed slow")));
+    }
+
+    for failure in run.failures.iter().take(FAILURES_MAX) {
+        findings.push((State::Problem, format!("{}: {}", failure.property, failure.what)));
+    }
+
+    // The servers' own words mostly say why they form no cluster.
+    let has_written = run.operations.iter().any(|(name, results)| name != "read" && results.successes > 0);
+    if run.leader.is_none() && !has_written {
+        let last_line = |server: &Server| {
+            Some((State::Unknown, format!("last line: {}", excerpt(server.last_line.as_ref()?, QUOTE_MAX))))
+        };
+        findings.extend(by_server(run, &last_line));
+    }
+    findings
+}
+
+/// Returns each finding of a server once, behind the names of all servers that have it.
+fn by_server(run: &CalmRun, describe: &dyn Fn(&Server) -> Option<Finding>) -> Vec<Finding> {
+    let mut groups: Vec<(Finding, Vec<NodeId>)> = Vec::new();
+    for (node, finding) in run.servers.iter().filter_map(|(node, server)| Some((*node, describe(server)?))) {
+        match groups.iter_mut().find(|(known, _)| *known == finding) {
+            Some((_, nodes)) => nodes.push(node),
+            None => groups.push((finding, vec![node])),
+        }
+    }
+    let sentence = |nodes: Vec<NodeId>, text| format!("{}: {text}", names(nodes.iter().map(|node| format!("S{node}"))));
+    groups.into_iter().map(|((state, text), nodes)| (state, sentence(nodes, text))).collect()
+}
+
+fn listening(server: &Server) -> Option<Finding> {
+    let Some(listeners) = &server.listeners else { return Some((State::Problem, "not running at the end".into())) };
+    if listeners.is_empty() {
+        return Some((State::Problem, "running, but listening on no TCP port".into()));
+    }
+
+    let describe = |address: &SocketAddr| match address.port() {
+        _ if address.ip().is_loopback() => format!("{address} (only for its own machine)"),
+        port if server.peer_ports.contains(&port) => format!("port {port} (used by other servers)"),
+        port => format!("port {port}"),
+    };
+    let state = if listeners.iter().all(|address| address.ip().is_loopback()) { State::Problem } else { State::Works };
+    Some((state, format!("listening on {}", names(listeners.iter().map(describe)))))
+}
+
+fn refusals(server: &Server) -> Option<Finding> {
+    let is_running = server.listeners.is_some();
+    let ports = names(&server.refused_ports);
+    (is_running && !server.refused_ports.is_empty())
+        .then(|| (State::Problem, format!("another machine tries port {ports}, and is refused")))
+}
+
+fn leadership(run: &CalmRun) -> Finding {
+    match (run.leader, run.has_tap) {
+        (Some((node, at)), true) => {
+            (State::Works, format!("S{node} becomes the leader at {}; raftbox sees each step of Raft", seconds(at)))
+        }
+        (Some((node, at)), false) => {
+            (State::Works, format!("S{node} becomes the leader at {}, by its log", seconds(at)))
+        }
+        (None, true) => (State::Problem, "no server becomes the leader".into()),
+        (None, false) => (
+            State::Unknown,
+            "raftbox sees no leader. If a server prints a line when it is elected, add it to [program], for example \
+             log.leader = \"became leader in term {term}\""
+                .into(),
+        ),
+    }
+}
+
+fn operation(name: &str, results: &Results) -> Finding {
+    let all = format_thousands(results.successes + results.failures);
+    if results.successes == 0 {
+        let error = results.commonest_error().map(|error| format!("; most get: {}", excerpt(error, QUOTE_MAX)));
+        return (State::Problem, format!("{name}: none of {all} requests succeeds{}", error.unwrap_or_default()));
+    }
+    if name == "read" && results.values == 0 {
+        return (State::Problem, format!("read: none of {all} requests returns a value"));
+    }
+    (State::Works, format!("{name}: {} of {all} requests succeed", format_thousands(results.successes)))
+}

@@ -1,0 +1,175 @@
+//! The result of `raftbox check` as JSON. The comments on the fields become the tables of docs/histories.md.
+
+use super::scope::HistoryScope;
+use crate::cli::results::history::LoadedHistory;
+use raftbox_check::LINEARIZABILITY;
+use raftbox_check::history::Operation;
+use raftbox_check::history::contrast::Contrast;
+use raftbox_check::history::judgement::Judgement;
+use raftbox_check::history::linearizability::{Verdict, explain, in_one_line};
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+#[derive(Serialize)]
+struct Checked {
+    /// Whether the verdict is `pass`.
+    ok: bool,
+    /// The file.
+    history: String,
+    /// Always `linearizability`.
+    property: &'static str,
+    /// `pass`, `violated`, `unobserved` (nothing to check) or `unknown`, as for runs.
+    verdict: &'static str,
+    /// The numbers of `acknowledged`, `failed` and `unknown` operations.
+    operations: Value,
+    /// The number of keys that were checked separately. Elements of sets and queues count as keys.
+    keys: u64,
+    /// Unless inconclusive: the number of tested keys of each model: `register`, `versioned register`, `set`, `list`,
+    /// `unordered queue` or `lock`.
+    judged: BTreeMap<&'static str, usize>,
+    /// The names of untested `keys` and unread `fields`. The numbers of ignored `values` in answers to writes, of
+    /// entries of a `nemesis`, and of other `lines`. The numbers of reads that fail for `absent_keys`, and that return
+    /// `quoted_numbers`.
+    left_out: Value,
+    /// A note on ignored lines or sorted entries, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<String>,
+    /// After a pass: the assumed first values, if they were unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_values: Option<BTreeMap<String, String>>,
+    /// If inconclusive: the reason.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    why: Option<String>,
+    #[serde(flatten)]
+    limit: Option<Limit>,
+    #[serde(flatten)]
+    violation: Option<Violation>,
+}
+
+#[derive(Serialize)]
+struct Limit {
+    /// At a limit: the undecided key.
+    key: String,
+    /// At a limit: the number of decided keys.
+    decided_keys: u64,
+    /// At a limit: the place up to which the undecided key has an order, or `null`.
+    ordered_to: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Violation {
+    /// If violated: the explanation, in one line.
+    what: String,
+    /// If violated: the operation with the first impossible answer.
+    culprit: OperationJson,
+    /// If violated: answers that it could have had.
+    possible: Vec<String>,
+    /// If violated: the operations that contradict it.
+    conflict: Vec<OperationJson>,
+    /// If violated: the operations that wrote the values which these read.
+    written_by: Vec<OperationJson>,
+}
+
+#[derive(Serialize)]
+struct OperationJson {
+    /// Its key.
+    key: String,
+    /// Its process.
+    process: u64,
+    /// Its request.
+    operation: String,
+    /// Its answer, or `null`.
+    answer: Option<String>,
+    /// The place of its request, as text.
+    from: String,
+    /// The place of its answer, or `null`.
+    to: Option<String>,
+    /// The line of its request. It is `null` for run files, and if entries share a line.
+    line: Option<u64>,
+    /// The same for its answer.
+    answer_line: Option<u64>,
+}
+
+/// Returns the object of a history. `why` says why the result is inconclusive, if it is.
+pub(crate) fn object(
+    file: &Path,
+    source: &LoadedHistory,
+    judgement: &Judgement<'_>,
+    why: Option<&str>,
+    is_unknown: bool,
+) -> Value {
+    let report = &judgement.checked.report;
+    let verdict = match (&report.verdict, &judgement.inconclusive_reason) {
+        (Verdict::Not(_), _) => "violated",
+        (Verdict::Linearizable, Some(doubt)) if doubt.shows_nothing() => "unobserved",
+        (Verdict::Unknown(_), _) | (_, Some(_)) => "unknown",
+        (Verdict::Linearizable, None) => "pass",
+    };
+    let operations = &source.recorded.history.operations;
+    let acknowledged = operations.iter().filter(|operation| operation.answered.is_some()).count();
+    let (failed, unknown) = (source.recorded.failed().len(), operations.len() - acknowledged);
+    let (judged, left_out) = HistoryScope::new(judgement, source.recorded.left_out()).fields();
+    let first_values = judgement.first_values.iter().map(|(key, value)| (text(key), text(value)));
+    let mut checked = Checked {
+        ok: verdict == "pass",
+        history: file.to_string_lossy().into(),
+        property: LINEARIZABILITY,
+        verdict,
+        operations: json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
+        keys: report.parts,
+        judged,
+        left_out,
+        warning: source.warning.clone(),
+        first_values: (verdict == "pass" && is_unknown).then(|| first_values.collect()),
+        why: why.map(str::to_owned),
+        limit: None,
+        violation: None,
+    };
+    match &report.verdict {
+        Verdict::Not(found) => {
+            let all =
+                |indices: &[usize]| indices.iter().map(|index| operation_json(source, &operations[*index])).collect();
+            let contrast = Contrast::of(&source.recorded.history, found);
+            let mut culprit = operation_json(source, &operations[found.culprit]);
+            if operations[found.culprit].on_collection().is_none() {
+                culprit.answer = Some(contrast.wrong);
+            }
+            checked.violation = Some(Violation {
+                what: in_one_line(&explain(&source.recorded.history, found, |position| {
+                    source.describe_position(position)
+                })),
+                culprit,
+                possible: contrast.possible,
+                conflict: all(&found.conflict),
+                written_by: all(&found.seen),
+            });
+        }
+        Verdict::Unknown(key) => {
+            let reached = judgement.checked.reached;
+            let ordered_to = (reached > 0).then(|| source.describe_position(reached));
+            checked.limit = Some(Limit { key: text(key), decided_keys: judgement.checked.decided, ordered_to });
+        }
+        Verdict::Linearizable => {}
+    }
+    json!(checked)
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into()
+}
+
+fn operation_json(source: &LoadedHistory, operation: &Operation) -> OperationJson {
+    let answered = operation.answered.as_ref();
+    OperationJson {
+        key: text(&operation.key),
+        process: operation.process,
+        operation: operation.call.to_string(),
+        answer: answered.map(|(_, answer)| answer.to_string()),
+        from: source.describe_position(operation.asked),
+        to: answered.map(|(position, _)| source.describe_position(*position)),
+        line: source.line(operation.asked),
+        answer_line: answered.and_then(|(position, _)| source.line(*position)),
+    }
+}

@@ -1,0 +1,90 @@
+//! Prints the result of `raftbox check` for one *history*, the list of the calls and replies of all clients.
+//!
+//! ```text
+//! ✓ history.edn: linearizable (80 operations, 2 without a reply, 3 keys)
+//! ```
+
+use super::scope::HistoryScope;
+use crate::Error;
+use crate::cli::output::paint;
+use crate::cli::output::paint::{BAD, DOUBT, FAINT, GOOD};
+use crate::cli::results::history::LoadedHistory;
+use crate::environment::Environment;
+use raftbox_check::history::judgement::Judgement;
+use raftbox_check::history::linearizability::{Verdict, explain};
+use raftbox_check::history::{edn, shown};
+use raftbox_explain::event_lines::printable;
+use std::io::Write;
+use std::path::Path;
+
+/// Prints the verdict on a history, its counterexample, and the parts that were not judged.
+pub(crate) fn print_result(
+    file: &Path,
+    loaded: &LoadedHistory,
+    judgement: &Judgement<'_>,
+    inconclusive_reason: Option<&str>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let name = file.display();
+    let size = describe_size(&loaded.recorded, judgement);
+    let scope = HistoryScope::new(judgement, loaded.recorded.left_out());
+
+    if let Verdict::Not(counterexample) = &judgement.checked.report.verdict {
+        writeln!(out, "{BAD}✗{BAD:#} {name}: {BAD}not linearizable{BAD:#} {FAINT}({size}){FAINT:#}")?;
+        for line in explain(&loaded.recorded.history, counterexample, |position| loaded.describe_position(position)) {
+            // Wrapping would drop the indentation of the line.
+            let indent = line.len() - line.trim_start().len();
+            let line = paint::wrap(&printable(line.trim_start()), 4 + indent, environment.width);
+            writeln!(out, "  {:indent$}{line}", "")?;
+        }
+    } else if let Some(reason) = inconclusive_reason {
+        writeln!(out, "{DOUBT}?{DOUBT:#} {name}: inconclusive: {} {FAINT}({size}){FAINT:#}", printable(reason))?;
+    } else {
+        writeln!(out, "{GOOD}✓{GOOD:#} {name}: {} {FAINT}({size}){FAINT:#}", scope.guarantee())?;
+    }
+
+    for line in scope.lines() {
+        writeln!(out, "  {}", paint::wrap(&printable(&line), 4, environment.width))?;
+    }
+    Ok(())
+}
+
+/// Returns a text such as `80 operations, 2 without a reply, 5 failed, 3 keys`.
+fn describe_size(recorded: &edn::Recorded, judgement: &Judgement<'_>) -> String {
+    let operations = &recorded.history.operations;
+    let noun = if operations.len() == 1 { "operation" } else { "operations" };
+    let unanswered = operations.iter().filter(|operation| operation.answered.is_none()).count();
+    let mut size = format!("{} {noun}, {unanswered} without a reply", operations.len());
+    if !recorded.failed().is_empty() {
+        size += &format!(", {} failed", recorded.failed().len());
+    }
+
+    // A set or a queue is one key, although the search has a part for each element.
+    match judgement.checked.report.parts.min(judgement.objects.len() as u64) {
+        1 => format!("{size}, 1 part"),
+        keys => format!("{size}, {keys} keys"),
+    }
+}
+
+/// Prints the values that the verdict assumes before the first operation, each with its key.
+pub(crate) fn print_first_values(
+    values: &[(&[u8], &[u8])],
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    const LISTED_MAX: usize = 3;
+
+    if values.is_empty() {
+        return Ok(());
+    }
+    let pairs = values.iter().take(LISTED_MAX).map(|(key, value)| format!("{} = {}", shown(key), shown(value)));
+    let mut list = Vec::from_iter(pairs).join(", ");
+    if values.len() > LISTED_MAX {
+        list += &format!(" and {} more", values.len() - LISTED_MAX);
+    }
+
+    let line = format!("assuming these values before the first operation: {list} (--initial nil if keys were absent)");
+    writeln!(out, "  {}", paint::wrap(&printable(&line), 2, environment.width))?;
+    Ok(())
+}

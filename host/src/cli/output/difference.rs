@@ -1,0 +1,51 @@
+//! Prints the first event in which two runs differ, after the last events that are equal.
+
+use super::paint::{BOLD, FAINT, cut, format_thousands};
+use crate::Error;
+use crate::cli::results::difference::FirstDifference;
+use crate::environment::Environment;
+use raftbox_explain::event_lines::{Line, seconds};
+use serde_json::{Value, json};
+use std::io::Write;
+
+/// The text for two runs that do not differ.
+pub(crate) const NO_DIFFERENCE: &str = "every event is the same";
+
+pub(crate) fn json(difference: &FirstDifference) -> Value {
+    let to_text = |line: &Option<Line>| line.as_ref().map(|line| line.to_string().trim_start().to_owned());
+    let lines = difference.line_in_each_run.as_ref().map(|lines| lines.each_ref().map(to_text));
+    json!({ "event": difference.event, "among": difference.candidate_count, "there": lines })
+}
+
+/// Prints the context, and then the event of each run behind the name of that run.
+pub(crate) fn print(
+    difference: &FirstDifference,
+    run_names: [&str; 2],
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let Some(lines) = &difference.line_in_each_run else {
+        let block =
+            format!("events {} to {}", difference.event, difference.event.get() + difference.candidate_count - 1);
+        writeln!(out, "the first difference is in {block}; the file has no effects to find the exact event")?;
+        return Ok(());
+    };
+
+    let event = format_thousands(difference.event.get());
+    let at = lines.iter().flatten().map(|line| line.at).min().unwrap_or(0);
+    writeln!(out, "the first difference is event {event}, at {} s:", seconds(at).trim())?;
+
+    let name_width = run_names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+    let line_width = environment.width.map(|columns| columns.saturating_sub(name_width + 2));
+    for line in &difference.context {
+        writeln!(out, "{FAINT}{:name_width$}  {}{FAINT:#}", "", cut(&line.to_string(), line_width))?;
+    }
+    for (name, line) in run_names.iter().zip(lines) {
+        let text = match line {
+            Some(line) => line.to_string(),
+            None => "     (the run has ended)".into(),
+        };
+        writeln!(out, "{BOLD}{name:<name_width$}{BOLD:#}  {}", cut(&text, line_width))?;
+    }
+    Ok(())
+}

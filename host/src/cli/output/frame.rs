@@ -1,0 +1,80 @@
+//! The first and the last lines of a command: what it tests, and which commands the user can run next.
+//!
+//! ```text
+//! testing the guest my-raft with chaos, seeds 0 to 99
+//! …
+//! next        raftbox show     opens its picture
+//!             raftbox shrink   prints a small scenario
+//! ```
+
+use super::glossary;
+use super::paint::{BOLD, FAINT, wrap};
+use crate::cli::results::last_failure::{FailureKind, LastFailure};
+use crate::cli::words::Words;
+use crate::environment::Environment;
+use raftbox_event::printable;
+use std::io::{self, Write};
+use std::ops::Range;
+
+/// Prints a command that the user's own one stands for. The line goes to `err`, because `out` can be JSON.
+pub(crate) fn print_command(words: &Words, out: &mut dyn Write, err: &mut dyn Write) -> io::Result<()> {
+    out.flush()?;
+    writeln!(err, "{FAINT}running{FAINT:#} {words}")
+}
+
+/// Prints the commands that take a failure which raftbox has stored.
+pub(crate) fn print_next_after_failure(failure: &LastFailure, out: &mut dyn Write) -> io::Result<()> {
+    if failure.kind == FailureKind::Unexplained {
+        return print_next(&[("raftbox replay --verbose", "prints the whole run")], out);
+    }
+
+    let help_command = format!("raftbox help {}", failure.property);
+    let mut next = vec![("raftbox show", "opens its picture")];
+    if failure.kind == FailureKind::Violation {
+        next.push(("raftbox shrink", "prints a small scenario"));
+        if glossary::knows(&failure.property) {
+            next.push((&help_command, "explains the rule"));
+        }
+    } else {
+        next.push(("raftbox shrink", "prints the few steps that it needs"));
+        // Only these two commands build their tests from sources.
+        if ["raftbox go ", "raftbox cargo "].iter().any(|start| failure.command.contains(start)) {
+            next.push(("raftbox debug at failure", "prints its stack with the variables"));
+        }
+    }
+    if failure.can_be_kept() {
+        next.push(("raftbox keep", "writes a regression test"));
+    }
+    print_next(&next, out)
+}
+
+/// The commands at the end of the tour.
+pub(crate) const AFTER_TOUR: [(&str, &str); 3] = [
+    ("raftbox new my-raft", "creates a Raft node to test and to break"),
+    ("raftbox serve", "shows a cluster in your browser"),
+    ("raftbox --help", "lists the commands and the guides"),
+];
+
+/// Describes some seeds, for a title.
+pub(crate) fn describe_seeds(seeds: &Range<u64>) -> String {
+    match seeds.end.saturating_sub(1) {
+        last if last <= seeds.start => format!("seed {}", seeds.start),
+        last => format!("seeds {} to {last}", seeds.start),
+    }
+}
+
+/// Prints the first line, which says what is tested.
+pub(crate) fn print_title(subject: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "{BOLD}testing{BOLD:#} {}", wrap(&printable(subject), 8, environment.width))?;
+    out.flush()
+}
+
+/// Prints the last lines: commands, each with its purpose.
+pub(crate) fn print_next(commands: &[(&str, &str)], out: &mut dyn Write) -> io::Result<()> {
+    let width = commands.iter().map(|(command, _)| command.chars().count()).max().unwrap_or(0);
+    for (index, (command, purpose)) in commands.iter().enumerate() {
+        let label = if index == 0 { "next" } else { "" };
+        writeln!(out, "{FAINT}{label:<12}{FAINT:#}{BOLD}{command:<width$}{BOLD:#}   {purpose}")?;
+    }
+    Ok(())
+}

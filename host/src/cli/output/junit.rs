@@ -1,0 +1,59 @@
+//! Writes the JUnit report of `--junit`, which CI systems display.
+//!
+//! Each search, which runs many seeds of one cluster or test program, becomes a test suite. `--junit-by` chooses its
+//! cases.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `by_property` | a case for each failed test or property |
+//! | `by_cause` | a case for each *cause*, a group of similar failures; one bug can fail ten properties |
+//! | `cases` | the cases that both forms have |
+
+mod by_cause;
+mod by_property;
+mod cases;
+
+use crate::cli::arguments::reports::{JunitForm, ReportOptions};
+use crate::cli::results::account::SeedAccount;
+use crate::{Error, Summary};
+use quick_junit::{Report, TestSuite};
+use raftbox_tools::files;
+
+/// Returns the report of a command as XML.
+fn report(tool_name: &str, suites: Vec<TestSuite>) -> String {
+    let mut report = Report::new(format!("raftbox {tool_name}"));
+    report.add_test_suites(suites);
+    let xml = report.to_string().expect("a report of texts can be written");
+
+    // XML has no form for these two characters.
+    xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+}
+
+/// Checks before the first seed whether the report can be written.
+pub(crate) fn check_file(reports: &ReportOptions) -> Result<(), Error> {
+    if let Some(file) = &reports.junit {
+        files::check_new("--junit", file, "<?xml", "JUnit report")?;
+    }
+    Ok(())
+}
+
+/// Writes the JUnit report of some searches, if the user wants one. It also has the earlier commands of the batch.
+pub(crate) fn write(reports: &ReportOptions, tool_name: &str, summaries: &[Summary]) -> Result<(), Error> {
+    write_with_accounts(reports, tool_name, summaries, &[])
+}
+
+/// Does the same with the accounts of the causes, as far as the form of the report has any.
+pub(crate) fn write_with_accounts(
+    reports: &ReportOptions,
+    tool_name: &str,
+    summaries: &[Summary],
+    accounts: &[SeedAccount],
+) -> Result<(), Error> {
+    let Some(file) = &reports.junit else { return Ok(()) };
+    let suites = match reports.junit_by {
+        JunitForm::Property => by_property::suites(summaries),
+        JunitForm::Cause => by_cause::suites(summaries, accounts, reports.batch.kept_file.as_deref()),
+    };
+    let xml = report(tool_name, reports.batch.set_suites(suites));
+    files::write_new("--junit", file, xml.as_bytes()).map(drop)
+}

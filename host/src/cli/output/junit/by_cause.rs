@@ -1,0 +1,79 @@
+//! The form `--junit-by cause`. Its names have no seeds, so a CI system can follow each case from night to night.
+//!
+//! | case | status |
+//! |---|---|
+//! | the path of a kept file | a failure with its causes; an error if it has no result |
+//! | `search` | as the case `seeds 0..100` of the other form |
+//! | the property or test of each cause | a failure with its command and its account |
+//!
+//! Known failures and passed tests have the same cases as in the other form.
+
+use super::cases::{cases_without_failures, search_case, test_suite};
+use crate::Summary;
+use crate::cli::output::paint::format_seed_count;
+use crate::cli::results::account::{SeedAccount, account_of};
+use crate::cli::results::conclusion::{command_lacks_tests, ran_no_test};
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use raftbox_tools::hunt::causes::Cause;
+use std::collections::BTreeMap;
+
+/// Returns a suite for each search of a command, which can run a kept file.
+pub(crate) fn suites(summaries: &[Summary], accounts: &[SeedAccount], kept_file: Option<&str>) -> Vec<TestSuite> {
+    let mut suites = Vec::new();
+    for summary in summaries {
+        let cases = match kept_file {
+            // `cargo test` also builds programs that lack the kept test.
+            Some(_) if ran_no_test(summary) && !command_lacks_tests(summary, summaries) => continue,
+            Some(name) => vec![kept_case(name, summary, summaries, accounts)],
+            None => [cases_without_failures("search", summary, summaries), cause_cases(summary, accounts)].concat(),
+        };
+        suites.push(test_suite(summary, cases));
+    }
+    suites
+}
+
+fn kept_case(name: &str, summary: &Summary, summaries: &[Summary], accounts: &[SeedAccount]) -> TestCase {
+    let mut case = search_case(name, summary, summaries);
+    let causes = summary.causes_by_frequency();
+    if let Some(commonest) = causes.first() {
+        case.status = status(commonest, summary);
+        let descriptions = Vec::from_iter(causes.iter().map(|cause| describe(cause, summary, accounts)));
+        case.status.set_description(descriptions.join("\n"));
+    }
+    case
+}
+
+fn cause_cases(summary: &Summary, accounts: &[SeedAccount]) -> Vec<TestCase> {
+    let mut cases = Vec::new();
+    let mut counts = BTreeMap::<&str, u32>::new();
+    for cause in summary.causes_by_frequency() {
+        // Several causes can violate one property, and each case needs its own name.
+        let property = &cause.first.property;
+        let count = counts.entry(property).or_default();
+        *count += 1;
+        let name = if *count == 1 { property.clone() } else { format!("{property} ({count})") };
+
+        let mut status = status(cause, summary);
+        status.set_description(describe(cause, summary, accounts));
+        cases.push(TestCase::new(name, status));
+    }
+    cases
+}
+
+fn status(cause: &Cause, summary: &Summary) -> TestCaseStatus {
+    let kind = if cause.first.is_violation() { NonSuccessKind::Failure } else { NonSuccessKind::Error };
+    let mut status = TestCaseStatus::non_success(kind);
+    status.set_message(format!("{}: {}", format_seed_count(cause.seeds), summary.about.tested.describe(&cause.first)));
+    status
+}
+
+/// Returns the message of a cause, the command that repeats it, and its account.
+fn describe(cause: &Cause, summary: &Summary, accounts: &[SeedAccount]) -> String {
+    let mut lines = vec![format!("seed {}: {}", cause.seed, summary.about.tested.describe(&cause.first))];
+    lines.extend(summary.about.reproduction_command(cause.seed));
+    if !cause.later.is_empty() {
+        lines.push(format!("failed later: {}", Vec::from_iter(cause.later.keys().cloned()).join(", ")));
+    }
+    lines.extend(account_of(cause, accounts).map(|account| format!("\n{account}")));
+    lines.join("\n")
+}

@@ -1,0 +1,75 @@
+//! Prints the lines below the verdicts of a run, in both texts: its expectations, and the errors that its nodes logged.
+//!
+//! A scenario can *expect* a result, such as a certain leader. A *remark* says why one of its steps had no effect.
+
+use super::hints::debugger_hint;
+use super::paint::{BAD, DOUBT, GOOD, print_marked};
+use crate::Error;
+use crate::cli::results::report::Report;
+use crate::environment::Environment;
+use raftbox_check::{Ruling, TRAP};
+use raftbox_scenario::expectation::Expectations;
+use raftbox_sim::scheduler::script::Remark;
+use std::io::Write;
+
+/// Returns the remarks about steps, one line each. Equal remarks share a line.
+fn format_remarks(remarks: &[Remark]) -> Vec<String> {
+    let is_same = |first: &Remark, second: &Remark| first.origin == second.origin && first.why == second.why;
+
+    let mut lines = Vec::new();
+    for (index, remark) in remarks.iter().enumerate() {
+        if remarks[..index].iter().any(|earlier| is_same(earlier, remark)) {
+            continue;
+        }
+        let equal_remarks = remarks.iter().filter(|other| is_same(remark, other));
+        let step_numbers = Vec::from_iter(equal_remarks.map(|other| other.number.to_string()));
+        lines.push(match step_numbers.as_slice() {
+            [] | [_] => remark.to_string(),
+            [others @ .., last] => {
+                format!("{}s {} and {last}: {}", remark.origin.word(), others.join(", "), remark.why)
+            }
+        });
+    }
+    lines
+}
+
+/// Prints the results of the scenario's expectations, and the remarks about its steps.
+pub(crate) fn print_expectations(
+    report: &Report<'_>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let width = environment.width;
+    let Expectations { results, not_applicable } = report.expectations.clone().unwrap_or_default();
+    if let Some(reason) = not_applicable {
+        print_marked('·', DOUBT, &reason, width, out)?;
+    }
+
+    let (met, unmet): (Vec<_>, Vec<_>) = results.iter().partition(|expectation| expectation.is_met());
+    if !met.is_empty() {
+        let met = Vec::from_iter(met.iter().map(ToString::to_string)).join("; ");
+        print_marked('✓', GOOD, &format!("as expected: {met}"), width, out)?;
+    }
+    for expectation in unmet {
+        print_marked('✗', BAD, &format!("not as expected: {expectation}"), width, out)?;
+    }
+
+    for remark in format_remarks(report.remarks.as_deref().unwrap_or_default()) {
+        print_marked('·', DOUBT, &remark, width, out)?;
+    }
+    Ok(())
+}
+
+/// Prints the errors that guests have logged, and the way to debug a trap.
+pub(crate) fn print_errors(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    for error in report.logged_errors() {
+        print_marked('!', BAD, &error, environment.width, out)?;
+    }
+
+    // A trap is a wrong step if its guest has named the line itself, as a script does. That needs no debugger.
+    let mut breaches = report.rulings.iter().filter_map(Ruling::breach);
+    if report.has_own_guest && breaches.any(|breach| breach.property == TRAP && !breach.is_wrong_step) {
+        print_marked('·', DOUBT, &debugger_hint(report.header.plan.seed), environment.width, out)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,99 @@
+//! Prints the limits of a result, and the mark of its conclusion.
+//!
+//! The *scope* of a run or a search counts each requested fault and check. A *gap* is one that did not happen as
+//! requested. Some gaps prevent a pass, and the others are warnings. An *excuse* is a reason why a failure does not
+//! count. The *conclusion* sums up the failures and the gaps in one word, such as "pass" or "no result".
+
+use super::paint::{BAD, DOUBT, GOOD, print_marked};
+use super::screen::{Detail, Screen};
+use crate::environment::Environment;
+use anstyle::Style;
+use raftbox_event::Micros;
+use raftbox_event::units::seconds;
+use raftbox_scenario::judgement::{Acceptance, Failure};
+use raftbox_tools::scope::{Gap, Scope, Topic};
+use raftbox_tools::search::Conclusion;
+use std::io::{self, Write};
+
+/// The look of a conclusion in the text.
+pub(crate) struct Sign {
+    pub(crate) mark: char,
+    pub(crate) style: Style,
+    /// The first word of the result line of `go test`, such as `ok` or `FAIL`.
+    pub(crate) word: &'static str,
+}
+
+impl Sign {
+    pub(crate) fn of(conclusion: Conclusion) -> Self {
+        match conclusion {
+            Conclusion::Pass => Self { mark: '✓', style: GOOD, word: "ok  " },
+            Conclusion::NoResult | Conclusion::Interrupted => Self { mark: '?', style: DOUBT, word: "?   " },
+            Conclusion::Failure | Conclusion::FailedBuild => Self { mark: '✗', style: BAD, word: "FAIL" },
+        }
+    }
+}
+
+/// Returns the last line of a single run, in the form of `go test`.
+pub(crate) fn status_line(name: &str, conclusion: Conclusion, simulated_time: Micros) -> String {
+    let word = Sign::of(conclusion).word;
+    format!("{word}\t{name}\t{}", seconds(simulated_time).replace(' ', ""))
+}
+
+/// Prints the excused failures and the parts that were left out, and then the gaps that `is_relevant` selects.
+pub(crate) fn print_limits(
+    scope: &Scope,
+    is_relevant: &dyn Fn(&Gap) -> bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    for exception in scope.exceptions() {
+        print_marked('·', DOUBT, &exception, environment.width, out)?;
+    }
+    for gap in scope.gaps().into_iter().filter(is_relevant) {
+        let mark = if gap.prevents_pass { '?' } else { '·' };
+        print_marked(mark, DOUBT, &gap.to_string(), environment.width, out)?;
+    }
+    Ok(())
+}
+
+/// Prints the `[[known]]` tables that accept the bugs of libraries among some failures. The verbose text has them too.
+pub(crate) fn print_acceptance<'a>(
+    failures: impl IntoIterator<Item = &'a Failure>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut screen = Screen::new(environment.width);
+    add_acceptance(&mut screen, failures);
+    screen.print(out)
+}
+
+/// Adds those tables. A full screen keeps them.
+pub(crate) fn add_acceptance<'a>(screen: &mut Screen, failures: impl IntoIterator<Item = &'a Failure>) {
+    if let Some(Acceptance { advice, tables }) = Acceptance::of(failures) {
+        screen.add(screen.marked('·', DOUBT, &advice) + &tables);
+    }
+}
+
+/// Adds the exceptions of a scope, and the gaps that `is_relevant` selects. A full screen drops their remedies, but
+/// never their names.
+pub(crate) fn add_brief_limits(screen: &mut Screen, scope: &Scope, is_pass: bool, is_relevant: &dyn Fn(&Gap) -> bool) {
+    let (blocking, warnings): (Vec<Gap>, Vec<Gap>) =
+        scope.gaps().into_iter().filter(is_relevant).partition(|gap| gap.prevents_pass);
+
+    // An excuse limits a pass. Below a failure, readers take it for a part of the cause.
+    let grounds = Vec::from_iter(scope.items(Topic::Excused).map(|(ground, _)| ground));
+    if is_pass && !grounds.is_empty() {
+        screen.add(screen.marked('·', DOUBT, &format!("excused: {}", grounds.join("; "))));
+    }
+
+    for limit in scope.limits(&warnings) {
+        let whole = String::from_iter(limit.sentences.iter().map(|sentence| screen.marked('·', DOUBT, sentence)));
+        match limit.names {
+            Some(names) => screen.add_either(whole, Detail::Remedy, screen.marked('·', DOUBT, &names)),
+            None => screen.add(whole),
+        }
+    }
+    for gap in blocking {
+        screen.add(screen.marked('?', DOUBT, &gap.to_string()));
+    }
+}

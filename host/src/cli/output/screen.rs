@@ -1,0 +1,152 @@
+//! Paragraphs that should fit a number of lines. The screen leaves out details until they do, the least important ones
+//! first.
+
+use super::paint::{FAINT, cut, wrap};
+use anstream::adapter::strip_str;
+use anstyle::Style;
+use raftbox_event::printable;
+use std::io::{self, Write};
+
+/// A kind of text that a full screen leaves out. The kind that is declared first goes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Detail {
+    /// Counts and lists that do not limit the result.
+    Statistics,
+    /// The way to close a gap.
+    Remedy,
+    /// The states of the nodes after a step.
+    States,
+    /// The user's code around a source line.
+    Code,
+    /// The further clauses of a step that is not marked.
+    Clauses,
+    /// The source line of such a step.
+    Source,
+    /// A further row of the same kind as the one before it.
+    Repetition,
+}
+
+struct Paragraph {
+    /// Whole lines, with styles.
+    text: String,
+    /// The same without a detail. It can be empty.
+    shorter: Option<(Detail, String)>,
+}
+
+/// The paragraphs of a part of the output.
+pub(crate) struct Screen {
+    pub(crate) width: Option<usize>,
+    paragraphs: Vec<Paragraph>,
+}
+
+impl Screen {
+    pub(crate) fn new(width: Option<usize>) -> Self {
+        Self { width, paragraphs: Vec::new() }
+    }
+
+    /// Returns a sentence behind a coloured mark.
+    pub(crate) fn marked(&self, mark: char, style: Style, sentence: &str) -> String {
+        format!("{style}{mark}{style:#} {}\n", wrap(&printable(sentence), 2, self.width))
+    }
+
+    /// Returns a row of a story or an account. `label` is a time or a word.
+    pub(crate) fn row(&self, label: &str, mark: char, style: Style, sentence: &str) -> String {
+        format!("{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}\n", wrap(&printable(sentence), 14, self.width))
+    }
+
+    /// Adds some lines of code. They are cut, because wrapped code is hard to read.
+    pub(crate) fn add_code(&mut self, code: &str, indent: usize) {
+        let lines = code.lines().map(|line| cut(&format!("{:indent$}{line}", ""), self.width) + "\n");
+        self.add_optional(lines.collect(), Detail::Code);
+    }
+
+    /// Adds lines that always stay.
+    pub(crate) fn add(&mut self, text: String) {
+        self.paragraphs.push(Paragraph { text, shorter: None });
+    }
+
+    /// Adds lines that a full screen replaces.
+    pub(crate) fn add_either(&mut self, text: String, detail: Detail, shorter: String) {
+        self.paragraphs.push(Paragraph { text, shorter: Some((detail, shorter)) });
+    }
+
+    /// Adds lines that a full screen leaves out.
+    pub(crate) fn add_optional(&mut self, text: String, detail: Detail) {
+        self.add_either(text, detail, String::new());
+    }
+
+    pub(crate) fn height(&self) -> usize {
+        self.paragraphs.iter().map(|paragraph| rows(&paragraph.text, self.width)).sum()
+    }
+
+    /// Leaves out details until it has at most this height, or has none left. Of one kind, the earliest goes first.
+    pub(crate) fn fit(&mut self, height: usize) {
+        let mut excess = self.height().saturating_sub(height);
+        let mut paragraphs = Vec::from_iter(&mut self.paragraphs);
+        paragraphs.sort_by_key(|paragraph| paragraph.shorter.as_ref().map(|(detail, _)| *detail));
+
+        for paragraph in paragraphs {
+            let Some((_, shorter)) = &paragraph.shorter else { continue };
+            let saved = rows(&paragraph.text, self.width).saturating_sub(rows(shorter, self.width));
+            if excess > 0 && saved > 0 {
+                paragraph.text.clone_from(shorter);
+                excess = excess.saturating_sub(saved);
+            }
+        }
+    }
+
+    pub(crate) fn print(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.paragraphs.iter().try_for_each(|paragraph| out.write_all(paragraph.text.as_bytes()))?;
+        out.flush()
+    }
+}
+
+/// Returns the rows that a text takes in a terminal. That wraps the lines which must stay whole, such as a command.
+fn rows(text: &str, width: Option<usize>) -> usize {
+    const TAB_WIDTH: usize = 8;
+
+    let Some(width) = width else { return text.lines().count() };
+    let mut rows = 0;
+    for line in strip_str(text).to_string().lines() {
+        let mut columns: usize = 0;
+        for letter in line.chars() {
+            columns += if letter == '\t' { TAB_WIDTH - columns % TAB_WIDTH } else { 1 };
+        }
+        rows += columns.div_ceil(width.max(1)).max(1);
+    }
+    rows
+}
+
+/// The lines that a failure with one cause should have at most.
+pub(crate) const FAILURE_LINES: usize = 40;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fitted(height: usize) -> String {
+        let mut screen = Screen::new(None);
+        screen.add_either("gap,\nand its remedy\n".into(), Detail::Remedy, "gap\n".into());
+        screen.add_optional("count\n".into(), Detail::Statistics);
+        screen.add("verdict\n".into());
+        screen.fit(height);
+
+        let mut out = Vec::new();
+        screen.print(&mut out).unwrap();
+        String::from_utf8(out).unwrap()
+    }
+
+    #[test]
+    fn a_line_that_the_terminal_wraps_counts_with_all_its_rows() {
+        assert_eq!(rows(&format!("{FAINT}0123456789{FAINT:#}\n\n"), Some(10)), 2);
+        assert_eq!(rows("FAIL\t123\n", Some(10)), 2);
+        assert_eq!(rows("FAIL\t123\n", None), 1);
+    }
+
+    #[test]
+    fn details_go_in_their_order_and_only_as_far_as_needed() {
+        assert_eq!(fitted(4), "gap,\nand its remedy\ncount\nverdict\n");
+        assert_eq!(fitted(3), "gap,\nand its remedy\nverdict\n");
+        assert_eq!(fitted(0), "gap\nverdict\n");
+    }
+}

@@ -1,0 +1,175 @@
+//! Prints a search, which runs many seeds of the same code, in the format that the flags choose.
+//!
+//! Each function leaves the short text to `brief::search`, the verbose text to `verbose::search`, and JSON to `json`.
+//! A *ledger* is a file with the result of each seed, from which a later search continues.
+
+use super::paint::DOUBT;
+use super::search_printer::SearchPrinter;
+use super::{brief, frame, hints, json, verbose};
+use crate::cli::results::conclusion::{command_lacks_tests, exit_code};
+use crate::tool::Tool;
+use crate::{Summary, cli};
+use raftbox_event::printable;
+use raftbox_scenario::judgement::Failure;
+use raftbox_tools::hunt::DETERMINISM;
+use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::ledger::Before;
+use raftbox_tools::hunt::tally::Counts;
+use raftbox_tools::scope::{Scope, Topic};
+use raftbox_tools::search::About;
+use std::io::{self, Write};
+
+/// Prints the last lines of a command with test programs: the sum of all that they left out, and whether any test ran.
+pub(crate) fn print_test_totals(summaries: &[Summary], out: &mut dyn Write) -> io::Result<()> {
+    let test_searches = Vec::from_iter(summaries.iter().filter(|summary| summary.about.tested == Tested::Test));
+
+    let mut left_out = Counts::new();
+    let mut scope_without_tests = Scope::default();
+    for summary in &test_searches {
+        let scope = summary.scope();
+        for (name, item) in scope.items(Topic::LeftOut) {
+            *left_out.entry(name.to_owned()).or_default() += item.count;
+        }
+        if command_lacks_tests(summary, summaries) {
+            scope_without_tests.merge(&scope);
+        }
+    }
+
+    if test_searches.len() > 1 && !left_out.is_empty() {
+        let items = Vec::from_iter(left_out.iter().map(|(name, count)| format!("{name} ({count})")));
+        writeln!(out, "{DOUBT}·{DOUBT:#} left out in total: {}", items.join(", "))?;
+    }
+    if let Some(gap) = scope_without_tests.gaps().iter().find(|gap| gap.topic == Topic::Test) {
+        writeln!(out, "{DOUBT}?{DOUBT:#} {gap}")?;
+    }
+
+    // The real `go test` ends with this line too.
+    let tool = test_searches.first().and_then(|first| Tool::of(&first.about));
+    if tool == Some(Tool::GoTest) && exit_code(summaries) == cli::exit_code::FAILURE {
+        writeln!(out, "FAIL")?;
+    }
+    Ok(())
+}
+
+/// Prints the title of a search. A single run has its own.
+pub(crate) fn print_title(
+    printer: &SearchPrinter<'_>,
+    earlier_results: &Before,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    // The values of a comparison share one title.
+    let has_own_title = !printer.shows_run && printer.about.compared.is_none();
+    if printer.reports.is_brief() && has_own_title && !printer.has_failed_build() {
+        frame::print_title(&describe_search(printer), printer.environment, out)?;
+        write!(out, "{}", printer.warnings)?;
+    } else if printer.is_verbose_hunt() {
+        verbose::search::print_long_title(printer, earlier_results, out)?;
+    }
+    Ok(())
+}
+
+fn describe_search(printer: &SearchPrinter<'_>) -> String {
+    let About { name, flags, seeds, shard: (shard, shard_count), .. } = printer.about;
+    let mut seeds = frame::describe_seeds(seeds);
+    if *shard_count > 1 {
+        seeds += &format!(", shard {shard} of {shard_count}");
+    }
+    match &printer.subject {
+        Some(subject) => format!("{subject} with {name}, {seeds}"),
+        None => format!("{name}{flags}, {seeds}"),
+    }
+}
+
+/// Prints the failures of a seed while the search runs. The short text waits for the end of the search instead.
+pub(crate) fn print_failed_seed(
+    printer: &SearchPrinter<'_>,
+    seed: u64,
+    failures: &[Failure],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if !printer.reports.is_text() {
+        let failures = json::FailureJson::all(failures, printer.about.tested);
+        let names = json::Names::of(printer.about);
+        json::Line::Failed { seed, failures, command: printer.about.reproduction_command(seed), names }.print(out)?;
+    } else if !printer.shows_run && printer.reports.verbose {
+        verbose::search::print_failed_seed(printer, seed, failures, out)?;
+    }
+    out.flush()
+}
+
+/// Prints the result of a search in any format, without explaining its failures.
+pub(crate) fn print_summary(printer: &SearchPrinter<'_>, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    print_summary_with_remark(printer, summary, "", out)
+}
+
+/// Does the same, with a remark such as `[no test files]` in the verdict, unless the search stopped early.
+pub(crate) fn print_summary_with_remark(
+    printer: &SearchPrinter<'_>,
+    summary: &Summary,
+    remark: &str,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if !printer.reports.is_text() {
+        writeln!(out, "{}", json::search(summary, &[]))
+    } else if printer.reports.is_brief() && !printer.has_failed_build() {
+        brief::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+        brief::search::print_ending(printer, summary, remark, out)
+    } else {
+        verbose::search::print_verdict(printer, summary, remark, out)?;
+        verbose::search::print_statistics(printer, summary, out)
+    }
+}
+
+/// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
+pub(crate) fn print_end_of_single_run(
+    printer: &SearchPrinter<'_>,
+    summary: &Summary,
+    seed: u64,
+    status_line: &str,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let is_test = printer.about.tested == Tested::Test;
+
+    // A user who writes `--seeds 1000` may want a thousand seeds. The verbose text says so only for round numbers.
+    if summary.is_well()
+        && (printer.reports.is_brief() || seed.is_multiple_of(10))
+        && let Some(note) = hints::only_seed_note(seed)
+    {
+        writeln!(out, "note: {note}")?;
+    }
+
+    // The verbose text has the status before the details, and the short text after them.
+    if printer.reports.verbose {
+        writeln!(out, "{status_line}")?;
+    }
+
+    // The report of a cluster's run has its limits already.
+    if is_test {
+        verbose::search::print_limits(printer, summary, &summary.scope(), out)?;
+    }
+
+    // Only the search runs a seed twice, so the printed run cannot have shown these failures.
+    for failure in summary.failures.values().flatten().filter(|failure| failure.property == DETERMINISM) {
+        writeln!(out, "{}: {}", failure.property, failure.what)?;
+    }
+
+    if (printer.reports.verbose || is_test)
+        && let Some(failed_seed) = summary.first()
+    {
+        verbose::search::print_repeat_command(printer, failed_seed, out)?;
+    }
+    if printer.reports.is_brief() {
+        writeln!(out, "{status_line}")?;
+    }
+    Ok(())
+}
+
+/// Prints the failures, the limits and the verdict of one value.
+pub(crate) fn print_compared_summary(
+    printer: &SearchPrinter<'_>,
+    summary: &Summary,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let Some((_, label)) = &summary.about.compared else { return print_summary(printer, summary, out) };
+    print_summary_with_remark(printer, summary, &format!(" with {}", printable(label)), out)
+}

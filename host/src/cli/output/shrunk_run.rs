@@ -1,0 +1,147 @@
+//! Prints a shrunk run: as a scenario file, as numbered steps, or as JSON.
+//!
+//! The *account* of a run lists the few events that lead to its violation. A *walk* is a run of random *large steps*,
+//! such as "S2 times out until it leads". Each one is printed with the logs of the nodes after it.
+
+use super::json::Line;
+use super::paint::{BAD, BOLD, FAINT, print_marked, wrap};
+use crate::Error;
+use crate::cli::results::account::SeedAccount;
+use crate::cli::results::shrunk_run::ShrunkRun;
+use crate::environment::Environment;
+use raftbox_event::printable;
+use raftbox_tools::shrink::{Shrunk, told};
+use raftbox_tools::steps;
+use serde_json::json;
+use std::io::Write;
+
+/// Returns the result as a scenario file.
+fn to_toml(shrunk_run: &ShrunkRun) -> String {
+    told(&shrunk_run.shrunk, &format!("Shrunk from {}, seed {}.", shrunk_run.scenario_name, shrunk_run.seed))
+}
+
+/// Prints the result as a scenario file. All other lines are comments, so the user can redirect the output.
+pub(crate) fn print_scenario(shrunk_run: &ShrunkRun, out: &mut dyn Write) -> Result<(), Error> {
+    if shrunk_run.is_interrupted {
+        writeln!(out, "{FAINT}# Interrupted: this is the best result so far.{FAINT:#}")?;
+    }
+    writeln!(out, "{FAINT}# {}; {} runs.{FAINT:#}", describe_size(&shrunk_run.shrunk), shrunk_run.shrunk.runs)?;
+    let command = format!("raftbox run ./FILE.toml{}", shrunk_run.guest_flag);
+    writeln!(out, "{FAINT}# To see the violation, save this as FILE.toml: {command}{FAINT:#}")?;
+    if let Some(release) = shrunk_run.release {
+        let note = format!("The node of raftbox {release} made this run; the current node may not have this bug.");
+        writeln!(out, "{FAINT}# {note}{FAINT:#}")?;
+    }
+
+    if let Some(SeedAccount { account, .. }) = &shrunk_run.seed_account {
+        writeln!(out, "{FAINT}#{FAINT:#}")?;
+        for line in account.to_string().lines() {
+            writeln!(out, "{FAINT}#{FAINT:#}{line}")?;
+        }
+        writeln!(out, "{FAINT}#{FAINT:#}")?;
+    }
+
+    // The steps get no width, because the rest of a wrapped line would be no comment.
+    for line in step_lines(shrunk_run, None) {
+        writeln!(out, "{FAINT}#{FAINT:#} {line}")?;
+    }
+    Ok(out.write_all(to_toml(shrunk_run).as_bytes())?)
+}
+
+/// Prints the large steps for people, and then the scenario file.
+fn print_steps(shrunk_run: &ShrunkRun, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    let Shrunk { plan, property, what: message, before, .. } = &shrunk_run.shrunk;
+    let width = environment.width;
+
+    writeln!(
+        out,
+        "\n{BOLD}Seed {}, shrunk from {before} steps to {}{BOLD:#}",
+        shrunk_run.seed,
+        shrunk_run.shrunk.len()
+    )?;
+    let mut settings = vec![format!("{} nodes", plan.scenario.nodes)];
+    settings.extend(plan.scenario.node.iter().map(|(key, value)| format!("{key} = {value}")));
+    let legend = format!("{}. {}", settings.join(", "), steps::LEGEND);
+    writeln!(out, "{FAINT}{}{FAINT:#}\n", wrap(&printable(&legend), 0, width))?;
+    for line in step_lines(shrunk_run, width) {
+        writeln!(out, "{line}")?;
+    }
+
+    // The steps stand for most of the account. It adds only the node's wrong action, with its source lines.
+    if let Some(SeedAccount { account, .. }) = &shrunk_run.seed_account {
+        for line in account.chain.iter().filter(|line| line.is_wrong()) {
+            writeln!(out, "{BAD}{} {}{BAD:#}", line.mark, wrap(&line.text, 2, width))?;
+            for source in &line.source {
+                writeln!(out, "  {FAINT}{}{FAINT:#}", wrap(&source.text, 2, width))?;
+            }
+        }
+    }
+    print_marked('✗', BAD, &format!("{property}: {message}"), width, out)?;
+
+    let command = format!("raftbox run ./FILE.toml{}", shrunk_run.guest_flag);
+    writeln!(out, "\n{FAINT}# Save this as FILE.toml, and run it: {command}{FAINT:#}")?;
+    Ok(writeln!(out, "{}", to_toml(shrunk_run))?)
+}
+
+/// Returns the numbered large steps, each with the nodes and the violations after it.
+fn step_lines(shrunk_run: &ShrunkRun, width: Option<usize>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (number, row) in (1..).zip(&shrunk_run.rows) {
+        lines.push(format!("{number:>2}. {}", wrap(&printable(&row.sentence()), 4, width)));
+        for node in row.lines() {
+            lines.push(format!("      {node}"));
+        }
+        for violation in row.violation_lines() {
+            lines.push(format!("    {}", wrap(&printable(&violation), 6, width)));
+        }
+    }
+    lines
+}
+
+/// Returns the result as a line of JSON.
+pub(crate) fn json(shrunk_run: &ShrunkRun) -> Line {
+    Line::ShrunkRun {
+        shrunk: shrunk_run.shrunk.property.clone(),
+        seed: shrunk_run.seed,
+        steps: shrunk_run.shrunk.len(),
+        before: shrunk_run.shrunk.before,
+        runs: shrunk_run.shrunk.runs,
+        interrupted: shrunk_run.is_interrupted,
+        toml: to_toml(shrunk_run),
+        accounts: Vec::from_iter(shrunk_run.seed_account.clone()),
+        rows: shrunk_run.rows.iter().map(|row| json!({ "step": row.sentence(), "nodes": row.lines() })).collect(),
+    }
+}
+
+/// Returns a text such as `4 steps of 60, 3 nodes, 1 client`.
+pub(crate) fn describe_size(shrunk: &Shrunk) -> String {
+    let scenario = &shrunk.plan.scenario;
+    let client_count = if scenario.has_programs() { scenario.client_programs() } else { scenario.clients.count };
+    let has_random_requests = shrunk.makes_up() && !scenario.has_programs();
+
+    let steps = format_count(shrunk.len(), "step");
+    let nodes = format_count(scenario.nodes as usize, "node");
+    let clients = format_count(client_count as usize, "client");
+    let requests = if has_random_requests { " with random requests" } else { "" };
+    format!("{steps} of {}, {nodes}, {clients}{requests}", shrunk.before)
+}
+
+fn format_count(count: usize, noun: &str) -> String {
+    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
+}
+
+/// Prints a shrunk walk as verbose text, or as JSON.
+pub(crate) fn print_walk(
+    shrunk_run: &ShrunkRun,
+    is_text: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    if !is_text {
+        Ok(json(shrunk_run).print(out)?)
+    } else if shrunk_run.rows.is_empty() {
+        print_scenario(shrunk_run, out)
+    } else {
+        print_steps(shrunk_run, environment, out)
+    }
+}

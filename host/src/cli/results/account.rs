@@ -1,0 +1,42 @@
+//! The *account* of a failing seed: the few events that led to its violation. `work/explainer.rs` builds it.
+//!
+//! A *cause* is a group of failures that differ only in details. A search has one account for each of its main causes.
+
+use raftbox_event::EventNumber;
+use raftbox_explain::failure::FailureAccount;
+use raftbox_scenario::plan::Header;
+use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::likelihood::Likelihood;
+use serde::Serialize;
+
+/// The account of a seed.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct SeedAccount {
+    /// The seed.
+    pub(crate) seed: u64,
+    /// The event of the failure.
+    pub(crate) event: EventNumber,
+    #[serde(flatten)]
+    pub(crate) account: FailureAccount,
+    /// With `--likelihood`: `samples`, `runs`, and the `points` of the curve, with `rare` and `certain` among them. A
+    /// point has `events`, `at_us` and `failed`.
+    pub(crate) likelihood: Option<Likelihood>,
+}
+
+impl SeedAccount {
+    pub(crate) fn new(header: &Header, account: FailureAccount) -> Self {
+        Self { seed: header.plan.seed, event: account.breach.event, account, likelihood: None }
+    }
+
+    /// Returns the account as the content of `findings.json`, which the page reads.
+    pub(crate) fn to_findings_json(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("it has no maps")
+    }
+}
+
+/// Returns the account of a cause, if it has one. That of a shrunk walk has another seed, but the same property.
+pub(crate) fn account_of<'a>(cause: &Cause, accounts: &'a [SeedAccount]) -> Option<&'a FailureAccount> {
+    let of_property = || accounts.iter().filter(|one| one.account.property == cause.first.property);
+    let only = of_property().next().filter(|_| of_property().count() == 1 && accounts.len() == 1);
+    of_property().find(|one| one.seed == cause.seed).or(only).map(|one| &one.account)
+}

@@ -1,0 +1,51 @@
+//! A *history* lists the calls and the replies of all clients. This file has one that `check` has read, and its
+//! outcome.
+//!
+//! The checker refers to each entry by its *position*. Messages turn a position into a line of the file, or into a
+//! simulated time if the file is a run.
+
+use raftbox_check::history::edn;
+use raftbox_check::history::judgement::Judgement;
+use raftbox_check::history::linearizability::Verdict;
+
+/// The result for a history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Linearizable,
+    NotLinearizable,
+    Inconclusive,
+}
+
+pub(crate) fn outcome(judgement: &Judgement<'_>) -> Outcome {
+    match &judgement.checked.report.verdict {
+        Verdict::Linearizable if judgement.inconclusive_reason.is_none() => Outcome::Linearizable,
+        Verdict::Not(_) => Outcome::NotLinearizable,
+        Verdict::Linearizable | Verdict::Unknown(_) => Outcome::Inconclusive,
+    }
+}
+
+/// A history that was read from a file.
+pub(crate) struct LoadedHistory {
+    pub(crate) recorded: edn::Recorded,
+    /// Returns the time of a position in a run file, which has no lines.
+    pub(crate) describe_time: Option<Box<dyn Fn(u64) -> String>>,
+    /// A warning about ignored lines, or about entries that had to be sorted.
+    pub(crate) warning: Option<String>,
+}
+
+impl LoadedHistory {
+    pub(crate) fn is_from_run_file(&self) -> bool {
+        self.describe_time.is_some()
+    }
+
+    pub(crate) fn describe_position(&self, position: u64) -> String {
+        match &self.describe_time {
+            Some(describe_time) => describe_time(position),
+            None => self.recorded.place(position),
+        }
+    }
+
+    pub(crate) fn line(&self, position: u64) -> Option<u64> {
+        if self.is_from_run_file() { None } else { self.recorded.line(position) }
+    }
+}

@@ -1,0 +1,78 @@
+//! The failure that a bare `show`, `shrink`, `keep` or `replay` takes. `work/last_failure.rs` stores it for each
+//! folder.
+//!
+//! The record is the command that repeats the failure, as raftbox has printed it. So it runs today's code, and the
+//! record cannot change what a seed means. A *kept file* is a regression test from `raftbox keep`.
+
+use crate::Summary;
+use crate::cli::words::Words;
+use raftbox_scenario::judgement::Failure;
+use serde::{Deserialize, Serialize};
+
+/// The advice if the seed of the last failure passes.
+pub(crate) const PASSES_NOW: &str =
+    "the last failure does not repeat. Changed code gives a seed another run, so repeat the whole search";
+
+/// The kind of a failure, which decides how raftbox shrinks and draws it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum FailureKind {
+    /// A cluster violates a property.
+    Violation,
+    /// A cluster fails in a way that has no account, such as an unmet expectation.
+    Unexplained,
+    /// A Go, Rust or WASI test fails.
+    Test,
+    /// A test of a course's Raft lab fails.
+    Lab,
+}
+
+/// A failure that the next command can take.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct LastFailure {
+    pub(crate) kind: FailureKind,
+    /// The command that repeats it.
+    pub(crate) command: String,
+    /// Its property or its test.
+    pub(crate) property: String,
+    /// The SHA-256 of the program, for a test. The events of a cluster have those of its programs.
+    #[serde(default)]
+    pub(crate) program: Option<String>,
+    /// The kept file whose search has found it.
+    #[serde(default)]
+    pub(crate) kept_file: Option<String>,
+}
+
+/// Returns the failure of a chosen seed. Without one, returns the example of the commonest cause, which the output has
+/// first.
+pub(crate) fn example(summary: &Summary, chosen: Option<u64>) -> Option<(u64, &Failure)> {
+    if let Some(seed) = chosen {
+        return Some((seed, summary.failures.get(&seed)?.first()?));
+    }
+    let cause = *summary.causes_by_frequency().first()?;
+    Some((cause.seed, &cause.first))
+}
+
+impl LastFailure {
+    /// Returns the record of a cluster's failure. An undecided property is none.
+    pub(crate) fn of_cluster(failure: &Failure, command: String) -> Option<Self> {
+        failure.event?;
+        let kind = if failure.breach.is_some() { FailureKind::Violation } else { FailureKind::Unexplained };
+        Some(Self { kind, command, property: failure.property.clone(), program: None, kept_file: None })
+    }
+
+    /// Returns the record of the [`example`] of a search.
+    pub(crate) fn of_search(summary: &Summary, chosen: Option<u64>) -> Option<Self> {
+        let (seed, failure) = example(summary, chosen)?;
+        Self::of_cluster(failure, summary.about.reproduction_command(seed)?)
+    }
+
+    /// Whether `keep` can take it. A link brings its own code, and `test` of a module has no sources.
+    pub(crate) fn can_be_kept(&self) -> bool {
+        let words = self.words();
+        self.kept_file.is_none() && !words.has_flag("--link") && !words.has_verb("test")
+    }
+
+    pub(crate) fn words(&self) -> Words {
+        Words::of_printed(&self.command)
+    }
+}

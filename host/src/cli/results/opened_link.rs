@@ -1,0 +1,31 @@
+//! The comparison of a run with the shared link from which it comes. `work/plan.rs` makes it.
+//!
+//! A link has a scenario, a seed, the hash of its *guest* (the Raft node), and its *digest* (a hash of all events). Its
+//! *cursor* is the event at which the page opens.
+
+use raftbox_event::EventNumber;
+use serde::Serialize;
+
+/// The result of a link: whether its run equals the shared run.
+#[derive(Serialize)]
+pub(crate) struct OpenedLink {
+    pub(crate) cursor: Option<EventNumber>,
+    /// Whether the digests are equal. `None` if the link has none.
+    pub(crate) same: Option<bool>,
+    pub(crate) same_guest: bool,
+    /// The release that made the link, if it is an earlier one.
+    pub(crate) release: Option<&'static str>,
+    /// Whether a script runs with the current interpreter, because raftbox lacks that of the link.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) unknown_interpreter: bool,
+    /// Whether the run uses the current node instead of the node of the link.
+    #[serde(skip)]
+    pub(crate) uses_current_node: bool,
+}
+
+impl OpenedLink {
+    /// Whether the run differs from the shared one. With `--current`, that is no failure.
+    pub(crate) fn fails_to_repeat(&self) -> bool {
+        self.same == Some(false) && !self.uses_current_node
+    }
+}

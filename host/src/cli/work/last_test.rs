@@ -1,0 +1,101 @@
+//! Builds the Go or Rust tests of the last failure again, for `debug` and `keep`.
+
+use crate::Error;
+use crate::cli::arguments::{cargo, go, tool_flags};
+use crate::cli::results::last_failure::LastFailure;
+use crate::environment::Environment;
+use crate::test::build::{build_cargo_test_for_debugger, build_cargo_tests, build_go_package, find_go};
+use crate::test::{Binary, Compiled, Runner, Scheduling};
+use raftbox_toolchain::debug::Variant;
+use raftbox_tools::error::wrong;
+use std::io;
+use std::path::Path;
+
+/// The test program that has the last failure.
+pub(crate) struct LastTest<'a> {
+    pub(crate) runner: Box<Runner>,
+    pub(crate) seed: u64,
+    /// The test that fails in this seed: that of the last failure, or else another one.
+    pub(crate) test: Option<String>,
+    /// The builds that the debugger can try.
+    pub(crate) variants: Vec<Variant>,
+    pub(crate) build: BuildTest<'a>,
+}
+
+impl<'a> LastTest<'a> {
+    /// Builds the programs of a failure, and runs its seed or another one. Returns `None` if they have no sources.
+    pub(crate) fn build(
+        failure: &LastFailure,
+        other_seed: Option<u64>,
+        environment: &'a Environment,
+    ) -> Result<Option<Self>, Error> {
+        let words = failure.words().to_strings();
+        let tests = match words.split_first() {
+            Some((tool, words)) if tool == "go" => build_go_tests(words, environment)?,
+            Some((tool, words)) if tool == "cargo" => build_rust_tests(words, environment)?,
+            _ => None,
+        };
+        let Some(BuiltTests { binaries, seed, scheduling, variants, build }) = tests else { return Ok(None) };
+        let seed = other_seed.unwrap_or(seed);
+
+        // `cargo test` can have several programs. If none has this failure any more, the one with another failure is
+        // next best.
+        let mut candidates = Vec::new();
+        for binary in binaries {
+            if let Compiled::Tests(runner) = binary.compile(Default::default(), scheduling.clone(), environment)? {
+                let failed = runner.failed_tests(seed)?;
+                let test = failed.iter().find(|test| **test == failure.property).or(failed.first()).cloned();
+                candidates.push((test, runner));
+            }
+        }
+        let best =
+            candidates.into_iter().min_by_key(|(test, _)| (test.as_ref() != Some(&failure.property), test.is_none()));
+        let (test, runner) = best.ok_or_else(|| wrong(format!("`{}` runs no test", failure.command)))?;
+        Ok(Some(Self { runner, seed, test, variants, build }))
+    }
+}
+
+/// Builds the test program with a name for the debugger.
+pub(crate) type BuildTest<'a> = Box<dyn Fn(&str, Variant) -> Result<raftbox_toolchain::debug::DebugBuild, Error> + 'a>;
+
+/// The programs of a command that repeats a seed of tests.
+struct BuiltTests<'a> {
+    binaries: Vec<Binary>,
+    seed: u64,
+    scheduling: Scheduling,
+    variants: Vec<Variant>,
+    build: BuildTest<'a>,
+}
+
+fn build_go_tests<'a>(words: &[String], environment: &'a Environment) -> Result<Option<BuiltTests<'a>>, Error> {
+    let no_output = &mut io::sink();
+    let Some((test, go_words)) = tool_flags::parse::<go::Test>(words, no_output)? else { return Ok(None) };
+    let flags = test.go_flags(go_words)?;
+    let go = find_go(&flags, environment, no_output)?;
+
+    // The command of a failure names one package.
+    let Some(package) = go.packages(&flags).map_err(|failure| wrong(failure.0))?.pop() else { return Ok(None) };
+    let (binary, _) = build_go_package(&go, &flags, &package, environment, no_output)?;
+    Ok(Some(BuiltTests {
+        binaries: vec![binary],
+        seed: test.options.seed_range().start,
+        scheduling: Scheduling { fault_steps: test.course.fault_steps(), ..test.options.scheduling() },
+        variants: vec![Variant::Unoptimised, Variant::Optimised],
+        build: Box::new(move |_, variant| {
+            go.build_for_debugger(&package, &flags, true, variant).map_err(|failure| Error::Build(failure.0))
+        }),
+    }))
+}
+
+fn build_rust_tests<'a>(words: &[String], environment: &'a Environment) -> Result<Option<BuiltTests<'a>>, Error> {
+    let no_output = &mut io::sink();
+    let Some((test, cargo_words)) = tool_flags::parse::<cargo::Test>(words, no_output)? else { return Ok(None) };
+    Ok(Some(BuiltTests {
+        binaries: build_cargo_tests(Path::new("."), &cargo_words, environment, no_output)?,
+        seed: test.options.seed_range().start,
+        scheduling: test.options.scheduling(),
+        // Tests are not optimised, unless the user asks for that.
+        variants: vec![Variant::Unoptimised, Variant::LinesOnly],
+        build: Box::new(move |name, variant| build_cargo_test_for_debugger(&cargo_words, name, variant, environment)),
+    }))
+}

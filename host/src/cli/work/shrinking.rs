@@ -1,0 +1,120 @@
+//! Shrinks one failing run of a cluster, and explains the result. The algorithm is in `raftbox_tools::shrink`.
+//!
+//! A [`Header`] has all that determines a run. The *account* of a violation lists the few events that led to it. A
+//! *walk* is a run of random *large steps*, such as "S2 times out until it leads".
+
+use super::explainer::Explainer;
+use crate::Error;
+use crate::cli::interrupts;
+use crate::cli::output::shrunk_run::describe_size;
+use crate::cli::output::waiting::Waiting;
+use crate::cli::results::account::SeedAccount;
+use crate::cli::results::shrunk_run::{FailingWalk, ShrunkRun};
+use crate::cluster::{Built, with_engine};
+use crate::compat::releases;
+use crate::environment::{ENDS_SEEDS, quoted};
+use raftbox_event::printable;
+use raftbox_scenario::compat::kept_releases;
+use raftbox_scenario::plan::Header;
+use raftbox_tools::hunt::judge;
+use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
+use raftbox_tools::{files, steps};
+use std::path::Path;
+
+/// Writes a run of programs as a cluster file, which finds them from its own folder.
+pub(crate) fn write_cluster(flag: &str, file: &Path, mut run: Shrunk, title: &str) -> Result<(), Error> {
+    let folder = file.parent().unwrap_or(Path::new(""));
+    run.plan.scenario.place_programs(folder)?;
+    let toml = told(&run, title);
+    files::write_new(flag, file, toml.as_bytes())?;
+    Ok(())
+}
+
+/// Shrinks a walk.
+pub(crate) fn shrink_walk(
+    built: &Built,
+    walk: FailingWalk<'_>,
+    explainer: &mut Explainer<'_>,
+) -> Result<Option<ShrunkRun>, Error> {
+    shrink(explainer, &built.header(walk.seed), Some(walk.property), built.changes.guest.as_deref())
+}
+
+/// Shrinks a run, and keeps its violation of `property`, or its first one. `guest` is only for the printed command.
+///
+/// Returns `None` if the run violates nothing, or a signal came before any result.
+pub(crate) fn shrink(
+    explainer: &mut Explainer<'_>,
+    header: &Header,
+    property: Option<&str>,
+    guest: Option<&Path>,
+) -> Result<Option<ShrunkRun>, Error> {
+    shrink_and_save(explainer, header, property, guest, &mut |_| ())
+}
+
+/// Does the same, and passes each better result to `save`.
+pub(crate) fn shrink_and_save(
+    explainer: &mut Explainer<'_>,
+    header: &Header,
+    property: Option<&str>,
+    guest: Option<&Path>,
+    save: &mut dyn FnMut(&Shrunk),
+) -> Result<Option<ShrunkRun>, Error> {
+    let Explainer { nodes, threads, environment, .. } = *explainer;
+    let stop = interrupts::stop_flag();
+
+    let mut waiting = Waiting::new(environment, explainer.err);
+    let on_progress = &mut |best: &Shrunk, is_better: bool| {
+        if is_better {
+            save(best);
+        }
+        waiting.update(|| format!("shrinking: {} runs, {}", best.runs, describe_size(best)));
+    };
+    let shrunk = nodes.shrink(header, property, environment, threads, on_progress, stop)?;
+    drop(waiting);
+    let Some(shrunk) = shrunk else { return Ok(None) };
+
+    // The rows and the account need further runs, so an interrupt leaves them out.
+    let is_interrupted = interrupts::received().is_some();
+    let mut rows = Vec::new();
+    let mut seed_account = None;
+    if !is_interrupted {
+        let header = &shrunk_header(header, shrunk.plan.clone());
+        if shrunk.is_row() {
+            rows = with_engine!(nodes.engine()?, |engine| steps::follow(engine, header))?;
+        }
+        seed_account = explain(explainer, header, &shrunk)?;
+    }
+
+    let guest_flag = guest.map(|guest| format!(" --guest {}", quoted(&guest.to_string_lossy())));
+    Ok(Some(ShrunkRun {
+        shrunk,
+        seed: header.plan.seed,
+        scenario_name: printable(&header.plan.scenario.name).into(),
+        guest_flag: guest_flag.unwrap_or_default(),
+        release: kept_releases::release_of_run(header).and_then(releases::version_if_outdated),
+        is_interrupted,
+        seed_account,
+        rows,
+    }))
+}
+
+/// Returns the account of a result, with the faults that it needs. `header` is that of the result.
+fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<SeedAccount>, Error> {
+    let nodes = explainer.nodes;
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
+    let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
+    // The first Ctrl-C only ends the shrinking, and its best result still gets an account.
+    let account = nodes.account(header, breach, &failures, explainer.environment, &ENDS_SEEDS)?;
+    let Some(mut account) = account else { return Ok(None) };
+
+    // Large steps are only counted. Any other plan runs again without each of its faults.
+    let stop = interrupts::stop_flag();
+    let needed_faults = if shrunk.is_row() {
+        Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before))
+    } else {
+        nodes.find_needed_faults(header, explainer.threads, stop)?.map(|needed| needed.words())
+    };
+    account.needed = nodes.try_usual_choices(header, needed_faults, stop)?;
+    Ok(Some(SeedAccount::new(header, account)))
+}
