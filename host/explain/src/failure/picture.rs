@@ -1,4 +1,16 @@
-//! Draws an account as SVG, for the page and for files: a lane for each server, with the numbered steps. Only the wrong step is red.
+//! Draws the account of a failure, its short explanation, as SVG for the browser and for files.
+//!
+//! The picture has a headline, a *lane* for each server, and further findings below. Time runs along the lanes: to the
+//! right if that fits, and otherwise down. So positions are given *along* the time axis and *across* the lanes.
+//!
+//! ```text
+//!                 S1 commits index 7                      the label of a step
+//! S1   ==leader, term 2==(1)==============                a band for each state, and a numbered disc for each step
+//!                          \ [append]                     an arrow for a message
+//! S2   ==term 2============(2)====|- down -
+//! ```
+//!
+//! Only the wrong step is red. `layout` computes the positions, and `pen` writes the shapes. All lengths are in pixels.
 
 mod layout;
 mod pen;
@@ -6,26 +18,32 @@ mod pen;
 use super::account::{Arrow, FailureAccount, Phase};
 use crate::account_line::{Lane, Line};
 use crate::phrases::shortened;
-use layout::{Band, DISC, Flow, Layout, PADDING, PlacedLine, SLANT, SMALL, WORDS};
-use pen::{BAD, Block, CROWN, EDGE, FAINT, Font, INK, LINE, NONE, PAPER, Pen, SURFACE, hues, in_xml};
+use layout::{ARROW_LENGTH, BAND_TEXT_RANK, Band, DISC_RADIUS, Flow, Layout, PADDING, PlacedStep, SMALL};
+use pen::{BAD, CROWN, EDGE, FAINT, Font, INK, LINE, NONE, PAPER, Pen, SURFACE, TextBlock, escape_xml, term_colours};
 
 /// The start of each picture.
 pub const PICTURE_MARK: &str = "<svg xmlns='http://www.w3.org/2000/svg' class='account'";
 /// The usual width of a saved picture.
 pub const PICTURE_WIDTH: u16 = 1_400;
+const WIDTH_MIN: u16 = 280;
 /// The least width in which time can run to the right.
-const WIDE: i32 = 700;
-/// The room for the names of the lanes.
-const NAMES: i32 = 84;
+const HORIZONTAL_WIDTH_MIN: i32 = 700;
+/// The widths that are tried for the labels of steps, if time runs to the right.
+const LABEL_WIDTHS: [i32; 5] = [240, 190, 150, 120, 96];
+/// The space for the name at the start of a horizontal lane.
+const NAME_WIDTH: i32 = 84;
+/// The same for a vertical lane.
+const NAME_HEIGHT: i32 = 32;
 /// The most characters of a headline.
 const HEADLINE_MAX: usize = 400;
 const DASHED: &str = "stroke-dasharray='4 3'";
 
-/// The lanes, at their place in the picture.
+/// Draws the parts of a layout.
 struct Drawing<'a> {
     layout: &'a Layout<'a>,
     pen: &'a mut Pen,
-    corner: [i32; 2],
+    /// The point of the picture at which both axes of the layout begin.
+    origin: [i32; 2],
 }
 
 impl FailureAccount {
@@ -45,17 +63,23 @@ impl FailureAccount {
 
     /// Draws the picture. Its outer element gets the `attributes`.
     fn draw(&self, width: u16, is_in_page: bool, attributes: &str) -> String {
-        let width = i32::from(width.max(280));
-        let margin = if width < WIDE { 12 } else { 24 };
-        let room = width - 2 * margin;
-        let [head, foot] = self.captions(room, is_in_page);
-        let layout = &self.layout(width, room);
-        let top = head.height + 20;
-        let (corner, bottom) = match layout.flow {
-            Flow::Right(_) => ([margin + NAMES, top], top + layout.breadth() + 44),
-            Flow::Down => ([margin, top + 40], top + layout.length() + 58),
+        let width = i32::from(width.max(WIDTH_MIN));
+        let margin = if width < HORIZONTAL_WIDTH_MIN { 12 } else { 24 };
+        let inner_width = width - 2 * margin;
+        let header = self.header(inner_width);
+        let footer = self.footer(inner_width, is_in_page);
+        let layout = &self.layout(width, inner_width);
+
+        // Horizontal lanes have the times below them, and vertical ones have their names above.
+        let lanes_top = header.height + 20;
+        let (origin, footer_top) = match layout.flow {
+            Flow::Right(_) => ([margin + NAME_WIDTH, lanes_top], lanes_top + layout.breadth() + 44),
+            Flow::Down => ([margin, lanes_top + 40], lanes_top + layout.length() + 58),
         };
-        let (height, title) = (bottom + foot.height + 12, in_xml(&self.headline));
+        let height = footer_top + footer.height + 12;
+
+        // The image begins with the definition of the arrows' tip.
+        let title = escape_xml(&self.headline);
         let svg = format!(
             "{PICTURE_MARK} width='{width}' height='{height}' viewBox='0 0 {width} {height}' role='group' aria-label=\"{title}\" \
              font-family='Arial, Helvetica, sans-serif' stroke-width='1.3' text-rendering='geometricPrecision'{attributes}>\n\
@@ -64,193 +88,255 @@ impl FailureAccount {
         let pen = &mut Pen { svg, is_in_page };
         pen.shape("path d='M1 0l-7-3v6z'", INK, NONE);
         pen.svg += "</marker>\n";
+
         pen.rect([0, 0], [width, height], PAPER, NONE, "");
-        pen.block([margin, 14], &head);
-        let mut drawing = Drawing { layout, pen, corner };
-        drawing.lanes();
-        layout.bands.iter().for_each(|band| drawing.band(band));
-        layout.arrows.iter().for_each(|arrow| drawing.arrow(arrow));
-        layout.steps.iter().zip(1..).for_each(|(step, number)| drawing.step(step, number));
-        pen.block([margin, bottom], &foot);
+        pen.block([margin, 14], &header);
+        Drawing { layout, pen, origin }.draw_all();
+        pen.block([margin, footer_top], &footer);
         format!("{}</svg>\n", pen.svg)
     }
 
-    /// Lets time run to the right, with the widest labels that fit into `room`. If none fit, time runs down.
-    fn layout(&self, width: i32, room: i32) -> Layout<'_> {
-        let length = room - NAMES - PADDING;
-        if width >= WIDE {
-            for label_width in [240, 190, 150, 120, 96] {
-                let layout = Layout::new(self, Flow::Right(label_width), length);
-                if layout.length() <= length {
+    /// Lets time run to the right, with the widest labels that fit. If none fit, time runs down.
+    fn layout(&self, width: i32, inner_width: i32) -> Layout<'_> {
+        let axis_length = inner_width - NAME_WIDTH - PADDING;
+        if width >= HORIZONTAL_WIDTH_MIN {
+            for label_width in LABEL_WIDTHS {
+                let layout = Layout::new(self, Flow::Right(label_width), axis_length);
+                if layout.length() <= axis_length {
                     return layout;
                 }
             }
         }
-        Layout::new(self, Flow::Down, room)
+        Layout::new(self, Flow::Down, inner_width)
     }
 
-    /// Returns the texts above and below the lanes.
-    fn captions(&self, width: i32, is_in_page: bool) -> [Block; 2] {
-        let [mut head, mut foot] = [Block::default(), Block::default()];
-        let [large, medium] = if width < WIDE { [17, 14] } else { [23, 16] };
-        head.add(&shortened(&self.headline, HEADLINE_MAX), Font(large, true), INK, width);
-        head.add(&self.subtitle().replace('`', ""), Font(medium, false), FAINT, width);
+    /// Returns the text above the lanes.
+    fn header(&self, width: i32) -> TextBlock {
+        let (headline_size, subtitle_size) = if width < HORIZONTAL_WIDTH_MIN { (17, 14) } else { (23, 16) };
+        let mut header = TextBlock::default();
+        header.add(&shortened(&self.headline, HEADLINE_MAX), Font::bold(headline_size), INK, width);
+        header.add(&self.subtitle().replace('`', ""), Font::regular(subtitle_size), FAINT, width);
+        header
+    }
+
+    /// Returns the text below the lanes: the details of steps, the findings, and the command that repeats the run.
+    fn footer(&self, width: i32, is_in_page: bool) -> TextBlock {
+        let font = Font::regular(13);
+        let mut footer = TextBlock::default();
+
         // Without a wrong step, the reader needs the details of all steps. The page has them beside the picture.
         let has_details = |step: &Line| !is_in_page && (step.tag().is_some() || self.unknown.is_some());
         for (step, number) in self.chain.iter().zip(1..).filter(|(step, _)| has_details(step)) {
             let colour = if step.tag().is_some() { INK } else { FAINT };
-            let mut add = |text: &str| foot.add(&format!("{number}: {text}"), Font(13, false), colour, width);
+            let mut add = |text: &str| footer.add(&format!("{number}: {text}"), font, colour, width);
             // Without a shorter label, the lane already has the whole sentence.
             if step.label.is_some() {
                 add(&step.text);
             }
-            step.source.iter().for_each(|source| add(&source.text));
+            for source in &step.source {
+                add(&source.text);
+            }
         }
-        // The head already has a missing step that is the whole failure.
-        let findings =
-            self.findings().into_iter().skip(if self.is_only_duty() { self.findings_of_duty().len() } else { 0 });
-        for (word, text) in findings.chain(self.command.clone().map(|command| ("repeat", command))) {
-            foot.add(&format!("{word}: {}", shortened(&text, HEADLINE_MAX)), Font(13, false), FAINT, width);
+
+        // The header already has a missing step that is the whole failure.
+        let count_in_header = if self.is_only_duty() { self.findings_of_duty().len() } else { 0 };
+        let repeat = self.command.clone().map(|command| ("repeat", command));
+        for (label, text) in self.findings().into_iter().skip(count_in_header).chain(repeat) {
+            footer.add(&format!("{label}: {}", shortened(&text, HEADLINE_MAX)), font, FAINT, width);
         }
-        [head, foot]
+        footer
     }
 }
 
 impl Drawing<'_> {
-    fn is_down(&self) -> bool {
+    /// Draws the lanes and their content. Later shapes cover earlier ones.
+    fn draw_all(&mut self) {
+        let layout = self.layout;
+        for (lane, strips) in &layout.lanes {
+            self.draw_lane(*lane, *strips.end());
+        }
+        self.draw_time_axis();
+        for band in &layout.bands {
+            self.draw_band(band);
+        }
+        for arrow in layout.arrows {
+            self.draw_arrow(arrow);
+        }
+        for (step, number) in layout.steps.iter().zip(1..) {
+            self.draw_step(step, number);
+        }
+    }
+
+    fn is_vertical(&self) -> bool {
         self.layout.flow == Flow::Down
     }
 
-    /// Returns the point at a place in time, and a place across the lanes.
+    /// Converts a position in the layout to a point of the picture.
     fn point(&self, along: i32, across: i32) -> [i32; 2] {
-        let [x, y] = self.corner;
-        if self.is_down() { [x + across, y + along] } else { [x + along, y + across] }
+        let [x, y] = self.origin;
+        if self.is_vertical() { [x + across, y + along] } else { [x + along, y + across] }
     }
 
+    /// Converts a size in the layout to a width and a height.
     fn size(&self, along: i32, across: i32) -> [i32; 2] {
-        if self.is_down() { [across, along] } else { [along, across] }
+        if self.is_vertical() { [across, along] } else { [along, across] }
     }
 
-    fn lanes(&mut self) {
-        let (layout, before) = (self.layout, if self.is_down() { 32 } else { NAMES });
-        for (lane, strips) in &layout.lanes {
-            let start = layout.strips[strips.start() + 1].start;
-            let last = &layout.strips[*strips.end()];
-            let middle = layout.middle(strips.start() + 2);
-            let breadth = last.start + last.size - start + if self.is_down() { 0 } else { 5 };
-            let size = self.size(before + layout.length() + PADDING, breadth);
-            self.pen.rect(self.point(-before, start), size, SURFACE, LINE, "");
-            // This line shows where the picture omits the phases between two steps.
-            let ends = [self.point(0, middle), self.point(layout.length(), middle)];
-            self.pen.line(&ends, EDGE, "stroke-dasharray='1 4'");
-            let [name, short] = match lane {
-                Lane::Clients => ["Clients", "C"].map(String::from),
-                Lane::Server(node) => [format!("S{node}"), format!("S{node}")],
-                Lane::Network => ["Network", "net"].map(String::from),
-                Lane::Members => ["Members", "M"].map(String::from),
-            };
-            match self.is_down() {
-                true => self.pen.centred(self.point(-16, middle), &short, Font(12, true), INK),
-                false => self.pen.text(self.point(10 - NAMES, middle), &name, Font(15, true), INK, false),
-            }
+    /// Draws the background and the name of a lane.
+    fn draw_lane(&mut self, lane: Lane, last_strip: usize) {
+        let layout = self.layout;
+        let name_space = if self.is_vertical() { NAME_HEIGHT } else { NAME_WIDTH };
+        let bottom_padding = if self.is_vertical() { 0 } else { 5 };
+        let start = layout.strips[layout.label_strip(lane)].start;
+        let end = layout.strips[last_strip].start + layout.strips[last_strip].size + bottom_padding;
+        let size = self.size(name_space + layout.length() + PADDING, end - start);
+        self.pen.rect(self.point(-name_space, start), size, SURFACE, LINE, "");
+
+        // This dotted line shows where the picture omits the bands between two steps.
+        let middle = layout.middle(layout.first_band_strip(lane));
+        let ends = [self.point(0, middle), self.point(layout.length(), middle)];
+        self.pen.line(&ends, EDGE, "stroke-dasharray='1 4'");
+
+        let [name, short_name] = match lane {
+            Lane::Clients => ["Clients", "C"].map(String::from),
+            Lane::Server(node) => [format!("S{node}"), format!("S{node}")],
+            Lane::Network => ["Network", "net"].map(String::from),
+            Lane::Members => ["Members", "M"].map(String::from),
+        };
+        if self.is_vertical() {
+            self.pen.centred(self.point(-NAME_HEIGHT / 2, middle), &short_name, Font::bold(12), INK);
+        } else {
+            self.pen.text(self.point(10 - NAME_WIDTH, middle), &name, Font::bold(15), INK);
         }
+    }
+
+    /// Draws the time of each step below horizontal lanes. Beside vertical ones, a line leads to the step's label.
+    fn draw_time_axis(&mut self) {
+        let layout = self.layout;
+        let edge = layout.breadth();
         for step in &layout.steps {
-            let (place, end) = (layout.places[&step.moment], layout.breadth());
-            if !self.is_down() {
-                self.pen.line(&[self.point(place, end + 8), self.point(place, end + 14)], FAINT, "");
-                self.pen.centred(self.point(place, end + 24), &step.time, SMALL, INK);
+            let along = layout.positions[&step.slot];
+            if !self.is_vertical() {
+                self.pen.line(&[self.point(along, edge + 8), self.point(along, edge + 14)], FAINT, "");
+                self.pen.centred(self.point(along, edge + 24), &step.time, SMALL, INK);
             } else if !layout.is_crowded {
-                self.pen.line(&[self.point(place, layout.middle(step.band)), self.point(place, end + 12)], EDGE, "");
+                let disc = self.point(along, layout.middle(step.disc_strip));
+                self.pen.line(&[disc, self.point(along, edge + 12)], EDGE, "");
             }
         }
-        if !self.is_down() {
-            self.pen.text(self.point(10 - NAMES, layout.breadth() + 24), "time →", SMALL, FAINT, false);
+        if !self.is_vertical() {
+            self.pen.text(self.point(10 - NAME_WIDTH, edge + 24), "time →", SMALL, FAINT);
         }
     }
 
-    fn band(&mut self, band: &Band<'_>) {
-        let (layout, phase) = (self.layout, &band.span.phase);
-        let [from, to] = band.events.map(|event| layout.places[&(event, 0)]);
-        let words = layout.places[&(band.events[0], WORDS)] + band.indent();
-        let (middle, half) = (layout.middle(band.strip), layout.strips[band.strip].size / 2 - 2);
-        let ([ink, fill], stroke, style) = match *phase {
-            Phase::Leader(term) => (hues(term), hues(term)[0], ""),
-            Phase::Candidate(term) | Phase::Running(term) => (hues(term), NONE, ""),
+    fn draw_band(&mut self, band: &Band<'_>) {
+        let layout = self.layout;
+        let phase = &band.span.phase;
+        let [from, to] = band.events.map(|event| layout.positions[&(event, 0)]);
+        let text_start = layout.positions[&(band.events[0], BAND_TEXT_RANK)] + band.indent();
+        let middle = layout.middle(band.strip);
+        let half_breadth = layout.strips[band.strip].size / 2 - 2;
+
+        let ([text_colour, fill], outline, style) = match *phase {
+            Phase::Leader(term) => (term_colours(term), term_colours(term)[0], ""),
+            Phase::Candidate(term) | Phase::Running(term) => (term_colours(term), NONE, ""),
             Phase::Down => ([FAINT, PAPER], FAINT, DASHED),
             Phase::Unsaved(_) => ([INK, SURFACE], FAINT, DASHED),
             Phase::Paused | Phase::Members(_) => ([FAINT, SURFACE], EDGE, ""),
             Phase::Operation(_) => ([INK, SURFACE], FAINT, ""),
             Phase::Cut(_) => ([INK, SURFACE], NONE, ""),
         };
-        let size = self.size((to - from - 2).max(0), 2 * half);
-        self.pen.rect(self.point(from + 1, middle - half), size, fill, stroke, style);
-        // A leader gets a crown, a crash a bar, and a cut a zigzag line.
+        let size = self.size((to - from - 2).max(0), 2 * half_breadth);
+        self.pen.rect(self.point(from + 1, middle - half_breadth), size, fill, outline, style);
+
+        // A leader gets a crown, a crash a bar, and a cut a zigzag line on both sides of its text.
         match phase {
             Phase::Leader(_) => {
-                let [x, y] = self.point(words - 12, middle);
+                let [x, y] = self.point(text_start - 12, middle);
                 self.pen.shape(&format!("path d='M{x} {y}m-6 5l-2-9 5 4 3-6 3 6 5-4-2 9z'"), CROWN, NONE);
             }
             Phase::Down if from > 0 => {
-                let bar = [-half - 3, half + 3].map(|side| self.point(from, middle + side));
+                let bar = [self.point(from, middle - half_breadth - 3), self.point(from, middle + half_breadth + 3)];
                 self.pen.line(&bar, INK, "stroke-width='3'");
             }
             Phase::Cut(_) => {
-                for stretch in [from..words - 3, words + SMALL.width(&band.words) + 4..to] {
-                    let teeth = stretch.step_by(5).zip([3, -3].into_iter().cycle());
-                    let teeth = Vec::from_iter(teeth.map(|(along, side)| self.point(along, middle + side)));
-                    self.pen.line(&teeth, INK, "");
+                let text_end = text_start + SMALL.width(&band.text);
+                for stretch in [from..text_start - 3, text_end + 4..to] {
+                    let corners = stretch.step_by(5).zip([3, -3].into_iter().cycle());
+                    let zigzag = Vec::from_iter(corners.map(|(along, side)| self.point(along, middle + side)));
+                    self.pen.line(&zigzag, INK, "");
                 }
             }
             _ => {}
         }
-        if !band.words.is_empty() {
-            self.pen.text(self.point(words, middle), &band.words, SMALL, ink, self.is_down());
+
+        if band.text.is_empty() {
+            return;
+        }
+        if self.is_vertical() {
+            self.pen.downward_text(self.point(text_start, middle), &band.text, SMALL, text_colour);
+        } else {
+            self.pen.text(self.point(text_start, middle), &band.text, SMALL, text_colour);
         }
     }
 
     /// Draws a message. One that is long on its way runs beside its sender's band first, where it crosses no label.
-    fn arrow(&mut self, arrow: &Arrow) {
-        let (layout, side) = (self.layout, if arrow.from < arrow.to { DISC + 2 } else { -DISC - 2 });
-        let (sent, arrived) = (layout.departure(arrow), layout.places[&layout.tip(arrow)]);
-        let from = layout.middle(layout.band(arrow.from, arrow.sent)) + side;
-        let to = layout.middle(layout.band(arrow.to, arrow.arrived)) - side;
-        let way = [(sent, from - side / 3), (sent, from), (arrived - SLANT, from), (arrived - 3, to)];
-        self.pen.line(&way.map(|(along, across)| self.point(along, across)), INK, "marker-end='url(#tip)'");
-        if !self.is_down() && !arrow.text.is_empty() {
-            let [x, y] = self.point(arrived - SLANT / 2, layout.middle(layout.seam(arrow)) + 2);
+    fn draw_arrow(&mut self, arrow: &Arrow) {
+        let layout = self.layout;
+        let sent = layout.departure(arrow);
+        let arrived = layout.positions[&layout.tip(arrow)];
+
+        // The arrow keeps clear of the discs at both ends.
+        let clearance = if arrow.from < arrow.to { DISC_RADIUS + 2 } else { -DISC_RADIUS - 2 };
+        let from = layout.middle(layout.band_strip_at(arrow.from, arrow.sent)) + clearance;
+        let to = layout.middle(layout.band_strip_at(arrow.to, arrow.arrived)) - clearance;
+        let path = [(sent, from - clearance / 3), (sent, from), (arrived - ARROW_LENGTH, from), (arrived - 3, to)];
+        self.pen.line(&path.map(|(along, across)| self.point(along, across)), INK, "marker-end='url(#tip)'");
+
+        if !self.is_vertical() && !arrow.text.is_empty() {
+            let [x, y] = self.point(arrived - ARROW_LENGTH / 2, layout.middle(layout.arrow_text_strip(arrow)) + 2);
             let width = SMALL.width(&arrow.text) + 12;
             self.pen.rect([x - width / 2, y - 9], [width, 18], SURFACE, EDGE, "");
             self.pen.centred([x, y], &arrow.text, SMALL, INK);
         }
     }
 
-    fn step(&mut self, step: &PlacedLine<'_>, number: u32) {
-        let (layout, line) = (self.layout, step.line);
-        let place = layout.places[&step.moment];
-        let top = layout.strips[layout.lanes[&line.lane()].start() + 2].start - 6;
-        let across = match layout.flow {
-            Flow::Right(_) => top - step.size()[1],
+    /// Draws the label and the numbered disc of a step, as one group with the whole sentence as its tooltip.
+    fn draw_step(&mut self, step: &PlacedStep<'_>, number: u32) {
+        let layout = self.layout;
+        let line = step.line;
+        let along = layout.positions[&step.slot];
+        let centre = self.point(along, layout.middle(step.disc_strip));
+
+        let [_, label_height] = step.size();
+        let above_bands = layout.strips[layout.first_band_strip(line.lane())].start - 6;
+        let label_across = match layout.flow {
+            Flow::Right(_) => above_bands - label_height,
             Flow::Down if layout.is_crowded => 0,
             Flow::Down => layout.breadth() + 2 * PADDING,
         };
-        let corner = self.point(place + step.offset, across);
-        let centre @ [x, y] = self.point(place, layout.middle(step.band));
-        // The colours of the label, of its frame, of the disc, and of the number.
-        let [fill, frame, disc, digit] = match (line.is_wrong(), line.is_harm) {
-            (true, _) => [BAD, BAD, BAD, SURFACE],
-            (false, true) => [SURFACE, INK, INK, SURFACE],
-            (false, false) => [SURFACE, FAINT, SURFACE, INK],
+        let label_corner = self.point(along + step.offset, label_across);
+
+        let [label_fill, outline, disc_fill, number_colour] = if line.is_wrong() {
+            [BAD, BAD, BAD, SURFACE]
+        } else if line.is_harm {
+            [SURFACE, INK, INK, SURFACE]
+        } else {
+            [SURFACE, FAINT, SURFACE, INK]
         };
-        self.pen.svg += &format!("<g data-step='{number}'><title>{}</title>\n", in_xml(&line.text));
-        if !self.is_down() {
-            self.pen.line(&[centre, self.point(place, top)], frame, "");
+
+        self.pen.svg += &format!("<g data-step='{number}'><title>{}</title>\n", escape_xml(&line.text));
+        if !self.is_vertical() {
+            self.pen.line(&[centre, self.point(along, above_bands)], outline, "");
         }
         if step.padding > 0 {
-            self.pen.rect(corner, step.size(), fill, frame, "");
+            self.pen.rect(label_corner, step.size(), label_fill, outline, "");
         }
-        self.pen.block(corner.map(|start| start + step.padding), &step.label);
-        self.pen.shape(&format!("circle cx='{x}' cy='{y}' r='{DISC}'"), disc, frame);
-        self.pen.centred(centre, &number.to_string(), Font(13, true), digit);
+        self.pen.block(label_corner.map(|start| start + step.padding), &step.label);
+
+        let [x, y] = centre;
+        self.pen.shape(&format!("circle cx='{x}' cy='{y}' r='{DISC_RADIUS}'"), disc_fill, outline);
+        self.pen.centred(centre, &number.to_string(), Font::bold(13), number_colour);
         self.pen.svg += "</g>\n";
     }
 }

@@ -1,17 +1,24 @@
-//! Finds a place for each part of the picture. Positions show the order of events, not their distance.
+//! Computes the positions of all parts in the picture of a failure. `picture.rs` then draws them.
+//!
+//! The picture has a *lane* for each server, and time runs along the lanes. A *step* is a numbered event of the
+//! failure, with a label. A *span* is a period with one state, such as "leader, term 2". An arrow is a message.
+//! Positions show the order of events, not the time between them. All lengths are in pixels.
 //!
 //! Each lane consists of *strips* that run along the time axis:
 //!
 //! ```text
-//! seam      [vote term=2]                 the words on arrows
+//! gap       [vote term=2]                 the texts on arrows
 //! labels          S2 votes for S1         the labels of steps
-//! band      ==term 1==(3)==term 2====     spans, and a numbered disc for each step; overlapping spans get more bands
+//! bands     ==term 1==(3)==term 2====     a band for each span, and a numbered disc for each step
 //! ```
 //!
-//! Each label, disc, word and arrow *claims* a stretch of some strips. One pass in the order of events puts each part just after the
-//! earlier claims on its strips. So nothing overlaps.
+//! Spans that overlap in time get further strips of bands.
+//!
+//! Each part reserves some space before and after its position, on each strip that it covers. One pass in the order of
+//! events puts each part right after the earlier reservations on its strips, so nothing overlaps. For example, a disc
+//! reserves 12 pixels on each side. If one is at 100, the next disc on its strip cannot come before 124.
 
-use super::pen::{Block, FAINT, Font, INK, SURFACE};
+use super::pen::{FAINT, Font, INK, SURFACE, TextBlock};
 use crate::account_line::{Lane, Line};
 use crate::failure::account::{Arrow, FailureAccount, Phase, Span};
 use crate::failure::lanes::EARLY_REPLY;
@@ -20,19 +27,30 @@ use raftbox_event::{EventNumber, Micros};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-pub(super) const SMALL: Font = Font(12, false);
-/// The radius of a step's disc, the space inside a framed label, and the length of an arrow along the time.
-pub(super) const DISC: i32 = 11;
+pub(super) const SMALL: Font = Font::regular(12);
+pub(super) const DISC_RADIUS: i32 = 11;
+/// The space between a label and its frame.
 pub(super) const PADDING: i32 = 8;
-pub(super) const SLANT: i32 = 26;
-/// The least width of the labels beside the lanes.
-const BESIDE_MIN: i32 = 150;
+/// The distance along the time axis in which an arrow crosses from one lane to another.
+pub(super) const ARROW_LENGTH: i32 = 26;
+/// A label needs this width to stand beside the lanes. With narrower labels, the bands get shorter texts too.
+const LABEL_WIDTH_MIN: i32 = 150;
 
-/// An event, and a rank within it: its steps count from 0, and the words of its spans have the rank [`WORDS`].
+/// The index of the labels within the strips of a lane. The gap is at 0.
+const LABEL_STRIP: usize = 1;
+/// The index of the first strip of bands within the strips of a lane.
+const FIRST_BAND_STRIP: usize = 2;
+/// The number of invisible strips after those of the lanes. See [`Layout::reservations`].
+const EXTRA_STRIPS: usize = 3;
+
+/// The key by which parts are ordered in time: an event, and a rank within it. The steps of an event count from 0.
 type Slot = (EventNumber, usize);
-pub(super) const WORDS: usize = usize::MAX;
+/// The rank of a band's text, within the event that begins the band.
+pub(super) const BAND_TEXT_RANK: usize = usize::MAX;
 /// The rank of the tip of an early reply, within the event that sends it.
-const EARLY_TIP: usize = WORDS - 1;
+const EARLY_TIP_RANK: usize = BAND_TEXT_RANK - 1;
+/// The end of the time axis.
+const END: Slot = (EventNumber::MAX, 0);
 
 /// The direction of time.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,33 +61,36 @@ pub(super) enum Flow {
     Down,
 }
 
+/// The extent of a strip across the lanes.
 pub(super) struct Strip {
     pub(super) start: i32,
     pub(super) size: i32,
 }
 
-pub(super) struct PlacedLine<'a> {
+pub(super) struct PlacedStep<'a> {
     pub(super) line: &'a Line,
-    pub(super) moment: Slot,
+    pub(super) slot: Slot,
     /// The strip of its disc.
-    pub(super) band: usize,
-    pub(super) label: Block,
+    pub(super) disc_strip: usize,
+    pub(super) label: TextBlock,
     pub(super) time: String,
-    /// The space around the label, which only a framed one has, and the distance of its start from the disc.
+    /// The space around the label, or 0 if that has no frame.
     pub(super) padding: i32,
+    /// The distance from the centre of the disc to the start of the label, along the time axis.
     pub(super) offset: i32,
 }
 
+/// The bar that shows a span.
 pub(super) struct Band<'a> {
     pub(super) span: &'a Span,
     pub(super) strip: usize,
-    pub(super) words: String,
-    /// Its events. Those outside of the steps are moved to the edges of the picture.
+    pub(super) text: String,
+    /// Its first and last event. Those outside of the steps are moved to the edges of the picture.
     pub(super) events: [EventNumber; 2],
 }
 
-/// The room that a part needs on some strips, before and after its place.
-struct Claim {
+/// The space that a part needs on some strips, before and after its position.
+struct Reservation {
     strips: RangeInclusive<usize>,
     before: i32,
     after: i32,
@@ -78,17 +99,18 @@ struct Claim {
 pub(super) struct Layout<'a> {
     pub(super) flow: Flow,
     pub(super) strips: Vec<Strip>,
-    /// The strips of each lane: its seam, its labels, and then its bands.
+    /// The strips of each lane: its gap, its labels, and then its bands.
     pub(super) lanes: BTreeMap<Lane, RangeInclusive<usize>>,
     pub(super) bands: Vec<Band<'a>>,
-    pub(super) steps: Vec<PlacedLine<'a>>,
+    pub(super) steps: Vec<PlacedStep<'a>>,
     pub(super) arrows: &'a [Arrow],
-    /// Whether the labels lie across the lanes.
+    /// Whether the labels lie across the lanes, because too little space is left beside them.
     pub(super) is_crowded: bool,
-    pub(super) places: BTreeMap<Slot, i32>,
+    /// The position of each slot along the time axis.
+    pub(super) positions: BTreeMap<Slot, i32>,
 }
 
-fn words(phase: &Phase, is_short: bool) -> String {
+fn band_text(phase: &Phase, is_short: bool) -> String {
     match phase {
         Phase::Leader(0) => "leader".into(),
         Phase::Candidate(0) => "candidate".into(),
@@ -113,215 +135,319 @@ fn time_label(at: Micros, previous: Option<Micros>) -> String {
     }
 }
 
+/// Returns the label of a step: a heading such as `Wrong step · 0.412 s · raft.go:81`, and below it the sentence.
+fn step_label(line: &Line, time: Option<String>, width: i32) -> TextBlock {
+    let font = if line.tag().is_some() { Font::bold } else { Font::regular };
+    // The label of the wrong step has a red background.
+    let heading_colour = if line.is_wrong() { SURFACE } else { FAINT };
+    let sentence_colour = if line.is_wrong() { SURFACE } else { INK };
+
+    let location = line.frame().map(|frame| {
+        let file_name = frame.file.rsplit('/').next().unwrap_or_default();
+        format!("{file_name}:{}", frame.line)
+    });
+    let heading_parts = [line.tag().map(str::to_owned), time, location];
+    let heading = Vec::from_iter(heading_parts.into_iter().flatten()).join(" · ");
+    let sentence = if width > 3 * LABEL_WIDTH_MIN { &line.text } else { line.label() };
+
+    let mut label = TextBlock::default();
+    label.add(&heading, font(12), heading_colour, width);
+    label.add(sentence, font(14), sentence_colour, width);
+    label
+}
+
 impl Band<'_> {
-    /// Returns the space before its words, for a crown or the teeth of a cut.
+    /// Returns the space before its text, for the crown of a leader or the zigzag line of a cut.
     pub(super) fn indent(&self) -> i32 {
         if matches!(self.span.phase, Phase::Leader(_) | Phase::Cut(_)) { 24 } else { 4 }
     }
 }
 
-impl PlacedLine<'_> {
+impl PlacedStep<'_> {
     pub(super) fn size(&self) -> [i32; 2] {
         [self.label.width, self.label.height].map(|size| size + 2 * self.padding)
     }
 }
 
 impl<'a> Layout<'a> {
-    /// Lays an account out. `width` is that of the time if it runs to the right, and otherwise that of lanes and labels.
+    /// Lays an account out. `width` is that of the time axis if it runs to the right, or else that of lanes and labels.
     pub(super) fn new(account: &'a FailureAccount, flow: Flow, width: i32) -> Self {
-        let arrows = &*account.messages;
-        let (strips, lanes, bands, steps, places) = Default::default();
-        let mut layout = Self { flow, strips, lanes, bands, steps, arrows, is_crowded: false, places };
-        let lanes = account.steps().map(Line::lane).chain(account.spans.iter().map(|span| span.lane));
-        for lane in BTreeSet::from_iter(lanes.chain(arrows.iter().flat_map(|arrow| [arrow.from, arrow.to]))) {
+        let mut layout = Self {
+            flow,
+            strips: Vec::new(),
+            lanes: BTreeMap::new(),
+            bands: Vec::new(),
+            steps: Vec::new(),
+            arrows: &account.messages,
+            is_crowded: false,
+            positions: BTreeMap::new(),
+        };
+
+        let step_lanes = account.steps().map(Line::lane);
+        let span_lanes = account.spans.iter().map(|span| span.lane);
+        let arrow_lanes = account.messages.iter().flat_map(|arrow| [arrow.from, arrow.to]);
+        for lane in BTreeSet::from_iter(step_lanes.chain(span_lanes).chain(arrow_lanes)) {
             layout.add_lane(account, lane);
         }
         if flow == Flow::Down {
-            // Very many bands get thinner, and a wide picture has wider seams.
-            let breadth = layout.breadth();
-            layout.strips.iter_mut().for_each(|strip| strip.size = strip.size * width.min(breadth) / breadth);
-            let seam = ((width / 2 - breadth) / i32::try_from(layout.lanes.len() + 1).unwrap_or(1)).clamp(0, 50);
-            layout.lanes.values().for_each(|strips| layout.strips[*strips.start()].size += seam);
-            layout.is_crowded = width - layout.breadth() < BESIDE_MIN;
+            layout.fit_lanes_into(width);
         }
-        let room = match flow {
-            Flow::Right(most) => most,
+
+        let label_width = match flow {
+            Flow::Right(label_width) => label_width,
             Flow::Down if layout.is_crowded => width,
             Flow::Down => width - layout.breadth() - 2 * PADDING,
         };
-        account.steps().for_each(|line| layout.add_step(line, room));
+        for line in account.steps() {
+            layout.add_step(line, label_width);
+        }
+
+        // The labels have now given their strips the final size.
         let mut start = 0;
         for strip in &mut layout.strips {
             strip.start = start;
             start += strip.size;
         }
-        layout.place(0);
+
         // A second pass spreads the unused width over the steps.
+        layout.assign_positions(0);
         if flow != Flow::Down && layout.length() < width {
-            layout.place((width - layout.length()) / i32::try_from(layout.steps.len() + 1).unwrap_or(1));
-            layout.places.insert((EventNumber::MAX, 0), width);
+            let space_count = i32::try_from(layout.steps.len() + 1).unwrap_or(1);
+            layout.assign_positions((width - layout.length()) / space_count);
+            layout.positions.insert(END, width);
         }
         layout
     }
 
-    /// Adds the strips of a lane. Spans that overlap get strips of their own, and unsaved data never has the first one.
-    fn add_lane(&mut self, account: &'a FailureAccount, lane: Lane) {
-        let seam = self.strips.len();
-        // The event at which each band is free again.
-        let mut ends = vec![EventNumber::FIRST];
-        let events = || account.steps().map(Line::picture_event);
-        let first = events().chain(self.arrows.iter().map(|arrow| arrow.sent)).min().unwrap_or(EventNumber::FIRST);
-        for span in account.spans.iter().filter(|span| span.lane == lane) {
-            let has_start = span.from >= first || matches!(span.phase, Phase::Operation(_) | Phase::Unsaved(_));
-            let events = [if has_start { span.from } else { EventNumber::FIRST }, span.to.unwrap_or(EventNumber::MAX)];
-            if events[1] < first {
-                continue;
-            }
-            let least = usize::from(matches!(span.phase, Phase::Unsaved(_)));
-            let row = (least..ends.len()).find(|row| ends[*row] <= events[0]).unwrap_or(ends.len());
-            ends.resize(ends.len().max(row + 1), EventNumber::FIRST);
-            ends[row] = events[1];
-            let is_short = !matches!(self.flow, Flow::Right(BESIDE_MIN..));
-            self.bands.push(Band { span, strip: seam + 2 + row, words: words(&span.phase, is_short), events });
+    /// Makes vertical lanes thinner if they exceed `width`, or widens their gaps if they fill less than half of it.
+    fn fit_lanes_into(&mut self, width: i32) {
+        let breadth = self.breadth();
+        for strip in &mut self.strips {
+            strip.size = strip.size * width.min(breadth) / breadth;
         }
-        let has_words = self.arrows.iter().any(|arrow| !arrow.text.is_empty() && arrow.from.max(arrow.to) == lane);
-        let margins = if self.flow == Flow::Down { [5, 0] } else { [if has_words { 26 } else { 12 }, 6] };
-        let sizes = margins.into_iter().chain(ends.iter().map(|_| 2 * DISC + 3));
-        self.strips.extend(sizes.map(|size| Strip { start: 0, size }));
-        self.lanes.insert(lane, seam..=self.strips.len() - 1);
+
+        let gap_count = i32::try_from(self.lanes.len() + 1).unwrap_or(1);
+        let extra_gap = ((width / 2 - breadth) / gap_count).clamp(0, 50);
+        for strips in self.lanes.values() {
+            self.strips[*strips.start()].size += extra_gap;
+        }
+        self.is_crowded = width - self.breadth() < LABEL_WIDTH_MIN;
     }
 
-    fn add_step(&mut self, line: &'a Line, room: i32) {
-        let (tag, is_down) = (line.tag(), self.flow == Flow::Down);
-        let padding = if tag.is_some() || self.is_crowded { PADDING } else { 0 };
-        let room = if tag.is_some() && !is_down { room + 60 } else { room } - 2 * padding;
-        let [ink, faint] = if line.is_wrong() { [SURFACE; 2] } else { [INK, FAINT] };
-        let place =
-            line.frame().map(|frame| format!("{}:{}", frame.file.rsplit('/').next().unwrap_or_default(), frame.line));
-        let time = time_label(line.at, self.steps.last().map(|step| step.line.at));
-        let above = [tag.map(str::to_owned), is_down.then(|| time.clone()), place];
-        let mut label = Block::default();
-        label.add(&Vec::from_iter(above.into_iter().flatten()).join(" · "), Font(12, tag.is_some()), faint, room);
-        label.add(if room > 3 * BESIDE_MIN { &line.text } else { line.label() }, Font(14, tag.is_some()), ink, room);
-        let is_hit = self.arrows.iter().any(|arrow| arrow.arrived == line.picture_event() && arrow.from < arrow.to);
-        let offset = match self.flow {
-            Flow::Right(_) if is_hit => 4,
-            Flow::Down if self.is_crowded => DISC + 4,
-            _ => -DISC - padding,
+    /// Adds the strips and the bands of a lane.
+    fn add_lane(&mut self, account: &'a FailureAccount, lane: Lane) {
+        let gap_strip = self.strips.len();
+        let step_events = account.steps().map(Line::picture_event);
+        let send_events = self.arrows.iter().map(|arrow| arrow.sent);
+        let first_event = step_events.chain(send_events).min().unwrap_or(EventNumber::FIRST);
+        let has_short_texts = !matches!(self.flow, Flow::Right(LABEL_WIDTH_MIN..));
+
+        // For each row of bands, the event from which it is free again.
+        let mut free_from = vec![EventNumber::FIRST];
+        for span in account.spans.iter().filter(|span| span.lane == lane) {
+            let shows_start = span.from >= first_event || matches!(span.phase, Phase::Operation(_) | Phase::Unsaved(_));
+            let from = if shows_start { span.from } else { EventNumber::FIRST };
+            let to = span.to.unwrap_or(EventNumber::MAX);
+            if to < first_event {
+                continue;
+            }
+
+            // Take the first free row, or add one. Unsaved data leaves row 0 to the state of the server.
+            let first_row = if matches!(span.phase, Phase::Unsaved(_)) { 1 } else { 0 };
+            let row = (first_row..free_from.len()).find(|row| free_from[*row] <= from).unwrap_or(free_from.len());
+            if row == free_from.len() {
+                free_from.push(to);
+            } else {
+                free_from[row] = to;
+            }
+
+            let text = band_text(&span.phase, has_short_texts);
+            self.bands.push(Band { span, strip: gap_strip + FIRST_BAND_STRIP + row, text, events: [from, to] });
+        }
+
+        let has_arrow_text = self.arrows.iter().any(|arrow| !arrow.text.is_empty() && arrow.from.max(arrow.to) == lane);
+        let (gap_size, label_size) = match self.flow {
+            Flow::Down => (5, 0),
+            Flow::Right(_) if has_arrow_text => (26, 6),
+            Flow::Right(_) => (12, 6),
         };
-        let moment = (
-            line.picture_event(),
-            self.steps.iter().filter(|step| step.line.picture_event() == line.picture_event()).count(),
-        );
-        let band = self.band(line.lane(), line.picture_event());
-        let step = PlacedLine { line, moment, band, label, time, padding, offset };
+        let band_sizes = free_from.iter().map(|_| 2 * DISC_RADIUS + 3);
+        self.strips.extend([gap_size, label_size].into_iter().chain(band_sizes).map(|size| Strip { start: 0, size }));
+        self.lanes.insert(lane, gap_strip..=self.strips.len() - 1);
+    }
+
+    fn add_step(&mut self, line: &'a Line, label_width: i32) {
+        let event = line.picture_event();
+        let is_down = self.flow == Flow::Down;
+
+        // The wrong step and the harm are marked, and get a larger label in a frame.
+        let is_marked = line.tag().is_some();
+        let padding = if is_marked || self.is_crowded { PADDING } else { 0 };
+        let outer_width = if is_marked && !is_down { label_width + 60 } else { label_width };
+        let time = time_label(line.at, self.steps.last().map(|step| step.line.at));
+        let time_in_label = if is_down { Some(time.clone()) } else { None };
+        let label = step_label(line, time_in_label, outer_width - 2 * padding);
+
+        // An arrow from above would cross a label that begins before its disc.
+        let has_arrow_from_above = self.arrows.iter().any(|arrow| arrow.arrived == event && arrow.from < arrow.to);
+        let offset = match self.flow {
+            Flow::Right(_) if has_arrow_from_above => 4,
+            Flow::Down if self.is_crowded => DISC_RADIUS + 4,
+            _ => -DISC_RADIUS - padding,
+        };
+
+        let rank = self.steps.iter().filter(|step| step.line.picture_event() == event).count();
+        let disc_strip = self.band_strip_at(line.lane(), event);
+        let step = PlacedStep { line, slot: (event, rank), disc_strip, label, time, padding, offset };
         if !is_down {
-            let labels = &mut self.strips[self.lanes[&line.lane()].start() + 1];
-            labels.size = labels.size.max(step.size()[1] + 12);
+            let [_, height] = step.size();
+            let label_strip = self.label_strip(line.lane());
+            self.strips[label_strip].size = self.strips[label_strip].size.max(height + 12);
         }
         self.steps.push(step);
     }
 
-    /// Returns the strip of an event in a lane: that of the operation which ends with it, or else the first band.
-    pub(super) fn band(&self, lane: Lane, event: EventNumber) -> usize {
-        let is_own = |band: &&Band<'_>| lane == Lane::Clients && band.span.lane == lane && band.events[1] == event;
-        self.bands.iter().find(is_own).map_or(self.lanes[&lane].start() + 2, |band| band.strip)
+    pub(super) fn label_strip(&self, lane: Lane) -> usize {
+        self.lanes[&lane].start() + LABEL_STRIP
     }
 
-    /// Returns the seam for the words of a message.
-    pub(super) fn seam(&self, arrow: &Arrow) -> usize {
+    pub(super) fn first_band_strip(&self, lane: Lane) -> usize {
+        self.lanes[&lane].start() + FIRST_BAND_STRIP
+    }
+
+    /// Returns the strip of an event in a lane: that of the operation which ends with it, or else the first band.
+    pub(super) fn band_strip_at(&self, lane: Lane, event: EventNumber) -> usize {
+        let ends_here = |band: &&Band<'_>| lane == Lane::Clients && band.span.lane == lane && band.events[1] == event;
+        match self.bands.iter().find(ends_here) {
+            Some(operation) => operation.strip,
+            None => self.first_band_strip(lane),
+        }
+    }
+
+    /// Returns the strip for the text of an arrow: the gap before the later one of its two lanes.
+    pub(super) fn arrow_text_strip(&self, arrow: &Arrow) -> usize {
         *self.lanes[&arrow.from.max(arrow.to)].start()
     }
 
     /// Returns the slot at which an arrow ends.
     ///
-    /// An early reply ends right after the step that sends it, unless a step handles it. Drawn at its arrival, it would
-    /// seem to leave after the sync, which is the correct order.
+    /// An *early reply* has left before the sync of its data. Its arrow ends right after the step that sends it, unless
+    /// a step handles it. Drawn at its arrival, it would seem to leave after the sync, which is the correct order.
     pub(super) fn tip(&self, arrow: &Arrow) -> Slot {
         let handles =
-            |step: &PlacedLine<'_>| step.line.lane() == arrow.to && step.line.picture_event() == arrow.arrived;
+            |step: &PlacedStep<'_>| step.line.lane() == arrow.to && step.line.picture_event() == arrow.arrived;
         if arrow.text == EARLY_REPLY && !self.steps.iter().any(handles) {
-            (arrow.sent, EARLY_TIP)
+            (arrow.sent, EARLY_TIP_RANK)
         } else {
             (arrow.arrived, 0)
         }
     }
 
-    fn claims(&self) -> BTreeMap<Slot, Vec<Claim>> {
-        // Three more strips follow the lanes. Two keep later arrows and spans visibly after a step. The last has the times or the labels beside the lanes.
-        let [order, starts, side] = [0, 1, 2].map(|more| self.strips.len() + more);
+    /// Returns the space that the parts in each slot need.
+    ///
+    /// The bare numbers are distances to the neighbouring parts.
+    fn reservations(&self) -> BTreeMap<Slot, Vec<Reservation>> {
+        // Two extra strips keep later arrows and later bands visibly after a step, also those in other lanes. The last
+        // one has the times below the lanes, or the labels beside them.
+        let arrow_order = self.strips.len();
+        let band_order = arrow_order + 1;
+        let margin = arrow_order + 2;
+
         let mut all = BTreeMap::<_, Vec<_>>::new();
-        let mut claim =
-            |moment, strips, before, after| all.entry(moment).or_default().push(Claim { strips, before, after });
-        for band @ &Band { strip, events: [from, to], .. } in &self.bands {
-            claim((from, 0), strip..=strip, 0, 0);
-            claim((from, 0), starts..=starts, 0, 0);
-            claim((from, WORDS), strip..=strip, 0, band.indent() + SMALL.width(&band.words) + 7);
-            claim((to, 0), strip..=strip, 0, 0);
+        let mut reserve =
+            |slot, strips, before, after| all.entry(slot).or_default().push(Reservation { strips, before, after });
+
+        for band in &self.bands {
+            let Band { strip, events: [from, to], .. } = *band;
+            reserve((from, 0), strip..=strip, 0, 0);
+            reserve((from, 0), band_order..=band_order, 0, 0);
+            reserve((from, BAND_TEXT_RANK), strip..=strip, 0, band.indent() + SMALL.width(&band.text) + 7);
+            reserve((to, 0), strip..=strip, 0, 0);
         }
-        for step @ &PlacedLine { moment, band, offset, .. } in &self.steps {
-            let (labels, [width, height]) = (self.lanes[&step.line.lane()].start() + 1, step.size());
-            claim(moment, labels + 1..=band, DISC + 1, DISC + 1);
-            claim(moment, order..=order, 0, 0);
-            claim(moment, starts..=starts, 0, DISC + 1);
+
+        for step in &self.steps {
+            let PlacedStep { line, slot, disc_strip, offset, .. } = *step;
+            reserve(slot, self.first_band_strip(line.lane())..=disc_strip, DISC_RADIUS + 1, DISC_RADIUS + 1);
+            reserve(slot, arrow_order..=arrow_order, 0, 0);
+            reserve(slot, band_order..=band_order, 0, DISC_RADIUS + 1);
+
+            let [width, height] = step.size();
             match self.flow {
                 Flow::Right(_) => {
-                    claim(moment, labels..=labels, -offset, offset + width + 14);
-                    let half = (SMALL.width(&step.time) / 2 + 4).max(28);
-                    claim(moment, side..=side, half, half);
+                    let labels = self.label_strip(line.lane());
+                    reserve(slot, labels..=labels, -offset, offset + width + 14);
+                    let half_time_width = (SMALL.width(&step.time) / 2 + 4).max(28);
+                    reserve(slot, margin..=margin, half_time_width, half_time_width);
                 }
-                Flow::Down if self.is_crowded => claim(moment, 0..=side, DISC, offset + height + 6),
-                Flow::Down => claim(moment, side..=side, -offset, offset + height + 10),
+                Flow::Down if self.is_crowded => reserve(slot, 0..=margin, DISC_RADIUS, offset + height + 6),
+                Flow::Down => reserve(slot, margin..=margin, -offset, offset + height + 10),
             }
         }
+
         for arrow in self.arrows {
-            let moment = self.tip(arrow);
-            let (from, to) = (self.band(arrow.from, arrow.sent), self.band(arrow.to, arrow.arrived));
-            claim(moment, from.min(to)..=from.max(to), SLANT - DISC, 0);
-            claim(moment, from.min(to) + 1..=from.max(to) - 1, SLANT, 2);
-            claim(moment, order..=order, SLANT, 0);
+            let slot = self.tip(arrow);
+            let from = self.band_strip_at(arrow.from, arrow.sent);
+            let to = self.band_strip_at(arrow.to, arrow.arrived);
+            reserve(slot, from.min(to)..=from.max(to), ARROW_LENGTH - DISC_RADIUS, 0);
+            reserve(slot, from.min(to) + 1..=from.max(to) - 1, ARROW_LENGTH, 2);
+            reserve(slot, arrow_order..=arrow_order, ARROW_LENGTH, 0);
             if self.flow != Flow::Down {
-                let half = SMALL.width(&arrow.text) / 2 + 10;
-                claim(moment, self.seam(arrow)..=self.seam(arrow), half + SLANT / 2, half);
+                let strip = self.arrow_text_strip(arrow);
+                let half_text_width = SMALL.width(&arrow.text) / 2 + 10;
+                reserve(slot, strip..=strip, half_text_width + ARROW_LENGTH / 2, half_text_width);
             }
         }
-        claim((EventNumber::MAX, 0), 0..=side, 0, 0);
+
+        reserve(END, 0..=margin, 0, 0);
         all
     }
 
-    /// Places all moments, with some spare room before each step.
-    fn place(&mut self, spare: i32) {
-        let (mut free, mut now) = (vec![0; self.strips.len() + 3], -1);
-        for (moment, claims) in self.claims() {
-            let needs =
-                claims.iter().flat_map(|claim| free[claim.strips.clone()].iter().map(|free| free + claim.before));
-            now = needs.fold(now + 1, i32::max);
-            if self.steps.iter().any(|step| step.moment == moment) {
-                now += spare;
+    /// Gives each slot the first position that its reservations allow, and adds `extra_space` before each step.
+    fn assign_positions(&mut self, extra_space: i32) {
+        // For each strip, the position from which it is free.
+        let mut free_from = vec![0; self.strips.len() + EXTRA_STRIPS];
+        let mut position = -1;
+        for (slot, reservations) in self.reservations() {
+            position += 1;
+            for reservation in &reservations {
+                for free in &free_from[reservation.strips.clone()] {
+                    position = position.max(free + reservation.before);
+                }
             }
-            for Claim { strips, after, .. } in claims {
-                free[strips].iter_mut().for_each(|free| *free = (now + after).max(*free));
+            if self.steps.iter().any(|step| step.slot == slot) {
+                position += extra_space;
             }
-            self.places.insert(moment, now);
+            self.positions.insert(slot, position);
+
+            for Reservation { strips, after, .. } in reservations {
+                for free in &mut free_from[strips] {
+                    *free = (position + after).max(*free);
+                }
+            }
         }
     }
 
-    /// Returns the place at which a message leaves: as late as the steps and the sender's spans allow.
+    /// Returns the position at which a message leaves: as late as the steps and the sender's bands allow.
     pub(super) fn departure(&self, arrow: &Arrow) -> i32 {
-        let edges = self.bands.iter().filter(|band| band.span.lane == arrow.from).flat_map(|band| band.events);
-        let later =
-            self.steps.iter().map(|step| step.line.picture_event()).chain(edges).filter(|event| *event >= arrow.sent);
-        let limits = later.map(|event| self.places[&(event, 0)] - if event == arrow.sent { 0 } else { DISC });
-        limits.fold(self.places[&self.tip(arrow)] - SLANT, i32::min)
+        let step_events = self.steps.iter().map(|step| step.line.picture_event());
+        let band_edges = self.bands.iter().filter(|band| band.span.lane == arrow.from).flat_map(|band| band.events);
+
+        let mut position = self.positions[&self.tip(arrow)] - ARROW_LENGTH;
+        for event in step_events.chain(band_edges).filter(|event| *event >= arrow.sent) {
+            let distance = if event == arrow.sent { 0 } else { DISC_RADIUS };
+            position = position.min(self.positions[&(event, 0)] - distance);
+        }
+        position
     }
 
+    /// Returns the position of a strip's centre line, across the lanes.
     pub(super) fn middle(&self, strip: usize) -> i32 {
         self.strips[strip].start + self.strips[strip].size / 2
     }
 
-    /// Returns the size along the time.
+    /// Returns the size along the time axis.
     pub(super) fn length(&self) -> i32 {
-        self.places[&(EventNumber::MAX, 0)]
+        self.positions[&END]
     }
 
     /// Returns the size across the lanes.

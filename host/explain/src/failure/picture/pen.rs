@@ -1,4 +1,6 @@
-//! Measures text, and writes shapes as SVG. All lengths are pixels.
+//! Measures text, wraps it into lines, and writes shapes as SVG, for the picture of a failure.
+//!
+//! All lengths are in pixels. A point is `[x, y]`, and a size is `[width, height]`.
 
 use raftbox_check::history::linearizability::drawing::escaped;
 
@@ -16,7 +18,7 @@ pub(super) const BAD: Colour = ("bad", "#c8321f");
 pub(super) const CROWN: Colour = ("crown", "#e09b00");
 
 /// Returns the strong and the soft colour of a term.
-pub(super) fn hues(term: u64) -> [Colour; 2] {
+pub(super) fn term_colours(term: u64) -> [Colour; 2] {
     match term.checked_sub(1).map(|term| term % 6) {
         None => [FAINT, ("soft-0", "#e9edf2")],
         Some(0) => [("term-1", "#2a63d4"), ("soft-1", "#dce8ff")],
@@ -28,14 +30,24 @@ pub(super) fn hues(term: u64) -> [Colour; 2] {
     }
 }
 
-/// The size of a text, and whether it is bold.
 #[derive(Clone, Copy)]
-pub(super) struct Font(pub(super) i32, pub(super) bool);
+pub(super) struct Font {
+    size: i32,
+    is_bold: bool,
+}
 
 impl Font {
+    pub(super) const fn regular(size: i32) -> Self {
+        Self { size, is_bold: false }
+    }
+
+    pub(super) const fn bold(size: i32) -> Self {
+        Self { size, is_bold: true }
+    }
+
     /// Returns about the width that Arial gives a text. The picture fixes each text to it, so other fonts fit too.
     pub(super) fn width(self, text: &str) -> i32 {
-        let percent = |letter| match letter {
+        let percent_of_size = |letter| match letter {
             'i' | 'j' | 'l' | '\'' => 22,
             ' ' | '!' | ',' | '.' | '/' | ':' | ';' | 'I' | '[' | ']' | 'f' | 't' | '|' | '·' => 28,
             '(' | ')' | '-' | 'r' | '`' | '{' | '}' | '"' | '*' => 34,
@@ -45,41 +57,47 @@ impl Font {
             '@' | '\u{2020}'.. => 100,
             _ => 56,
         };
-        let Self(size, is_bold) = self;
-        text.chars().map(percent).sum::<i32>() * size / if is_bold { 93 } else { 100 } + 1
+
+        // Bold letters are about 7 % wider. The last pixel makes up for the rounding.
+        let divisor = if self.is_bold { 93 } else { 100 };
+        text.chars().map(percent_of_size).sum::<i32>() * self.size / divisor + 1
     }
 
     pub(super) fn height(self) -> i32 {
-        self.0 * 4 / 3
+        self.size * 4 / 3
     }
 }
 
-/// Lines of text.
+/// Lines of text, one below the other.
 #[derive(Default)]
-pub(super) struct Block {
+pub(super) struct TextBlock {
     lines: Vec<(String, Font, Colour)>,
     pub(super) width: i32,
     pub(super) height: i32,
 }
 
-impl Block {
-    /// Adds a text, in lines of at most this width. It breaks a word only if that is wider.
-    pub(super) fn add(&mut self, mut text: &str, font: Font, colour: Colour, most: i32) {
+impl TextBlock {
+    /// Adds a text, in lines of at most `max_width`. It breaks a word only if that is wider.
+    pub(super) fn add(&mut self, mut text: &str, font: Font, colour: Colour, max_width: i32) {
         while !text.is_empty() {
-            let mut letters = text.char_indices().skip(1);
-            let end = match letters.find(|(at, letter)| font.width(&text[..at + letter.len_utf8()]) > most) {
+            // Each line gets at least one letter, so that the loop ends.
+            let overflows =
+                |&(offset, letter): &(usize, char)| font.width(&text[..offset + letter.len_utf8()]) > max_width;
+            let end = match text.char_indices().skip(1).find(overflows) {
                 None => text.len(),
-                Some((at, ' ')) => at,
-                Some((at, _)) => text[..at].rfind(' ').unwrap_or(at),
+                Some((offset, ' ')) => offset,
+                Some((offset, _)) => text[..offset].rfind(' ').unwrap_or(offset),
             };
-            (self.width, self.height) = (self.width.max(font.width(&text[..end])), self.height + font.height());
+
+            self.width = self.width.max(font.width(&text[..end]));
+            self.height += font.height();
             self.lines.push((text[..end].into(), font, colour));
             text = text[end..].trim_start();
         }
     }
 }
 
-/// The shapes so far.
+/// Appends shapes to the text of an SVG image.
 pub(super) struct Pen {
     pub(super) svg: String,
     /// Whether the colours are the page's variables, which follow its theme.
@@ -91,9 +109,9 @@ impl Pen {
         if self.is_in_page && !name.is_empty() { format!("var(--{name})") } else { value.into() }
     }
 
-    /// Adds an element, from its name and its attributes.
-    pub(super) fn shape(&mut self, start: &str, fill: Colour, stroke: Colour) {
-        self.svg += &format!("<{start} fill='{}' stroke='{}'/>\n", self.paint(fill), self.paint(stroke));
+    /// Adds an element with its colours. `element` is its name and its other attributes, such as `circle r='3'`.
+    pub(super) fn shape(&mut self, element: &str, fill: Colour, stroke: Colour) {
+        self.svg += &format!("<{element} fill='{}' stroke='{}'/>\n", self.paint(fill), self.paint(stroke));
     }
 
     pub(super) fn rect(
@@ -102,41 +120,58 @@ impl Pen {
         [width, height]: [i32; 2],
         fill: Colour,
         stroke: Colour,
-        more: &str,
+        attributes: &str,
     ) {
-        self.shape(&format!("rect x='{x}' y='{y}' width='{width}' height='{height}' rx='7' {more}"), fill, stroke);
+        self.shape(
+            &format!("rect x='{x}' y='{y}' width='{width}' height='{height}' rx='7' {attributes}"),
+            fill,
+            stroke,
+        );
     }
 
-    pub(super) fn line(&mut self, points: &[[i32; 2]], stroke: Colour, more: &str) {
+    pub(super) fn line(&mut self, points: &[[i32; 2]], stroke: Colour, attributes: &str) {
         let points = Vec::from_iter(points.iter().map(|[x, y]| format!("{x},{y}"))).join(" ");
-        self.shape(&format!("polyline points='{points}' {more}"), NONE, stroke);
+        self.shape(&format!("polyline points='{points}' {attributes}"), NONE, stroke);
     }
 
-    /// Writes a text from the middle of its left edge on, to the right or downward.
-    pub(super) fn text(&mut self, [x, y]: [i32; 2], text: &str, font: Font, colour: Colour, is_downward: bool) {
-        let turn = if is_downward { format!(" transform='rotate(90 {x} {y})'") } else { String::new() };
-        let (Font(size, is_bold), width, fill) = (font, font.width(text), self.paint(colour));
-        let (y, weight) = (y + size * 3 / 8, if is_bold { 700 } else { 400 });
+    /// Writes a text to the right, from the middle of its left edge on.
+    pub(super) fn text(&mut self, start: [i32; 2], text: &str, font: Font, colour: Colour) {
+        self.transformed_text(start, text, font, colour, "");
+    }
+
+    /// Writes a text downward, from the middle of its upper edge on.
+    pub(super) fn downward_text(&mut self, [x, y]: [i32; 2], text: &str, font: Font, colour: Colour) {
+        self.transformed_text([x, y], text, font, colour, &format!(" transform='rotate(90 {x} {y})'"));
+    }
+
+    fn transformed_text(&mut self, [x, middle]: [i32; 2], text: &str, font: Font, colour: Colour, transform: &str) {
+        let size = font.size;
+        let weight = if font.is_bold { 700 } else { 400 };
+        let width = font.width(text);
+        let fill = self.paint(colour);
+
+        // SVG positions a text by its baseline.
+        let y = middle + size * 3 / 8;
         self.svg += &format!(
             "<text x='{x}' y='{y}' font-size='{size}' font-weight='{weight}' fill='{fill}' textLength='{width}' \
-             lengthAdjust='spacingAndGlyphs'{turn}>{}</text>\n",
-            in_xml(text)
+             lengthAdjust='spacingAndGlyphs'{transform}>{}</text>\n",
+            escape_xml(text)
         );
     }
 
     pub(super) fn centred(&mut self, [x, y]: [i32; 2], text: &str, font: Font, colour: Colour) {
-        self.text([x - font.width(text) / 2, y], text, font, colour, false);
+        self.text([x - font.width(text) / 2, y], text, font, colour);
     }
 
-    pub(super) fn block(&mut self, [x, mut y]: [i32; 2], block: &Block) {
+    pub(super) fn block(&mut self, [x, mut y]: [i32; 2], block: &TextBlock) {
         for (text, font, colour) in &block.lines {
-            self.text([x, y + font.height() / 2], text, *font, *colour, false);
+            self.text([x, y + font.height() / 2], text, *font, *colour);
             y += font.height();
         }
     }
 }
 
 /// Escapes a text, and replaces the characters that XML forbids.
-pub(super) fn in_xml(text: &str) -> String {
+pub(super) fn escape_xml(text: &str) -> String {
     escaped(text).replace(|letter| matches!(letter, ..' ' | '\u{fffe}' | '\u{ffff}'), "\u{fffd}")
 }
