@@ -1,4 +1,12 @@
-//! One line in the account of a failure, such as "0.412 s ! S2 commits the entries up to 7", with its places in the source.
+//! One line in the *account* of a failure, its short explanation, with the places in the source behind that line.
+//!
+//! ```text
+//! 0.412 s ! S2 commits the entries up to 7; it leads term 3     the time, a mark, the main clause, a further clause
+//!           step in main.commitTo (main.go:210)                 a `Source`: the stack of one action
+//! ```
+//!
+//! The mark `!` is for the *wrong step*, which breaks a rule by itself. `✗` is also for the *harm*, the step at which a
+//! violation shows. The picture of an account draws each line in a [`Lane`], with only the main clause as its label.
 
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, printable};
 use raftbox_observe::EventRef;
@@ -39,20 +47,23 @@ pub struct Line {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<Lane>,
-    /// The event at which the picture draws this line, if that is not `event`. It is for the picture, and can change in any release.
+    /// The event at which the picture draws this line, if that is not `event`. It is for the picture, and can change in
+    /// any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) drawn_at: Option<EventNumber>,
-    /// Whether it shows a violation, without being the wrong step. It is for the picture, and can change in any release.
+    /// Whether it shows a violation, without being the wrong step. It is for the picture, and can change in any
+    /// release.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(crate) is_harm: bool,
     /// Whether it is a fault that raftbox has injected. The short text gives those their own mark.
     #[serde(skip)]
     pub(crate) is_fault: bool,
-    /// The lines of the user's source around it. Only the accounts inside a saved page have it, and it can change in any release.
+    /// The lines of the user's source around it. Only the accounts inside a saved page have it, and it can change in
+    /// any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) excerpt: Option<Excerpt>,
-    /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`, the
-    /// `stack` with each `function`, `file` and `line`, and `deciding`, the index of the call that decided.
+    /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`,
+    /// the `stack` with each `function`, `file` and `line`, and `deciding`, the index of the call that decided.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub source: Vec<Source>,

@@ -1,4 +1,8 @@
-//! Incidents: the sentences of the story that an account of a failure can quote, such as "S2 crashes" or "S1 leads term 3".
+//! Defines an *incident*: a fault or a change of a server's state, such as "S2 crashes" or "S1 leads term 3".
+//!
+//! The `timeline` describes a run with one [`Sentence`] for each important event. The evidence for a failure keeps
+//! those that are incidents. The *account* of the failure, its short explanation, searches them by their [`Category`],
+//! and quotes some as its [`Line`]s.
 
 use crate::account_line::{LABEL_MAX, Line};
 use crate::phrases::shortened;
@@ -19,7 +23,7 @@ pub(crate) enum Category {
     Clock,
     /// A server is elected.
     Leads,
-    /// An action of the operator.
+    /// raftbox adds, removes, moves or upgrades a server.
     Members,
     /// Another change of a server's state.
     State,
@@ -71,6 +75,7 @@ impl Incident {
             Topic::State => Category::State,
             Topic::Other => return None,
         };
+
         // The loss at a restart is too important to cut off.
         let label = if topic == (Topic::Restarts { has_loss: true }) { &entry.text } else { sentence.headline() };
         Some(Self {

@@ -49,7 +49,7 @@ pub(crate) struct SyncWait {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DiskWrites {
     writes: Vec<Write>,
-    /// The changes that have given each file a path.
+    /// The creations and renames that have given each file a path.
     namings: BTreeMap<FileKey, Vec<FileChange>>,
     /// The new size of a file in each event that sets one.
     pub(crate) truncates: BTreeMap<EventNumber, u64>,
@@ -96,6 +96,7 @@ impl DiskWrites {
             Event::Effect(Effect::Truncate { len, .. }) => {
                 self.truncates.insert(moment.number(), len);
             }
+            // A sync of only a part of a file is announced by the effect before it.
             Event::Effect(effect) => self.next_sync_bytes = SyncedBytes::of(&effect),
         }
     }

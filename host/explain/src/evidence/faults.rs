@@ -1,4 +1,11 @@
-//! Follows the faults that last, to find those that are in force at a failure: cut links, stalled disks, stopped servers, and moves.
+//! Records when each lasting fault begins and ends: cut links, stalled disks, stopped servers, drifting clocks.
+//!
+//! The explanation of a failure lists those that were in force at that time, such as `disk stalls: S1 and S2`. It also
+//! quotes the *move* that was under way: a named sequence of faults, which steers a cluster into a hard situation.
+//!
+//! Most faults follow from single events. The [`Timeline`], which describes a run in sentences, also detects stalled
+//! disks, and reports stops as [`Incident`]s. A *lever* is raftbox's request to a server's Raft library, here to stall
+//! some [`Work`].
 
 use crate::incident::Incident;
 use crate::phrases::{cut_links, node_names};
@@ -58,7 +65,7 @@ struct MoveSpan {
 #[derive(Debug, Default)]
 pub(crate) struct LastingFaults {
     servers: NodeId,
-    /// The events in which each fault has begun and ended, alternately.
+    /// The events in which each fault has begun and ended, alternately. `[5, 9, 20]` means from 5 to 9, and since 20.
     changes: BTreeMap<(Fault, NodeId), Vec<EventNumber>>,
     /// Each change of a link: its event, and whether the link is up afterwards.
     links: Vec<(EventNumber, Link, bool)>,
@@ -94,7 +101,9 @@ impl LastingFaults {
             Cause::Link { from, to, up } => self.links.push((event, (from, to), up)),
             Cause::Boot { node, .. } => self.end_downtime(node, event),
             Cause::Disk { node, fault: DiskFault::Lies { lies } } => self.set(Fault::LyingDisk, node, lies, event),
-            Cause::Clock { node, ppm, .. } if observed.at == 0 => _ = self.first_drifts.insert(node, ppm),
+            Cause::Clock { node, ppm, .. } if observed.at == 0 => {
+                self.first_drifts.insert(node, ppm);
+            }
             Cause::Clock { node, ppm, .. } => {
                 let is_changed = self.first_drifts.get(&node) != Some(&ppm);
                 self.set(Fault::FastClock, node, is_changed && ppm > 0, event);
@@ -114,7 +123,9 @@ impl LastingFaults {
             Operation::Move(MoveStage::Begins, name) => {
                 self.moves.extend(Move::named(name).map(|what| MoveSpan { what, began: event, ended: None }));
             }
-            Operation::Move(..) if let Some(last) = self.moves.last_mut() => _ = last.ended.get_or_insert(event),
+            Operation::Move(..) if let Some(last) = self.moves.last_mut() => {
+                last.ended.get_or_insert(event);
+            }
             _ => {}
         }
     }
@@ -172,7 +183,7 @@ impl LastingFaults {
         changes.is_some_and(|changes| changes.partition_point(|change| *change <= event) % 2 == 1)
     }
 
-    /// Returns each kind of fault that was in force right before any of some events, with its servers.
+    /// Returns each kind of fault that was in force right before any of these events, with its servers.
     fn servers_during(&self, events: &RangeInclusive<EventNumber>) -> BTreeMap<Fault, BTreeSet<NodeId>> {
         let overlaps =
             |span: &[EventNumber]| span[0] < *events.end() && span.get(1).is_none_or(|end| end >= events.start());
@@ -185,13 +196,14 @@ impl LastingFaults {
         servers
     }
 
-    /// Whether a lever made a server wait right before any of some events.
+    /// Whether a lever made a server wait right before any of these events.
     pub(super) fn stalls_work_during(&self, events: &RangeInclusive<EventNumber>) -> bool {
         self.servers_during(events).keys().any(|fault| matches!(fault, Fault::Stalled(_)))
     }
 
-    /// Describes each kind of fault that was in force right before any of some events, such as `disk stalls: S1 and S2`.
+    /// Describes each kind of fault that was in force right before any of these events.
     pub(crate) fn during(&self, events: &RangeInclusive<EventNumber>) -> Vec<String> {
+        // A link that heals within the events still counts as cut.
         let mut cuts = Cuts::default();
         for &(event, (from, to), up) in self.links.iter().take_while(|(event, ..)| event < events.end()) {
             if !up || event < *events.start() {

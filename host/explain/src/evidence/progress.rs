@@ -1,4 +1,7 @@
-//! How far each server has applied its log, according to its facts. That explains many stale answers.
+//! Records how far each server has applied its log, and how far the cluster has committed it.
+//!
+//! A server that lags explains many stale answers, so the explanation of such a failure mentions it. The indexes come
+//! from *facts*: steps of Raft that a server reports in a fixed text form.
 
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::facts::{Change, RaftFact};
@@ -20,7 +23,8 @@ pub(crate) struct Progress {
 
 impl Progress {
     pub(super) fn observe(&mut self, event: EventNumber, machine: NodeId, fact: &RaftFact<'_>) {
-        self.has_several_groups |= self.group.get_or_insert_with(|| fact.group.into()) != fact.group;
+        let first_group = self.group.get_or_insert_with(|| fact.group.into());
+        self.has_several_groups |= first_group != fact.group;
         self.has_apply_facts |= matches!(fact.change, Change::Apply { .. });
 
         match fact.change {
@@ -39,8 +43,10 @@ impl Progress {
         let (_, committed) = self.committed.iter().rfind(|(event, _)| *event < before)?;
 
         let is_known = self.has_apply_facts && !self.has_several_groups;
-        (is_known && applied < committed)
-            .then(|| format!("S{server} had applied up to index {applied}, and {committed} was committed"))
+        if !is_known || applied >= committed {
+            return None;
+        }
+        Some(format!("S{server} had applied up to index {applied}, and {committed} was committed"))
     }
 }
 

@@ -1,4 +1,7 @@
 //! An operation of a client, with the events in which it began and ended.
+//!
+//! The explanation of a wrong answer compares these: which write has produced the value that a read has found, and
+//! which later writes that read has missed. The [`Operation`] inside comes from the checker of linearizability.
 
 use raftbox_check::history::{Answer, Call, Operation};
 use raftbox_observe::EventRef;
@@ -7,6 +10,7 @@ use raftbox_observe::EventRef;
 #[derive(Clone, Debug)]
 pub(crate) struct TimedOperation {
     pub(crate) operation: Operation,
+    /// Whether it has certainly had no effect.
     pub(crate) has_failed: bool,
     pub(crate) began: EventRef,
     pub(crate) ended: Option<EventRef>,

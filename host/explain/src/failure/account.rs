@@ -1,4 +1,13 @@
-//! The account of a failure as data. The terminal, JSON, Markdown and the picture only show these fields.
+//! The *account* of a failure, its short explanation, as data. The terminal, JSON, Markdown and the picture only show
+//! these fields.
+//!
+//! An account explains one [`Breach`], the violation of a property. Its `chain` has the few *steps* that led there. One
+//! can be marked as the *wrong step*, which broke the rule. The *harm* is the later step at which the violation shows,
+//! such as a client's wrong answer. A *duty* is a step that a node should have taken, such as a reply to a request.
+//!
+//! `failure.rs` chooses the steps. The methods here add what the other violations of the run, or further runs, show.
+//!
+//! The comments on the fields of [`FailureAccount`] are also the manual's reference of its JSON.
 
 use crate::account_line::{LABEL_MAX, Lane, Line};
 use crate::timeline::seconds;
@@ -32,7 +41,8 @@ pub struct FailureAccount {
     /// The moves that were under way at the failure, each as its name and its sentence.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) moves: Vec<String>,
-    /// The events that concern it, in the order in which they happened. A packet gets its number at the end of its turn.
+    /// The events that concern it, in the order in which they happened. A packet gets its number at the end of its
+    /// turn.
     pub chain: Vec<Line>,
     /// The first step that a guest should have taken, if one is missing: the `name` of its duty, the `server`, the
     /// `event` that called for it, the facts as `text`, the `rule`, and the `lesson` about it.
@@ -47,7 +57,8 @@ pub struct FailureAccount {
     pub(super) spans: Vec<Span>,
     /// The arrows between nodes. It is for the picture, and can change in any release.
     pub(super) messages: Vec<Arrow>,
-    /// In a standstill, each `stack` that does not move or keeps returning, with its `servers`, its `call` and its `text`.
+    /// In a standstill, each `stack` that does not move or keeps returning, with its `servers`, its `call` and its
+    /// `text`.
     pub(super) waits: Vec<Wait>,
     #[serde(skip)]
     pub(super) samples: Samples,
@@ -108,7 +119,7 @@ pub struct FailureAccount {
     pub(super) has_programs: bool,
 }
 
-/// A missing step, in words.
+/// A step that a node should have taken, in words.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedDuty {
     /// The name of the duty, such as `answer-vote`.
@@ -150,14 +161,14 @@ pub struct LabHints {
 }
 
 impl LabHints {
-    /// Creates the hints. The places are foreign text.
+    /// Creates the hints. The places come from the student's program, so their control characters are escaped.
     #[must_use]
     pub fn new(place: &str, suspect: &str, lesson: &str) -> Self {
         Self { place: printable(place).into(), suspect: printable(suspect).into(), lesson: lesson.into() }
     }
 }
 
-/// The state that a span shows. A role has its term, or 0 if that is not known.
+/// A state that the picture shows for some time. A role has its term, or 0 if that is not known.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Phase {
@@ -204,10 +215,12 @@ pub(super) struct Wait {
     pub(super) is_idle: bool,
 }
 
-/// The last turn of each running server before a time, and before the violation.
+/// The events after which the stacks of waiting threads are compared, if the cluster makes no progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Samples {
+    /// The time of the first sample. The second one is at the violation.
     pub(super) since: Micros,
+    /// For each running server, the last event in which it has run before each of these two times.
     pub(super) turns: Vec<(NodeId, [EventNumber; 2])>,
 }
 
@@ -216,18 +229,21 @@ impl FailureAccount {
     #[doc(hidden)]
     #[must_use]
     pub fn of_lines(breach: Breach, promise: &str, chain: Vec<Line>, lab: Option<LabHints>) -> Self {
-        let is_known = chain.iter().any(Line::is_wrong);
-        // If no line shows the violation, the picture ends with it. A standstill is noticed in an arbitrary later event.
+        let has_wrong_step = chain.iter().any(Line::is_wrong);
+        let unknown = if has_wrong_step { None } else { Some("raftbox cannot identify the wrong step".into()) };
+
+        // If no line shows the violation, the picture ends with it. A standstill is noticed in some later event.
         let is_shown = chain.iter().any(|line| line.tag().is_some());
         let ending =
-            if is_shown { None } else { Some(ending(&breach).labelled(&format!("{} fails", breach.property))) };
+            if is_shown { None } else { Some(ending_line(&breach).labelled(&format!("{} fails", breach.property))) };
+
         Self {
             property: breach.property.to_string(),
             promise: promise.to_owned(),
             server: breach.culprit.map(|server| server.to_string()),
             broken: breach.sentence.clone(),
             headline: breach.sentence.clone(),
-            unknown: (!is_known).then(|| "raftbox cannot identify the wrong step".into()),
+            unknown,
             versions: vec![concat!("raftbox ", env!("CARGO_PKG_VERSION")).into()],
             suspect: breach.culprit.map(Endpoint::program),
             chain,
@@ -272,7 +288,7 @@ impl FailureAccount {
     /// Ends its picture with a later violation.
     #[doc(hidden)]
     pub fn end_with(&mut self, harm: &Breach) {
-        self.ending = Some(ending(harm));
+        self.ending = Some(ending_line(harm));
     }
 
     /// Names a library's bug that came earlier among the `failures` of its run. The output explains that one last.
@@ -308,8 +324,10 @@ impl FailureAccount {
         if let Some(harm) = Self::harm_of(&self.breach, failures) {
             self.end_with(harm);
         }
-        let concerns_clients =
-            |failure: &&Failure| failure.breach.as_ref().map_or(is_seen_by_clients(&failure.property), is_harm);
+        let concerns_clients = |failure: &&Failure| match &failure.breach {
+            Some(breach) => is_harm(breach),
+            None => is_seen_by_clients(&failure.property),
+        };
         self.harm = Some(match failures.iter().find(concerns_clients) {
             Some(Failure { breach: Some(earlier), .. }) if earlier.event < self.breach.event => {
                 format!("not known, because {} has failed before", earlier.property)
@@ -391,11 +409,11 @@ fn is_harm(breach: &Breach) -> bool {
 }
 
 /// Returns a violation as the last step of a picture.
-fn ending(breach: &Breach) -> Line {
+fn ending_line(breach: &Breach) -> Line {
     let label = match breach.kind {
         BreachKind::WrongAnswer { .. } => "a client gets a wrong answer".into(),
         _ => abridged(&breach.sentence, LABEL_MAX),
     };
-    let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).marked_as_violation(false);
+    let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).marked_as_harm();
     Line { lane: Some(breach.culprit.map_or(Lane::Clients, Lane::from)), ..line }
 }

@@ -1,4 +1,14 @@
-//! The rows of an account for one screen. They follow the message of the violation, so they do not repeat it.
+//! Writes the *account*, the explanation of a failure, as rows for the command's short output, which fits one screen.
+//!
+//! The rows follow the message of the violation, so they do not repeat it. Each has a label, a mark and a text:
+//!
+//! ```text
+//!  faults    crashed: S2                          a finding: a remark about the whole failure
+//! 0.412 s  ! S1 commits the entries up to 7       a step; `!` marks the one that broke the rule
+//!            step in main.commit (main.go:210)    its source line
+//! ```
+//!
+//! The command drops rows by their [`RowKind`] until the text fits.
 
 use super::account::FailureAccount;
 use super::text::Length;
@@ -9,7 +19,7 @@ use raftbox_check::BreachKind;
 /// The role of a row, which decides its colour, and whether a full screen can do without it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RowKind {
-    /// The wrong step, or the harm.
+    /// The step that broke the rule, or the one that shows its harm.
     MarkedStep,
     /// Another step, with its main clause.
     Step(String),
@@ -19,7 +29,7 @@ pub enum RowKind {
     Code,
     /// The source line of another step.
     Source,
-    /// The step that is missing, or its rule.
+    /// A step that a node should have taken, or the rule of Raft that demands it.
     Duty,
     /// A fact about the whole failure.
     Finding,
@@ -54,23 +64,23 @@ impl BriefRow {
         let mut rows = vec![Self { label: seconds(step.at), mark, text: step.with_moment_name(&step.text), kind }];
         rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.brief())));
         if let (Some(_), Some(excerpt)) = (step.tag(), &step.excerpt) {
-            rows.push(Self::unmarked(RowKind::Code, "", code(excerpt)));
+            rows.push(Self::unmarked(RowKind::Code, "", numbered_code(excerpt)));
         }
         rows
     }
 }
 
 /// Returns the line of a call, the two before it and the one after it, without their common indentation.
-fn code(excerpt: &Excerpt) -> String {
-    let own = excerpt.frame.line;
-    let is_near = |number: &u32| (own.saturating_sub(2)..=own + 1).contains(number);
+fn numbered_code(excerpt: &Excerpt) -> String {
+    let call_line = excerpt.frame.line;
+    let is_near = |number: &u32| (call_line.saturating_sub(2)..=call_line + 1).contains(number);
     let lines =
         Vec::from_iter(excerpt.lines.iter().filter(|(number, text)| is_near(number) && !text.trim().is_empty()));
     let indentation = lines.iter().map(|(_, text)| text.len() - text.trim_start_matches(' ').len()).min().unwrap_or(0);
 
     let mut code = String::new();
     for (number, text) in lines {
-        let cursor = if *number == own { '>' } else { ' ' };
+        let cursor = if *number == call_line { '>' } else { ' ' };
         code += &format!("{cursor}{number:>4} | {}\n", &text[indentation..]);
     }
     code
@@ -99,7 +109,7 @@ impl FailureAccount {
         rows
     }
 
-    /// Returns the rows that the runs of changed plans have added.
+    /// Returns the rows from *trials*: further runs with changed faults.
     #[doc(hidden)]
     #[must_use]
     pub fn brief_rows_of_trials(&self) -> Vec<BriefRow> {

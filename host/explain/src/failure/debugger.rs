@@ -1,15 +1,21 @@
-//! Leads from an account to the debugger: each step gets its moment, and the account gets the first question to ask.
+//! Leads from the *account*, the explanation of a failure, to `raftbox debug`.
+//!
+//! Each step of the account gets the name of its *moment*, such as `e4711` for event 4711. The debugger can show a
+//! server's stack and variables there. The account ends with a first command to try: `raftbox debug … at e4711`.
 
 use super::account::FailureAccount;
 use crate::account_line::{Lane, Line};
 use raftbox_event::EventNumber;
 
-/// Returns the event that lies inside a server, if a step has one.
+/// Returns the event of a step in which a server runs, if it has one. For a client's answer, that is the reply.
 ///
-/// A client learns its answer later than the server gives it, and other turns can lie in between.
+/// A client learns its answer later than the server gives it, and the server can have run again in between.
 fn event_inside_server(step: &Line) -> Option<EventNumber> {
+    if step.reply.is_some() {
+        return step.reply;
+    }
     let is_own_work = matches!(step.lane, Some(Lane::Server(_))) && !step.is_fault;
-    step.reply.or(is_own_work.then(|| step.event_number()))
+    if is_own_work { Some(step.event_number()) } else { None }
 }
 
 impl FailureAccount {
@@ -28,6 +34,7 @@ impl FailureAccount {
     pub(super) fn first_question(&self) -> Option<String> {
         let command = self.debugger.as_ref()?;
 
+        // Prefer the step that broke the rule, then the one that shows its harm, and then the last one with a stack.
         let with_moments = || self.chain.iter().filter(|step| step.moment_name.is_some());
         let marked_step = with_moments().find(|step| step.is_wrong()).or(with_moments().find(|step| step.is_harm));
         let step_with_source = with_moments().rfind(|step| !step.source.is_empty());

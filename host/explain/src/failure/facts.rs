@@ -70,7 +70,7 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
     chain.add_incident(chain.last_election(breach.event));
 }
 
-/// Whether a line has only the new term or vote, in a violation whose lines show the grant and the late sync of that vote.
+/// Whether a line only saves a term or vote, and other lines already show the grant and the late sync of that vote.
 fn precedes_late_vote(evidence: &Evidence, breach: &Breach, line: &Line) -> bool {
     let change_in = |event: EventNumber| {
         let fact = evidence.clue_facts.iter().find(|fact| fact.moment.number() == event)?;
@@ -176,7 +176,7 @@ fn add_unsynced_write(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventN
     chain.add([Line::new(write.moment, '·', &text).with_action(ActionKind::Write)]);
 }
 
-/// If the violation is the state that a server starts with, adds the file that has lost its data, or a damaged one that it has read.
+/// If a server starts with a wrong state, adds the file that has lost its data, or a damaged one that it has read.
 fn add_lost_file(chain: &mut Chain<'_>, breach: &Breach, node: NodeId) {
     let damaged_files = reads::losses_read(chain, node);
     if !breach.is_wrong_step
@@ -188,7 +188,8 @@ fn add_lost_file(chain: &mut Chain<'_>, breach: &Breach, node: NodeId) {
         losses::add(chain, &loss, &[], is_wrong_step);
     } else if let Some(loss) = loss_in_earlier_life(chain.evidence, breach, node) {
         // A process in between has replaced the file, and could have restored its data. So no step gets the mark.
-        losses::add(chain, &loss, &[], false);
+        let is_wrong_step = false;
+        losses::add(chain, &loss, &[], is_wrong_step);
     } else {
         reads::add(chain, &damaged_files);
     }

@@ -1,7 +1,10 @@
-//! Says which steps of an account raftbox has asked for, and names the keys that stop them.
+//! Says which steps in the explanation of a failure raftbox has asked for, and names the keys that stop them.
 //!
-//! A *lever* makes a server's Raft library take a snapshot, hand over, or wait. A server that never does that by itself
-//! can fail only because of the lever.
+//! A *lever* is a request from raftbox to a server's Raft library: to take a snapshot, to transfer its leadership, or
+//! to stall. It has two events: raftbox *pulls* the lever, and later the library reports that it has *performed* it.
+//! A server that never does such a step by itself can fail only because of the lever, so the user must know.
+//!
+//! The [`Chain`] has the lines of the explanation. A *fact* is a step of Raft that a server has reported.
 
 use super::chain::Chain;
 use crate::account_line::Line;
@@ -15,41 +18,42 @@ use std::ops::Range;
 const ASKED: &str = "raftbox asked for it";
 
 fn levers_of(evidence: &Evidence, node: NodeId, kind: FaultKind) -> impl DoubleEndedIterator<Item = &LeverEvent> {
-    evidence.levers.iter().filter(move |one| one.node == node && FaultKind::of_lever(one.lever) == kind)
+    evidence.levers.iter().filter(move |step| step.node == node && FaultKind::of_lever(step.lever) == kind)
 }
 
-/// Adds the request for a snapshot that a server had not finished at the end of its `life`.
+/// Adds the request for a snapshot that a server had not finished at the end of its `life`, the time since its start.
 pub(super) fn add_unfinished(chain: &mut Chain<'_>, node: NodeId, life: &Range<EventNumber>) {
-    let last = levers_of(chain.evidence, node, FaultKind::Compact).rfind(|one| life.contains(&one.moment.number()));
-    if let Some(pull) = last.filter(|last| !last.is_performed) {
-        chain.add([Line {
-            is_fault: true,
-            ..Line::new(pull.moment, '·', &pull.lever.describe_pull(&format!("S{node}")))
-        }]);
+    let last = levers_of(chain.evidence, node, FaultKind::Compact).rfind(|step| life.contains(&step.moment.number()));
+    if let Some(pull) = last
+        && !pull.is_performed
+    {
+        let text = pull.lever.describe_pull(&format!("S{node}"));
+        chain.add([Line { is_fault: true, ..Line::new(pull.moment, '·', &text) }]);
     }
 }
 
-/// Whether a server has taken a snapshot between the pull of such a lever and its end.
+/// Whether a server has taken a snapshot after the pull of such a lever, and before it reported that as performed.
 fn is_asked_snapshot(evidence: &Evidence, snapshot: &Output) -> bool {
-    let mut levers = levers_of(evidence, snapshot.node, FaultKind::Compact);
-    levers.find(|one| one.moment > snapshot.moment).is_some_and(|next| next.is_performed)
-        && levers_of(evidence, snapshot.node, FaultKind::Compact)
-            .rfind(|one| one.moment < snapshot.moment)
-            .is_some_and(|previous| !previous.is_performed)
+    let levers = || levers_of(evidence, snapshot.node, FaultKind::Compact);
+    let previous = levers().rfind(|step| step.moment < snapshot.moment);
+    let next = levers().find(|step| step.moment > snapshot.moment);
+    previous.is_some_and(|step| !step.is_performed) && next.is_some_and(|step| step.is_performed)
 }
 
-/// Whether an election is the first one after a transfer to its winner.
+/// Whether an event is an election, and the first one after a transfer to its winner.
 fn is_asked_election(chain: &Chain<'_>, event: EventNumber) -> bool {
     let Some(election) = chain.last_election(event.next()).filter(|election| election.event_number() == event) else {
         return false;
     };
-    let since = chain.last_election(event).map_or(EventNumber::FIRST, Incident::event_number);
-    let mut levers = chain.evidence.levers.iter().filter(|one| (since..event).contains(&one.moment.number()));
-    levers.rfind(|one| one.is_performed && matches!(one.lever, Lever::Transfer(_))).map(|transfer| transfer.lever)
-        == Some(Lever::Transfer(election.node))
+
+    let previous_election = chain.last_election(event).map_or(EventNumber::FIRST, Incident::event_number);
+    let mut levers =
+        chain.evidence.levers.iter().filter(|step| (previous_election..event).contains(&step.moment.number()));
+    let last_transfer = levers.rfind(|step| step.is_performed && matches!(step.lever, Lever::Transfer(_)));
+    last_transfer.is_some_and(|transfer| transfer.lever == Lever::Transfer(election.node))
 }
 
-/// Marks the lines that raftbox has asked for. Returns a sentence for each kind of lever that the failure can depend on.
+/// Marks the lines that raftbox has asked for. Returns a sentence for each kind of lever that can matter.
 ///
 /// `stalls_work` says whether a lever made a server wait at the failure.
 pub(super) fn mark_asked_steps(chain: &mut Chain<'_>, stalls_work: bool) -> Vec<String> {
@@ -72,7 +76,7 @@ pub(super) fn mark_asked_steps(chain: &mut Chain<'_>, stalls_work: bool) -> Vec<
         if is_snapshot || is_transfer {
             chain.lines[index] = chain.lines[index].clone().with_clauses([ASKED.to_owned()]);
         }
-        shows_snapshot |= is_snapshot || evidence.levers.iter().any(|one| one.moment.number() == event);
+        shows_snapshot |= is_snapshot || evidence.levers.iter().any(|step| step.moment.number() == event);
         shows_transfer |= is_transfer;
     }
 
@@ -83,14 +87,18 @@ pub(super) fn mark_asked_steps(chain: &mut Chain<'_>, stalls_work: bool) -> Vec<
     });
     let are_all_asked = !snapshots.is_empty() && asked_snapshots.len() == snapshots.len();
     let snapshot_words = if are_all_asked { "each snapshot so far" } else { "that snapshot" };
+    let snapshots_matter = shows_snapshot || (are_all_asked && restores.next().is_some());
 
-    let kinds = [
-        (FaultKind::Compact, shows_snapshot || (are_all_asked && restores.next().is_some()), snapshot_words),
+    // The keys stop only random levers, and not those in the steps of a scenario.
+    let mut sentences = Vec::new();
+    for (kind, matters, words) in [
+        (FaultKind::Compact, snapshots_matter, snapshot_words),
         (FaultKind::Transfer, shows_transfer, "that change of leader"),
         (FaultKind::Lag, stalls_work, "that stall"),
-    ];
-    let random_kinds = kinds.into_iter().filter(|(kind, matters, _)| *matters && evidence.random_levers.contains(kind));
-    random_kinds
-        .map(|(kind, _, words)| format!("raftbox asked for {words}; `faults.{} = false` stops that", kind.key()))
-        .collect()
+    ] {
+        if matters && evidence.random_levers.contains(&kind) {
+            sentences.push(format!("raftbox asked for {words}; `faults.{} = false` stops that", kind.key()));
+        }
+    }
+    sentences
 }

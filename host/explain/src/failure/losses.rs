@@ -1,6 +1,17 @@
-//! Follows an acknowledged write to the files that held it, and to the crash that took it from them.
+//! Follows an acknowledged write to the files that held it, and to the crash that lost it.
 //!
-//! Events do not have the content of a write. So a server has lost its copy only if it has lost all that it wrote during the operation.
+//! The result is a few lines in the [`Chain`], which collects the short explanation of a failure:
+//!
+//! ```text
+//! 1.200 s ! S2 creates /data/log, but no sync of the folder saves that
+//! 1.350 s ✗ S2 crashes
+//! 1.900 s ▲ S2 restarts; /data/log is gone, with its 53 bytes: its name was lost
+//! ```
+//!
+//! The mark `!` blames a step. A [`Restart`] lists the files of a server before and after its crash.
+//!
+//! Events do not have the content of a write, so raftbox cannot tell which one held the data. A server has therefore
+//! lost its copy only if it has lost all that it wrote during the operation.
 
 use super::account::{Phase, Span};
 use super::chain::Chain;
@@ -19,57 +30,70 @@ const WRITEBACK_AGE: Micros = 30_000_000;
 pub(super) struct Loss<'a> {
     pub(super) restart: &'a Restart,
     pub(super) path: &'a str,
+    /// The damage in words, to follow the path.
     pub(super) words: &'a str,
     pub(super) change: Option<FileChange>,
 }
 
-/// Returns the loss of a write at a restart, if that has taken it away.
-fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Option<Loss<'a>> {
-    let naming = |file| evidence.disk_writes.last_naming(restart.node, file, restart.event_number());
-    // A rename can have given the file another path since the write.
-    let own = naming(write.file);
-    let (path, words) = restart.losses.iter().find(|(path, _)| path == own.map_or(&write.path, |own| &own.path))?;
-    // The first change that the crash has undone, and the file that has this path after the restart.
-    let undone = restart.first_lost_change(path)?;
-    let found = restart.after.iter().find(|file| file.path == *path);
-    let is_lost = |(file, bytes): &(u32, Range<u64>)| {
-        *file == write.file && bytes.start < write.bytes.end && write.bytes.start < bytes.end
-    };
-    let change = match found {
+/// One server's copy of an acknowledged write, which a crash has lost.
+struct LostCopy<'a> {
+    loss: Loss<'a>,
+    /// Whether the server is to blame.
+    is_wrong_step: bool,
+}
+
+/// Returns the loss of a write, if the crash before `restart` has undone it.
+fn loss_of_write<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Option<Loss<'a>> {
+    // A naming is the creation or the rename that has given a file its path. That can come after the write.
+    let last_naming = |file| evidence.disk_writes.last_naming(restart.node, file, restart.event_number());
+    let naming = last_naming(write.file);
+    let last_path = naming.map_or(&write.path, |naming| &naming.path);
+
+    let (path, words) = restart.losses.iter().find(|(path, _)| path == last_path)?;
+    let first_lost = restart.first_lost_change(path)?;
+    let change = match restart.after.iter().find(|file| file.path == *path) {
+        // The path still leads to the file of the write.
         Some(found) if found.file == write.file => {
-            // The server has cut the data off, to write the file again. A file that is longer than before has lost that cut instead.
-            let is_cut = undone.moment > write.moment
-                && evidence
-                    .disk_writes
-                    .truncates
-                    .get(&undone.moment.number())
-                    .is_some_and(|size| *size < write.bytes.end)
+            let overlaps_write = |(file, bytes): &(u32, Range<u64>)| {
+                *file == write.file && bytes.start < write.bytes.end && write.bytes.start < bytes.end
+            };
+
+            // The server can have truncated the file, to write it again. But if the file is longer than before the
+            // crash, the truncation itself is lost, and not the data.
+            let new_size = evidence.disk_writes.truncates.get(&first_lost.moment.number());
+            let is_truncated = first_lost.moment > write.moment
+                && new_size.is_some_and(|size| *size < write.bytes.end)
                 && restart.before.iter().any(|before| before.file == found.file && before.size >= found.size);
-            if undone.moment <= write.moment && restart.lost_ranges.iter().any(is_lost) {
+
+            if first_lost.moment <= write.moment && restart.lost_ranges.iter().any(overlaps_write) {
                 FileChange { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
-            } else if is_cut {
-                undone.clone()
+            } else if is_truncated {
+                first_lost.clone()
             } else {
                 return None;
             }
         }
-        // A newer file has taken its place, and is damaged if it got the name before its sync.
+
+        // A newer file has replaced it. That one is damaged if it got the name before its sync.
         Some(found)
-            if let Some(newer) = naming(found.file)
-                && newer.moment > write.moment =>
+            if let Some(replacement) = last_naming(found.file)
+                && replacement.moment > write.moment =>
         {
-            if undone.moment >= newer.moment {
+            if first_lost.moment >= replacement.moment {
                 return None;
             }
-            undone.clone()
+            first_lost.clone()
         }
-        // The name leads to an older file, or to none.
-        _ => own?.clone(),
+
+        // The path leads to an older file, or to none.
+        _ => naming?.clone(),
     };
     Some(Loss { restart, path, words, change: Some(change) })
 }
 
-/// Follows a fact to the file that held its data. Returns the loss if a restart has undone all that the next sync saved.
+/// Follows a *fact*, a step of Raft that a server has reported, to the file that held its data.
+///
+/// Returns the loss if the crash before `restart` has undone all that the next sync after the fact had saved.
 pub(super) fn find_for_fact<'a>(evidence: &Evidence, fact: EventNumber, restart: &'a Restart) -> Option<Loss<'a>> {
     if evidence.lying_disks.contains(&restart.node) {
         return None;
@@ -77,14 +101,15 @@ pub(super) fn find_for_fact<'a>(evidence: &Evidence, fact: EventNumber, restart:
 
     let events = fact..restart.event_number();
     let writes = evidence.disk_writes.by_node(restart.node, &events);
-    let synced = writes.clone().filter_map(|write| write.synced).min()?;
-    let saved = writes.filter(|write| write.synced == Some(synced));
-    let lost: Vec<_> = saved.map(|write| undoing(evidence, write, restart)).collect::<Option<_>>()?;
-    lost.into_iter().next()
+    let next_sync = writes.clone().filter_map(|write| write.synced).min()?;
+    let saved = writes.filter(|write| write.synced == Some(next_sync));
+    let losses: Vec<_> = saved.map(|write| loss_of_write(evidence, write, restart)).collect::<Option<_>>()?;
+    losses.into_iter().next()
 }
 
-/// Adds the loss of a write before the event `end`, if at most half of its copies are left. Returns whether that is so.
-/// `server` has acknowledged the write at the end of its `events`.
+/// Adds the loss of a client's write, if crashes before the event `end` have lost at least half of its copies.
+///
+/// Returns whether that is so. `server` has acknowledged the write at the end of its `events`.
 pub(super) fn add_if_lost(
     chain: &mut Chain<'_>,
     events: &Range<EventNumber>,
@@ -92,77 +117,92 @@ pub(super) fn add_if_lost(
     end: EventNumber,
 ) -> bool {
     let evidence = chain.evidence;
-    let (mut copies, mut losses) = (0, Vec::new());
+    let mut copy_count = 0;
+    let mut lost_copies = Vec::new();
     for node in 1..=evidence.servers {
         // If the server has synced a file, its other files do not hold the data.
         let mut writes = Vec::from_iter(evidence.disk_writes.by_node(node, events));
-        let synced = Vec::from_iter(writes.iter().filter(|write| write.synced.is_some()).map(|write| write.file));
-        writes.retain(|write| synced.is_empty() || synced.contains(&write.file));
-        let Some(last) = writes.last() else { continue };
-        copies += 1;
-        // The copy is gone if one restart has undone all these writes.
-        let mut restarts = evidence
+        let synced_files = Vec::from_iter(writes.iter().filter(|write| write.synced.is_some()).map(|write| write.file));
+        writes.retain(|write| synced_files.is_empty() || synced_files.contains(&write.file));
+        let Some(last_write) = writes.last() else { continue };
+        copy_count += 1;
+
+        // The copy is gone if one crash has undone all these writes.
+        let later_events = last_write.moment.number()..end;
+        let all_losses: Option<Vec<_>> = evidence
             .restarts
             .iter()
-            .filter(|one| one.node == node && (last.moment.number()..end).contains(&one.event_number()));
-        let lost: Option<Vec<_>> =
-            restarts.find_map(|restart| writes.iter().map(|write| undoing(evidence, write, restart)).collect());
-        let Some(mut lost) = lost else { continue };
+            .filter(|restart| restart.node == node && later_events.contains(&restart.event_number()))
+            .find_map(|restart| writes.iter().map(|write| loss_of_write(evidence, write, restart)).collect());
+        let Some(mut losses) = all_losses else { continue };
+
         // Another server may lose data that it has not synced: raftbox does not know whether it had acknowledged that.
-        let has_promised = Some(node) == server || !synced.is_empty();
-        let is_wrong =
-            has_promised && !evidence.lying_disks.contains(&node) && lost.iter().all(|one| one.path == lost[0].path);
-        losses.push((is_wrong, lost.swap_remove(0)));
+        let has_promised = Some(node) == server || !synced_files.is_empty();
+        let is_one_file = losses.iter().all(|loss| loss.path == losses[0].path);
+        let is_wrong_step = has_promised && !evidence.lying_disks.contains(&node) && is_one_file;
+        lost_copies.push(LostCopy { loss: losses.swap_remove(0), is_wrong_step });
     }
-    if 2 * losses.len() < copies {
+    if 2 * lost_copies.len() < copy_count {
         return false;
     }
-    // The account has room for one loss: a wrong step if there is one, and then that of the server that answered.
-    let main = losses.iter().max_by_key(|(is_wrong, loss)| (*is_wrong, Some(loss.restart.node) == server));
-    let Some((is_wrong, loss)) = main else { return false };
-    let others = losses.iter().map(|(_, other)| other).filter(|other| other.restart.node != loss.restart.node);
-    add(chain, loss, &Vec::from_iter(others), *is_wrong);
+
+    // The chain has room for the details of one loss. Prefer a wrong step, and then the server that answered.
+    let shown = lost_copies.iter().max_by_key(|copy| (copy.is_wrong_step, Some(copy.loss.restart.node) == server));
+    let Some(LostCopy { loss, is_wrong_step }) = shown else { return false };
+    let others = lost_copies.iter().map(|copy| &copy.loss).filter(|other| other.restart.node != loss.restart.node);
+    add(chain, loss, &Vec::from_iter(others), *is_wrong_step);
     true
 }
 
-/// Adds a restart at which a file has lost something, and the change that the crash has interrupted. `others` have lost the same data.
-pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], is_wrong: bool) {
+/// Adds a restart at which a file has lost something, the change that was not saved, and the crash.
+///
+/// `others` are the losses of the same data on other servers.
+pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], is_wrong_step: bool) {
     let Restart { node, event: (event, at), .. } = *loss.restart;
     chain.suspect = Some(node);
-    let restart = Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {} {}", loss.path, loss.words));
-    chain.add_first(
-        restart.with_clauses(others.iter().map(|other| format!("S{} loses its copy too", other.restart.node))),
-    );
+
+    let text = format!("S{node} restarts; {} {}", loss.path, loss.words);
+    let other_copies = others.iter().map(|other| format!("S{} loses its copy too", other.restart.node));
+    chain.add_first(Line::new(EventRef { event, at }, '▲', &text).with_clauses(other_copies));
+
     for Loss { restart, change, .. } in others.iter().chain([&loss]) {
         let Some(change) = change else { continue };
-        let (action, verb, data, unsaved) = match change.kind {
+        let (action, verb, unsaved_data, sync_words) = match change.kind {
             ChangeKind::Write => (ActionKind::Write, "writes to", "write", "saves that"),
             ChangeKind::Truncate => (ActionKind::Truncate, "truncates", "new content", "saves the new content"),
             ChangeKind::Extend => (ActionKind::Truncate, "extends", "new size", "saves that"),
             ChangeKind::Create => (ActionKind::Create, "creates", "name", "of the folder saves that"),
             ChangeKind::Rename => (ActionKind::Rename, "renames a file to", "rename", "of the folder saves that"),
         };
-        let stop = chain.stop_lines_before(restart.node, restart.event_number());
-        let (from, to) =
-            (change.moment.number(), Some(stop.first().map_or(restart.event_number(), Line::event_number)));
-        chain.spans.push(Span { lane: Lane::Server(restart.node), phase: Phase::Unsaved(data.into()), from, to });
+
+        // For each server, the picture of the failure shows how long the change was unsaved.
+        let stop_lines = chain.stop_lines_before(restart.node, restart.event_number());
+        let stop = stop_lines.first();
+        chain.spans.push(Span {
+            lane: Lane::Server(restart.node),
+            phase: Phase::Unsaved(unsaved_data.into()),
+            from: change.moment.number(),
+            to: Some(stop.map_or(restart.event_number(), Line::event_number)),
+        });
+
         if restart.node == node {
-            chain.age_of_loss = stop.first().map(|stop| stop.at.saturating_sub(change.moment.at));
-            let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
+            chain.age_of_loss = stop.map(|stop| stop.at.saturating_sub(change.moment.at));
+            let text = format!("S{node} {verb} {}, but no sync {sync_words}", change.path);
             let line = Line::new(change.moment, '·', &text).with_action(action);
-            chain.add_first(if is_wrong { line.marked_as_violation(true) } else { line });
+            chain.add_first(if is_wrong_step { line.marked_as_violation(is_wrong_step) } else { line });
         }
     }
     chain.add(chain.stop_lines_before(node, loss.restart.event_number()));
 }
 
-/// Returns a remark if Linux would probably have saved a lost change of this age. raftbox never does so without a sync.
+/// Returns a remark if Linux would probably have saved a lost change of this age. The simulated disk needs a sync.
 pub(super) fn remark_on_age(age: Micros) -> Option<String> {
-    (age > WRITEBACK_AGE).then(|| {
-        format!(
-            "the lost change was {} old; Linux usually saves one within about {} s, so the crash must come sooner there",
-            seconds(age),
-            WRITEBACK_AGE / 1_000_000
-        )
-    })
+    if age <= WRITEBACK_AGE {
+        return None;
+    }
+    Some(format!(
+        "the lost change was {} old; Linux usually saves one within about {} s, so the crash must come sooner there",
+        seconds(age),
+        WRITEBACK_AGE / 1_000_000
+    ))
 }

@@ -1,4 +1,7 @@
-//! Chooses the lines for a cluster of programs whose members, addresses or versions change.
+//! Chooses the lines that explain a failure of servers whose members, addresses or versions change.
+//!
+//! The [`Chain`] collects these lines, and searches the run for *incidents*: faults and changes of state, such as
+//! "S2 crashes". The *operator* is the part of raftbox that adds, removes, moves and upgrades servers.
 
 use super::chain::Chain;
 use super::snapshots;
@@ -8,62 +11,68 @@ use crate::phrases::node_names;
 use crate::timeline::Topic;
 use raftbox_event::{EventNumber, NodeId};
 
-/// Adds the last members, the last action of the operator, and that on each of the machines in the violation. With several versions,
-/// adds their last starts.
+/// The most machines of a violation whose own changes are shown.
+const MACHINES_MAX: usize = 2;
+
+/// Adds the last list of all members, the operator's last action, and its last action on each of `machines`.
 pub(super) fn add_last_changes(chain: &mut Chain<'_>, machines: &[NodeId]) {
-    chain.add(Vec::from_iter((1..=chain.evidence.servers).filter_map(|node| unnoticed_move(chain, node))));
-    chain.add_incident(
-        chain
-            .incidents(EventNumber::FIRST..EventNumber::MAX)
-            .rfind(|one| one.topic == Topic::Members { names_all: true }),
-    );
-    chain.add_incident(
-        chain.incidents(EventNumber::FIRST..EventNumber::MAX).rfind(|incident| incident.category == Category::Members),
-    );
-    for node in machines.iter().copied().take(2) {
+    for node in 1..=chain.evidence.servers {
+        chain.add(unnoticed_new_address(chain, node));
+    }
+
+    let incidents = chain.incidents(EventNumber::FIRST..EventNumber::MAX);
+    chain.add_incident(incidents.clone().rfind(|incident| incident.topic == Topic::Members { names_all: true }));
+    chain.add_incident(incidents.clone().rfind(|incident| incident.category == Category::Members));
+
+    for node in machines.iter().copied().take(MACHINES_MAX) {
         chain.add_incident(chain.last_incident(node, &[Category::Members], EventNumber::MAX));
+        // The line of a restart names the version that the server runs.
         if chain.evidence.has_versions {
             chain.add_incident(chain.last_incident(node, &[Category::Restart], EventNumber::MAX));
         }
     }
 }
 
-/// Returns the last new address of a server, if running servers had a connection to the old one and have made none since.
-/// Packets to the old address are lost without an event or an error.
-fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
-    let incident = chain
+/// Returns the last new address of a server, if running servers have connected only to its old one.
+///
+/// Packets to the old address are lost without an event or an error, so nothing else would show this.
+fn unnoticed_new_address(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
+    let change = chain
         .incidents(EventNumber::FIRST..EventNumber::MAX)
         .rfind(|incident| incident.node == node && incident.topic == Topic::NewAddress)?;
-    let (traffic, moved) = (&chain.evidence.traffic, incident.event_number());
-    let is_unaware = |peer: &NodeId| {
-        let life = chain.life_start(*peer, EventNumber::MAX);
-        chain.last_incident(*peer, &[Category::Stop], EventNumber::MAX).is_none_or(|stop| stop.event_number() < life)
-            && traffic.connects(*peer, node, &(life..moved))
-            && !traffic.connects(*peer, node, &(moved..chain.end.number()))
+    let changed = change.event_number();
+
+    let traffic = &chain.evidence.traffic;
+    let uses_old_address = |peer: &NodeId| {
+        let started = chain.life_start(*peer, EventNumber::MAX);
+        let last_stop = chain.last_incident(*peer, &[Category::Stop], EventNumber::MAX);
+        let is_running = last_stop.is_none_or(|stop| stop.event_number() < started);
+        is_running
+            && traffic.connects(*peer, node, &(started..changed))
+            && !traffic.connects(*peer, node, &(changed..chain.end.number()))
     };
-    let peers = Vec::from_iter((1..=chain.evidence.servers).filter(is_unaware));
+    let peers = Vec::from_iter((1..=chain.evidence.servers).filter(uses_old_address));
     if peers.is_empty() {
         return None;
     }
-    Some(
-        incident
-            .line()
-            .with_clauses([format!("no connection to it comes from {}, only to the old one", node_names(&peers))]),
-    )
+
+    let clause = format!("no connection to it comes from {}, only to the old one", node_names(&peers));
+    Some(change.line().with_clauses([clause]))
 }
 
-/// Adds the steps that can have given a server a wrong list of members: its last snapshot and its last restart, and a cut and
-/// an election during the last change.
+/// Adds the steps that can have given a server a wrong list of members.
 pub(super) fn explain_wrong_list(chain: &mut Chain<'_>, node: NodeId) {
+    // A snapshot or a restart replaces the list.
     let run = EventNumber::FIRST..chain.end.number();
     snapshots::add_state_origin(chain, node, &run);
     chain.add(snapshots::last_mention(chain, node, &run));
-    if let Some(incident) = chain.incidents(run).rfind(|incident| incident.category == Category::Members) {
-        let cut = chain.cut_in_force(incident.event_number());
-        let since = incident.event_number().min(cut.as_ref().map_or(EventNumber::MAX, Line::event_number));
-        chain.add(cut);
-        chain.add_incident(
-            chain.incidents(since..EventNumber::MAX).find(|incident| incident.category == Category::Leads),
-        );
+
+    // A cut of the network and an election can have interrupted the last change.
+    let Some(change) = chain.incidents(run).rfind(|incident| incident.category == Category::Members) else { return };
+    let mut since = change.event_number();
+    if let Some(cut) = chain.cut_in_force(since) {
+        since = since.min(cut.event_number());
+        chain.add([cut]);
     }
+    chain.add_incident(chain.incidents(since..EventNumber::MAX).find(|incident| incident.category == Category::Leads));
 }

@@ -1,7 +1,14 @@
 //! Follows the state of a program back through its snapshot: who restored it, who installed it, and who took it.
 //!
 //! Some programs report *facts*, steps of Raft in a fixed text form, which have the index of each snapshot. For the
-//! others, this file searches the output for words such as "snapshot" and "install".
+//! others, this file searches the output for words such as "snapshot" and "install". It adds lines such as these to the
+//! [`Chain`], which collects the short explanation of a failure:
+//!
+//! ```text
+//! S1 takes a snapshot up to 40@2          the origin of the next line
+//! S3 installs a snapshot up to 40@2       the origin of the next line
+//! S3 starts from its snapshot up to 40    the search begins here
+//! ```
 
 use super::chain::{Chain, contains_any, quote_output};
 use crate::account_line::{ActionKind, Line};
@@ -47,7 +54,7 @@ fn origin<'a>(chain: &Chain<'a>, &(output, fact): &Reported<'a>) -> Option<Repor
     of_peers.clone().find(|(other, _)| Some(other.node) == leader).or_else(|| of_peers.next())
 }
 
-fn line((output, fact): Reported<'_>) -> Option<Line> {
+fn fact_line((output, fact): Reported<'_>) -> Option<Line> {
     let words = match fact.change {
         Change::Start(start) if start.snapshot > 0 => format!("starts from its snapshot up to {}", start.snapshot),
         Change::Install { index, term, .. } => installs(index, term),
@@ -57,12 +64,12 @@ fn line((output, fact): Reported<'_>) -> Option<Line> {
     Some(Line::new(output.moment, '·', &format!("S{} {words}", output.node)).with_action(ActionKind::Step))
 }
 
-/// Adds the way of a server's snapshot, if its facts say that it took its state from one in some events.
+/// Adds the history of a server's snapshot, if its facts say that it took its state from one in `events`.
 pub(super) fn add_reported_origin(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
     let last = facts_before(chain, events.end)
         .take_while(|(output, _)| events.contains(&output.moment.number()))
         .find(|(output, fact)| output.node == node && !matches!(fact.change, Change::Snapshot { .. }));
-    let mut lines = Vec::from_iter(std::iter::successors(last, |step| origin(chain, step)).map_while(line));
+    let mut lines = Vec::from_iter(std::iter::successors(last, |step| origin(chain, step)).map_while(fact_line));
 
     // The servers that only passed it on matter least.
     if lines.len() > STEPS_MAX {
@@ -71,7 +78,7 @@ pub(super) fn add_reported_origin(chain: &mut Chain<'_>, node: NodeId, events: &
     chain.add(lines);
 }
 
-/// Adds the last snapshot that a server has taken itself, if that was in some events.
+/// Adds the last snapshot that a server has taken itself, if that was in `events`.
 ///
 /// An own snapshot that ends after the install of a newer one can hide that. So these two count at any time.
 pub(super) fn add_own_snapshot(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
@@ -82,11 +89,11 @@ pub(super) fn add_own_snapshot(chain: &mut Chain<'_>, node: NodeId, events: &Ran
     let newer_install =
         facts.next().filter(|(_, fact)| matches!(fact.change, Change::Install { index, .. } if index > own_index));
     if newer_install.is_some() || events.contains(&output.moment.number()) {
-        chain.add([last].into_iter().chain(newer_install).filter_map(line));
+        chain.add([last].into_iter().chain(newer_install).filter_map(fact_line));
     }
 }
 
-/// Adds all that has given a server its state in some events: a snapshot with its origin, and a restart with its stop.
+/// Adds all that has given a server its state in `events`: a snapshot with its origin, and a restart with its stop.
 pub(super) fn add_state_origin(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
     add_reported_origin(chain, node, events);
 
@@ -100,7 +107,7 @@ pub(super) fn add_state_origin(chain: &mut Chain<'_>, node: NodeId, events: &Ran
     }
 }
 
-/// Whether a server has restarted or installed a snapshot in some events.
+/// Whether a server has restarted or installed a snapshot in `events`.
 pub(super) fn has_new_state(chain: &Chain<'_>, node: NodeId, events: &Range<EventNumber>) -> bool {
     let mut facts = facts_before(chain, events.end).take_while(|(output, _)| output.moment.number() >= events.start);
     facts.any(|(output, fact)| output.node == node && matches!(fact.change, Change::Install { .. }))
@@ -113,7 +120,7 @@ fn reports_install_at(chain: &Chain<'_>, node: NodeId, at: Micros) -> bool {
     })
 }
 
-/// Returns the last step in some events that has replaced a server's state: a restart, or a later snapshot in its log.
+/// Returns the last step in `events` that has replaced a server's state: a restart, or a later snapshot in its log.
 pub(super) fn last_state_reset(chain: &Chain<'_>, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
     let restart = chain.last_restart(node, events);
     let life = restart.map_or(events.start, Incident::event_number)..events.end;
@@ -125,7 +132,7 @@ pub(super) fn last_state_reset(chain: &Chain<'_>, node: NodeId, events: &Range<E
     }
 }
 
-/// Returns the last line of a server about any snapshot in some events.
+/// Returns the last line of a server about any snapshot in `events`.
 pub(super) fn last_mention(chain: &Chain<'_>, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
     let line = chain.output(node, events).rfind(|line| contains_any(line, &["snapshot"]))?;
     Some(quote_output(line).with_action(ActionKind::Log))
@@ -141,8 +148,11 @@ fn logged_origin(chain: &Chain<'_>, node: NodeId, event: EventNumber) -> Option<
 
     // A server that has heard from no other one can only have restored its own snapshot.
     let life = chain.life_start(node, event)..event;
-    let has_heard =
-        chain.evidence.traffic.arrived_in(&life).any(|one| one.to == node && is_server(one.from) && one.has_data);
+    let has_heard = chain
+        .evidence
+        .traffic
+        .arrived_in(&life)
+        .any(|message| message.to == node && is_server(message.from) && message.has_data);
     if has_heard {
         last_mention(chain, chain.last_election(event)?.node, &(EventNumber::FIRST..event))
     } else {

@@ -116,8 +116,8 @@ impl FailureAccount {
         }
     }
 
-    /// Returns the call in the user's code that is nearest to the violation: that of the wrong step, or else the last one.
-    /// It needs the [excerpts](Self::add_excerpts).
+    /// Returns the call in the user's code that is nearest to the violation: that of the wrong step, or else the last
+    /// one. It needs the [excerpts](Self::add_excerpts).
     #[doc(hidden)]
     #[must_use]
     pub fn nearest_call(&self) -> Option<&Frame> {
@@ -126,10 +126,13 @@ impl FailureAccount {
         line.excerpt.as_ref().map(|excerpt| &excerpt.frame)
     }
 
-    /// Puts each line about a packet before the lines whose events came after the call that sent it. A machine sends its
-    /// packets only at the end of a turn, so the events alone would show a send after a later sync.
+    /// Puts each line about a packet before the lines whose events came after the call that sent it.
+    ///
+    /// A machine sends its packets only at the end of a turn, so the events alone would show a send after a later sync.
     fn move_sends_to_their_calls(&mut self, sources: &Sources) {
         let events = Vec::from_iter(self.chain.iter().map(Line::event_number));
+
+        // `false` sorts first, so a send comes before the line of the event that followed its call.
         self.chain.sort_by_key(|line| match sources.sent_before.get(&line.event_number()) {
             Some(&next_event) => (next_event, false),
             None => (line.event_number(), true),

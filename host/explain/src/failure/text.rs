@@ -35,6 +35,8 @@ impl FailureAccount {
     }
 
     /// Whether its headline is a missing step, and no property is violated.
+    ///
+    /// This compares texts, because the page draws accounts from their JSON, which has no other sign of it.
     pub(super) fn is_only_duty(&self) -> bool {
         self.duty.as_ref().is_some_and(|duty| duty.text == self.headline)
     }

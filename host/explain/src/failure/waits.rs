@@ -1,6 +1,12 @@
-//! Compares the goroutines or threads of each server in the middle of a standstill with those at its end.
+//! Finds the goroutines or threads that are stuck while a cluster makes no progress.
 //!
-//! One that is in the same wait both times is blocked. One that is in a new wait of the same function may time out again and again.
+//! A second run records the stacks of all waiting threads twice for each server: in the middle of the standstill, and
+//! at its end. These are the [`Samples`]. A thread that is in the same wait both times is blocked. One that is in a new
+//! wait of the same function may time out again and again. Equal stacks of several servers become one [`Wait`]:
+//!
+//! ```text
+//! S1 and S3, since before 7.500 s, in sync.(*Mutex).Lock ← main.vote (main.go:81)
+//! ```
 
 use super::account::{Samples, Wait};
 use super::source::FRAMES_MAX;
@@ -10,78 +16,81 @@ use crate::timeline::seconds;
 use raftbox_event::{NodeId, printable};
 use raftbox_observe::source::{Sources, Waiter};
 
-/// The starts of Go's calls that wait without a timeout. A goroutine that has left one of them has got what it waited for.
+/// The prefixes of Go's calls without a timeout. A goroutine that has left one has got what it waited for.
 const WITHOUT_TIMEOUT: [&str; 4] = ["time.Sleep", "runtime.chan", "sync.", "net.(*TCPListener)"];
-/// The starts of its calls that open a connection.
+/// The prefixes of Go's calls that open a connection.
 const DIALS: [&str; 2] = ["net.Dial", "net.(*Dialer)"];
 
-/// The most unusual one comes first.
+/// What a thread has done between the two samples. The most unusual kind comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Motion {
+enum WaitKind {
     /// It is still without a connection.
-    Redials,
+    Reconnecting,
     Blocked,
     /// It times out, or does its ordinary work.
-    Repeats,
+    Repeating,
 }
 
-/// Returns how a waiter has moved since the earlier sample of its server, if it belongs in the account.
-fn motion(waiter: &Waiter, earlier: &[Waiter]) -> Option<Motion> {
+/// Compares a waiting thread with the earlier sample of its server. Returns `None` if the thread makes progress.
+fn classify(waiter: &Waiter, earlier: &[Waiter]) -> Option<WaitKind> {
     let function = &waiter.frames.first()?.function;
-    if earlier.iter().any(|one| one.wait == waiter.wait) {
-        return Some(Motion::Blocked);
+    if earlier.iter().any(|other| other.wait == waiter.wait) {
+        return Some(WaitKind::Blocked);
     }
 
     let call = waiter.call.as_ref()?;
-    let is_among = |starts: &[&str]| starts.iter().any(|start| call.starts_with(start));
-    let was_there = earlier.iter().filter_map(|one| one.frames.first()).any(|frame| frame.function == *function);
+    let is_among = |prefixes: &[&str]| prefixes.iter().any(|prefix| call.starts_with(prefix));
+    let was_there = earlier.iter().filter_map(|other| other.frames.first()).any(|frame| frame.function == *function);
     if !was_there || is_among(&WITHOUT_TIMEOUT) {
         return None;
     }
-    Some(if is_among(&DIALS) { Motion::Redials } else { Motion::Repeats })
+    Some(if is_among(&DIALS) { WaitKind::Reconnecting } else { WaitKind::Repeating })
 }
 
 impl Samples {
-    /// Returns the waits, the most unusual one first.
+    /// Returns the waits, the most unusual one first. Among equals, those of the server `suspect` come first.
     pub(super) fn waits(&self, sources: &Sources, suspect: Option<NodeId>) -> Vec<Wait> {
-        let mut all: Vec<(Motion, Wait)> = Vec::new();
+        // Merge the threads that have the same stack.
+        let mut all: Vec<(WaitKind, Wait)> = Vec::new();
         for (node, turns) in &self.turns {
-            let [earlier, now] = turns.map(|turn| sources.waiters.get(&turn).map_or(&[][..], Vec::as_slice));
-            for waiter in now {
-                let Some(motion) = motion(waiter, earlier) else { continue };
+            let [earlier, at_end] = turns.map(|turn| sources.waiters.get(&turn).map_or(&[][..], Vec::as_slice));
+            for waiter in at_end {
+                let Some(kind) = classify(waiter, earlier) else { continue };
                 let stack = Vec::from_iter(waiter.frames.iter().take(FRAMES_MAX).cloned());
-                if let Some((_, known)) = all.iter_mut().find(|(how, known)| *how == motion && known.stack == stack) {
+                let same = all.iter_mut().find(|(known_kind, known)| *known_kind == kind && known.stack == stack);
+                if let Some((_, known)) = same {
                     known.servers.insert(*node);
                 } else {
                     let call = waiter.call.clone();
                     let wait = Wait { servers: [*node].into(), call, stack, text: String::new(), is_idle: false };
-                    all.push((motion, wait));
+                    all.push((kind, wait));
                 }
             }
         }
 
-        for (motion, Wait { servers, call, stack, text, .. }) in &mut all {
+        for (kind, Wait { servers, call, stack, text, .. }) in &mut all {
             let call = call.as_ref().map(|call| format!("{call} ← ")).unwrap_or_default();
-            let when = match motion {
-                Motion::Blocked => format!("since before {}", seconds(self.since)),
-                Motion::Redials | Motion::Repeats => "again and again".into(),
+            let when = match kind {
+                WaitKind::Blocked => format!("since before {}", seconds(self.since)),
+                WaitKind::Reconnecting | WaitKind::Repeating => "again and again".into(),
             };
             *text = printable(&format!("{}, {when}, in {call}{}", node_names(&*servers), calls(stack))).into();
         }
 
-        for (motion, wait) in &mut all {
-            wait.is_idle = match motion {
-                Motion::Redials => false,
+        // A healthy server waits for work too.
+        for (kind, wait) in &mut all {
+            wait.is_idle = match kind {
+                WaitKind::Reconnecting => false,
                 // A stack in which all of several servers are blocked is probably idle.
-                Motion::Blocked => wait.servers.len() >= self.turns.len().max(2),
+                WaitKind::Blocked => wait.servers.len() >= self.turns.len().max(2),
                 // Each event loop repeats its `select`, and each server accepts and reads its connections.
-                Motion::Repeats => wait.call.as_deref() == Some("runtime.selectgo") || wait.servers.len() > 1,
+                WaitKind::Repeating => wait.call.as_deref() == Some("runtime.selectgo") || wait.servers.len() > 1,
             };
         }
 
-        all.sort_by_key(|(motion, wait)| {
+        all.sort_by_key(|(kind, wait)| {
             let lacks_suspect = suspect.is_none_or(|node| !wait.servers.contains(&node));
-            (wait.is_idle, *motion, wait.servers.len(), lacks_suspect)
+            (wait.is_idle, *kind, wait.servers.len(), lacks_suspect)
         });
         all.into_iter().map(|(_, wait)| wait).collect()
     }

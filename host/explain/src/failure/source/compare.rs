@@ -1,4 +1,7 @@
-//! Compares stacks, to find the call that decided an action. All stacks have the innermost call first.
+//! Compares call stacks, to find the call that decided an action of a server, such as a reply or a write.
+//!
+//! The explanation of a failure shows that call, because the innermost one often only prints or writes to a socket.
+//! All stacks have the innermost call first. `send:66 ← run:81` means that line 81 of `run` has called `send`.
 
 use raftbox_observe::source::Frame;
 
@@ -7,16 +10,18 @@ pub(super) fn shared_calls(stack: &[Frame], other: &[Frame]) -> Option<usize> {
     stack.iter().zip(other).position(|(own, other)| own != other).filter(|count| *count > 0)
 }
 
-/// Returns the number of innermost calls that only pass a note on. `other_kinds` has the stacks of notes of other kinds.
+/// Returns the number of innermost calls that only pass on a server's report of a step, such as a commit.
 ///
-/// A line that reports commits and votes alike has decided neither. With `fact:29 ← commit:156` and `fact:29 ← vote:237`, this is 1.
+/// `other_kinds` has the stacks of reports of other kinds. A line that reports commits and votes alike has decided
+/// neither. With `fact:29 ← commit:156` and `fact:29 ← vote:237`, the result is 1.
 pub(super) fn reporting_calls<'a>(stack: &[Frame], other_kinds: impl Iterator<Item = &'a [Frame]>) -> usize {
     other_kinds.filter_map(|other| shared_calls(stack, other)).min().unwrap_or(0)
 }
 
 /// Returns the index of the call in `stack` whose function has put two actions in their order.
 ///
-/// `write:124 ← send:66 ← run:81` and `save:60 ← run:82` part in `run`. The stacks of unrelated threads have no such function.
+/// `write:124 ← send:66 ← run:81` and `save:60 ← run:82` diverge in `run`, so the result is 2. The stacks of unrelated
+/// threads have no such function.
 pub(super) fn parting_call(stack: &[Frame], other: &[Frame]) -> Option<usize> {
     let mut from_outside = stack.iter().enumerate().rev().zip(other.iter().rev());
     let ((index, own), other) = from_outside.find(|((_, own), other)| own != other)?;

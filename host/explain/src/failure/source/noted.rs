@@ -1,6 +1,8 @@
-//! Adds the source lines that a guest names itself, as the interpreter of scripts does.
+//! Adds source lines to the explanation of a failure, its *account*, for Raft modules that report their own location.
 //!
-//! These lines are notes, and so part of the run. An account needs no engine and no second run to find them.
+//! The interpreter of Rafts in JavaScript does that. Before its effects, it writes a *note* with the script's stack.
+//! Notes are events of the run, so the account needs no second run to find the stacks. A location holds until the next
+//! one, or until the end of its *turn*: the node's reaction to one input, which begins with an [`Event::Cause`].
 
 use crate::account_line::ActionKind;
 use crate::failure::FailureAccount;
@@ -9,7 +11,7 @@ use raftbox_event::{Cause, Effect, Event, EventNumber, Micros};
 use raftbox_observe::source::{Sources, Stack};
 
 impl FailureAccount {
-    /// Adds the stacks that guests have noted. Returns `false`, and changes nothing, if the run has no such notes.
+    /// Adds the stacks that the nodes have noted. Returns `false`, and changes nothing, if the run has no such notes.
     #[doc(hidden)]
     pub fn add_noted_sources<'a, I: Iterator<Item = (Micros, Event<'a>)>>(&mut self, events: &dyn Fn() -> I) -> bool {
         let is_source_note =
@@ -19,11 +21,11 @@ impl FailureAccount {
         }
 
         // A noted stack ends in the deciding line, and has no calls that only pass a note on.
-        self.point_at_notes(events);
+        self.request_stacks_of_notes(events);
         let mut wanted = self.wanted_stacks(events);
         wanted.other_kinds.clear();
 
-        let numbers = wanted.events();
+        let wanted_events = wanted.events();
         let mut sources = Sources::default();
         let mut location: &[u8] = &[];
         for (number, (_, event)) in EventNumber::enumerate(events()) {
@@ -33,7 +35,7 @@ impl FailureAccount {
                 Event::Effect(_) | Event::Cause(Cause::Decide { .. }) => {}
                 Event::Cause(_) => location = &[],
             }
-            if numbers.contains(&number) {
+            if wanted_events.contains(&number) {
                 sources.stacks.extend(Stack::from_note(location).map(|stack| (number, stack)));
             }
         }
@@ -42,8 +44,8 @@ impl FailureAccount {
         true
     }
 
-    /// Asks for the stack of each line's note or trap. It names the assignment itself, so it says more than a write.
-    fn point_at_notes<'a, I: Iterator<Item = (Micros, Event<'a>)>>(&mut self, events: &dyn Fn() -> I) {
+    /// Asks for the stack of each line's own note or trap. That leads to an assignment, which says more than a write.
+    fn request_stacks_of_notes<'a, I: Iterator<Item = (Micros, Event<'a>)>>(&mut self, events: &dyn Fn() -> I) {
         for (number, (_, event)) in EventNumber::enumerate(events()) {
             for line in self.chain.iter_mut().filter(|line| line.event_number() == number) {
                 let action = match event {

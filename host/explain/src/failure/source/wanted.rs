@@ -1,4 +1,10 @@
-//! Chooses the events whose stacks an account needs: its own actions, and the events that it compares them with.
+//! Chooses the events whose call stacks a second run must record for the *account*, the explanation of a failure.
+//!
+//! Each line of an account has *actions*, such as a write or a reply, and shows their stacks. To find the call that
+//! decided an action, `source.rs` compares its stack with those of related events. So these are wanted too.
+//!
+//! A *note* is a node's report of a step, such as a commit. The note of an ordinary server holds a *fact*, that step in
+//! a fixed text form. A *turn* is a node's reaction to one input, and begins with an [`Event::Cause`].
 
 use crate::account_line::{ActionKind, Line};
 use crate::failure::FailureAccount;
@@ -12,7 +18,7 @@ use std::mem::{Discriminant, discriminant};
 pub struct WantedStacks {
     /// The events whose stacks it can show.
     shown: BTreeSet<EventNumber>,
-    /// For a note or a fact: the last one of each other kind from the same node. The first note of a node gets the next one.
+    /// For a note: the same node's last note of each other kind. A note without any gets the next one instead.
     pub(super) other_kinds: BTreeMap<EventNumber, Vec<EventNumber>>,
     /// For a reply: the writes and syncs that it has to follow. For a late sync: that reply.
     pub(super) ordered_with: BTreeMap<EventNumber, Vec<EventNumber>>,
@@ -35,37 +41,59 @@ impl WantedStacks {
         events: impl Iterator<Item = (Micros, Event<'a>)>,
     ) {
         let Some(&last) = notes.last() else { return };
-        let mut latest: BTreeMap<NodeId, Vec<(NoteKind<'a>, EventNumber)>> = BTreeMap::new();
-        let mut lonely: Vec<(NodeId, NoteKind<'a>, EventNumber)> = Vec::new();
+
+        // The last note of each kind, for each node.
+        let mut latest: BTreeMap<NodeId, Vec<SeenNote<'a>>> = BTreeMap::new();
+        // The wanted notes that have no earlier one to compare with.
+        let mut unmatched: Vec<SeenNote<'a>> = Vec::new();
         for (number, (_, event)) in EventNumber::enumerate(events) {
-            if number > last && lonely.is_empty() {
+            if number > last && unmatched.is_empty() {
                 break;
             }
             let Event::Effect(Effect::Note { node, kind, .. }) = event else { continue };
-            let kind = (kind, RaftFact::of(&event).map(|(_, fact)| discriminant(&fact.change)));
+            let fact_kind = RaftFact::of(&event).map(|(_, fact)| discriminant(&fact.change));
+            let note = SeenNote { node, event: number, kind, fact_kind };
 
-            let awaits_this = |(owner, other, _): &mut (NodeId, NoteKind<'a>, EventNumber)| {
-                *owner == node && *other != kind && other.1.is_some() == kind.1.is_some()
-            };
-            self.other_kinds.extend(lonely.extract_if(.., awaits_this).map(|(_, _, earlier)| (earlier, vec![number])));
+            for earlier in unmatched.extract_if(.., |earlier| earlier.is_comparable(&note)) {
+                self.other_kinds.insert(earlier.event, vec![number]);
+            }
 
             let of_node = latest.entry(node).or_default();
-            of_node.retain(|(other, _)| *other != kind);
+            of_node.retain(|earlier| !earlier.has_same_kind(&note));
             if notes.contains(&number) {
-                // The machine of a program writes notes too, which are no facts.
-                let comparable = of_node.iter().filter(|((_, fact), _)| fact.is_some() == kind.1.is_some());
-                self.other_kinds.insert(number, comparable.map(|(_, number)| *number).collect());
-                if self.other_kinds[&number].is_empty() {
-                    lonely.push((node, kind, number));
+                let comparable = of_node.iter().filter(|earlier| earlier.is_comparable(&note));
+                let other_events: Vec<_> = comparable.map(|earlier| earlier.event).collect();
+                if other_events.is_empty() {
+                    unmatched.push(note);
                 }
+                self.other_kinds.insert(number, other_events);
             }
-            of_node.push((kind, number));
+            of_node.push(note);
         }
     }
 }
 
-/// The kind of a note, and that of the fact in it.
-type NoteKind<'a> = (u32, Option<Discriminant<Change<'a>>>);
+#[derive(Clone, Copy)]
+struct SeenNote<'a> {
+    node: NodeId,
+    event: EventNumber,
+    kind: u32,
+    /// The kind of the fact in it, if it has one.
+    fact_kind: Option<Discriminant<Change<'a>>>,
+}
+
+impl SeenNote<'_> {
+    fn has_same_kind(&self, other: &Self) -> bool {
+        self.kind == other.kind && self.fact_kind == other.fact_kind
+    }
+
+    /// Whether the same code has reported two different kinds of steps.
+    ///
+    /// The simulated machine of a server writes notes too, which are no facts.
+    fn is_comparable(&self, other: &Self) -> bool {
+        self.node == other.node && !self.has_same_kind(other) && self.fact_kind.is_some() == other.fact_kind.is_some()
+    }
+}
 
 /// Returns the events of some kinds of actions in a line.
 fn actions<'a>(line: &'a Line, kinds: &'a [ActionKind]) -> impl Iterator<Item = EventNumber> + 'a {
@@ -78,6 +106,7 @@ fn saves_in_turn<'a>(reply: EventNumber, events: impl Iterator<Item = (Micros, E
     for (number, (_, event)) in EventNumber::enumerate(events) {
         match event {
             Event::Effect(Effect::Write { .. } | Effect::Sync { .. } | Effect::SyncFile { .. }) => saves.push(number),
+            // `Decide` injects a fault into the current turn, and does not end it.
             Event::Effect(_) | Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(_) if number > reply => break,
             Event::Cause(_) => saves.clear(),
