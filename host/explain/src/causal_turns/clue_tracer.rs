@@ -1,6 +1,11 @@
-//! The turns that the clues have led to so far. The rules for each kind of clue add their actions here.
+//! Collects the turns that explain a violation by Raft modules.
+//!
+//! A *turn* is one run of a node after one input, such as a message. An [`Action`] is one of its effects, such as a
+//! send, or a *note* in which the node reports a step of Raft. A checker leaves *clues* with a violation, such as
+//! "entry 7 of S2". For each kind of clue, a method `trace_…` in a file next to this one finds the actions behind it,
+//! and adds them to the [`ClueTracer`]. Each collected turn later becomes one line of the explanation.
 
-use super::turns::{Act, Action, Input, Turns};
+use super::turns::{Act, Action, Input, NO_PEER, Turns};
 use raftbox_abi::note::Body;
 use raftbox_check::Breach;
 use raftbox_event::EventNumber;
@@ -13,7 +18,7 @@ pub(super) struct TracedTurn<'t> {
     pub(super) turn: usize,
     /// Its actions, by their events. They can have waited for a sync, in a later turn.
     pub(super) actions: BTreeMap<EventNumber, &'t Action<'t>>,
-    /// Further facts, as clauses.
+    /// Further clauses for its line, such as "it does not lead".
     pub(super) remarks: Vec<String>,
 }
 
@@ -42,7 +47,7 @@ impl<'t> ClueTracer<'t> {
 
     /// Adds a turn, unless an earlier clue has led to it.
     pub(super) fn add_turn(&mut self, turn: usize) -> &mut TracedTurn<'t> {
-        match self.traced_turns.iter().position(|step| step.turn == turn) {
+        match self.traced_turns.iter().position(|traced| traced.turn == turn) {
             Some(index) => &mut self.traced_turns[index],
             None => self.traced_turns.push_mut(TracedTurn { turn, ..TracedTurn::default() }),
         }
@@ -52,9 +57,12 @@ impl<'t> ClueTracer<'t> {
     pub(super) fn add_violation(&mut self, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
         let turn = self.add(action).turn;
         self.violating_turn.get_or_insert(turn);
-        // If a node starts with a wrong state, its last rewrite of a file can be the cause. Its first write replaces nothing.
-        let is_rewrite =
-            |one: &&Action<'_>| one.node == action.node && one.turn < turn && matches!(one.act, Act::Rewrite(_));
+
+        // If a node starts with a wrong state, its last rewrite of a file can be the cause. Its first write replaces
+        // nothing.
+        let is_rewrite = |other: &&Action<'_>| {
+            other.node == action.node && other.turn < turn && matches!(other.act, Act::Rewrite(_))
+        };
         if matches!(self.turns.all[turn].input, Input::Boot)
             && let Some(rewrite) = self.turns.actions.iter().filter(is_rewrite).skip(1).last()
         {
@@ -63,11 +71,13 @@ impl<'t> ClueTracer<'t> {
         self.add_turn(turn)
     }
 
-    /// Adds an action to the turn that has decided it. Votes and snapshots are noted only after their sync.
+    /// Adds an action to the turn that has decided it.
+    ///
+    /// That is an earlier turn for votes and snapshots, because a node notes these only after their sync.
     pub(super) fn add(&mut self, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
         let turn = match action.note() {
             Some(Body::HardState { vote, .. }) => self.turns.deciding_turn(action.turn, *vote),
-            Some(Body::Snapshot { .. }) => self.turns.deciding_turn(action.turn, 0),
+            Some(Body::Snapshot { .. }) => self.turns.deciding_turn(action.turn, NO_PEER),
             _ => action.turn,
         };
         self.add_to(turn, action)
@@ -75,8 +85,8 @@ impl<'t> ClueTracer<'t> {
 
     /// Adds an action to the line of a certain turn.
     pub(super) fn add_to(&mut self, turn: usize, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
-        let step = self.add_turn(turn);
-        step.actions.insert(action.moment.number(), action);
-        step
+        let traced = self.add_turn(turn);
+        traced.actions.insert(action.moment.number(), action);
+        traced
     }
 }

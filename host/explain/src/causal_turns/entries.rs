@@ -1,7 +1,20 @@
-//! Follows clues about log entries: who created an entry, which nodes stored or lost it, and who committed it.
+//! Explains a violation about a log entry: who created the entry, which nodes stored or lost it, and who committed it.
+//!
+//! A checker leaves *clues*, such as "entry 7 of S2". Each method `trace_…` handles one kind. It searches the *notes*,
+//! in which nodes report their steps of Raft, and adds the *turns* with those notes to the [`ClueTracer`]. A turn is
+//! one run of a node after one input, and becomes one line of the explanation. `7@2` is the entry 7 with the term 2.
+//!
+//! Most rules begin with the history of one index in one node's log:
+//!
+//! ```text
+//! note                          change at index 7
+//! Append 7@2                    Appended 7@2
+//! Durable up to 8               Durable 7@2
+//! Append 6@3, in place of 6@2   Removed 7@2
+//! ```
 
 use super::clue_tracer::ClueTracer;
-use super::turns::{Action, Turns};
+use super::turns::{Action, StateBefore, Turns};
 use crate::phrases::node_names;
 use raftbox_abi::note::Body;
 use raftbox_event::NodeId;
@@ -16,30 +29,48 @@ enum Change {
     Removed,
 }
 
-/// A change, with its action and the term of the entry.
+/// A change, with the note that shows it and the term of the entry.
 #[derive(Clone, Copy)]
-struct Changed<'t> {
+struct HistoryItem<'t> {
     action: &'t Action<'t>,
     change: Change,
     term: u64,
 }
 
+/// An entry, and the nodes that have never had it on their disks.
+struct MissingCopies {
+    index: u64,
+    term: u64,
+    never_appended: Vec<NodeId>,
+    unsynced: Vec<NodeId>,
+}
+
 /// Returns the changes of the entry at an index of a node.
-fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<Changed<'t>> {
-    let mut all = Vec::new();
-    // The term of the entry that the log has at this index, and whether that is on disk.
-    let (mut held, mut is_durable) = (None, false);
+fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<HistoryItem<'t>> {
+    let mut history = Vec::new();
+    // The term of the entry that the log has at this index.
+    let mut current_term = None;
+    let mut is_durable = false;
     for (action, body) in turns.notes(node) {
-        let change = match (body, held) {
+        let change = match (body, current_term) {
             (&Body::Install { index: last, .. }, _) if last >= index => Some(Change::Covered),
             (_, None) => None,
+
             // An append of another term at this index or before it overwrites the entry.
-            (&Body::Append { index: at, term, .. }, _) if at <= index && term != action.before.term_there => {
+            (&Body::Append { index: appended, term, .. }, _)
+                if appended <= index && term != action.before.term_at_index =>
+            {
                 Some(Change::Removed)
             }
             (&Body::Truncate { from }, _) if from <= index => Some(Change::Removed),
             (&Body::Install { .. }, _) => Some(Change::Removed),
-            (&Body::Recovered { last, .. }, Some(term)) if last.0 < index || last.1 < term => Some(Change::Removed),
+            // After a restart, the node notes the end of the log that it has found on its disk.
+            (&Body::Recovered { last: (last_index, last_term), .. }, Some(term))
+                if last_index < index || last_term < term =>
+            {
+                Some(Change::Removed)
+            }
+
             _ if is_durable => None,
             (&Body::Recovered { .. }, _) => Some(Change::Durable),
             (&(Body::Durable { last } | Body::Snapshot { index: last, .. }), _) if last >= index => {
@@ -48,53 +79,64 @@ fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<Changed<'t
             _ => None,
         };
         if let Some(change) = change {
-            all.push(Changed { action, change, term: held.unwrap_or(0) });
+            history.push(HistoryItem { action, change, term: current_term.unwrap_or(0) });
             is_durable = change == Change::Durable;
             if !is_durable {
-                held = None;
+                current_term = None;
             }
         }
-        if let Body::Append { index: at, term, .. } = *body
-            && at == index
-            && held.is_none()
+
+        // One append can both remove the old entry and add a new one.
+        if let Body::Append { index: appended, term, .. } = *body
+            && appended == index
+            && current_term.is_none()
         {
-            held = Some(term);
-            all.push(Changed { action, change: Change::Appended, term });
+            current_term = Some(term);
+            history.push(HistoryItem { action, change: Change::Appended, term });
         }
     }
-    all
+    history
 }
 
 impl<'t> ClueTracer<'t> {
-    /// Adds the last of some changes of an entry. The earlier ones show whether it was durable.
-    fn change(&mut self, index: u64, changes: &[Changed<'t>]) {
-        let Some((&Changed { action, change, term }, earlier)) = changes.split_last() else { return };
-        let step = self.add(action);
+    /// Adds the last change in the history of an index.
+    fn add_last_change(&mut self, index: u64, history: &[HistoryItem<'t>]) {
+        let Some((&HistoryItem { action, change, term }, earlier)) = history.split_last() else { return };
+        let traced = self.add(action);
         if change == Change::Removed {
-            let was_durable = earlier.last().is_some_and(|one| one.change == Change::Durable);
-            step.remark(format!("it loses {index}@{term}{}", if was_durable { ", which was on its disk" } else { "" }));
+            let was_durable = earlier.last().is_some_and(|item| item.change == Change::Durable);
+            let on_disk = if was_durable { ", which was on its disk" } else { "" };
+            traced.remark(format!("it loses {index}@{term}{on_disk}"));
         }
     }
 
     /// Adds the changes of a node's last entry at an index, from its append on.
     pub(super) fn trace_entry(&mut self, node: NodeId, index: u64) {
-        let all = history(self.turns, node, index);
-        let first = all.iter().rposition(|one| matches!(one.change, Change::Appended | Change::Covered));
-        for last in first.unwrap_or(0)..all.len() {
+        let history = history(self.turns, node, index);
+        let last_append = history.iter().rposition(|item| matches!(item.change, Change::Appended | Change::Covered));
+        for position in last_append.unwrap_or(0)..history.len() {
             // Its sync matters only if it is lost afterwards.
-            if all[last].change != Change::Durable || last + 1 < all.len() {
-                self.change(index, &all[..=last]);
+            let is_final_sync = history[position].change == Change::Durable && position + 1 == history.len();
+            if !is_final_sync {
+                self.add_last_change(index, &history[..=position]);
             }
         }
     }
 
     /// Adds the first append of an entry on any node.
     pub(super) fn trace_origin(&mut self, index: u64, term: u64) {
-        let is_it =
-            |body: &Body| matches!(*body, Body::Append { index: at, term: of, .. } if (at, of) == (index, term));
-        let Some(first) = self.turns.actions.iter().find(|action| action.note().is_some_and(is_it)) else { return };
+        let appends_entry = |action: &&Action<'_>| match action.note() {
+            Some(&Body::Append { index: appended, term: appended_term, .. }) => {
+                appended == index && appended_term == term
+            }
+            _ => false,
+        };
+        let Some(first) = self.turns.actions.iter().find(appends_entry) else { return };
         self.add(first);
-        if first.before.role.is_some() && !first.before.leads() && self.turns.sender(first.turn).is_none() {
+
+        // Only a leader may create an entry.
+        let is_from_message = self.turns.sender(first.turn).is_some();
+        if first.before.role.is_some() && !first.before.leads() && !is_from_message {
             self.add(first).remark("it does not lead".into());
         }
     }
@@ -102,60 +144,60 @@ impl<'t> ClueTracer<'t> {
     /// Adds the origin of an entry, and its last change on each node.
     pub(super) fn trace_copies(&mut self, index: u64, term: u64) {
         self.trace_origin(index, term);
-        let (mut never, mut unsynced) = (Vec::new(), Vec::new());
+
+        let mut missing = MissingCopies { index, term, never_appended: Vec::new(), unsynced: Vec::new() };
         for (node, _) in self.turns.nodes.iter() {
-            let mut all = history(self.turns, node, index);
-            all.retain(|one| one.term == term || one.change == Change::Covered);
-            match Vec::from_iter(all.iter().map(|one| one.change))[..] {
-                [] => never.push(node),
-                [.., Change::Appended] => unsynced.push(node),
+            let mut history = history(self.turns, node, index);
+            history.retain(|item| item.term == term || item.change == Change::Covered);
+            match Vec::from_iter(history.iter().map(|item| item.change))[..] {
+                [] => missing.never_appended.push(node),
+                [.., Change::Appended] => missing.unsynced.push(node),
                 // A durable copy is lost, so its sync gets a line too.
-                [.., Change::Durable, Change::Removed] => self.change(index, &all[..all.len() - 1]),
+                [.., Change::Durable, Change::Removed] => self.add_last_change(index, &history[..history.len() - 1]),
                 _ => {}
             }
-            self.change(index, &all);
+            self.add_last_change(index, &history);
         }
-        let Some(last) = self.turns.actions.last() else { return };
-        if matches!(last.note(), Some(Body::Commit { .. })) {
-            self.acknowledgement(last, (index, term), &never, &unsynced);
+
+        // The last action shows the violation.
+        if let Some(last) = self.turns.actions.last()
+            && matches!(last.note(), Some(Body::Commit { .. }))
+        {
+            self.add_early_commit(last, &missing);
         }
     }
 
-    /// Adds the missing copies of an entry to its commit. If one of their nodes has caused the commit, adds its message.
-    fn acknowledgement(
-        &mut self,
-        commit: &'t Action<'t>,
-        (index, term): (u64, u64),
-        never: &[NodeId],
-        unsynced: &[NodeId],
-    ) {
-        let step = self.add(commit);
-        for (nodes, verb) in [(never, "never appended"), (unsynced, "had not synced")] {
+    /// Adds a commit with the nodes that lack the entry. If a message of such a node has caused it, adds that too.
+    fn add_early_commit(&mut self, commit: &'t Action<'t>, missing: &MissingCopies) {
+        let MissingCopies { index, term, never_appended, unsynced } = missing;
+        let traced = self.add(commit);
+        for (nodes, verb) in [(never_appended, "never appended"), (unsynced, "had not synced")] {
             if !nodes.is_empty() {
-                step.remark(format!("{} {verb} {index}@{term}", node_names(nodes)));
+                traced.remark(format!("{} {verb} {index}@{term}", node_names(&nodes[..])));
             }
         }
-        match self.turns.sender(commit.turn) {
-            Some(send) if never.contains(&send.node) => {
-                let (last, of) = send.before.last;
-                self.add_to(self.turns.deciding_turn(send.turn, commit.node), send);
-                self.add(commit).remark(format!("the log of S{} ended with {last}@{of}", send.node));
-            }
-            Some(send) if unsynced.contains(&send.node) => _ = self.add(send),
-            _ => {}
+
+        let Some(send) = self.turns.sender(commit.turn) else { return };
+        if never_appended.contains(&send.node) {
+            let (last_index, last_term) = send.before.last;
+            self.add_to(self.turns.deciding_turn(send.turn, commit.node), send);
+            self.add(commit).remark(format!("the log of S{} ended with {last_index}@{last_term}", send.node));
+        } else if unsynced.contains(&send.node) {
+            self.add(send);
         }
     }
 
-    /// Adds the step in which the commit index of a node first reached an index.
+    /// Adds the turn in which the commit index of a node first reached an index.
     pub(super) fn trace_commit(&mut self, node: NodeId, index: u64) {
-        let reaches = |body: &Body| matches!(body, Body::Commit { index: last } if *last >= index);
-        let first = self.turns.notes(node).find(|(action, body)| reaches(body) && action.before.commit < index);
-        let Some((action, &Body::Commit { index: last })) = first else { return };
-        let (before, there) = (action.before, action.before.term_there);
-        let step = self.add(action);
+        let reaches_index = |body: &Body| matches!(body, Body::Commit { index: committed } if *committed >= index);
+        let first = self.turns.notes(node).find(|(action, body)| reaches_index(body) && action.before.commit < index);
+        let Some((action, &Body::Commit { index: committed })) = first else { return };
+        let traced = self.add(action);
+
         // A leader must not commit an entry of an earlier term by counting its copies (paper, 5.4.2).
-        if before.leads() && (1..before.term).contains(&there) {
-            step.remark(format!("it leads term {}, and entry {last} is of term {there}", before.term));
+        let StateBefore { term, term_at_index: entry_term, .. } = action.before;
+        if action.before.leads() && (1..term).contains(&entry_term) {
+            traced.remark(format!("it leads term {term}, and entry {committed} is of term {entry_term}"));
         }
     }
 }
