@@ -16,8 +16,11 @@
 //! |---|---|
 //! | the run | [`recording`], and `seen` for the event that the observers get |
 //! | the state after one event | [`frame`], with each [`node`] and its state [`machine`] or its [`program`] |
-//! | [`tables`] of the whole run | each [`message`], each operation of a [`client`], each log [`entry`], the period of each fault ([`band`]), the [`marker`]s on the time axis, [`milestone`]s such as elections, the [`causality`] between events, and the [`replication`] to each follower |
-//! | texts | a [`sentence`] for each event, the rule behind it ([`why`]), the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, and a `tally` of voters |
+//! | [`tables`] of the traffic | each [`message`], the [`causality`] between events, each operation of a [`client`] |
+//! | tables of Raft | each log [`entry`], [`milestone`]s such as elections, the [`replication`] to each follower |
+//! | tables for the time axis | the period of each fault ([`band`]), and the [`marker`]s |
+//! | texts about an event | its [`sentence`], and the rule behind it ([`why`]) |
+//! | other texts | the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, a `tally` of voters |
 //! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], and a [`film`] with captions |
 //!
 //! This example records two events, and asks for the state after each:

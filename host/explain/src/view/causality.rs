@@ -3,6 +3,14 @@
 //! Each node and each client has a lane of events. An event comes after the earlier events of its lane, and after the
 //! start of each message that arrived there. So its past is each lane up to one event, and its future is each lane from
 //! one event on. One pass over the arrivals of messages finds both.
+//!
+//! ```text
+//! S1   0 ────── 5                 S1 sends in the events 0 and 5
+//! S2      3 ── 4                  S2 gets the first message in 3, and sends in 4
+//! S3              6 ──── 9        S3 gets that in 6, and the second message of S1 in 9
+//! ```
+//!
+//! The past of event 4 is S1 up to 0, and S2 up to 4. Its future is S2 from 4 on, and S3 from 6 on.
 
 use super::message::Messages;
 use super::{Seen, lane};
@@ -49,14 +57,19 @@ impl Arrivals {
     /// The past and the future of an event in this lane.
     #[must_use]
     pub fn cone(&self, lane: Endpoint, event: u64) -> Cone {
-        let (mut past, mut future) = (BTreeMap::from([(lane, event)]), BTreeMap::from([(lane, event)]));
-        let after = self.0.partition_point(|arrival| arrival.arrives <= event);
-        for Arrival { sent, from, arrives, to } in self.0[..after].iter().rev() {
+        let (earlier, later) = self.0.split_at(self.0.partition_point(|arrival| arrival.arrives <= event));
+
+        // If an arrival is in the past, then so is its send.
+        let mut past = BTreeMap::from([(lane, event)]);
+        for Arrival { sent, from, arrives, to } in earlier.iter().rev() {
             if past.get(to).is_some_and(|last| arrives <= last) {
                 past.entry(*from).and_modify(|last| *last = (*last).max(*sent)).or_insert(*sent);
             }
         }
-        for Arrival { sent, from, arrives, to } in &self.0[after..] {
+
+        // If a send is in the future, then so is its arrival.
+        let mut future = BTreeMap::from([(lane, event)]);
+        for Arrival { sent, from, arrives, to } in later {
             if future.get(from).is_some_and(|first| sent >= first) {
                 future.entry(*to).and_modify(|first| *first = (*first).min(*arrives)).or_insert(*arrives);
             }

@@ -1,4 +1,11 @@
-//! The operations of clients, with their attempts, answers and outcomes.
+//! The table of all operations of clients in a run, with their attempts, answers and outcomes, for the browser.
+//!
+//! An *attempt* is one request to one node. A client makes another one after a redirect or a timeout:
+//!
+//! ```text
+//! attempt 0   to S2   "not the leader; ask S3"
+//! attempt 1   to S3   "done"                      the outcome is Done
+//! ```
 //!
 //! An operation succeeds with the first successful attempt. It fails only if every attempt was rejected. Otherwise its
 //! outcome is unknown, because it may have taken effect, or may do so later (thesis, 6.3).
@@ -101,11 +108,14 @@ impl Operation {
         if self.ended.is_some() {
             return;
         }
-        let last = |attempt: &Attempt| attempt.timeout.max(attempt.answers.last().map(|answer| answer.moment));
-        let moment = self.attempts.iter().filter_map(last).max().unwrap_or(self.asked);
-        let is_rejected = |attempt: &Attempt| attempt.timeout.is_none() && attempt.answers.iter().any(|one| !one.good);
-        let refused = self.attempts.iter().all(is_rejected);
-        self.ended = Some((moment, if refused { Outcome::Failed } else { Outcome::Unknown }));
+
+        let last_event = |attempt: &Attempt| attempt.timeout.max(attempt.answers.last().map(|answer| answer.moment));
+        let moment = self.attempts.iter().filter_map(last_event).max().unwrap_or(self.asked);
+
+        let is_rejected =
+            |attempt: &Attempt| attempt.timeout.is_none() && attempt.answers.iter().any(|answer| !answer.good);
+        let outcome = if self.attempts.iter().all(is_rejected) { Outcome::Failed } else { Outcome::Unknown };
+        self.ended = Some((moment, outcome));
     }
 }
 
@@ -149,22 +159,22 @@ impl Operations {
     pub fn between(&self, client: ClientId, from: Micros, to: Micros) -> &[Operation] {
         let Some(operations) = self.clients.get(&client) else { return &[] };
         // A client has one operation at a time, so they end in the order of their starts.
-        let over = |operation: &Operation| operation.ended.as_ref().is_some_and(|(ended, _)| ended.at < from);
-        let start = operations.partition_point(over);
+        let has_ended_before =
+            |operation: &Operation| operation.ended.as_ref().is_some_and(|(ended, _)| ended.at < from);
+        let start = operations.partition_point(has_ended_before);
         let end = operations.partition_point(|operation| operation.asked.at <= to);
         &operations[start..end.max(start)]
     }
 
     /// Adds the next operation of a client. It has no attempts yet.
     pub(super) fn add(&mut self, client: ClientId, number: u64, words: &str, asked: EventRef) -> &mut Operation {
-        let (words, attempts, reads) = (words.into(), Vec::new(), Vec::new());
         self.clients.or_default(client).push_mut(Operation {
             client,
             number,
-            words,
+            words: words.into(),
             asked,
-            attempts,
-            reads,
+            attempts: Vec::new(),
+            reads: Vec::new(),
             ended: None,
         })
     }
@@ -185,7 +195,7 @@ impl Operations {
                 self.add_attempt(client, operation, attempt, body);
             }
             Event::Cause(Cause::ClientTimeout { client, operation, attempt, last }) => {
-                let Some(open) = self.find(*client, *operation) else { return };
+                let Some(open) = self.get_mut(*client, *operation) else { return };
                 let attempt = open.attempts.iter_mut().find(|waiting| waiting.number == *attempt);
                 if let Some(attempt) = attempt {
                     attempt.timeout = Some(seen.moment());
@@ -196,7 +206,7 @@ impl Operations {
             }
             Event::Effect(Effect::Note { node, .. }) => {
                 if let Some(Body::Read { client, operation, mode, index }) = seen.body()
-                    && let Some(open) = self.find(*client, AttemptId::unpack(*operation).operation)
+                    && let Some(open) = self.get_mut(*client, AttemptId::unpack(*operation).operation)
                 {
                     open.reads.push(Read { moment: seen.moment(), node: *node, mode: *mode, index: *index });
                 }
@@ -208,10 +218,10 @@ impl Operations {
         }
     }
 
-    fn find(&mut self, client: ClientId, number: u64) -> Option<&mut Operation> {
+    fn get_mut(&mut self, client: ClientId, number: u64) -> Option<&mut Operation> {
         let operations = self.clients.get_mut(&client)?;
-        let place = operations.binary_search_by_key(&number, |operation| operation.number).ok()?;
-        operations.get_mut(place)
+        let index = operations.binary_search_by_key(&number, |operation| operation.number).ok()?;
+        operations.get_mut(index)
     }
 
     fn add_attempt(&mut self, client: ClientId, number: u64, attempt: Attempt, body: &[u8]) {
@@ -219,6 +229,7 @@ impl Operations {
             Some(open) if open.number == number => return open.attempts.push(attempt),
             // Numbers increase, except in a forged run file.
             Some(before) if before.number > number => return,
+            // A client has one operation at a time, so a new one ends the one before.
             Some(before) => before.give_up(),
             None => {}
         }
@@ -227,13 +238,14 @@ impl Operations {
     }
 
     fn add_answer(&mut self, client: ClientId, name: AttemptId, body: &[u8], moment: EventRef) {
-        let Some(operation) = self.find(client, name.operation) else { return };
+        let Some(operation) = self.get_mut(client, name.operation) else { return };
         let decoded = Reply::decode(body);
         let good = matches!(decoded, Some(Reply::Ok(_)));
         let words: Box<str> = reply(body).into();
         if let Some(attempt) = operation.attempts.iter_mut().find(|attempt| attempt.number == name.attempt) {
             attempt.answers.push(Answer { moment, words: words.clone(), good });
         }
+
         if operation.ended.is_none() && good {
             operation.ended = Some((moment, Outcome::Done(words)));
         } else if operation.ended.is_none() && decoded == Some(Reply::SessionExpired) {

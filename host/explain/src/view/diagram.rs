@@ -1,8 +1,11 @@
 //! The content of a space-time diagram: lanes, marks and messages.
 //!
 //! Each node and each client has a lane, along which time passes. Events that change something visible are marks in a
-//! lane, and messages are lines between lanes. If there are too many, the diagram keeps an even selection and counts the
-//! others. It has no lines for the routine packets of TCP.
+//! lane, and messages are lines between lanes. If there are too many, the diagram keeps an even selection and counts
+//! the others. It has no lines for the routine packets of TCP.
+//!
+//! The content comes from the [`Tables`], which cover the whole run. The browser draws it. In a cluster of *programs*,
+//! ordinary servers, the clients are machines too, whose IDs follow those of the servers.
 
 pub(super) mod marks;
 
@@ -69,17 +72,18 @@ impl Diagram {
         };
         let nodes = before.nodes().map(|(node, _)| Endpoint::Node(node));
         let lanes = nodes.chain(shown_clients.iter().copied().map(Endpoint::Client)).collect();
+
         let marks = tables.marks.between(from, to).iter().filter(|mark| shown(mark.lane)).collect();
         let (marks, omitted_marks) = thin_marks(marks, most);
 
         // The messages in flight at the start of the window, and those sent within it.
-        let under_way = before.mail.iter().filter_map(|name| tables.messages.get(*name));
+        let in_flight = before.mail.iter().filter_map(|name| tables.messages.get(*name));
         let since = before.after.map_or(0, |moment| moment.at.saturating_add(1)).max(from);
         let mut messages: Vec<&Message> =
-            under_way.chain(tables.messages.sent_between(since, to.saturating_add(1))).collect();
+            in_flight.chain(tables.messages.sent_between(since, to.saturating_add(1))).collect();
         messages.retain(|message| shown(message.name.from) && shown(message.name.to) && !is_routine(tables, message));
         let messages = in_order(messages, |message| message.sent.event);
-        let lines: Vec<Line> = messages.into_iter().flat_map(|message| lines(message, from)).collect();
+        let lines: Vec<Line> = messages.into_iter().flat_map(|message| message_lines(message, from)).collect();
         let (lines, omitted_lines) = thin(lines, most);
 
         let operations = shown_clients.into_iter().flat_map(|client| {
@@ -110,8 +114,8 @@ fn is_routine(tables: &Tables, message: &Message) -> bool {
 
 /// At most `most` marks, and the number of the others. Marks with priority are chosen first.
 fn thin_marks(marks: Vec<&Mark>, most: usize) -> (Vec<&Mark>, u64) {
-    let all = marks.len();
-    if all <= most {
+    let count = marks.len();
+    if count <= most {
         return (marks, 0);
     }
     let (important, others): (Vec<_>, Vec<_>) = marks.into_iter().partition(|mark| mark.weighty);
@@ -119,12 +123,12 @@ fn thin_marks(marks: Vec<&Mark>, most: usize) -> (Vec<&Mark>, u64) {
     let (others, _) = thin(others, most.saturating_sub(kept.len()));
     kept.extend(others);
     let kept = in_order(kept, |mark| mark.moment.event);
-    let gone = (all - kept.len()) as u64;
-    (kept, gone)
+    let omitted_count = (count - kept.len()) as u64;
+    (kept, omitted_count)
 }
 
-/// The lines of a message that end after `from`.
-fn lines(message: &Message, from: Micros) -> Vec<Line> {
+/// Returns a line for each *fate* of a message, an arrival or a loss, from the time `from` on.
+fn message_lines(message: &Message, from: Micros) -> Vec<Line> {
     let line = |ends, what| Line { message: message.name, sent: message.sent, ends, what };
     if message.fates.is_empty() {
         return vec![line(None, None)];
@@ -135,13 +139,13 @@ fn lines(message: &Message, from: Micros) -> Vec<Line> {
 
 /// At most `most` items of a list, evenly chosen, and the number of the others.
 fn thin<T>(list: Vec<T>, most: usize) -> (Vec<T>, u64) {
-    let all = list.len();
-    if all <= most {
+    let count = list.len();
+    if count <= most {
         return (list, 0);
     }
-    let kept: Vec<T> = list.into_iter().step_by(all.div_ceil(most.max(1))).take(most).collect();
-    let gone = (all - kept.len()) as u64;
-    (kept, gone)
+    let kept: Vec<T> = list.into_iter().step_by(count.div_ceil(most.max(1))).take(most).collect();
+    let omitted_count = (count - kept.len()) as u64;
+    (kept, omitted_count)
 }
 
 #[cfg(test)]

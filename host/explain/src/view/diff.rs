@@ -1,6 +1,14 @@
-//! The differences between two states, of one run at two events or of two runs.
+//! Compares two states of a cluster, of one run at two events or of two runs, for the inspector in the browser.
 //!
-//! Each state becomes a list of fields with their values as texts, such as `term` and `3`. A [`Row`] is a field whose texts differ.
+//! Each state becomes a list of fields with their values as texts. A [`Row`] is a field whose texts differ:
+//!
+//! ```text
+//! of        field   before   after
+//! S2        term    2        3
+//! network   S1→S2            cut
+//! ```
+//!
+//! A node is a Raft module, whose reported state is in its field `noted`, or a *program*, an ordinary server.
 
 use super::View;
 use super::node::{Node, name_or};
@@ -56,14 +64,16 @@ pub fn diff(before: &View, after: &View) -> Vec<Row> {
     rows
 }
 
+/// Each field's name, and its value.
 type Fields = Vec<(String, String)>;
 
 fn compare(of: FieldOwner, before: &Fields, after: &Fields, rows: &mut Vec<Row>) {
-    let was: Map<&str, &str> = before.iter().map(|(field, value)| (field.as_str(), value.as_str())).collect();
-    let now: Map<&str, &str> = after.iter().map(|(field, value)| (field.as_str(), value.as_str())).collect();
-    let gone = before.iter().filter(|(field, _)| !now.contains_key(field.as_str()));
+    let old_values: Map<&str, &str> = before.iter().map(|(field, value)| (field.as_str(), value.as_str())).collect();
+    let new_values: Map<&str, &str> = after.iter().map(|(field, value)| (field.as_str(), value.as_str())).collect();
+    let gone = before.iter().filter(|(field, _)| !new_values.contains_key(field.as_str()));
     for (field, _) in after.iter().chain(gone) {
-        let [before, after] = [&was, &now].map(|side| side.get(field.as_str()).copied().unwrap_or_default());
+        let [before, after] =
+            [&old_values, &new_values].map(|side| side.get(field.as_str()).copied().unwrap_or_default());
         if before != after {
             rows.push(Row { of, field: field.clone(), before: before.into(), after: after.into() });
         }
@@ -109,6 +119,7 @@ pub fn state_fields(node: &Node) -> Vec<(String, String)> {
         ];
         return fields.map(|(field, value)| (field.to_owned(), value)).to_vec();
     }
+
     let log = match (noted.log.first(), noted.log.last()) {
         (_, 0) => "empty".to_owned(),
         (first, last) if first > last => format!("a snapshot up to {last}"),
@@ -123,6 +134,7 @@ pub fn state_fields(node: &Node) -> Vec<(String, String)> {
         Some(None) => "never rings".to_owned(),
         Some(Some(at)) => format!("rings at {}", seconds(at)),
     };
+
     let mut fields = vec![
         ("state", noted.state.word().to_owned()),
         ("role", noted.role.map_or("unknown", raftbox_abi::note::Role::word).to_owned()),

@@ -1,8 +1,9 @@
-//! Log entries: their commands, the clients behind them, and their commits.
+//! The table of all log entries of a run, for the browser: their commands, the clients behind them, and their commits.
 //!
-//! A node notes the hash of an entry's command, and a client's request is the command. So the view finds the request of
-//! an entry by its hash. By Log Matching, index and term name one entry on all nodes. [`Entry::differs`] shows where a
-//! broken guest notes two.
+//! A node reports each append in a *note*, with only the hash of the entry's command. The command is the body of a
+//! client's request. So this table finds the request of an entry by its hash, and can label the entry, such as `x=9`.
+//!
+//! By Log Matching, index and term name one entry on all nodes. [`Entry::differs`] shows where broken nodes note two.
 
 use super::client::Operation;
 use super::label::label;
@@ -17,6 +18,8 @@ use std::sync::Arc;
 
 /// The label of a no-op entry, the first one of a leader.
 pub const NOOP: &str = "♛";
+/// The most characters in the label of a command without a request.
+const LABEL_CHARS_MAX: usize = 4;
 
 /// A client's request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +40,10 @@ impl Request {
     /// Its short label.
     #[must_use]
     pub fn label(&self) -> String {
-        client::Request::decode(&self.body).map_or_else(|| "?".into(), |request| label(&request.operation))
+        match client::Request::decode(&self.body) {
+            Some(request) => label(&request.operation),
+            None => "?".into(),
+        }
     }
 }
 
@@ -144,9 +150,9 @@ impl Entries {
         Some(match entry.kind {
             EntryKind::Noop => NOOP.into(),
             EntryKind::Config => "members".into(),
-            // Testers draw long random numbers, and the last digits tell these apart.
+            // The tests of a course draw long random numbers, and the last digits tell these apart.
             EntryKind::Command if let Some(label) = self.labels.get(&entry.hash) => {
-                label.chars().skip(label.chars().count().saturating_sub(4)).collect()
+                label.chars().skip(label.chars().count().saturating_sub(LABEL_CHARS_MAX)).collect()
             }
             EntryKind::Command => label(&client::Request::decode(&self.request(entry.hash)?.body)?.operation),
         })
@@ -184,12 +190,12 @@ impl Entries {
     /// The highest term of an entry at an index, up to `term`.
     #[must_use]
     pub fn newest(&self, index: u64, term: u64) -> Option<u64> {
-        let (found, term) = *self.entries.last_up_to(&(index, term))?.0;
-        if found == index { Some(term) } else { None }
+        let (&(found_index, found_term), _) = self.entries.last_up_to(&(index, term))?;
+        if found_index == index { Some(found_term) } else { None }
     }
 
-    /// The commands up to an index: the index of each, its bytes if they are known, and the hash of its result. `None` if
-    /// no node has applied all of them.
+    /// The commands up to an index: the index of each, its bytes if they are known, and the hash of its result. `None`
+    /// if no node has applied all of them.
     pub(super) fn applied(&self, index: u64) -> Option<impl Iterator<Item = (u64, Option<&[u8]>, u64)>> {
         let upto = self.applied.get(..usize::try_from(index).ok()?)?;
         let bytes = |command: u64| self.request(command).map(|request| &*request.body);
@@ -218,12 +224,12 @@ impl Entries {
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         match seen.observed.event {
             Event::Cause(cause) if let Input::Request { client, operation: number, body, .. } = cause.input() => {
-                let (asked, hash) = (seen.moment(), raftbox_abi::hash(body));
+                let hash = raftbox_abi::hash(body);
                 self.hashes.insert((client, number), hash);
-                let request = || Request { client, number, asked, body: body.into(), entry: None };
+                let request = || Request { client, number, asked: seen.moment(), body: body.into(), entry: None };
                 self.requests.entry(hash).or_insert_with(request);
             }
-            // The commands of a lab have no requests, so its run names them in notes.
+            // The commands in the lab of a course have no requests, so its run names them in notes.
             Event::Effect(Effect::Note { kind: watched_run::COMMAND, body, .. }) => {
                 if let Some((hash, label)) = body.split_first_chunk() {
                     self.labels.insert(u64::from_le_bytes(*hash), String::from_utf8_lossy(label).into_owned());
@@ -232,16 +238,7 @@ impl Entries {
             Event::Effect(Effect::Note { node, .. }) => match seen.body() {
                 Some(Body::Append { index, term, kind, hash }) => {
                     let first = (*node, seen.moment());
-                    let new = Entry { kind: *kind, hash: *hash, first, differs: false };
-                    if let Some(request) = self.requests.get_mut(hash)
-                        && request.entry.is_none_or(|(_, known)| known < *term)
-                    {
-                        request.entry = Some((*index, *term));
-                    }
-                    match self.entries.get_mut(&(*index, *term)) {
-                        Some(entry) => entry.differs |= (entry.kind, entry.hash) != (*kind, *hash),
-                        None => drop(self.entries.insert((*index, *term), new)),
-                    }
+                    self.add_entry(*index, *term, Entry { kind: *kind, hash: *hash, first, differs: false });
                 }
                 Some(Body::Apply { index, command, result, .. }) if *index == self.applied.len() as u64 + 1 => {
                     self.applied.push(Applied { command: *command, result: *result });
@@ -252,6 +249,21 @@ impl Entries {
                 _ => {}
             },
             _ => {}
+        }
+    }
+
+    fn add_entry(&mut self, index: u64, term: u64, new: Entry) {
+        // If a client retries, a later leader can append its request again.
+        if let Some(request) = self.requests.get_mut(&new.hash)
+            && request.entry.is_none_or(|(_, known_term)| known_term < term)
+        {
+            request.entry = Some((index, term));
+        }
+
+        if let Some(known) = self.entries.get_mut(&(index, term)) {
+            known.differs |= known.kind != new.kind || known.hash != new.hash;
+        } else {
+            self.entries.insert((index, term), new);
         }
     }
 }

@@ -1,7 +1,10 @@
-//! The state after one event.
+//! The state of a cluster after one event: its nodes, its cut links, and the messages in flight.
 //!
 //! A [`View`] starts empty, and each event updates it. It has only the data that changes between events, because a
-//! recording keeps many views. The [tables](super::tables) have the rest once.
+//! recording of a run keeps many views. The [tables](super::tables) have the rest once.
+//!
+//! A node reports its role, log and members in *notes*, and its field `noted` has the result. A configuration of
+//! members has two forms: [`Members`] has lists to show, and [`members::Members`] has sets that can count a majority.
 
 use super::entry::{Cell, Entries};
 use super::node::{Members, Node};
@@ -29,20 +32,20 @@ pub struct View {
     /// The highest commit index that any node has noted.
     pub commit: u64,
     nodes: Vec<Node>,
-    /// The number of nodes that only wait to join, the last ones.
+    /// The number of nodes that only wait to join. They have the last IDs.
     spares: u32,
     /// The configuration with the highest index so far. It stays known while all nodes are down.
-    highest: members::Members,
+    latest_config: members::Members,
 }
 
 impl View {
     /// The state before the first event, with this number of nodes.
     #[must_use]
     pub fn new(nodes: u32) -> Self {
-        let highest =
+        let latest_config =
             members::Members { voters: NodeSet::first(nodes.min(SERVERS_MAX)), ..members::Members::default() };
         let nodes = vec![Node::default(); nodes as usize];
-        Self { after: None, cuts: Cuts::default(), mail: BTreeSet::new(), commit: 0, nodes, spares: 0, highest }
+        Self { after: None, cuts: Cuts::default(), mail: BTreeSet::new(), commit: 0, nodes, spares: 0, latest_config }
     }
 
     /// The state before the first event of a run of this scenario.
@@ -50,11 +53,13 @@ impl View {
     pub(super) fn of(scenario: &Scenario) -> Self {
         let mut view = Self::new(scenario.nodes);
         if scenario.has_programs() {
-            view.nodes.iter_mut().for_each(|node| node.program = Some(Program::default()));
+            for node in &mut view.nodes {
+                node.program = Some(Program::default());
+            }
         } else if let Some(voters) = scenario.voters
             && scenario.step.is_empty()
         {
-            // Without steps, nothing happens to a node that is no member. So it is hidden until it joins.
+            // Without scripted steps, nothing happens to a node that is no member. So it is hidden until it joins.
             view.spares = scenario.nodes.saturating_sub(voters);
         }
         view
@@ -89,10 +94,12 @@ impl View {
 
     /// The nodes to show. One that only waits to join is not one of them.
     pub fn shown(&self) -> impl Iterator<Item = (NodeId, &Node)> {
-        let (members, founders) = (self.newest_members(), self.nodes.len() - self.spares as usize);
-        let joined =
+        let founder_count = self.nodes.len() - self.spares as usize;
+        let members = self.newest_members();
+        let has_joined =
             move |id| members.is_some_and(|members| members.voters.contains(&id) || members.learners.contains(&id));
-        self.nodes().filter(move |(id, node)| *id as usize <= founders || node.noted.log.last() > 0 || joined(*id))
+        self.nodes()
+            .filter(move |(id, node)| *id as usize <= founder_count || node.noted.log.last() > 0 || has_joined(*id))
     }
 
     /// The running leader of the highest term, if there is one. An older leader may not know about it yet.
@@ -127,7 +134,10 @@ impl View {
     /// The voters in that configuration. Without one, all nodes are voters.
     #[must_use]
     pub fn newest_voters(&self) -> Vec<NodeId> {
-        self.newest_members().map_or_else(|| self.shown().map(|(id, _)| id).collect(), |members| members.voters.clone())
+        match self.newest_members() {
+            Some(members) => members.voters.clone(),
+            None => self.shown().map(|(id, _)| id).collect(),
+        }
     }
 
     /// The [newest configuration](Self::newest_members), as sets that can count a majority.
@@ -143,7 +153,7 @@ impl View {
     /// Converts a configuration. If there is none, or it has no voters, returns the highest one so far.
     fn as_sets(&self, noted: Option<&Members>) -> members::Members {
         let Some(Members { index, voters, outgoing, learners }) = noted.filter(|noted| !noted.voters.is_empty()) else {
-            return self.highest;
+            return self.latest_config;
         };
         let set = |nodes: &[NodeId]| nodes.iter().copied().collect::<NodeSet>();
         members::Members { index: *index, voters: set(voters), outgoing: set(outgoing), learners: set(learners) }
@@ -165,7 +175,8 @@ impl View {
     #[must_use]
     pub fn cells(&self, node: NodeId, entries: &Entries, range: RangeInclusive<u64>) -> Vec<Cell> {
         let Some(noted) = self.node(node).map(|node| &node.noted) else { return Vec::new() };
-        let (from, to) = (noted.log.first().max(*range.start()), noted.log.last().min(*range.end()));
+        let from = noted.log.first().max(*range.start());
+        let to = noted.log.last().min(*range.end());
         let cell = |index| {
             let term = noted.log.term(index);
             Cell {
@@ -183,9 +194,12 @@ impl View {
     /// Takes the next event into account.
     pub fn observe(&mut self, seen: &Seen<'_>, entries: &Entries) {
         self.after = Some(seen.moment());
-        match seen.observed.event {
-            Event::Effect(Effect::Sent { message, .. }) => drop(self.mail.insert(*message)),
-            // The network keeps a message to a paused node.
+        let event = seen.observed.event;
+        match event {
+            Event::Effect(Effect::Sent { message, .. }) => {
+                self.mail.insert(*message);
+            }
+            // With `keep`, a duplicate stays in flight. The network also keeps a message to a paused node.
             Event::Cause(Cause::Deliver { message, keep: false, .. } | Cause::Lose { message, keep: false })
                 if seen.moot != Some(Moot::NodePaused) =>
             {
@@ -195,17 +209,19 @@ impl View {
             _ if let Some(Body::Commit { index }) = seen.body() => self.commit = self.commit.max(*index),
             _ => {}
         }
-        let event = seen.observed.event;
+
+        // A fault of a disk can concern two nodes, so these get all of them.
         unsynced::follow(&mut self.nodes, |node| &mut node.unsynced, event);
         nodes::follow_disks(&mut self.nodes, |node| &mut node.noted, event);
-        let Some(node) = event.node() else { return };
-        if let Some(node) = (node as usize).checked_sub(1).and_then(|index| self.nodes.get_mut(index)) {
+
+        let Some(id) = event.node() else { return };
+        if let Some(node) = (id as usize).checked_sub(1).and_then(|index| self.nodes.get_mut(index)) {
             node.observe(seen, entries);
         }
         if let Some(Body::Config { index, .. }) = seen.body()
-            && *index >= self.highest.index
+            && *index >= self.latest_config.index
         {
-            self.highest = self.members_of(node);
+            self.latest_config = self.members_of(id);
         }
     }
 }

@@ -1,10 +1,12 @@
-//! The values of a node's state machine, as far as events prove them.
+//! Reconstructs the keys and values in a node's state machine, for the browser, as far as the events prove them.
 //!
-//! A node notes the hashes of an applied command and of its result. The client's request has the bytes of the command.
-//! So this module applies the operations of the [client protocol](raftbox_abi::client) again, and compares the hash of
-//! each result. If one differs, or a command is unknown, the values are unknown from there on. No event shows the
-//! content of a snapshot. But it equals the log that it replaces, so the values are known if any node has applied that
-//! log.
+//! A node reports only the hashes of an applied command and of its result. The client's request has the bytes of the
+//! command. So this module applies the operations of the [client protocol](raftbox_abi::client) again, and compares the
+//! hash of each result. For example, an append of `y` to `x` must return the length 2. If a hash differs, or a command
+//! is unknown, the values are unknown from there on.
+//!
+//! No event shows the content of a snapshot. But it equals the log that it replaces, so the values are known if any
+//! node has applied that log.
 
 use super::entry::Entries;
 use raftbox_abi::client::{Operation, Outcome, Reason, Reply, Request};
@@ -61,9 +63,9 @@ impl Machine {
     /// Installs a snapshot: applies the log up to its index, as other nodes did.
     pub(super) fn install(&mut self, index: u64, entries: &Entries) {
         *self = Self::default();
-        match entries.applied(index) {
-            Some(applied) => applied.for_each(|(index, command, result)| self.apply(index, command, result)),
-            None => self.forget(index),
+        let Some(applied) = entries.applied(index) else { return self.forget(index) };
+        for (index, command, result) in applied {
+            self.apply(index, command, result);
         }
     }
 
@@ -94,6 +96,7 @@ impl Machine {
             }
             return opened || is_rejection(result);
         }
+
         match self.sessions.get(&session) {
             // A duplicate gets the first answer again, and has no effect.
             Some(last) if last.sequence == sequence && last.result == result => return true,
@@ -102,12 +105,17 @@ impl Machine {
             None => return false,
             Some(_) => {}
         }
+
         let (key, outcome, change) = self.predict(&operation);
         if result == hash_of(&Reply::Ok(outcome)) {
             match change {
                 Change::Nothing => {}
-                Change::Set(value) => drop(self.values.insert(key.into(), value.into())),
-                Change::Remove => drop(self.values.remove(key)),
+                Change::Set(value) => {
+                    self.values.insert(key.into(), value.into());
+                }
+                Change::Remove => {
+                    self.values.remove(key);
+                }
             }
         } else if result != hash_of(&Reply::Ok(Outcome::Undefined)) {
             // Only `Undefined` is allowed as well: the operation then had no effect.
@@ -119,26 +127,29 @@ impl Machine {
 
     /// The key, the outcome and the effect of an operation, as the client protocol defines them.
     fn predict<'c>(&self, operation: &Operation<'c>) -> (&'c [u8], Outcome<'_>, Change) {
-        let held = |key: &[u8]| self.values.get(key).map(|value| &**value);
+        let value_of = |key: &[u8]| self.values.get(key).map(|value| &**value);
         match *operation {
             Operation::Register => (b"", Outcome::Done, Change::Nothing),
             Operation::Transfer(_) | Operation::Members { .. } | Operation::Compact | Operation::Read(..) => {
                 (b"", Outcome::Undefined, Change::Nothing)
             }
-            Operation::Get(key) => (key, Outcome::Value(held(key)), Change::Nothing),
+            Operation::Get(key) => (key, Outcome::Value(value_of(key)), Change::Nothing),
             Operation::Put(key, value) => (key, Outcome::Done, Change::Set(value.to_vec())),
             Operation::Delete(key) => (key, Outcome::Done, Change::Remove),
             Operation::CompareAndSet(key, old, new) => {
-                let swaps = held(key) == old;
+                let swaps = value_of(key) == old;
                 let change = if swaps { Change::Set(new.to_vec()) } else { Change::Nothing };
                 (key, Outcome::Swapped(swaps), change)
             }
             Operation::Append(key, suffix) => {
-                let value = [held(key).unwrap_or_default(), suffix].concat();
+                let value = [value_of(key).unwrap_or_default(), suffix].concat();
                 (key, Outcome::Length(value.len() as u64), Change::Set(value))
             }
             Operation::Increment(key, by) => {
-                let number = held(key).map_or(Some(0), |value| std::str::from_utf8(value).ok()?.parse::<i64>().ok());
+                let number = match value_of(key) {
+                    Some(value) => std::str::from_utf8(value).ok().and_then(|text| text.parse::<i64>().ok()),
+                    None => Some(0),
+                };
                 match number.and_then(|number| number.checked_add(by)) {
                     Some(sum) => (key, Outcome::Number(sum), Change::Set(sum.to_string().into_bytes())),
                     None => (key, Outcome::Undefined, Change::Nothing),

@@ -1,6 +1,10 @@
-//! The markers of the timeline: elections, commits, faults, repairs, violations, and clients without an answer.
+//! Collects the markers on a run's time axis: elections, commits, faults, repairs, violations and failed requests.
 //!
-//! The page jumps from one marker of a kind to the next. A marker's released name is [`Tick`]; it is no tick of a timer.
+//! The browser jumps from one marker of a kind to the next. A marker's released name is [`Tick`], although it has
+//! nothing to do with a timer.
+//!
+//! Each event is a *cause*, an input such as a fault, or an *effect* of a node. A *turning point* is a change of a
+//! node's state, such as a crash or an election, which the caller has already recognised in the event.
 
 use super::{EventRef, Seen, View, in_order};
 use crate::phrases::{clock, commits};
@@ -95,7 +99,7 @@ impl Ticks {
         self.kinds.or_default(kind).push(Tick { moment, text: text.into() });
     }
 
-    /// Replaces the markers of violations with those of new rulings.
+    /// Replaces the markers of violations with those in the checkers' latest results.
     pub(super) fn judge(&mut self, rulings: &[Ruling]) {
         self.violations =
             in_order(rulings.iter().filter_map(Ruling::breach).cloned().collect(), |breach| breach.event.get());
@@ -118,8 +122,10 @@ impl Ticks {
             };
             return self.add(kind, moment, point.clause(Endpoint::of_node(*node)));
         }
+
         match (seen.observed.event, seen.body()) {
-            (Event::Cause(cause), _) if seen.moot.is_none() => self.cause(cause, moment),
+            // A cause is moot if the simulator has ignored it, such as the crash of a node that is down.
+            (Event::Cause(cause), _) if seen.moot.is_none() => self.observe_cause(cause, moment),
             (Event::Effect(Effect::Received { client, operation, body }), _) => {
                 if let Some(Reply::Refused(_) | Reply::SessionExpired) | None = Reply::decode(body) {
                     let Attempt { operation, .. } = Attempt::unpack(*operation);
@@ -133,22 +139,22 @@ impl Ticks {
         }
     }
 
-    fn cause(&mut self, cause: &Cause, moment: EventRef) {
-        let who = |node: &NodeId| Endpoint::of_node(*node);
+    fn observe_cause(&mut self, cause: &Cause, moment: EventRef) {
+        let name = |node: &NodeId| Endpoint::of_node(*node);
         let (kind, text) = match cause {
-            Cause::Decide { node, decision, .. } => (Kind::Fault, format!("{} {}", who(node), decision.words())),
+            Cause::Decide { node, decision, .. } => (Kind::Fault, format!("{} {}", name(node), decision.words())),
             Cause::Disk { node, fault } => {
                 let kind = if fault.mends() { Kind::Repair } else { Kind::Fault };
-                (kind, format!("{}'s disk {}", who(node), fault.words()))
+                (kind, format!("{}'s disk {}", name(node), fault.words()))
             }
             Cause::Deliver { message, alterations, .. } if !alterations.is_empty() => {
                 (Kind::Fault, format!("{message} arrives altered"))
             }
             Cause::Synced { node, sync, status, .. } if *status != 0 => {
-                (Kind::Fault, format!("{}'s sync {sync} fails", who(node)))
+                (Kind::Fault, format!("{}'s sync {sync} fails", name(node)))
             }
-            Cause::Clock { node, jump: 0, ppm: 0 } => (Kind::Repair, format!("{}'s clock runs normally", who(node))),
-            Cause::Clock { node, jump, ppm } => (Kind::Fault, format!("{}'s clock {}", who(node), clock(*jump, *ppm))),
+            Cause::Clock { node, jump: 0, ppm: 0 } => (Kind::Repair, format!("{}'s clock runs normally", name(node))),
+            Cause::Clock { node, jump, ppm } => (Kind::Fault, format!("{}'s clock {}", name(node), clock(*jump, *ppm))),
             Cause::ClientTimeout { client, operation, last: true, .. } => {
                 (Kind::Client, format!("C{client} gives up operation {operation}"))
             }

@@ -1,12 +1,19 @@
-//! Messages: their content, their start, and their fate.
+//! The table of all messages of a run: their content, their send, and their *fates*, each an arrival or a loss.
 //!
-//! The view knows the whole run, so it knows the fate of a message in flight, and its position on the link at any time.
+//! [`Messages`] sees each event once. The browser then asks it about any earlier moment. So it knows the future of a
+//! message in flight, and its position on the link at any time.
 //!
-//! Only a guest can decode its messages, so it describes each one in a line. The built-in guest uses a fixed form: a
-//! kind, then fields as `name=value`, then flags, as in `append-reply term=1 ok match=43`. The kind and the flags
-//! determine the [`Shape`] of the message in a picture. Other descriptions are shown as they are, with [`Shape::Other`].
-//! Released guests write that form, so it must stay. Only [`Message`] parses it.
-//! raftbox itself decodes the replies to clients and the packets of programs, and takes their shapes from their bytes.
+//! A *guest* is a Raft module for raftbox's own interface. Only a guest can decode its messages, so it describes each
+//! one in a line, the `words` of a [`Message`]. The built-in guest uses a fixed form:
+//!
+//! ```text
+//! append-reply term=1 ok match=43      a kind, then fields as name=value and flags such as `ok`
+//! ```
+//!
+//! The kind and the flags determine the [`Shape`] of the message in a picture. Other descriptions are shown as they
+//! are, with [`Shape::Other`]. Released guests write that form, so it must stay. Only [`Message`] parses it.
+//!
+//! raftbox itself decodes the replies to clients, and the packets of *programs*, which are ordinary servers.
 
 mod decoded;
 
@@ -33,7 +40,7 @@ pub enum What {
     },
     /// It is lost.
     Lost,
-    /// It arrives, but is ignored.
+    /// It arrives, but is ignored for this reason, for example because its receiver is down.
     Ignored(Moot),
 }
 
@@ -44,7 +51,7 @@ pub struct Fate {
     pub moment: EventRef,
     /// What happens.
     pub what: What,
-    /// Whether the network keeps the message for more.
+    /// Whether the network keeps the message, to deliver or lose another copy later.
     pub keep: bool,
 }
 
@@ -98,13 +105,13 @@ pub(crate) enum GuestKind {
 /// A message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Its name.
+    /// Its sender, its receiver, and its number on that link.
     pub name: MessageName,
-    /// For a request or a reply the attempt that it belongs to, packed; else 0. [`DATAGRAM`] between programs.
+    /// The client's packed attempt for a request or a reply, [`DATAGRAM`] for a packet of programs, and otherwise 0.
     pub operation: u64,
     /// Its length in bytes.
     pub bytes: u64,
-    /// Its content.
+    /// The description of its content.
     pub words: Arc<str>,
     /// Whether it grants or rejects something; `None` if it does neither.
     pub grants: Option<bool>,
@@ -159,14 +166,15 @@ impl Message {
         if self.has("granted") || self.has("ok") {
             return Some(true);
         }
-        ["refused", "short", "conflict", "stale"].iter().any(|flag| self.has(flag)).then_some(false)
+        let is_rejection = ["refused", "short", "conflict", "stale"].iter().any(|flag| self.has(flag));
+        if is_rejection { Some(false) } else { None }
     }
 
     /// Its kind in a picture.
     #[must_use]
     pub fn shape(&self) -> Shape {
         if self.operation == DATAGRAM {
-            // Only users' programs come here, because a released message has only its words. raftbox asks `Messages::shape`.
+            // Only callers of the released API come here. raftbox asks `Messages::shape`, which has decoded the bytes.
             return match self.kind() {
                 "ok" | "probe" => Shape::Quiet,
                 "connect" | "accept" | "end" | "refuse" | "reset" => Shape::Connection,
@@ -230,8 +238,8 @@ impl Message {
     #[must_use]
     pub fn is_held(&self, event: u64) -> bool {
         // The network keeps messages that a paused node ignores.
-        let gone = |fate: &Fate| !fate.keep && fate.what != What::Ignored(Moot::NodePaused);
-        self.sent.event <= event && !self.fates.iter().any(|fate| fate.moment.event <= event && gone(fate))
+        let ends_flight = |fate: &Fate| !fate.keep && fate.what != What::Ignored(Moot::NodePaused);
+        self.sent.event <= event && !self.fates.iter().any(|fate| fate.moment.event <= event && ends_flight(fate))
     }
 
     /// Its position on the link at `at`, after an event: the time since its start, and its whole flight time. `None` if
@@ -250,21 +258,21 @@ pub struct Messages {
     are_datagrams: bool,
     all: Vec<Message>,
     links: Map<(Endpoint, Endpoint), Link>,
-    /// The places in `all` of the messages that confirm entries for the first time.
+    /// The positions in `all` of the messages that confirm entries for the first time.
     confirms: Set<u32>,
     /// The decoded datagrams and replies, by the events that sent them.
     decoded: Map<u64, Decoded>,
     /// The requests for votes and their replies as the notes describe them, by the events that sent them.
-    ballots: Map<u64, Rpc>,
+    vote_notes: Map<u64, Rpc>,
     /// The last note about a vote, with its event. It describes the message of the next event.
-    ballot_note: Option<(u64, Rpc)>,
+    last_vote_note: Option<(u64, Rpc)>,
     replies: ReplyLabels,
 }
 
 /// The messages from one endpoint to another.
 #[derive(Clone, Debug, Default)]
 struct Link {
-    /// The places in `all` of its messages, in order.
+    /// The positions in `all` of its messages, in order.
     sent: Vec<u32>,
     /// The arrivals that no later message had overtaken.
     in_order: Vec<Arrival>,
@@ -300,19 +308,22 @@ impl Messages {
     /// The message with this name.
     #[must_use]
     pub fn get(&self, name: MessageName) -> Option<&Message> {
-        self.all.get(self.place(name)?)
+        self.all.get(self.position_of(name)?)
     }
 
     /// The kind of one of these messages in a picture.
     #[doc(hidden)]
     #[must_use]
     pub fn shape(&self, message: &Message) -> Shape {
-        self.decoded.get(&message.sent.event).map_or_else(|| message.shape(), |decoded| decoded.shape)
+        match self.decoded.get(&message.sent.event) {
+            Some(decoded) => decoded.shape,
+            None => message.shape(),
+        }
     }
 
-    /// The note of its sender, if a message asks for a vote or answers that.
+    /// The sender's own report of a message, its *note*, if the message asks for a vote or answers that.
     pub(crate) fn ballot(&self, message: &Message) -> Option<Rpc> {
-        self.ballots.get(&message.sent.event).copied()
+        self.vote_notes.get(&message.sent.event).copied()
     }
 
     /// The short label of a datagram or a reply.
@@ -320,15 +331,16 @@ impl Messages {
         Some(&self.decoded.get(&message.sent.event)?.label)
     }
 
-    /// The place of a message in `all`.
-    fn place(&self, name: MessageName) -> Option<usize> {
+    /// The position of a message in `all`.
+    fn position_of(&self, name: MessageName) -> Option<usize> {
         let sent = &self.links.get(&(name.from, name.to))?.sent;
-        let is_it = |place: &&u32| self.all[**place as usize].name.n == name.n;
+        let has_number = |position: &&u32| self.all[**position as usize].name.n == name.n;
+
         // The numbers on a link have no gaps, except in a forged run file.
-        if let Some(place) = usize::try_from(name.n).ok().and_then(|n| sent.get(n)).filter(is_it) {
-            return Some(*place as usize);
+        if let Some(position) = usize::try_from(name.n).ok().and_then(|n| sent.get(n)).filter(has_number) {
+            return Some(*position as usize);
         }
-        sent.iter().rfind(is_it).map(|place| *place as usize)
+        sent.iter().rfind(has_number).map(|position| *position as usize)
     }
 
     /// Whether a later message on the same link has arrived up to an event.
@@ -342,7 +354,8 @@ impl Messages {
     /// Whether it is the first on its link to confirm an entry.
     #[must_use]
     pub fn confirms(&self, name: MessageName) -> bool {
-        self.place(name).and_then(|place| u32::try_from(place).ok()).is_some_and(|place| self.confirms.contains(&place))
+        let position = self.position_of(name).and_then(|position| u32::try_from(position).ok());
+        position.is_some_and(|position| self.confirms.contains(&position))
     }
 
     /// The nodes that granted `node` a request. It counts replies of this shape, sent since `since` and arrived up to
@@ -352,24 +365,28 @@ impl Messages {
         self.granted_by(node, since, &|message| message.shape() == shape && message.has_arrived(event))
     }
 
-    /// The number of votes or pre-votes that a node has, with its own; 0 if it asks for none. Votes for earlier terms do not count.
+    /// The number of votes or pre-votes that a node has, with its own; 0 if it asks for none.
     pub(crate) fn votes(&self, id: NodeId, node: &Node, event: u64) -> usize {
-        let (shape, term) = match node.noted.role {
+        // Votes for earlier terms do not count.
+        let (shape, least_term) = match node.noted.role {
             Some(Role::PreCandidate) => (Shape::PreVoteReply, 0),
             Some(Role::Candidate) => (Shape::VoteReply, node.noted.term),
             _ => return 0,
         };
         let counts = |message: &Message| {
-            message.shape() == shape && message.has_arrived(event) && message.number("term").is_none_or(|of| of >= term)
+            message.shape() == shape
+                && message.has_arrived(event)
+                && message.number("term").is_none_or(|term| term >= least_term)
         };
-        1 + self.granted_by(id, node.changed.role.0, &counts).len()
+        let (campaign_start, _) = node.changed.role;
+        1 + self.granted_by(id, campaign_start, &counts).len()
     }
 
     /// The nodes that have sent `node` a grant since a time. Only messages that `counts` accepts are considered.
     fn granted_by(&self, node: NodeId, since: Micros, counts: &dyn Fn(&Message) -> bool) -> Vec<NodeId> {
         let mut granters = Vec::new();
         for ((from, to), link) in self.links.iter() {
-            let sent = link.sent.iter().rev().map(|place| &self.all[*place as usize]);
+            let sent = link.sent.iter().rev().map(|position| &self.all[*position as usize]);
             let mut recent = sent.take_while(|message| message.sent.at >= since);
             if let Endpoint::Node(from) = from
                 && *to == Endpoint::Node(node)
@@ -395,10 +412,10 @@ impl Messages {
         &self.all[start..end.max(start)]
     }
 
-    /// Replaces the bytes in the words for a datagram by its meaning.
+    /// Replaces the description of a binary packet by its meaning, such as "vote for term 3".
     fn relabel(&mut self, name: MessageName, label: &str) {
-        let Some(place) = self.place(name) else { return };
-        let message = &mut self.all[place];
+        let Some(position) = self.position_of(name) else { return };
+        let message = &mut self.all[position];
         message.words = label.into();
         if let Some(decoded) = self.decoded.get_mut(&message.sent.event) {
             decoded.label = label.into();
@@ -416,20 +433,27 @@ impl Messages {
 
         match seen.observed.event {
             Event::Effect(Effect::Note { kind, body, .. }) => {
-                let is_ballot = |note: &RpcNote| note.is_sent && !matches!(note.rpc, Rpc::Acknowledge { .. });
-                self.ballot_note = RpcNote::decode(*kind, body).filter(is_ballot).map(|note| (event, note.rpc));
+                let is_about_vote = |note: &RpcNote| note.is_sent && !matches!(note.rpc, Rpc::Acknowledge { .. });
+                self.last_vote_note = RpcNote::decode(*kind, body).filter(is_about_vote).map(|note| (event, note.rpc));
             }
             Event::Effect(Effect::Sent { message: name, operation, bytes }) => {
-                if let Some((noted_in, rpc)) = self.ballot_note.take()
+                if let Some((noted_in, rpc)) = self.last_vote_note.take()
                     && noted_in + 1 == event
                 {
-                    self.ballots.insert(event, rpc);
+                    self.vote_notes.insert(event, rpc);
                 }
+
                 let operation = if self.are_datagrams { DATAGRAM } else { *operation };
-                let (words, decoded) = read(*name, operation, bytes, describe);
-                let (bytes, words, sent) = (bytes.len() as u64, words.into(), seen.moment());
-                let mut message =
-                    Message { name: *name, operation, bytes, words, grants: None, sent, fates: Vec::new() };
+                let (words, decoded) = read_content(*name, operation, bytes, describe);
+                let mut message = Message {
+                    name: *name,
+                    operation,
+                    bytes: bytes.len() as u64,
+                    words: words.into(),
+                    grants: None,
+                    sent: seen.moment(),
+                    fates: Vec::new(),
+                };
                 if let Some(decoded) = decoded {
                     message.grants = decoded.grants;
                     self.decoded.insert(event, decoded);
@@ -439,6 +463,7 @@ impl Messages {
                 self.add(message);
             }
             Event::Cause(Cause::Deliver { message, copy, keep, alterations }) => {
+                // `moot` has the reason if the simulator has ignored this event.
                 let altered = u32::try_from(alterations.len()).unwrap_or(u32::MAX);
                 let what = seen.moot.map_or(What::Arrives { copy: *copy, altered }, What::Ignored);
                 self.add_fate(*message, seen, what, *keep);
@@ -451,15 +476,16 @@ impl Messages {
     }
 
     fn add(&mut self, message: Message) {
-        let Ok(place) = u32::try_from(self.all.len()) else { return };
+        let Ok(position) = u32::try_from(self.all.len()) else { return };
         let link = self.links.or_default((message.name.from, message.name.to));
-        link.sent.push(place);
+        link.sent.push(position);
+
         if let (Some(term), Some(index)) = (message.number("term"), message.number("match"))
             && (Confirmation { term, index }) > link.confirmed
         {
             // The first confirmation to a new leader may only repeat an old one.
             if term == link.confirmed.term || index > link.confirmed.index {
-                self.confirms.insert(place);
+                self.confirms.insert(position);
             }
             link.confirmed = Confirmation { term, index };
         }
@@ -473,14 +499,14 @@ impl Messages {
         {
             link.in_order.push(Arrival { event: seen.moment().event, n: name.n });
         }
-        if let Some(place) = self.place(name) {
-            self.all[place].fates.push(Fate { moment: seen.moment(), what, keep });
+        if let Some(position) = self.position_of(name) {
+            self.all[position].fates.push(Fate { moment: seen.moment(), what, keep });
         }
     }
 }
 
-/// The content of a message, and its picture if raftbox can decode it.
-fn read(
+/// Returns the description of a message, and also its shape and label if raftbox can decode it.
+fn read_content(
     name: MessageName,
     operation: u64,
     bytes: &[u8],

@@ -1,7 +1,11 @@
-//! Milestones: the steps of elections, leaders that step down, deleted entries, installed snapshots and new members.
+//! The table of a run's *milestones*: the steps of elections, leaders that step down, deleted entries, installed
+//! snapshots and new members.
 //!
-//! `turning_point` decides which events are turning points. This table adds the details that captions and explanations need, such
-//! as the start of a campaign. Other tables have the [faults](super::band) and the [operations of clients](super::client).
+//! `turning_point.rs` recognises these events. This table adds the details that the browser's captions need, and that
+//! no single event has. For example, the milestone of an election has the start of the campaign, and how long the
+//! cluster was without a leader. Other tables have the [faults](super::band) and the [operations](super::client).
+//!
+//! A `Tally` is a set of voters with their configuration, for a caption such as "2 of 5 are left".
 
 use super::tally::Tally;
 use super::{EventRef, Seen, View};
@@ -108,8 +112,8 @@ pub enum Reason {
 
 /// The maximum time between a clock jump and the alarm that it causes, in microseconds.
 const WAKES_WITHIN: Micros = 1_000;
-/// The maximum number of deleted entries with a name.
-const NAMED: u64 = 3;
+/// The maximum number of deleted entries that a milestone lists.
+const NAMED_ENTRIES_MAX: u64 = 3;
 
 /// An attempt to be elected.
 #[derive(Clone, Copy, Debug)]
@@ -125,7 +129,7 @@ pub struct Milestones {
     all: Vec<Milestone>,
     /// The voters that a caption counts, by its event.
     tallies: Vec<(u64, Tally)>,
-    /// The node whose alarm rang in this turn, and the time when it was set.
+    /// The node whose alarm is the current input, and the time when it was set.
     last_alarm: Option<(NodeId, Micros)>,
     /// The last node whose clock was set ahead, and the time.
     last_clock_jump: Option<(NodeId, Micros)>,
@@ -158,10 +162,13 @@ impl Milestones {
         })
     }
 
-    /// The voters that are left after a crash, or those that a node reaches when it asks for votes or wins. An append has them only if
-    /// its leader is cut off from the majority.
+    /// The voters that are left after a crash, or those that a node reaches when it asks for votes or wins.
+    ///
+    /// An append has them only if its leader is cut off from the majority.
     pub(super) fn tally(&self, event: u64) -> Option<Tally> {
-        Some(self.tallies[self.tallies.binary_search_by_key(&event, |(event, _)| *event).ok()?].1)
+        let index = self.tallies.binary_search_by_key(&event, |(event, _)| *event).ok()?;
+        let (_, tally) = self.tallies[index];
+        Some(tally)
     }
 
     /// Takes the next event into account, with its turning point if it is one. `before` is the state before it.
@@ -178,6 +185,7 @@ impl Milestones {
                 _ => {}
             }
         }
+
         self.tallies.extend(tally(seen, point, before).map(|tally| (moment.event, tally)));
         if let Some((node, point)) = point
             && let Some(what) = self.details(*node, point, moment.at, before)
@@ -188,18 +196,21 @@ impl Milestones {
 
     /// Whether the clock of a node has just been set ahead, which ends its timer.
     fn is_forced(&self, node: NodeId, at: Micros) -> bool {
-        self.last_clock_jump.is_some_and(|(whose, when)| whose == node && at - when <= WAKES_WITHIN)
+        self.last_clock_jump.is_some_and(|(owner, when)| owner == node && at - when <= WAKES_WITHIN)
     }
 
     /// Returns the details of a turning point; `None` if it is no milestone.
     fn details(&mut self, node: NodeId, point: &TurningPoint<'_>, at: Micros, before: &View) -> Option<What> {
-        let was = &before.node(node)?.noted;
+        let old_state = &before.node(node)?.noted;
+
+        // A node's series of attempts ends when it goes down, or learns of a leader.
         if let TurningPoint::Stops(_)
         | TurningPoint::Follows { leader: 1.., .. }
         | TurningPoint::StepsDown { leader: 1.., .. } = point
         {
             self.campaigns.remove(&node);
         }
+
         Some(match *point {
             TurningPoint::Stops(_) if before.leader() == Some(node) => {
                 self.leaderless_since = Some(at);
@@ -208,16 +219,17 @@ impl Milestones {
             TurningPoint::Asks { term, is_pre_vote } => {
                 let tries = self.campaigns.get(&node).map_or(0, |candidacy| candidacy.tries).saturating_add(1);
                 self.campaigns.insert(node, Candidacy { since: at, tries });
-                let rang = self.last_alarm.filter(|(whose, _)| *whose == node).map(|(_, set)| set);
+
+                let alarm_set_at = self.last_alarm.filter(|(owner, _)| *owner == node).map(|(_, set)| set);
                 // Without an alarm, only a request of its leader makes a node campaign.
-                let is_transfer = rang.is_none() && was.leader != 0 && was.leader != node;
+                let is_transfer = alarm_set_at.is_none() && old_state.leader != 0 && old_state.leader != node;
                 let Tally { members, nodes } = Tally::reached(node, before);
                 What::Asks {
                     term,
-                    since: rang.unwrap_or(at),
+                    since: alarm_set_at.unwrap_or(at),
                     tries,
-                    forced: self.is_forced(node, at) && was.leader != 0 && before.is_up(was.leader),
-                    told_by: if is_transfer { Some(was.leader) } else { None },
+                    forced: self.is_forced(node, at) && old_state.leader != 0 && before.is_up(old_state.leader),
+                    told_by: if is_transfer { Some(old_state.leader) } else { None },
                     first: is_pre_vote,
                     reach: (nodes.len() as usize, members.voting().len() as usize),
                 }
@@ -231,13 +243,15 @@ impl Milestones {
             },
             TurningPoint::StepsDown { term, .. } => {
                 // A node notes a reason only if it hears no majority, or if its disk stalls.
-                let unnoted = if term > was.term { Reason::Newer } else { Reason::Removed };
+                let unnoted = if term > old_state.term { Reason::Newer } else { Reason::Removed };
                 What::StepsDown(self.step_down_reasons.remove(&node).unwrap_or(unnoted))
             }
-            TurningPoint::Refuses { peer, refusal } => return self.refuses(node, peer, *refusal),
+            TurningPoint::Refuses { peer, refusal } => return self.observe_refusal(node, peer, *refusal),
             TurningPoint::Drops { first, last } => {
-                let entries = (first..=last.min(first + NAMED - 1)).map(|index| (index, was.log.term(index))).collect();
-                What::Drops { entries, count: last + 1 - first, committed: first <= was.commit }
+                let entries = (first..=last.min(first + NAMED_ENTRIES_MAX - 1))
+                    .map(|index| (index, old_state.log.term(index)))
+                    .collect();
+                What::Drops { entries, count: last + 1 - first, committed: first <= old_state.commit }
             }
             TurningPoint::Installs { index, .. } => What::Installs { index },
             TurningPoint::Members { voters, outgoing, learners, .. } => {
@@ -248,10 +262,14 @@ impl Milestones {
     }
 
     /// A denied vote is a milestone. A refusal to lead is the reason for the next one, in which the node steps down.
-    fn refuses(&mut self, node: NodeId, candidate: NodeId, refusal: Refusal) -> Option<What> {
+    fn observe_refusal(&mut self, node: NodeId, candidate: NodeId, refusal: Refusal) -> Option<What> {
         match refusal {
-            Refusal::LeadQuorumSilent { .. } => drop(self.step_down_reasons.insert(node, Reason::Alone)),
-            Refusal::LeadDiskStalled { .. } => drop(self.step_down_reasons.insert(node, Reason::Disk)),
+            Refusal::LeadQuorumSilent { .. } => {
+                self.step_down_reasons.insert(node, Reason::Alone);
+            }
+            Refusal::LeadDiskStalled { .. } => {
+                self.step_down_reasons.insert(node, Reason::Disk);
+            }
             Refusal::VoteTaken { .. }
             | Refusal::VoteOlderLog { .. }
             | Refusal::VoteLeaderAlive { .. }

@@ -1,4 +1,7 @@
-//! The state of one node: its notes, clock, alarm, disk and configuration.
+//! The state of one node after an event, for the browser: its Raft state, clock, alarm, disk and configuration.
+//!
+//! An event is a *cause*, an input such as a crash, or an *effect* of the node. A *note* is an effect in which the node
+//! reports a step of Raft. The *alarm* is its one timer. A *program* is an ordinary server, in place of a Raft module.
 
 use super::Seen;
 use super::entry::Entries;
@@ -93,7 +96,7 @@ pub struct Node {
     pub clock: Clock,
     /// Its alarm, if it is set.
     pub alarm: Option<Alarm>,
-    /// Its unsynced writes. If the node is down, these are the writes in doubt.
+    /// Its unsynced writes. If the node is down, each of them may or may not survive.
     pub unsynced: Unsynced,
     /// Its pending syncs, oldest first.
     pub syncs: VecDeque<PendingSync>,
@@ -147,43 +150,52 @@ impl Node {
     pub(super) fn observe(&mut self, seen: &Seen<'_>, entries: &Entries) {
         let observed = &seen.observed;
         match observed.event {
-            Event::Cause(cause) if seen.moot.is_none() => self.cause(cause, observed.at),
+            Event::Cause(cause) if seen.moot.is_none() => self.observe_cause(cause, observed.at),
+            // The simulator has ignored this cause.
             Event::Cause(_) => return,
             Event::Effect(effect) => {
-                self.effect(effect, observed.at);
-                self.program.iter_mut().for_each(|program| program.observe(effect, observed.index));
+                self.observe_effect(effect, observed.at);
+                if let Some(program) = &mut self.program {
+                    program.observe(effect, observed.index);
+                }
             }
         }
+
+        // A node can be in several Raft groups, and a view shows only the first.
         if let Some(note) = observed.note.filter(|note| note.group == 0) {
-            self.note(&note.body, entries);
+            self.observe_note(&note.body, entries);
         }
-        let nodes::Node { state, role, commit, .. } = self.noted;
-        let last = self.noted.log.last();
+
+        let nodes::Node { state: old_state, role: old_role, commit: old_commit, .. } = self.noted;
+        let old_last_index = self.noted.log.last();
         self.noted.observe(observed);
         // The machine outlives a process, but the role does not.
         if matches!(observed.event, Event::Effect(Effect::Exited { .. })) {
             self.noted.role = None;
         }
-        if (self.noted.state, self.noted.role) != (state, role) {
-            self.changed.role = (observed.at, state.is_up());
+
+        // The page animates each change from its old value.
+        if self.noted.state != old_state || self.noted.role != old_role {
+            self.changed.role = (observed.at, old_state.is_up());
         }
-        if self.noted.log.last() != last {
-            self.changed.log = (observed.at, last);
+        if self.noted.log.last() != old_last_index {
+            self.changed.log = (observed.at, old_last_index);
         }
-        if self.noted.commit != commit {
-            self.changed.commit = (observed.at, commit);
+        if self.noted.commit != old_commit {
+            self.changed.commit = (observed.at, old_commit);
         }
     }
 
-    fn cause(&mut self, cause: &Cause, at: Micros) {
+    fn observe_cause(&mut self, cause: &Cause, at: Micros) {
         match cause {
             Cause::Boot { .. } => {
                 // The disk and the clock outlast a boot, and `noted` resets itself. A program starts anew.
-                let (noted, unsynced) = (std::mem::take(&mut self.noted), std::mem::take(&mut self.unsynced));
+                let noted = std::mem::take(&mut self.noted);
+                let unsynced = std::mem::take(&mut self.unsynced);
                 let program = self.program.map(|_| Program::default());
                 *self = Self { noted, unsynced, program, clock: self.clock, changed: self.changed, ..Self::default() };
             }
-            Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => self.down(),
+            Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => self.lose_memory(),
             Cause::Clock { jump, ppm, .. } => {
                 self.clock.set(at, *jump, *ppm);
                 if let Some(alarm) = &mut self.alarm {
@@ -191,12 +203,14 @@ impl Node {
                 }
             }
             Cause::Wake { .. } => self.alarm = None,
-            Cause::Synced { .. } => drop(self.syncs.pop_front()),
+            Cause::Synced { .. } => {
+                self.syncs.pop_front();
+            }
             _ => {}
         }
     }
 
-    fn effect(&mut self, effect: &Effect<'_>, at: Micros) {
+    fn observe_effect(&mut self, effect: &Effect<'_>, at: Micros) {
         match *effect {
             Effect::WakeAt { at: u64::MAX, .. } => self.alarm = None,
             Effect::WakeAt { alarm: number, at: local, .. } => {
@@ -205,16 +219,20 @@ impl Node {
             Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. } => {
                 self.syncs.push_back(PendingSync { number: sync, asked: at });
             }
-            Effect::Halted { .. } | Effect::Trapped { .. } => self.down(),
+            Effect::Halted { .. } | Effect::Trapped { .. } => self.lose_memory(),
             _ => {}
         }
     }
 
-    fn note(&mut self, body: &Body, entries: &Entries) {
+    fn observe_note(&mut self, body: &Body, entries: &Entries) {
         match body {
             Body::Config { index, voters, outgoing, learners } => {
-                let (voters, outgoing, learners) = (voters.clone(), outgoing.clone(), learners.clone());
-                self.members = Some(Members { index: *index, voters, outgoing, learners });
+                self.members = Some(Members {
+                    index: *index,
+                    voters: voters.clone(),
+                    outgoing: outgoing.clone(),
+                    learners: learners.clone(),
+                });
             }
             Body::Lease { until } => self.lease = *until,
             Body::Apply { index, command, result, .. } => {
@@ -229,7 +247,7 @@ impl Node {
     }
 
     /// Forgets the state that the node had in memory.
-    fn down(&mut self) {
+    fn lose_memory(&mut self) {
         self.alarm = None;
         self.syncs.clear();
         self.members = None;
@@ -245,6 +263,6 @@ mod tests {
     #[test]
     fn an_alarm_empties_towards_its_deadline() {
         let alarm = Alarm { number: 0, set: 100, at: 300, rings: Some(300) };
-        assert_eq!([100, 250, 300, 900].map(|at| alarm.left(at)), [(200), 50, 0, 0].map(|left| Some((left, 200))));
+        assert_eq!([100, 250, 300, 900].map(|at| alarm.left(at)), [200, 50, 0, 0].map(|left| Some((left, 200))));
     }
 }

@@ -1,4 +1,9 @@
-//! Whether a cluster can commit new writes, and if it cannot, why. The page shows this below its picture.
+//! Says whether a cluster can commit new writes, and if it cannot, why. The browser shows this below its picture.
+//!
+//! It applies the rules of Raft to a [`View`], the state after one event. For example, five voters with S4 and S5
+//! crashed and S3 cut off give "New writes can't commit. No side has a majority."
+//!
+//! A [`Tally`] is a set of voters together with their configuration, so it can tell whether they are a majority.
 
 use super::band::Fault;
 use super::marker::Kind;
@@ -37,33 +42,47 @@ pub fn has_majority_without(view: &View, gone: NodeSet) -> bool {
 }
 
 impl Outlook {
-    /// Returns the outlook in a state. Programs have none, and neither have guests that note no roles.
-    /// After a violation, a commit promises nothing, so only an obstacle is news.
+    /// Returns the outlook in a state, or `None` if the nodes are ordinary servers or report no roles.
+    ///
+    /// After a violation, a commit promises nothing. So then there is an outlook only if something hinders writes.
     #[must_use]
     pub fn of(recording: &Recording, view: &View) -> Option<Self> {
-        let (event, running) = (view.after?.event, running(view));
+        let event = view.after?.event;
+        let running = running(view);
         let has_roles = running.is_empty() || view.nodes().any(|(_, node)| node.noted.role.is_some());
         if recording.tables().programs.is_some() || !has_roles {
             return None;
         }
+
+        // Look for a leader that a majority would follow. A node with a later term rejects its appends.
         let leaders = || view.nodes().filter(|(id, node)| running.has(*id) && node.noted.role == Some(Role::Leader));
         for (id, leader) in leaders() {
-            let Tally { members, nodes } = Tally::reached(id, view);
-            let followers =
-                nodes.filter(|other| view.node(other).is_some_and(|node| node.noted.term <= leader.noted.term));
-            if members.is_quorum(followers) {
-                let is_quick = members.is_quorum(followers - slow_for(id, recording, event));
-                let old = leaders().find(|(_, other)| other.noted.term < leader.noted.term).map(|(id, _)| id);
-                let violation = recording.tables().ticks.of(Kind::Violation).first();
-                let is_sound = violation.is_none_or(|tick| event < tick.moment.event);
-                return if is_quick { is_sound.then_some(Self::Commits(old)) } else { Some(Self::Slow) };
+            let term = leader.noted.term;
+            let Tally { members, nodes: reached } = Tally::reached(id, view);
+            let followers = reached.filter(|other| view.node(other).is_some_and(|node| node.noted.term <= term));
+            if !members.is_quorum(followers) {
+                continue;
             }
+            if !members.is_quorum(followers - slow_followers(id, recording, event)) {
+                return Some(Self::Slow);
+            }
+
+            let first_violation = recording.tables().ticks.of(Kind::Violation).first();
+            if first_violation.is_some_and(|violation| violation.moment.event <= event) {
+                return None;
+            }
+            let old_leader = leaders().find(|(_, other)| other.noted.term < term).map(|(id, _)| id);
+            return Some(Self::Commits(old_leader));
         }
-        let voters = Tally { members: view.members(), nodes: running };
-        if !voters.is_quorum() {
-            return Some(Self::TooFew(voters.count()));
+
+        let running_voters = Tally { members: view.members(), nodes: running };
+        if !running_voters.is_quorum() {
+            Some(Self::TooFew(running_voters.count()))
+        } else if has_majority_without(view, NodeSet::default()) {
+            Some(Self::NoLeader)
+        } else {
+            Some(Self::Split)
         }
-        Some(if has_majority_without(view, NodeSet::default()) { Self::NoLeader } else { Self::Split })
     }
 
     /// Whether only a repair can help.
@@ -75,22 +94,22 @@ impl Outlook {
     /// Returns its verdict and its reason. Servers with a bug may commit what they must not.
     #[must_use]
     pub fn words(&self, may_have_bugs: bool) -> (&'static str, String) {
-        let no = if may_have_bugs { "New writes must not commit." } else { "New writes can't commit." };
+        let no_commit = if may_have_bugs { "New writes must not commit." } else { "New writes can't commit." };
         match self {
             Self::Commits(Some(old)) if !may_have_bugs => {
                 ("New writes can commit.", format!("But not on S{old}, an old leader."))
             }
             Self::Commits(_) => ("New writes can commit.", String::new()),
             Self::Slow => ("New writes wait.", "A disk or a link is slow.".into()),
-            Self::NoLeader => (no, "The majority has no leader yet.".into()),
-            Self::Split => (no, "No side has a majority.".into()),
-            Self::TooFew(count) => (no, format!("No majority is left: {count} servers run.")),
+            Self::NoLeader => (no_commit, "The majority has no leader yet.".into()),
+            Self::Split => (no_commit, "No side has a majority.".into()),
+            Self::TooFew(count) => (no_commit, format!("No majority is left: {count} servers run.")),
         }
     }
 }
 
 /// Returns the servers that confirm late to a leader after an event: their disk or their link is slow.
-fn slow_for(leader: NodeId, recording: &Recording, event: u64) -> NodeSet {
+fn slow_followers(leader: NodeId, recording: &Recording, event: u64) -> NodeSet {
     let slow = recording.tables().bands.at(event).filter_map(|band| match band.fault {
         Fault::Stalled(node) => Some(node),
         Fault::Late((Endpoint::Node(from), Endpoint::Node(to))) if from == leader => Some(to),

@@ -2,6 +2,9 @@
 //!
 //! It is plain data, and JSON for the page that draws it. All times are those of the run. The [film](super::film)
 //! decides how fast they pass on the screen.
+//!
+//! A [`View`] is the state after the event, and the [`Recording`] has the whole run. The nodes are Raft modules that
+//! report their state, or else *programs*, ordinary servers that only print.
 
 mod clients;
 mod flights;
@@ -26,7 +29,7 @@ pub struct Picture {
     pub events: u64,
     /// The time of the last one.
     pub at: Micros,
-    /// The first log place in the picture.
+    /// The first log index in the picture.
     pub first: u64,
     /// The nodes.
     pub nodes: Vec<Node>,
@@ -44,9 +47,11 @@ impl Picture {
     /// The picture of a state. It includes messages that arrived after `since`.
     #[must_use]
     pub fn new(recording: &Recording, view: &View, since: Micros) -> Self {
-        let longest = view.nodes().filter(|(id, _)| view.is_up(*id)).map(|(_, node)| node.noted.log.last()).max();
-        // The last place stays free for the next entry.
-        let first = (longest.unwrap_or(0) + 2).saturating_sub(nodes::PLACES).max(1);
+        // All logs show the same few indexes. The last one stays free for the next entry.
+        let last_index = view.nodes().filter(|(id, _)| view.is_up(*id)).map(|(_, node)| node.noted.log.last()).max();
+        let next_index = last_index.unwrap_or(0) + 1;
+        let first = (next_index + 1).saturating_sub(nodes::INDEXES_SHOWN).max(1);
+
         let cuts = view.cuts.iter().filter_map(|link| match link {
             (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),
             _ => None,
@@ -62,16 +67,19 @@ impl Picture {
             cuts: cuts.collect(),
             flights: flights::draw(recording, view, since),
         };
+
         if let Some(programs) = &recording.tables().programs {
             picture.programs = true;
-            picture.nodes.iter_mut().for_each(|node| programs::redraw_server(node, programs, recording, view));
+            for node in &mut picture.nodes {
+                programs::redraw_server(node, programs, recording, view);
+            }
             picture.clients = programs::clients(programs, recording, view);
         }
         picture
     }
 }
 
-/// The sides of a clean partition of all nodes.
+/// Returns the sides of the network, if the cut links split all nodes into groups that cannot reach each other.
 pub(crate) fn sides(view: &View) -> Option<Vec<Vec<NodeId>>> {
     let shown = Vec::from_iter(view.shown().map(|(id, _)| id));
     let mut sides: Vec<Vec<NodeId>> = Vec::new();

@@ -1,7 +1,10 @@
-//! Real programs in the view: the lines that they print, their ends, and the Raft state that their logs report.
+//! Follows *programs*, ordinary servers and clients, for the browser: their output, starts, exits and Raft state.
 //!
-//! [`Program`] is the state of a server in a [view](super::View). [`Programs`] is the table of the whole run. A client
-//! that is a program never crashes, so it needs no state in a view, and is only in the table.
+//! raftbox learns a server's role, term and vote from the lines that it prints. Each such line gives a `Report`.
+//! The *operator* is the client that adds, removes and upgrades servers, and a [`Roster`] has the resulting members.
+//!
+//! [`Program`] is the state of a server after one event, in a [view](super::View). [`Programs`] is the table of the
+//! whole run, and its methods take the event to look at. A client never crashes, so it is only in the table.
 
 use super::{EventRef, Seen};
 use raftbox_event::{Cause, Effect, Event, FileName, Micros, NodeId, Operation, SERVERS_MAX, is_client, node_index};
@@ -49,7 +52,7 @@ struct ClientChange {
 struct Start {
     node: NodeId,
     event: u64,
-    /// The place of its program in [`Programs::version_names`].
+    /// The index of its program in [`Programs::version_names`].
     program: usize,
 }
 
@@ -92,7 +95,7 @@ pub struct Programs {
     pub(super) operator: Option<NodeId>,
     /// The names of the programs, if the servers run different ones.
     version_names: Vec<String>,
-    /// For each server, the programs that the scenario gives it, each with its first boot.
+    /// For each server, the programs that the scenario gives it, each after the number of its first boot.
     planned_programs: Vec<Vec<(u32, usize)>>,
     starts: Vec<Start>,
 }
@@ -140,7 +143,7 @@ impl Programs {
         self.version_names.get(self.starts(node, event).next()?.program).map(String::as_str)
     }
 
-    /// How often the present server of a machine has started up to an event. The operator may have installed it after another.
+    /// How often a machine has started up to an event, since the operator has last installed a server on it.
     pub(super) fn start_count(&self, node: NodeId, event: u64) -> usize {
         let installs = |event| self.roster(event).server(node).installs;
         let present = installs(event);
@@ -160,7 +163,8 @@ impl Programs {
 
     /// The last path that a file has got up to an event.
     pub(super) fn path(&self, node: NodeId, file: u32, event: u64) -> Option<&str> {
-        let found = self.paths.iter().rfind(|one| (one.node, one.file) == (node, file) && one.event <= event);
+        let found =
+            self.paths.iter().rfind(|naming| naming.node == node && naming.file == file && naming.event <= event);
         found.map(|naming| naming.path.as_str())
     }
 
@@ -185,15 +189,16 @@ impl Programs {
         if !self.has_votes {
             return (0, 0);
         }
-        let members = (1..)
+
+        let voters = (1..)
             .take(self.reports.len())
             .filter(|node| self.is_member(*node) && self.roster(event).server(*node).may_vote());
         let has_voted = |node: &NodeId| {
             let is_for_it = |report: &Report| (report.server.term, report.server.vote) == (term, Some(candidate));
             *node == candidate || self.report(*node, event).is_some_and(is_for_it)
         };
-        let needed = members.clone().count() / 2 + 1;
-        (members.filter(has_voted).count().min(needed), needed)
+        let needed = voters.clone().count() / 2 + 1;
+        (voters.filter(has_voted).count().min(needed), needed)
     }
 
     /// The state of a server at an event, as far as its log reports it: names and values.
@@ -233,7 +238,9 @@ impl Programs {
 
     /// The machine that prints a line in an event.
     pub(super) fn printer(&self, event: u64) -> Option<NodeId> {
-        Some(self.printed[self.printed.binary_search_by_key(&event, |(_, moment)| moment.event).ok()?].0)
+        let index = self.printed.binary_search_by_key(&event, |(_, moment)| moment.event).ok()?;
+        let (machine, _) = self.printed[index];
+        Some(machine)
     }
 
     /// The clients that have started up to an event, each with its exit code if it has ended.
@@ -255,6 +262,7 @@ impl Programs {
         {
             self.has_entries = matches!(fact.change, Change::Append { .. });
         }
+
         match *seen.observed.event {
             Event::Effect(effect)
                 if let Some((node, FileName::Found { file, path, .. } | FileName::Given { file, path, .. })) =
@@ -273,7 +281,9 @@ impl Programs {
                 self.clients.push(ClientChange { node, event: moment.event, exit: None });
             }
             Event::Cause(Cause::Boot { node, .. }) => {
-                self.add_report(node, moment, Server::default(), false);
+                // A new process has reported nothing yet.
+                let is_commit = false;
+                self.add_report(node, moment, Server::default(), is_commit);
                 let program = self.next_program(node, moment.event).unwrap_or(0);
                 self.starts.push(Start { node, event: moment.event, program });
             }
@@ -292,7 +302,11 @@ impl Programs {
 
 /// The membership of a server, such as `voter`. A change that is not confirmed yet adds its result: `learner → voter`.
 pub(super) fn membership(server: roster::Server) -> String {
-    server.or.iter().fold(server.standing.word().into(), |words, next| words + " → " + next.word())
+    let current = server.standing.word().to_owned();
+    match server.or {
+        Some(next) => current + " → " + next.word(),
+        None => current,
+    }
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
-//! A recorded run: its events, and views after any of them.
+//! A recorded run: its events, and the state of the cluster after any of them, so the browser can jump back and forth.
 //!
-//! A [`Recording`] has the bytes of all events, and *seek points* where reading can start. It also keeps some views.
-//! For any other view, it copies the nearest one before and applies the events between. The number of kept views is
-//! limited: if there are too many, it drops every second one. So a step back costs the same as a step forward, and
+//! A [`Recording`] has the bytes of all events, and *seek points* where reading can start. It also keeps some
+//! [`View`]s, each the state after one event. For any other view, it copies the nearest one before and applies the
+//! events between. For example, the view after 200 events is the kept one after 192, and eight more events.
+//!
+//! If there are too many kept views, it drops every second one. So a step back costs the same as a step forward, and
 //! memory beside the events and the [tables](super::tables) does not grow with the run.
 //!
-//! A recording can grow while the run continues.
+//! A recording can grow while the run continues. It also collects the *story*: a sentence for each important event.
 
 use super::causality::Cone;
 use super::client::Outcome;
@@ -28,6 +30,8 @@ use raftbox_scenario::Scenario;
 const SEEK_INTERVAL: u64 = 64;
 /// The maximum number of kept views.
 const VIEWS_MAX: usize = 256;
+/// The number of bytes that the comparison of two runs skips at a time.
+const COMPARED_CHUNK: usize = 4096;
 
 /// The start of an event, from which a decoder can read.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +47,9 @@ struct SeekPoint {
 pub struct Recording {
     bytes: Vec<u8>,
     seek_points: Vec<SeekPoint>,
+    /// The number of events.
     events: u64,
+    /// The view before the first event.
     start: View,
     /// The view after the last event.
     last: View,
@@ -55,7 +61,7 @@ pub struct Recording {
     /// Writes the story. The page has none, so that its module is smaller; it gets the story from a [`JudgedRun`].
     timeline: Option<Timeline>,
     story: Vec<Entry>,
-    /// The story for the film, in a cluster of programs.
+    /// The story as captions for the replay, if the nodes are ordinary servers.
     narration: Narration,
 }
 
@@ -97,20 +103,23 @@ impl Recording {
     /// # Errors
     /// The first unreadable event. The recording has the events before it.
     pub fn extend(&mut self, steps: &[u8], mut describe: impl FnMut(&[u8]) -> Option<String>) -> Result<(), Malformed> {
-        let (base, mut bytes) = (self.bytes.len(), std::mem::take(&mut self.bytes));
+        // The events borrow the bytes while they change `self`, so the bytes leave it meanwhile.
+        let mut bytes = std::mem::take(&mut self.bytes);
+        let old_len = bytes.len();
         bytes.extend_from_slice(steps);
-        let read = self.read(base, &bytes, &mut describe);
-        if let Err((readable, _)) = read {
-            bytes.truncate(readable);
+        let result = self.observe_events(old_len, &bytes, &mut describe);
+        if let Err((readable_len, _)) = result {
+            bytes.truncate(readable_len);
         }
         self.bytes = bytes;
+
         self.tables.bands.update_pending(&self.last);
         self.extend_story();
-        read.map_err(|(_, malformed)| malformed)
+        result.map_err(|(_, malformed)| malformed)
     }
 
     /// Observes the events in `bytes` from `base` on. An error has the offset of the unreadable event.
-    fn read(
+    fn observe_events(
         &mut self,
         base: usize,
         bytes: &[u8],
@@ -119,7 +128,7 @@ impl Recording {
         let mut decoder = Decoder::new(&bytes[base..], self.last.at());
         loop {
             let offset = base + decoder.place();
-            let before = decoder.at();
+            let previous_at = decoder.at();
             let (at, event) = match decoder.next() {
                 None => return Ok(()),
                 Some(Ok(event)) => event,
@@ -128,8 +137,9 @@ impl Recording {
                 }
             };
             if self.events.is_multiple_of(SEEK_INTERVAL) {
-                self.seek_points.push(SeekPoint { offset, at: before });
+                self.seek_points.push(SeekPoint { offset, at: previous_at });
             }
+
             let moot = if matches!(event, Event::Cause(_)) { next_moot(&decoder) } else { None };
             let note = note(&event);
             let observed = Observed { index: self.events, at, event: &event, note: note.as_ref() };
@@ -139,15 +149,16 @@ impl Recording {
             if let Some(timeline) = self.timeline() {
                 timeline.observe(&observed);
             }
+
             self.events += 1;
             if self.events.is_multiple_of(self.spacing) {
-                self.keep();
+                self.keep_view();
             }
         }
     }
 
     /// Keeps the last view, and drops others if there are too many.
-    fn keep(&mut self) {
+    fn keep_view(&mut self) {
         self.views.push(self.last.clone());
         if self.views.len() >= VIEWS_MAX {
             self.spacing *= 2;
@@ -190,16 +201,20 @@ impl Recording {
     pub fn add_judged(&mut self, run: &JudgedRun) {
         self.story.clone_from(&run.story);
         self.narration.clone_from(&run.narration);
-        run.history.iter().for_each(|operation| self.add_printed(operation));
+        for operation in &run.history {
+            self.add_printed(operation);
+        }
         self.tables.suspect = run.suspect;
         self.mark_violations(&run.rulings);
     }
 
-    /// Adds an operation of a history that programs have printed. Its process counts as a client.
+    /// Adds an operation of the history that a client has printed. Its process counts as a client.
     fn add_printed(&mut self, Printed { process, asked, answered, words, answer }: &Printed) {
         let moment = |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) };
         let outcome = if answer.is_empty() { Outcome::Failed } else { Outcome::Done(answer.as_str().into()) };
-        let (asked, ended) = (moment(*asked), answered.map(|event| (moment(event), outcome)));
+        let asked = moment(*asked);
+        let ended = answered.map(|event| (moment(event), outcome));
+
         let operations = &mut self.tables.operations;
         operations.add(*process, operations.count(*process), words, asked).ended = ended;
     }
@@ -283,7 +298,7 @@ impl Recording {
     /// The state after an event, or after the last one if there is no such event.
     #[must_use]
     pub fn view(&self, event: u64) -> View {
-        let mut view = self.nearest(event.saturating_add(1)).clone();
+        let mut view = self.nearest_kept_view(event.saturating_add(1)).clone();
         self.seek(&mut view, event);
         view
     }
@@ -291,11 +306,11 @@ impl Recording {
     /// The state before an event.
     #[must_use]
     pub fn before(&self, event: u64) -> View {
-        event.checked_sub(1).map_or_else(|| self.start.clone(), |before| self.view(before))
+        if event == 0 { self.start.clone() } else { self.view(event - 1) }
     }
 
     /// The last kept view that at most `events` events have led to.
-    fn nearest(&self, events: u64) -> &View {
+    fn nearest_kept_view(&self, events: u64) -> &View {
         if events >= self.events {
             return &self.last;
         }
@@ -305,11 +320,13 @@ impl Recording {
     /// Moves a view of this recording to an event. It starts from the view itself if that is near, or from a kept view.
     pub fn seek(&self, view: &mut View, event: u64) {
         let goal = event.saturating_add(1).min(self.events);
-        let kept = self.nearest(goal);
+        let kept = self.nearest_kept_view(goal);
+
         // A view cannot go back, and a kept one may be nearer.
         if !(kept.event_count()..=goal).contains(&view.event_count()) {
             view.clone_from(kept);
         }
+
         let done = view.event_count();
         if done == goal {
             return;
@@ -353,14 +370,14 @@ impl Recording {
     /// that rejects something, it explains the decision of the sender.
     #[must_use]
     pub fn why(&self, event: u64) -> Option<Why> {
-        let event = self.refusal(event).unwrap_or(event);
+        let event = self.refusal_behind(event).unwrap_or(event);
         let (moment, body) = self.iter(event).next()?;
         let before = self.before(event);
         self.seen(moment, &body, |seen| why::of(&Scene { tables: &self.tables, before: &before, seen: *seen }))
     }
 
     /// If an event sends or delivers a rejection: the event in which the sender noted its reason.
-    fn refusal(&self, event: u64) -> Option<u64> {
+    fn refusal_behind(&self, event: u64) -> Option<u64> {
         let name = match self.event(event)?.1 {
             Event::Cause(Cause::Deliver { message, .. }) if self.tables.moot(event).is_none() => message,
             Event::Effect(Effect::Sent { message, .. }) => message,
@@ -387,7 +404,7 @@ impl Recording {
     /// The space-time diagram of a window.
     #[must_use]
     pub fn diagram(&self, window: &Window) -> Diagram {
-        let before = self.event_at(window.from).map_or_else(|| self.start.clone(), |event| self.view(event));
+        let before = self.before(self.events_at(window.from));
         Diagram::new(&self.tables, &before, window)
     }
 
@@ -395,15 +412,17 @@ impl Recording {
     #[must_use]
     pub fn parts_from(&self, other: &Self) -> Option<u64> {
         // Bytes compare faster than events, so this first skips the equal start in large chunks.
-        let ours = self.bytes.chunks(4096);
-        let same = ours.zip(other.bytes.chunks(4096)).take_while(|(one, two)| one == two).count() * 4096;
-        let seek_index = self.seek_points.partition_point(|point| point.offset <= same).saturating_sub(1) as u64;
+        let chunk_pairs = self.bytes.chunks(COMPARED_CHUNK).zip(other.bytes.chunks(COMPARED_CHUNK));
+        let equal_len = chunk_pairs.take_while(|(ours, theirs)| ours == theirs).count() * COMPARED_CHUNK;
+        let seek_index = self.seek_points.partition_point(|point| point.offset <= equal_len).saturating_sub(1) as u64;
+
         let from = seek_index * SEEK_INTERVAL;
-        self.iter(from).zip(other.iter(from)).find(|(one, two)| one != two).map(|((moment, _), _)| moment.event)
+        let ((moment, _), _) = self.iter(from).zip(other.iter(from)).find(|(ours, theirs)| ours != theirs)?;
+        Some(moment.event)
     }
 }
 
-/// If the next event says that the world ignored the last cause: the reason.
+/// Returns the reason if the next event says that the last cause was *moot*: the simulator has ignored it.
 fn next_moot(decoder: &Decoder<'_>) -> Option<Moot> {
     if !decoder.next_is_moot() {
         return None;

@@ -1,12 +1,21 @@
-//! The match and next index that each leader has for its followers, as far as messages prove them.
+//! Derives the match and next index that each leader has for its followers from their messages, for the browser.
 //!
-//! Nodes do not note these indexes. But an append starts at the follower's *next* index, and its answer contains
-//! *match* (paper, figure 2). So the view derives both from the messages. At first a leader probes: *next* stays the
-//! same until the follower accepts an append. After that, each append increases *next*, and a rejection decreases it.
-//! If the follower needs entries that a snapshot replaced, the leader sends the snapshot until the follower has all of
-//! it.
+//! Nodes do not report these indexes. But an append starts at the follower's *next* index, and its answer contains
+//! *match* (paper, figure 2). At first a leader probes: *next* stays the same until the follower accepts an append.
+//! After that, each append increases *next*, and a rejection decreases it:
 //!
-//! This needs the words of [messages](super::message) in the form of the built-in guest.
+//! ```text
+//! message                              match   next   mode
+//! append prev=6 entries=1              0       7      Probing
+//! append-reply short prev=6 last=4     0       5      Probing
+//! append prev=4 entries=3              0       5      Probing
+//! append-reply ok match=7              7       8      Replicating
+//! append prev=7 entries=2              7       10     Replicating
+//! ```
+//!
+//! If the follower needs entries that a snapshot replaced, the leader sends the snapshot until the follower has it all.
+//!
+//! This works only for nodes that describe their [messages](super::message) in this form, as the built-in one does.
 
 use super::message::{GuestKind, Message, Messages, Shape};
 use super::{Seen, View};
@@ -78,8 +87,8 @@ impl Replications {
         let Some(now) = view.after else { return Vec::new() };
         let mut all = Vec::new();
         for (leader, node) in view.nodes().filter(|(_, node)| node.leads()) {
-            for (&Pair { follower, .. }, steps) in self.pairs.iter().filter(|(pair, _)| pair.leader == leader) {
-                let past = &steps[..steps.partition_point(|step| step.event <= now.event)];
+            for (&Pair { follower, .. }, samples) in self.pairs.iter().filter(|(pair, _)| pair.leader == leader) {
+                let past = &samples[..samples.partition_point(|sample| sample.event <= now.event)];
                 if let Some(&MatchSample { term, matched, next, mode, .. }) = past.last()
                     && term == node.noted.term
                 {
@@ -104,6 +113,8 @@ impl Replications {
         };
         let MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), .. } = name else { return };
         let Some(message) = messages.get(name) else { return };
+
+        // Only what a leader sends or gets changes its knowledge.
         let pair = if arrives { Pair { leader: to, follower: from } } else { Pair { leader: from, follower: to } };
         match (message.guest_kind(), arrives) {
             (GuestKind::Plain(Shape::Heartbeat | Shape::Append(_)), false) => self.sends_append(pair, event, message),
@@ -116,58 +127,62 @@ impl Replications {
 
     fn sends_append(&mut self, pair: Pair, event: u64, message: &Message) {
         let (Some(term), Some(prev)) = (message.number("term"), message.number("prev")) else { return };
-        let last = self.last(pair, term);
-        let (matched, mode) = last.map_or((0, Mode::Probing), |step| (step.matched, step.mode));
+        let last = self.last_sample(pair, term);
+        let (matched, mode) = last.map_or((0, Mode::Probing), |sample| (sample.matched, sample.mode));
         // While the leader probes, it waits for the answer before it increases the next index.
         let entries = if mode == Mode::Replicating { message.number("entries").unwrap_or(0) } else { 0 };
         let next = prev.saturating_add(entries).saturating_add(1);
-        self.step(pair, MatchSample { event, term, matched, next, mode });
+        self.add_sample(pair, MatchSample { event, term, matched, next, mode });
     }
 
     fn sends_snapshot(&mut self, pair: Pair, event: u64, message: &Message) {
         let (Some(term), Some(last)) = (message.number("term"), message.number("last")) else { return };
         let Some(of) = message.number("of") else { return };
-        let (before, next) = (self.last(pair, term), last.saturating_add(1));
-        let matched = before.map_or(0, |step| step.matched);
+        let before = self.last_sample(pair, term);
+        let next = last.saturating_add(1);
+        let matched = before.map_or(0, |sample| sample.matched);
+
         // Parts are sent ahead of their answers, so a part does not say how much the follower has.
         let received = match before {
             Some(MatchSample { mode: Mode::Snapshot { received, .. }, next: same, .. }) if same == next => received,
             _ => 0,
         };
         let mode = Mode::Snapshot { received, of };
-        self.step(pair, MatchSample { event, term, matched, next, mode });
+        self.add_sample(pair, MatchSample { event, term, matched, next, mode });
     }
 
     fn gets_snapshot_reply(&mut self, pair: Pair, event: u64, message: &Message) {
         let Some(received) = message.number("received") else { return };
-        let Some(last) = message.number("term").and_then(|term| self.last(pair, term)) else { return };
+        let Some(last) = message.number("term").and_then(|term| self.last_sample(pair, term)) else { return };
         if let (Mode::Snapshot { of, .. }, Some(end)) = (last.mode, message.number("last"))
             && last.next == end.saturating_add(1)
         {
-            self.step(pair, MatchSample { event, mode: Mode::Snapshot { received, of }, ..last });
+            self.add_sample(pair, MatchSample { event, mode: Mode::Snapshot { received, of }, ..last });
         }
     }
 
     fn gets_append_reply(&mut self, pair: Pair, event: u64, message: &Message) {
         let Some(term) = message.number("term") else { return };
-        let Some(last) = self.last(pair, term) else { return };
+        let Some(last) = self.last_sample(pair, term) else { return };
         if let Some(index) = message.number("match") {
             // An answer that a later one overtook does not decrease the index.
             if index >= last.matched {
                 let next = last.next.max(index.saturating_add(1));
                 let needs_snapshot = matches!(last.mode, Mode::Snapshot { .. }) && index.saturating_add(1) < last.next;
                 let mode = if needs_snapshot { last.mode } else { Mode::Replicating };
-                self.step(pair, MatchSample { event, matched: index, next, mode, ..last });
+                self.add_sample(pair, MatchSample { event, matched: index, next, mode, ..last });
             }
             return;
         }
-        let Some(prev) = message.number("prev") else { return };
+
         // A rejection names the first index of the conflicting term, or the end of a log that is too short.
+        let Some(prev) = message.number("prev") else { return };
         let retry = match (message.number("first"), message.number("last")) {
             (Some(first), _) => first,
             (None, Some(end)) => end.saturating_add(1),
             (None, None) => return,
         };
+
         // The leader ignores the rejection of an append that it has since replaced.
         let is_current = match last.mode {
             Mode::Probing => prev.saturating_add(1) == last.next,
@@ -176,21 +191,21 @@ impl Replications {
         };
         if is_current && last.matched < prev && prev < last.next {
             let next = retry.max(last.matched.saturating_add(1)).min(prev);
-            self.step(pair, MatchSample { event, next, mode: Mode::Probing, ..last });
+            self.add_sample(pair, MatchSample { event, next, mode: Mode::Probing, ..last });
         }
     }
 
     /// The last state of the pair in this term, if there is one.
-    fn last(&self, pair: Pair, term: u64) -> Option<MatchSample> {
-        self.pairs.get(&pair)?.last().copied().filter(|step| step.term == term)
+    fn last_sample(&self, pair: Pair, term: u64) -> Option<MatchSample> {
+        self.pairs.get(&pair)?.last().copied().filter(|sample| sample.term == term)
     }
 
     /// Adds a state, unless it repeats the last one.
-    fn step(&mut self, pair: Pair, step: MatchSample) {
-        let steps = self.pairs.or_default(pair);
-        let same = |last: &MatchSample| MatchSample { event: step.event, ..*last } == step;
-        if !steps.last().is_some_and(same) {
-            steps.push(step);
+    fn add_sample(&mut self, pair: Pair, sample: MatchSample) {
+        let samples = self.pairs.or_default(pair);
+        let same = |last: &MatchSample| MatchSample { event: sample.event, ..*last } == sample;
+        if !samples.last().is_some_and(same) {
+            samples.push(sample);
         }
     }
 }

@@ -1,4 +1,8 @@
-//! One event as the observers of the view get it, and helpers for events.
+//! One event as the views of a run get it, and helpers for events.
+//!
+//! An event is a *cause*, an input such as a message that arrives, or an *effect* of a node. A *note* is an effect in
+//! which a node reports a step of Raft. The simulator ignores a cause that cannot apply, such as a message to a crashed
+//! node. The run says that only in the next event, so [`Seen`] carries it along with the cause.
 
 use raftbox_abi::Note;
 use raftbox_abi::note::Body;
@@ -6,12 +10,12 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Moot};
 use raftbox_observe::{EventRef, Observed};
 
-/// An event, and whether the world ignored it.
+/// An event, and whether the simulator ignored it.
 #[derive(Clone, Copy, Debug)]
 pub struct Seen<'a> {
     /// The event.
     pub observed: Observed<'a>,
-    /// The reason why the world ignored it, if it is an ignored cause.
+    /// The reason why the simulator ignored it, if it is an ignored cause.
     pub moot: Option<Moot>,
 }
 

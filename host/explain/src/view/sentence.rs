@@ -67,7 +67,10 @@ impl Scene<'_> {
 
     /// Names the machine whose event this is. The name is empty if the event belongs to none.
     fn machine_name(&self) -> String {
-        self.seen.observed.event.node().map_or_else(String::new, |node| Endpoint::of_node(node).to_string())
+        match self.seen.observed.event.node() {
+            Some(node) => Endpoint::of_node(node).to_string(),
+            None => String::new(),
+        }
     }
 
     /// Names a file of a machine. Only the files of programs have paths.

@@ -1,7 +1,12 @@
 //! Tables about the whole run so far.
 //!
 //! Each table grows with the run. Its rows have the events at which they began and ended. So a table shows the state
-//! after any event, and also what happened later.
+//! after any event, and also what happened later. The recording of a run passes each event to [`Tables`], which passes
+//! it on to each table.
+//!
+//! An event is a *cause*, an input such as a message that arrives, or an *effect* of a node. A cause is *moot* if the
+//! simulator has ignored it, such as a message to a crashed node. A *guest* is a Raft module for raftbox's own
+//! interface, and a *program* is an ordinary server.
 
 use super::band::Bands;
 use super::causality::Arrivals;
@@ -23,7 +28,7 @@ use raftbox_scenario::Scenario;
 /// The tables of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Tables {
-    /// Messages and their fates.
+    /// Messages, with their arrivals and losses.
     pub messages: Messages,
     /// Operations of clients and their outcomes.
     pub operations: Operations,
@@ -45,7 +50,7 @@ pub struct Tables {
     pub programs: Option<Programs>,
     /// Whether nodes run a guest that the scenario names, such as one with a bug.
     pub has_bugs: bool,
-    /// The server that the account of a failure blames, and the event from which it does.
+    /// The server that is to blame for a failure, and the event of its wrong step.
     pub(super) suspect: Option<(NodeId, EventNumber)>,
     /// The ignored causes, with the reasons.
     moots: Map<u64, Moot>,
@@ -62,7 +67,7 @@ impl Tables {
         Self { messages: Messages::new(programs.is_some()), bands, programs, has_bugs, ..Self::default() }
     }
 
-    /// The reason why the world ignored a cause; `None` if it did not, or if the event is no cause.
+    /// The reason why the simulator ignored a cause; `None` if it did not, or if the event is no cause.
     #[must_use]
     pub fn moot(&self, event: u64) -> Option<Moot> {
         self.moots.get(&event).copied()
@@ -90,11 +95,16 @@ impl Tables {
         {
             self.refusals.or_default((*node, *peer)).push(seen.observed.index);
         }
-        self.programs.iter_mut().for_each(|programs| programs.observe(seen));
+
+        if let Some(programs) = &mut self.programs {
+            programs.observe(seen);
+        }
         self.messages.observe(seen, describe);
         self.operations.observe(seen);
         self.entries.observe(seen);
         self.bands.observe(seen, before);
+
+        // A turning point is a change of a node's state, such as a crash or an election.
         let noted = |node| Some(&before.node(node)?.noted);
         let point = if seen.moot.is_none() { turning_point::of(&seen.observed, noted) } else { None };
         self.ticks.observe(seen, point.as_ref(), before);

@@ -1,6 +1,7 @@
 //! Counts voters for captions and figures: both sides of a joint configuration, and no learners or spare machines.
 //!
-//! [`Members::is_quorum`] decides what a majority is.
+//! During a change of the members, a *side* is the set of the old voters or that of the new ones, and a majority needs
+//! both. [`Members::is_quorum`] decides that.
 
 use crate::view::View;
 use raftbox_event::{Endpoint, NodeId};
@@ -43,33 +44,33 @@ impl Tally {
 
     /// The count: `2 of 3`, or `1 of 3 old and 3 of 5 new`.
     pub(crate) fn count(self) -> String {
-        self.of_each_side(&|side| self.share(side))
+        self.describe_sides(&|side| self.count_on_side(side))
     }
 
     /// The count in a figure: `2 of 3 votes`, or `1 of 3 old, 3 of 5 new`.
     pub(crate) fn words(self, noun: &str) -> String {
-        let new = self.share(self.members.voters);
+        let new = self.count_on_side(self.members.voters);
         if self.is_joint() {
-            format!("{} old, {new} new", self.share(self.members.outgoing))
+            format!("{} old, {new} new", self.count_on_side(self.members.outgoing))
         } else {
             format!("{new} {noun}")
         }
     }
 
-    fn share(self, side: NodeSet) -> String {
+    fn count_on_side(self, side: NodeSet) -> String {
         format!("{} of {}", (side & self.nodes).len(), side.len())
     }
 
     /// The size of a majority: `2`, or `2 old and 3 new`.
     pub(super) fn needed(self) -> String {
-        self.of_each_side(&|side| {
+        self.describe_sides(&|side| {
             // Tries each size, so that `is_quorum` stays the only definition of a majority.
             let alone = Members { voters: NodeSet::first(side.len()), ..Members::default() };
             (1..side.len()).find(|count| alone.is_quorum(NodeSet::first(*count))).unwrap_or(side.len()).to_string()
         })
     }
 
-    fn of_each_side(self, words: &dyn Fn(NodeSet) -> String) -> String {
+    fn describe_sides(self, words: &dyn Fn(NodeSet) -> String) -> String {
         let new = words(self.members.voters);
         if self.is_joint() { format!("{} old and {new} new", words(self.members.outgoing)) } else { new }
     }
@@ -82,7 +83,9 @@ mod tests {
     #[test]
     fn both_sides_count_and_learners_do_not() {
         let words = |voters, outgoing| {
-            let (voters, outgoing, learners) = (NodeSet::first(voters), NodeSet::first(outgoing), NodeSet::only(6));
+            let voters = NodeSet::first(voters);
+            let outgoing = NodeSet::first(outgoing);
+            let learners = NodeSet::only(6);
             let tally = Tally::new(Members { index: 0, voters, outgoing, learners }, &|node| node >= 3);
             format!("{}, {}, {}", tally.count(), tally.needed(), tally.is_quorum())
         };

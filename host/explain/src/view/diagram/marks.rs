@@ -1,4 +1,7 @@
 //! Chooses the events that get a mark in a space-time diagram, such as a crash or a new role.
+//!
+//! The diagram has a *lane* for each node and client. An event is a *cause*, an input such as a fault, or an *effect*
+//! of a node. [`Seen`] has an event with its `body`, if it is a node's report of a step of Raft.
 
 use crate::marks::{Tone, marking};
 use crate::view::{EventRef, Seen, View, lane};
@@ -57,6 +60,7 @@ enum Priority {
 
 /// The priority of an event's mark; `None` if it gets no mark.
 fn priority(seen: &Seen<'_>, before: &View) -> Option<Priority> {
+    // The simulator has ignored this cause, such as the crash of a node that is down.
     if seen.moot.is_some() {
         return None;
     }

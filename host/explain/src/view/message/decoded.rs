@@ -1,14 +1,18 @@
-//! The shapes and the labels of the messages that need no guest to describe them.
+//! Classifies the messages that raftbox can read itself: the packets of ordinary servers, and replies to clients.
+//!
+//! The picture of a cluster draws each message by its [`Shape`], with a short label. Only a Raft module knows the
+//! format of its messages to other nodes, so `message.rs` gets their shapes from its descriptions.
 
 use super::Shape;
 use raftbox_abi::client::Reply;
 use raftbox_event::Endpoint;
 use raftbox_event::datagram::{Packet, Purpose};
 
-/// The picture of a message whose bytes raftbox reads itself: a datagram of a program, or a reply to a client.
+/// The look of a message.
 #[derive(Clone, Debug)]
 pub(super) struct Decoded {
     pub(super) shape: Shape,
+    /// `Some(true)` for a success, and `Some(false)` for a rejection.
     pub(super) grants: Option<bool>,
     pub(super) label: Box<str>,
 }
@@ -17,7 +21,10 @@ impl Decoded {
     /// `words` is the description of the datagram, which labels one that is no packet.
     pub(super) fn of_datagram(bytes: &[u8], words: Option<&str>) -> Self {
         let Some(packet) = Packet::read(bytes) else {
-            let label = words.map_or_else(|| format!("{} B", bytes.len()).into(), Into::into);
+            let label = match words {
+                Some(words) => words.into(),
+                None => format!("{} B", bytes.len()).into(),
+            };
             return Self { shape: Shape::Data, grants: None, label };
         };
         // Connections begin and end all the time, so only data and problems have labels.

@@ -1,4 +1,7 @@
-//! The clients in a picture: the node that each one uses, and its current operation.
+//! Describes the clients for the picture of a cluster after one event: the node that each one uses, and its operation.
+//!
+//! An operation has one *attempt* for each time that the client sends it, for example again after a redirect. The page
+//! draws a client next to the node of its last attempt, and animates a move to another node.
 
 use crate::view::View;
 use crate::view::client::{Operations, Outcome};
@@ -27,27 +30,30 @@ pub struct Client {
 /// Draws the clients that have sent a request.
 pub(super) fn draw(operations: &Operations, view: &View) -> Vec<Client> {
     let Some(now) = view.after else { return Vec::new() };
+
+    // Each client has the time of its last request.
     let mut shown: Vec<(Micros, Client)> = Vec::new();
     for started in operations.started(now.event) {
         let [earlier @ .., current] = started else { continue };
-        // With the last attempt of the operation before, a move to another node between the two is seen.
-        let before = earlier.last().and_then(|operation| operation.attempts.last());
-        let attempts: Vec<_> = before.into_iter().chain(current.attempts(now.event)).collect();
+
+        // The client can also have moved between two operations.
+        let previous_attempt = earlier.last().and_then(|operation| operation.attempts.last());
+        let attempts: Vec<_> = previous_attempt.into_iter().chain(current.attempts(now.event)).collect();
         let Some(last) = attempts.last() else { continue };
-        let last_move = attempts.windows(2).rev().find(|pair| pair[0].to != pair[1].to);
-        let words = match current.outcome(now.event) {
+        let moved = match attempts.array_windows().rfind(|[before, after]| before.to != after.to) {
+            Some([before, after]) => (before.to, after.asked.at),
+            None => (last.to, 0),
+        };
+
+        let outcome = current.outcome(now.event);
+        let words = match outcome {
             None => format!("waits for {}", current.words),
             Some((_, outcome)) => format!("{}: {}", current.words, outcome_words(outcome)),
         };
-        let client = Client {
-            id: current.client,
-            node: last.to,
-            moved: last_move.map_or((last.to, 0), |pair| (pair[0].to, pair[1].asked.at)),
-            waits: current.outcome(now.event).is_none(),
-            words,
-        };
+        let client = Client { id: current.client, node: last.to, moved, waits: outcome.is_none(), words };
         shown.push((last.asked.at, client));
     }
+
     // If there are too many, keep those with the last requests.
     shown.shared_sort_by_key(|(at, _)| std::cmp::Reverse(*at));
     shown.truncate(CLIENTS_MAX);

@@ -1,4 +1,7 @@
-//! The nodes in a picture: the state of each, its timer and the end of its log.
+//! Describes the nodes for the picture of a cluster after one event: the state of each, its timer and its log's end.
+//!
+//! The browser gets each [`Node`] as JSON, and draws it. The [`View`] has the state after the event. Its field `noted`
+//! has the role, term and log that a node has reported. The tables of the [`Recording`] cover the whole run.
 
 use crate::view::entry::Cell;
 use crate::view::node::{self, Changed};
@@ -8,13 +11,13 @@ use raftbox_event::{Micros, NodeId};
 use raftbox_observe::nodes::{self, State};
 use serde::{Serialize, Serializer};
 
-/// The number of log places in a picture: the last ones, the same for all nodes.
-pub(super) const PLACES: u64 = 5;
+/// The number of log indexes in a picture: the last ones, the same for all nodes.
+pub(super) const INDEXES_SHOWN: u64 = 5;
 /// A disk is slow if a sync takes longer than this.
 const SLOW_SYNC: Micros = 20_000;
-/// The least drift of a clock that a picture mentions, in parts per million. Scenarios with faults give every clock a small one.
+/// The least drift that a picture mentions, in parts per million. Scenarios with faults give each clock a small one.
 const NOTABLE_PPM: u32 = 50_000;
-/// The note of the server that the account of a failure blames. `picture.js` knows it too, and marks that server.
+/// The note of the server that is to blame for a failure. `picture.js` knows it too, and marks that server.
 const SUSPECT: &str = "suspect";
 
 /// The membership of a node.
@@ -35,12 +38,12 @@ pub struct Node {
     /// Its number.
     pub id: NodeId,
     /// Whether it runs.
-    #[serde(serialize_with = "state")]
+    #[serde(serialize_with = "serialize_state")]
     pub state: State,
     /// The words for that: its term, or why it does nothing.
     pub status: String,
     /// Its role, if it is known.
-    #[serde(serialize_with = "role")]
+    #[serde(serialize_with = "serialize_role")]
     pub role: Option<Role>,
     /// Its membership.
     pub member: Member,
@@ -53,7 +56,7 @@ pub struct Node {
     /// The end of its log.
     pub log: Vec<Entry>,
     /// The last changes of role, log and commit index.
-    #[serde(serialize_with = "changed")]
+    #[serde(serialize_with = "serialize_changed")]
     pub changed: Changed,
     /// A short note about a problem or a lease.
     pub note: String,
@@ -91,16 +94,16 @@ pub struct Entry {
 }
 
 #[allow(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn state<S: Serializer>(state: &State, serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_state<S: Serializer>(state: &State, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(state.word())
 }
 
 #[allow(clippy::trivially_copy_pass_by_ref, clippy::ref_option, reason = "serde passes a reference")]
-fn role<S: Serializer>(role: &Option<Role>, serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_role<S: Serializer>(role: &Option<Role>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(role.map_or("", Role::word))
 }
 
-fn changed<S: Serializer>(changed: &Changed, serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_changed<S: Serializer>(changed: &Changed, serializer: S) -> Result<S::Ok, S::Error> {
     (changed.role, changed.log, changed.commit).serialize(serializer)
 }
 
@@ -123,7 +126,8 @@ impl Node {
 
 /// Draws a node of the view, with its log from the index `first` on.
 pub(super) fn draw(recording: &Recording, view: &View, id: NodeId, first: u64) -> Node {
-    let (node, tables) = (view.node(id).expect("it is one of the view's"), recording.tables());
+    let tables = recording.tables();
+    let node = view.node(id).expect("it is one of the view's");
     let noted = &node.noted;
     let member = match view.newest_members() {
         Some(members) if members.voters.contains(&id) || members.outgoing.contains(&id) => Member::Voter,
@@ -131,10 +135,13 @@ pub(super) fn draw(recording: &Recording, view: &View, id: NodeId, first: u64) -
         Some(_) => Member::Spare,
         None => Member::Voter,
     };
+
     let event = view.last_event();
-    let need = view.voters(id).0.len() / 2 + 1;
+    let (voters, _old_voters) = view.voters(id);
+    let majority = voters.len() / 2 + 1;
+    let votes = tables.messages.votes(id, node, event).min(majority);
     let is_suspect = tables.suspect.is_some_and(|(suspect, since)| suspect == id && since.get() <= event);
-    let votes = tables.messages.votes(id, node, event).min(need);
+
     Node {
         id,
         state: noted.state,
@@ -142,9 +149,9 @@ pub(super) fn draw(recording: &Recording, view: &View, id: NodeId, first: u64) -
         role: noted.role,
         member,
         term: noted.term,
-        votes: (votes, need),
+        votes: (votes, majority),
         timer: node.alarm.and_then(|alarm| Some((alarm.set, alarm.rings?))),
-        log: log(recording, view, id, first, need),
+        log: log_end(recording, view, id, first, majority),
         changed: node.changed,
         note: if is_suspect { SUSPECT.into() } else { note(node, view.at()) },
         more: Vec::new(),
@@ -169,21 +176,24 @@ fn status(noted: &nodes::Node) -> String {
     }
 }
 
-/// The end of a node's log, from an index on. `need` is the size of a majority.
-fn log(recording: &Recording, view: &View, id: NodeId, first: u64, need: usize) -> Vec<Entry> {
+/// The end of a node's log, from the index `first` on.
+fn log_end(recording: &Recording, view: &View, id: NodeId, first: u64, majority: usize) -> Vec<Entry> {
     let tables = recording.tables();
-    let cells = view.cells(id, &tables.entries, first..=first + PLACES - 1);
+    let cells = view.cells(id, &tables.entries, first..=first + INDEXES_SHOWN - 1);
+
     // Only a leader knows how many voters have an entry.
     let leads = view.node(id).is_some_and(|node| node.noted.role == Some(Role::Leader));
-    let waits = leads && cells.iter().any(|cell| !cell.committed);
-    let known = if waits { tables.replications.at(view) } else { Vec::new() };
+    let awaits_commit = leads && cells.iter().any(|cell| !cell.committed);
+    let followers = if awaits_commit { tables.replications.at(view) } else { Vec::new() };
+
     let entry = |cell: &Cell| {
-        let have = known.iter().filter(|known| known.leader == id && known.matched >= cell.index).count();
+        let follower_copies =
+            followers.iter().filter(|follower| follower.leader == id && follower.matched >= cell.index).count();
         Entry {
             index: cell.index,
             term: cell.term,
             text: tables.entries.label(cell.index, cell.term),
-            copies: if cell.committed { 0 } else { (1 + have).min(need) },
+            copies: if cell.committed { 0 } else { (1 + follower_copies).min(majority) },
         }
     };
     cells.iter().map(entry).collect()

@@ -1,4 +1,16 @@
-//! Programs in a picture. They write no notes, so a server shows the state that its log reports, and its last printed line.
+//! Describes *programs*, ordinary servers and clients, for the picture of a cluster after one event.
+//!
+//! Unlike a Raft module, a program reports no log entries and no timers. So its [`Node`] shows the role and term that
+//! it has printed, and up to three lines:
+//!
+//! ```text
+//! S2   running
+//!      v2                       its membership and version
+//!      3 writes not synced      its activity
+//!      listening on :8080       its last output
+//! ```
+//!
+//! [`Programs`] has the starts, exits and output of the whole run. The *operator* is the client that changes members.
 
 use super::clients::Client;
 use super::nodes::{Member, Node};
@@ -12,26 +24,31 @@ use raftbox_observe::logs::Server;
 use raftbox_observe::nodes::State;
 
 /// The longest printed line in a picture, in characters.
-const LINE: usize = 28;
+const LINE_CHARS_MAX: usize = 28;
 
 /// Draws the programs that are clients.
 pub(super) fn clients(programs: &Programs, recording: &Recording, view: &View) -> Vec<Client> {
     let Some(now) = view.after else { return Vec::new() };
-    let client = |(node, end): (NodeId, Option<u32>)| {
-        let Endpoint::Client(id) = Endpoint::of_node(node) else { return None };
-        let words = end.map_or_else(|| processes(node, programs, recording), Program::end);
-        Some(Client { id, node: 0, moved: (0, 0), waits: end.is_none(), words })
-    };
-    programs.clients(now.event).filter_map(client).collect()
+    let mut clients = Vec::new();
+    for (machine, exit_code) in programs.clients(now.event) {
+        let Endpoint::Client(id) = Endpoint::of_node(machine) else { continue };
+        let words = match exit_code {
+            Some(code) => Program::end(code),
+            None => process_names(machine, programs, recording),
+        };
+        // A program can talk to all servers, so it stands next to none.
+        clients.push(Client { id, node: 0, moved: (0, 0), waits: exit_code.is_none(), words });
+    }
+    clients
 }
 
-/// The processes whose history a client prints, by their names in the account of a failure.
-fn processes(client: NodeId, programs: &Programs, recording: &Recording) -> String {
+/// Names the logical processes whose operations a client prints, such as `P0 to P3`.
+fn process_names(client: NodeId, programs: &Programs, recording: &Recording) -> String {
     if programs.operator == Some(client) {
         return "operator".into();
     }
-    let own = recording.tables().operations.clients().filter(|(_, all)| {
-        all.first().is_some_and(|operation| programs.printer(operation.asked.event) == Some(client))
+    let own = recording.tables().operations.clients().filter(|(_, operations)| {
+        operations.first().is_some_and(|operation| programs.printer(operation.asked.event) == Some(client))
     });
     let names: Vec<String> = own.map(|(process, _)| format!("P{process}")).collect();
     match &names[..] {
@@ -41,31 +58,36 @@ fn processes(client: NodeId, programs: &Programs, recording: &Recording) -> Stri
     }
 }
 
-/// Replaces the parts of a drawn node that only guests have, and adds up to three lines: membership, activity and output.
+/// Replaces the parts of a drawn node that only Raft modules have, and adds the three lines.
 pub(super) fn redraw_server(node: &mut Node, programs: &Programs, recording: &Recording, view: &View) {
     let Some(state) = view.node(node.id) else { return };
     let Some(program) = state.program else { return };
-    (node.member, node.term, node.timer) = (Member::Voter, 1, None);
+    node.member = Member::Voter;
+    node.term = 1;
+    node.timer = None;
+
     let Some(now) = view.after else { return };
-    let mut news = None;
+    let mut raft_news = None;
     if node.state == State::Up {
         if let Some(code) = program.exited {
-            (node.state, node.status) = (State::Halted, Program::end(code));
+            node.state = State::Halted;
+            node.status = Program::end(code);
         } else {
             node.status = "running".into();
-            news = show_raft_state(node, programs, now.event);
+            raft_news = show_raft_state(node, programs, now.event);
         }
     }
+
     let membership = show_membership(node, programs, now.event);
-    let activity = activity(news, state.unsynced.operations(), programs.start_count(node.id, now.event));
+    let activity = activity(raft_news, state.unsynced.operations(), programs.start_count(node.id, now.event));
     let output = last_output(node.id, program, programs, recording);
     node.more = [membership, activity, output].into_iter().flatten().collect();
 }
 
 /// The most telling of three facts, since only one has room: news about Raft, unsynced writes, or restarts.
-fn activity(news: Option<String>, unsynced: usize, starts: usize) -> Option<String> {
-    if news.is_some() {
-        return news;
+fn activity(raft_news: Option<String>, unsynced: usize, starts: usize) -> Option<String> {
+    if raft_news.is_some() {
+        return raft_news;
     }
     match unsynced {
         0 if starts > 1 => Some(format!("started {starts} times")),
@@ -75,7 +97,7 @@ fn activity(news: Option<String>, unsynced: usize, starts: usize) -> Option<Stri
     }
 }
 
-/// The start of the last line that a program has printed. If it has ended with a panic, this is the first line of that.
+/// The start of the last line that a program has printed, or of the first line of the panic that has ended it.
 fn last_output(node: NodeId, program: Program, programs: &Programs, recording: &Recording) -> Option<String> {
     let event = program.printed?;
     // The start of a line in the log of a Raft server is rarely more than its time and level.
@@ -83,11 +105,11 @@ fn last_output(node: NodeId, program: Program, programs: &Programs, recording: &
         return None;
     }
     if program.exited.is_some()
-        && let Some(line) = panic(programs, recording, node, event)
+        && let Some(line) = first_panic_line(programs, recording, node, event)
     {
-        return Some(shortened(&line, LINE));
+        return Some(shortened(&line, LINE_CHARS_MAX));
     }
-    Some(shortened(&printed_line(recording, event), LINE))
+    Some(shortened(&printed_line(recording, event), LINE_CHARS_MAX))
 }
 
 /// Sets the membership of a server. Returns the words for a removal or a change in progress, and for its version.
@@ -101,18 +123,22 @@ fn show_membership(node: &mut Node, programs: &Programs, event: u64) -> Option<S
     if server.is_some_and(|server| server.is_off) {
         node.status = "off".into();
     }
-    let special = server.filter(|server| server.or.is_some() || server.is_removed());
-    let words = [special.map(membership), programs.version(node.id, event).map(str::to_owned)];
+
+    // `or` is the other membership that a server can have while a change is not confirmed.
+    let unusual = server.filter(|server| server.or.is_some() || server.is_removed());
+    let words = [unusual.map(membership), programs.version(node.id, event).map(str::to_owned)];
     words.into_iter().flatten().reduce(|membership, version| membership + ", " + &version)
 }
 
 /// Returns the first line of the panic that a program has printed last, at the time of this event.
-fn panic(programs: &Programs, recording: &Recording, node: NodeId, event: u64) -> Option<String> {
-    let printed = &programs.printed()[..programs.printed().partition_point(|(_, moment)| moment.event <= event)];
-    let at = printed.last()?.1.at;
-    let last = printed.iter().rev().take_while(|(of, moment)| *of == node && moment.at == at);
-    last.map(|(_, moment)| printed_line(recording, moment.event))
-        .find(|line| raftbox_check::reasons::begins_crash(line))
+fn first_panic_line(programs: &Programs, recording: &Recording, node: NodeId, event: u64) -> Option<String> {
+    let count = programs.printed().partition_point(|(_, moment)| moment.event <= event);
+    let printed = &programs.printed()[..count];
+    let (_, last) = printed.last()?;
+
+    let same_instant = printed.iter().rev().take_while(|(printer, moment)| *printer == node && moment.at == last.at);
+    let mut lines = same_instant.map(|(_, moment)| printed_line(recording, moment.event));
+    lines.find(|line| raftbox_check::reasons::begins_crash(line))
 }
 
 /// Shows the state that a Raft server has printed. Returns its latest commit, or its vote during an election, in words.
@@ -121,11 +147,15 @@ fn show_raft_state(node: &mut Node, programs: &Programs, event: u64) -> Option<S
         *programs.report(node.id, event)?;
     if role.is_some() {
         let votes = if role == Some(Role::Candidate) { programs.votes(node.id, term, event) } else { (0, 0) };
-        (node.role, node.votes, node.changed.role) = (role, votes, (since, true));
+        node.role = role;
+        node.votes = votes;
+        node.changed.role = (since, true);
         if term > 0 {
-            (node.term, node.status) = (term, format!("term {term}"));
+            node.term = term;
+            node.status = format!("term {term}");
         }
     }
+
     if is_commit {
         return Some(format!("committed {commit}"));
     }
