@@ -1,6 +1,10 @@
-//! A part of a film as data: pictures, figures and captions with their times.
+//! Computes a part of a film in advance, as JSON.
 //!
-//! The build of the page stores the opening of the first film in this form. The page plays it while its engine loads.
+//! A *film* is the replay of a run in the browser, with captions and a changing speed. It normally needs the simulator.
+//! So the build of the page stores the opening of the first film as a [`Reel`], which plays while the simulator loads.
+//!
+//! Each frame has a [`Picture`] of the cluster, and a [`Figure`] with the logs as rows. All times are on the screen,
+//! unless a comment says that they are times of the run.
 
 use crate::figure::Figure;
 use crate::view::Recording;
@@ -13,11 +17,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 /// The time between two pictures: about that of a screen refresh.
-const EVERY: Micros = 33_000;
+const FRAME_INTERVAL: Micros = 33_000;
 /// The time for which messages stay visible after their arrival.
 pub const TRAIL: Micros = 600_000;
 
-/// A part of a film between two times on the screen. Its pictures share equal nodes and messages, to keep the file small.
+/// A part of a film between two times on the screen. Its pictures share equal nodes and messages, to save space.
 #[derive(Clone, Debug, Serialize)]
 pub struct Reel {
     /// Its start on the screen.
@@ -32,16 +36,16 @@ pub struct Reel {
     nodes: Vec<Value>,
     /// The messages of all pictures.
     flights: Vec<Value>,
-    /// The start of each picture, and the picture with the places of its nodes and messages.
+    /// The start of each picture, and the picture with indexes into the two lists above for its nodes and messages.
     pictures: Vec<(Micros, Value)>,
-    /// The start of each state of the rows.
+    /// Each figure, with the time from which it is shown.
     figures: Vec<(Micros, Figure)>,
     /// The start of each sentence, its text, its second sentence, and the write that it is about.
     captions: Vec<(Micros, String, String, Option<FollowedWrite>)>,
 }
 
-/// The place of a value in a list. A new value is added.
-fn place(all: &mut Vec<Value>, value: Value) -> usize {
+/// Returns the index of a value in a list, and adds the value if it is new.
+fn intern(all: &mut Vec<Value>, value: Value) -> usize {
     // An equal value is probably a recent one.
     if let Some(known) = all.iter().rposition(|other| *other == value) {
         return known;
@@ -54,22 +58,24 @@ impl Reel {
     /// The part of a film of this recording.
     #[must_use]
     pub fn new(recording: &Recording, film: &Film, (from, to): (Micros, Micros)) -> Self {
-        let (run, times) = film.pace.knots().iter().copied().unzip();
+        let (run_times, screen_times) = film.pace.knots().iter().copied().unzip();
         let mut reel = Self {
             from,
             to,
-            run,
-            film: times,
+            run: run_times,
+            film: screen_times,
             nodes: vec![],
             flights: vec![],
             pictures: vec![],
             figures: vec![],
             captions: vec![],
         };
+
         let mut view = recording.start().clone();
-        for at in (from..to).step_by(usize::try_from(EVERY).unwrap_or(1)) {
+        for at in (from..to).step_by(usize::try_from(FRAME_INTERVAL).unwrap_or(1)) {
             let Some(event) = recording.event_at(film.pace.run(at)) else { continue };
             recording.seek(&mut view, event);
+
             let since = film.pace.run(at.saturating_sub(TRAIL));
             reel.add_picture(at, Picture::new(recording, &view, since));
             reel.figures.push((at, Figure::live(recording, &view)));
@@ -81,31 +87,35 @@ impl Reel {
 
     fn add_caption(&mut self, at: Micros, line: Option<FilmLine>) {
         let Some(FilmLine { text, more, subject, .. }) = line else { return };
-        let is_new = |(_, before, second, _): &(Micros, String, String, _)| (before, second) != (&text, &more);
-        if self.captions.last().is_none_or(is_new) {
+        let is_shown =
+            self.captions.last().is_some_and(|(_, last_text, last_more, _)| *last_text == text && *last_more == more);
+        if !is_shown {
             self.captions.push((at, text, more, subject));
         }
     }
 
     fn add_picture(&mut self, at: Micros, mut picture: Picture) {
         // The figures show the logs.
-        picture.nodes.iter_mut().for_each(|node| node.log.clear());
+        for node in &mut picture.nodes {
+            node.log.clear();
+        }
+
         let mut value = serde_json::to_value(picture).unwrap_or_default();
         for (field, all) in [("nodes", &mut self.nodes), ("flights", &mut self.flights)] {
             if let Some(Value::Array(items)) = value.get_mut(field).map(Value::take) {
-                value[field] = items.into_iter().map(|item| place(all, item)).collect();
+                value[field] = items.into_iter().map(|item| intern(all, item)).collect();
             }
         }
-        if self.pictures.last().is_none_or(|(_, last)| !looks_like(last, &value)) {
+        if self.pictures.last().is_none_or(|(_, last)| !looks_equal(last, &value)) {
             self.pictures.push((at, value));
         }
     }
 }
 
-/// Whether two pictures show the same. An event that changes nothing in the picture still changes its number and time.
-fn looks_like(one: &Value, other: &Value) -> bool {
-    fn seen(picture: &Value) -> impl Iterator<Item = (&String, &Value)> {
+/// Whether two pictures show the same. Each event changes the fields `events` and `at`, also an invisible one.
+fn looks_equal(one: &Value, other: &Value) -> bool {
+    fn visible_fields(picture: &Value) -> impl Iterator<Item = (&String, &Value)> {
         picture.as_object().into_iter().flatten().filter(|(field, _)| !["events", "at"].contains(&field.as_str()))
     }
-    seen(one).eq(seen(other))
+    visible_fields(one).eq(visible_fields(other))
 }

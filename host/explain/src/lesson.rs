@@ -1,7 +1,18 @@
-//! Plays a lesson: finds the moment of each beat in its run, checks the beat's claims there, and makes its figure.
+//! Plays a lesson about Raft: finds each of its steps in a real run, checks its claims there, and draws its figure.
 //!
-//! A *beat* is one step of a lesson: a sentence, the facts that must be true while the reader sees it, and a figure. All three refer to
-//! the same moment, which is always the end of a turn. So a lesson cannot say something that its run does not show.
+//! A *beat* is one step of a lesson. It has a sentence, a [`Figure`] of the cluster, and *facts*: claims such as "S1 is
+//! the leader", which must be true while the reader sees it. So a lesson cannot say something that its run does not
+//! show. A beat finds its moment by three keys, in this order:
+//!
+//! | key | moves the cursor |
+//! |---|---|
+//! | `at` | to this time |
+//! | `until` | on, until these facts are true |
+//! | `then` | on by this duration |
+//!
+//! That moment is always the end of a *turn*, a node's whole reaction to one input.
+//!
+//! A lesson about one rule of Raft has two *sides*: the same beats in a run without the rule, and in one with it.
 
 use crate::figure::{Figure, Moment, begins_step};
 use crate::view::Recording;
@@ -15,7 +26,7 @@ use raftbox_scenario::{Mistake, Scenario};
 use serde::Serialize;
 use std::iter::Peekable;
 
-/// The span before the first beat of a run in which its evidence can lie.
+/// The figure of a run's first beat looks back this far for the events behind a decision.
 const RECENT: Micros = 60_000;
 
 /// The run of one of a lesson's scenarios.
@@ -35,7 +46,7 @@ pub struct Run {
 pub struct Shown {
     /// The sentence.
     pub say: String,
-    /// The further text of a released step.
+    /// The further text of a step, which only the lessons of earlier releases have.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub more: String,
     /// A word before the sentence.
@@ -50,7 +61,7 @@ pub struct Shown {
     /// The options, if it is a question.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub options: Vec<String>,
-    /// The place of the question that it answers, and that of the correct option.
+    /// The index of the beat whose question it answers, and that of the correct option.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answers: Option<(usize, usize)>,
 }
@@ -60,7 +71,7 @@ pub struct Shown {
 pub struct Beats {
     /// One list, or two: without the rule, and with it. A beat whose run is missing is `None`.
     pub sides: Vec<Vec<Option<Shown>>>,
-    /// The place of the first beat that differs between the two lists.
+    /// The index of the first beat that differs between the two lists.
     pub fork: Option<usize>,
     /// The question and the answer of the exercise.
     pub exercise: Vec<Option<Shown>>,
@@ -74,14 +85,18 @@ impl Beats {
     pub fn new<'a>(lesson: &Lesson, runs: &dyn Fn(&str) -> Option<&'a Run>) -> Result<Self, Mistake> {
         let sides = lesson.sides.iter().map(|beats| play(lesson, beats, runs));
         let mut sides = sides.collect::<Result<Vec<_>, _>>()?;
+
+        // Mark where the sides first differ. If they never do, the lesson does not show the effect of its rule.
         let mut fork = None;
-        if let [off, on] = &mut sides[..]
-            && off.iter().chain(&*on).all(Option::is_some)
+        if let [without_rule, with_rule] = &mut sides[..]
+            && without_rule.iter().chain(&*with_rule).all(Option::is_some)
         {
-            let differ = |(off, on): (&Shown, &mut Shown)| on.figure.flag_differences(&off.figure);
-            let same = "the figures without the rule and with it never differ";
-            let mut both = off.iter().flatten().zip(on.iter_mut().flatten());
-            fork = Some(both.position(differ).ok_or_else(|| lesson.source.mistake("rule", same.into()))?);
+            let mut pairs = without_rule.iter().flatten().zip(with_rule.iter_mut().flatten());
+            fork = pairs.position(|(without, with)| with.figure.flag_differences(&without.figure));
+            if fork.is_none() {
+                let what = "the figures without the rule and with it never differ";
+                return Err(lesson.source.mistake("rule", what.into()));
+            }
         }
         Ok(Self { sides, fork, exercise: play(lesson, &lesson.exercise, runs)? })
     }
@@ -93,8 +108,9 @@ fn play<'a>(
     beats: &[Beat],
     runs: &dyn Fn(&str) -> Option<&'a Run>,
 ) -> Result<Vec<Option<Shown>>, Mistake> {
-    let (mut all, mut cursor) = (Vec::new(), None);
-    for (place, beat) in beats.iter().enumerate() {
+    let mut all = Vec::new();
+    let mut cursor = None;
+    for (index, beat) in beats.iter().enumerate() {
         if beat.restarts {
             cursor = runs(&beat.run).map(Cursor::new);
         }
@@ -102,23 +118,27 @@ fn play<'a>(
             all.push(None);
             continue;
         };
+
+        // An error shows the figure too, so that is drawn even if the beat's moment was not found.
         let found = cursor.seek(beat);
         let Run { recording, breaches, .. } = cursor.run;
         let figure = Figure::new(recording, breaches, &cursor.moment, &beat.shows, lesson.about.word.is_some());
-        let wrong = |(key, what): (String, String)| {
+        let with_figure = |BeatError { key, what }| {
             let mut mistake = lesson.source.mistake(&key, what);
             mistake.what = format!("{}\n\n{}", mistake.what, figure.to_string().trim_end());
             mistake
         };
-        found.and_then(|()| cursor.check(beat)).map_err(wrong)?;
+        found.and_then(|()| cursor.check(beat)).map_err(with_figure)?;
+
         let is_answered_here =
-            |other: &Beat| other.question.as_ref().is_some_and(|question| question.answered_by == place);
+            |other: &Beat| other.question.as_ref().is_some_and(|question| question.answered_by == index);
         let mut answers = None;
         if let Some(asked) = beats.iter().rposition(is_answered_here)
             && let Some(question) = &beats[asked].question
         {
-            answers = Some((asked, cursor.answer(question).map_err(wrong)?));
+            answers = Some((asked, cursor.answer(question).map_err(with_figure)?));
         }
+
         let options = beat.question.iter().flat_map(|question| &question.options);
         all.push(Some(Shown {
             answers,
@@ -134,10 +154,14 @@ fn play<'a>(
     Ok(all)
 }
 
-/// A key of the lesson's file, and its mistake.
-type Wrong = (String, String);
+/// A mistake in the lesson's file.
+struct BeatError {
+    /// The key that has it.
+    key: String,
+    what: String,
+}
 
-/// A place in a run, with its facts.
+/// A position in a run, with the facts there.
 struct Cursor<'a> {
     run: &'a Run,
     events: Peekable<Box<dyn Iterator<Item = (EventRef, Event<'a>)> + 'a>>,
@@ -153,105 +177,127 @@ impl<'a> Cursor<'a> {
         Self { run, events: events.peekable(), facts, moment: Moment { before: 0, events: 0..0, at: 0 } }
     }
 
-    /// Passes the next step, unless it is later than a time. Returns whether there was one.
-    fn step(&mut self, limit: Micros) -> bool {
+    /// Passes the next turn, unless it begins after the time `limit`. Returns whether there was one.
+    fn pass_turn(&mut self, limit: Micros) -> bool {
+        let is_link = |event: &Event<'_>| matches!(event, Event::Cause(Cause::Link { .. }));
         let mut next = self.events.next_if(|(moment, _)| moment.at <= limit);
         let has_passed = next.is_some();
+
         while let Some((moment, event)) = next {
             self.run.recording.seen(moment, &event, |seen| self.facts.observe(&seen.observed));
             self.facts.decide(self.facts.elected().unwrap_or(1), 1);
-            (self.moment.events.end, self.moment.at) = (moment.event + 1, moment.at);
-            // The links of one partition change together.
-            let is_link = |event: &Event<'_>| matches!(event, Event::Cause(Cause::Link { .. }));
-            next = self
-                .events
-                .next_if(|(then, next)| !begins_step(next) || then.at == moment.at && is_link(next) && is_link(&event));
+            self.moment.events.end = moment.event + 1;
+            self.moment.at = moment.at;
+
+            next = self.events.next_if(|(next_moment, next_event)| {
+                // The links of one partition change together.
+                let is_same_partition = next_moment.at == moment.at && is_link(next_event) && is_link(&event);
+                !begins_step(next_event) || is_same_partition
+            });
         }
         has_passed
     }
 
     fn advance(&mut self, until: Micros) {
-        while self.step(until) {}
+        while self.pass_turn(until) {}
         self.moment.at = until;
     }
 
-    fn is_true(&self, facts: &[Fact]) -> bool {
-        facts.iter().all(|fact| fact.ask(&self.facts).1)
+    fn are_true(&self, facts: &[Fact]) -> bool {
+        facts.iter().all(|fact| is_true(fact, &self.facts))
     }
 
     /// Goes to the moment of a beat.
-    fn seek(&mut self, beat: &Beat) -> Result<(), Wrong> {
-        let (before, end) = (self.moment.clone(), self.run.scenario.duration.0);
-        let wrong = |key: &str, what: String| Err((format!("{}.{key}", beat.key), what));
+    fn seek(&mut self, beat: &Beat) -> Result<(), BeatError> {
+        let previous = self.moment.clone();
+        let end = self.run.scenario.duration.0;
+        let error = |key: &str, what: String| Err(BeatError { key: format!("{}.{key}", beat.key), what });
+
         match beat.at {
-            Some(at) if at < before.at => {
-                return wrong("at", format!("at is {}, but the previous beat is at {}", Span(at), Span(before.at)));
+            Some(at) if at < previous.at => {
+                return error("at", format!("at is {}, but the previous beat is at {}", Span(at), Span(previous.at)));
             }
             Some(at) => self.advance(at),
-            None if !beat.until.is_empty() && !beat.restarts && self.is_true(&beat.until) => {
-                return wrong("until", "this is already true at the previous beat; use `holds` to stay there".into());
+            None if !beat.until.is_empty() && !beat.restarts && self.are_true(&beat.until) => {
+                return error("until", "this is already true at the previous beat; use `holds` to stay there".into());
             }
             None => {}
         }
+
         let start = self.moment.clone();
-        while !self.is_true(&beat.until) {
-            if !self.step(end) {
-                let values = Vec::from_iter(beat.until.iter().map(|fact| value(fact, &self.facts))).join(", and ");
+        while !self.are_true(&beat.until) {
+            if !self.pass_turn(end) {
+                let values =
+                    Vec::from_iter(beat.until.iter().map(|fact| describe_fact(fact, &self.facts))).join(", and ");
                 self.moment.before = start.events.end;
                 self.moment.events.start = self.moment.events.end;
-                return wrong("until", format!("this is never true after {}; at the end, {values}", Span(start.at)));
+                return error("until", format!("this is never true after {}; at the end, {values}", Span(start.at)));
             }
         }
+
         if let Some(then) = beat.then {
             self.advance(self.moment.at.saturating_add(then).min(end));
         }
-        // A beat that stays in a moment keeps its evidence, and the first one of a run marks no changes.
+
+        // The figure marks the changes since `moment.before`. The first beat of a run marks none.
         let now = self.moment.events.end;
-        self.moment.before = if beat.restarts { now } else { before.events.end };
+        self.moment.before = if beat.restarts { now } else { previous.events.end };
+
+        // The figure explains a decision by `moment.events`. A beat that stays in a moment keeps those.
         self.moment.events.start = match beat.shows.decision {
             Some(_) if beat.restarts => self.run.recording.events_at(self.moment.at.saturating_sub(RECENT)),
-            _ if now == before.events.end => before.events.start,
+            _ if now == previous.events.end => previous.events.start,
             _ => self.moment.before,
         };
         Ok(())
     }
 
     /// Checks the facts of a beat, and its marked entry.
-    fn check(&self, beat: &Beat) -> Result<(), Wrong> {
+    fn check(&self, beat: &Beat) -> Result<(), BeatError> {
         let at = Span(self.moment.at);
-        if let Some((key, fact)) = beat.facts().find(|(_, fact)| !fact.ask(&self.facts).1) {
+        if let Some((key, fact)) = beat.facts().find(|(_, fact)| !is_true(fact, &self.facts)) {
             let actual = fact.actual(&self.facts);
             let what = format!("the run does not bear this out: at {at}, \"{fact}\" is false; the value is {actual}");
-            return Err((key, what));
+            return Err(BeatError { key, what });
         }
+
         let view = self.run.recording.before(self.moment.events.end);
         let last = view.shown().map(|(_, node)| node.noted.log.last()).max().unwrap_or(0);
         if let Some(index) = beat.shows.entry
             && index > last
         {
             let what = format!("at {at}, no log has entry {index}; the longest one has {last}");
-            return Err((format!("{}.shows", beat.key), what));
+            return Err(BeatError { key: format!("{}.shows", beat.key), what });
         }
         Ok(())
     }
 
-    /// Returns the place of the one correct option.
-    fn answer(&self, Question { key, options, is_about_end, .. }: &Question) -> Result<usize, Wrong> {
-        let (facts, when) = match is_about_end {
-            true => (&self.run.end, "at the end of the scenario".into()),
-            false => (&self.facts, format!("at {}, where a beat answers", Span(self.moment.at))),
+    /// Returns the index of the one correct option.
+    fn answer(&self, Question { key, options, is_about_end, .. }: &Question) -> Result<usize, BeatError> {
+        let (facts, when) = if *is_about_end {
+            (&self.run.end, "at the end of the scenario".into())
+        } else {
+            (&self.facts, format!("at {}, where a beat answers", Span(self.moment.at)))
         };
-        if let [only] = Vec::from_iter((0..options.len()).filter(|place| options[*place].1.ask(facts).1))[..] {
+
+        let true_options = options.iter().enumerate().filter(|(_, (_, fact))| is_true(fact, facts));
+        if let [only] = Vec::from_iter(true_options.map(|(index, _)| index))[..] {
             return Ok(only);
         }
-        let values = Vec::from_iter(options.iter().map(|(_, fact)| value(fact, facts))).join(", and ");
-        Err((key.clone(), format!("exactly one option must be true {when}, but {values}")))
+        let values = Vec::from_iter(options.iter().map(|(_, fact)| describe_fact(fact, facts))).join(", and ");
+        Err(BeatError { key: key.clone(), what: format!("exactly one option must be true {when}, but {values}") })
     }
 }
 
-fn value(fact: &Fact, facts: &Facts) -> String {
-    match fact.ask(facts).1 {
-        true => format!("\"{fact}\" is true"),
-        false => format!("\"{fact}\" is false (the value is {})", fact.actual(facts)),
+fn is_true(fact: &Fact, facts: &Facts) -> bool {
+    let (_value, holds) = fact.ask(facts);
+    holds
+}
+
+fn describe_fact(fact: &Fact, facts: &Facts) -> String {
+    if is_true(fact, facts) {
+        format!("\"{fact}\" is true")
+    } else {
+        format!("\"{fact}\" is false (the value is {})", fact.actual(facts))
     }
 }

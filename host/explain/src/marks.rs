@@ -1,7 +1,10 @@
-//! Gives each event a mark, a word and a tone, such as `✗`, "crashes" and red.
+//! Gives each event of a run a mark, a word and a tone, such as `✗`, "crashes" and red.
 //!
-//! [`event_lines`](super::event_lines) explains the marks.
-//! The words are values of the JSON output as well, so programs rely on them.
+//! The lists of events and the space-time diagram show these. An event is a *cause*, an input to a node, or an *effect*
+//! of a node. One kind of effect is a *note*, in which the node reports a step of Raft.
+//!
+//! [`event_lines`](super::event_lines) explains the marks. The words are values of the JSON output as well, so programs
+//! rely on them.
 
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::Body;
@@ -29,12 +32,12 @@ pub(super) type Marking = (char, &'static str, Tone);
 /// Returns the mark, the word and the tone of an event.
 pub(super) fn marking(observed: &Observed<'_>) -> Marking {
     match observed.event {
-        Event::Cause(cause) => of_cause(cause),
-        Event::Effect(effect) => of_effect(effect, observed.note.map(|note| &note.body)),
+        Event::Cause(cause) => cause_marking(cause),
+        Event::Effect(effect) => effect_marking(effect, observed.note.map(|note| &note.body)),
     }
 }
 
-fn of_cause(cause: &Cause) -> Marking {
+fn cause_marking(cause: &Cause) -> Marking {
     match cause.input() {
         Input::Boot { .. } => ('▲', "boots", Tone::Good),
         Input::Crash { .. } | Input::Decide { decision: Decision::Crash, .. } => ('✗', "crashes", Tone::Bad),
@@ -61,7 +64,7 @@ fn of_cause(cause: &Cause) -> Marking {
     }
 }
 
-fn of_effect(effect: &Effect<'_>, note: Option<&Body>) -> Marking {
+fn effect_marking(effect: &Effect<'_>, note: Option<&Body>) -> Marking {
     match effect {
         Effect::Sent { .. } => ('→', "sent", Tone::Plain),
         Effect::Received { body, .. } => match Reply::decode(body) {
@@ -72,7 +75,7 @@ fn of_effect(effect: &Effect<'_>, note: Option<&Body>) -> Marking {
         Effect::Write { .. } => ('·', "writes", Tone::Faint),
         Effect::Truncate { .. } => ('·', "cuts", Tone::Faint),
         Effect::Sync { .. } => ('·', "syncs", Tone::Faint),
-        Effect::Note { .. } => note.map_or(('·', "notes", Tone::Faint), of_note),
+        Effect::Note { .. } => note.map_or(('·', "notes", Tone::Faint), note_marking),
         Effect::Halted { .. } => ('✗', "halts", Tone::Bad),
         Effect::Trapped { .. } => ('✗', "traps", Tone::Bad),
         Effect::Moot { .. } => ('·', "ignored", Tone::Faint),
@@ -85,7 +88,7 @@ fn of_effect(effect: &Effect<'_>, note: Option<&Body>) -> Marking {
     }
 }
 
-fn of_note(body: &Body) -> Marking {
+fn note_marking(body: &Body) -> Marking {
     match *body {
         Body::Recovered { .. } => ('▲', "recovered", Tone::Plain),
         Body::Role { term, .. } => ('◆', "role", Tone::Term(term)),

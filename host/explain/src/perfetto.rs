@@ -1,7 +1,13 @@
-//! Writes a run in the JSON form of traces that Perfetto and Chrome's viewer open.
+//! Writes a run in Chrome's Trace Event Format, the JSON that Perfetto and Chrome's viewer open.
 //!
-//! Each machine is a process, with a track for its messages, its disk, its faults and its other events. An arrow leads from each sent
-//! message to its arrival. Operations, syncs and the times in which a machine is down or paused are spans.
+//! Each machine is a process. It has four threads, the *tracks*: for its messages, its disk, its faults and its other
+//! events. The field `ph` has the type of a record:
+//!
+//! | `ph` | record |
+//! |---|---|
+//! | `X` | one event, as a slice without duration. Equal `bind_id`s draw an arrow from a send to its arrival |
+//! | `b`, `e` | the begin and the end of a *span*: an operation, a sync, a downtime or a pause |
+//! | `M` | the name of a process or a thread |
 
 use crate::event_lines::Text;
 use crate::evidence::Evidence;
@@ -26,10 +32,15 @@ enum Track {
 }
 
 /// The names of the tracks, in their order.
-const TRACKS: [&str; 4] = ["events", "messages", "disk", "faults"];
+const TRACK_NAMES: [&str; 4] = ["events", "messages", "disk", "faults"];
 
-/// Returns the machine and the track of an event.
-fn place(event: &Event<'_>) -> Option<(NodeId, Track)> {
+/// Returns the ID of a machine's first track. Each thread of the whole trace needs an ID of its own.
+fn first_thread_id(machine: NodeId) -> u64 {
+    u64::from(machine) * 1_000
+}
+
+/// Returns the machine and the track of an event, or `None` if the trace omits it.
+fn machine_and_track(event: &Event<'_>) -> Option<(NodeId, Track)> {
     Some(match event {
         Event::Cause(Cause::Wake { .. }) | Event::Effect(Effect::WakeAt { .. } | Effect::Moot { .. }) => return None,
         Event::Effect(Effect::Sent { message, .. }) => (message.from.program(), Track::Messages),
@@ -78,32 +89,63 @@ struct Trace {
 }
 
 impl Trace {
-    fn add(&mut self, event: &Value) {
-        self.text += if self.text.is_empty() { "" } else { ",\n" };
-        self.text += &event.to_string();
+    fn add(&mut self, record: &Value) {
+        if !self.text.is_empty() {
+            self.text += ",\n";
+        }
+        self.text += &record.to_string();
     }
 
-    fn span(&mut self, Span { node, category, name, from, until, args }: &Span<'_>) {
-        for (edge, at) in [("b", from.at), ("e", *until)] {
-            let id = json!({ "local": format!("{:#x}", from.event) });
-            self.add(&json!({ "ph": edge, "cat": category, "id2": id, "name": name, "pid": node, "tid": 0, "ts": at, "args": args }));
+    fn add_span(&mut self, Span { node, category, name, from, until, args }: &Span<'_>) {
+        // The number of its first event connects the two records.
+        let id = json!({ "local": format!("{:#x}", from.event) });
+        for (record_type, at) in [("b", from.at), ("e", *until)] {
+            self.add(&json!({
+                "ph": record_type, "cat": category, "id2": id, "name": name,
+                "pid": node, "tid": 0, "ts": at, "args": args,
+            }));
         }
     }
 
-    /// Ends some phases of a machine.
+    /// Adds a span for each operation of a client. One without an answer lasts until `end`.
+    fn add_operations(&mut self, evidence: &Evidence, end: Micros) {
+        for op in &evidence.operations {
+            let Some(details) = evidence.details(op.began.event) else { continue };
+            self.add_span(&Span {
+                node: evidence.traffic.client_machine(op.began.number()).unwrap_or(1),
+                category: "operation",
+                name: &evidence.operation_name(op),
+                from: op.began,
+                until: op.ended.map_or(end, |ended| ended.at),
+                args: json!({ "result": details.line.text, "server": details.server, "reply": details.reply }),
+            });
+        }
+    }
+
+    /// Names the process of a machine, and its tracks.
+    fn add_names(&mut self, pid: NodeId) {
+        let machine = Endpoint::of_node(pid).to_string();
+        self.add(&json!({ "ph": "M", "name": "process_name", "pid": pid, "args": { "name": machine } }));
+        for (tid, name) in (first_thread_id(pid)..).zip(TRACK_NAMES) {
+            self.add(&json!({ "ph": "M", "name": "thread_name", "pid": pid, "tid": tid, "args": { "name": name } }));
+        }
+    }
+
+    /// Ends some phases of a machine, and adds their spans.
     fn close(&mut self, node: NodeId, is_over: &dyn Fn(Phase) -> bool, until: Micros) {
-        let over = Vec::from_iter(self.open.extract_if(.., |(of, phase), _| *of == node && is_over(*phase)));
+        let over = Vec::from_iter(self.open.extract_if(.., |(owner, phase), _| *owner == node && is_over(*phase)));
         for ((_, phase), from) in over {
             let name = match phase {
                 Phase::Sync(_) => "sync",
                 Phase::Down => "down",
                 Phase::Paused => "paused",
             };
-            self.span(&Span { node, category: "machine", name, from, until, args: json!({}) });
+            self.add_span(&Span { node, category: "machine", name, from, until, args: json!({}) });
         }
     }
 
-    fn follow_spans(&mut self, &Observed { index, at, event, .. }: &Observed<'_>) {
+    /// Begins or ends the phases that an event changes.
+    fn update_phases(&mut self, &Observed { index, at, event, .. }: &Observed<'_>) {
         let Some(node) = event.node() else { return };
         let begins = match event {
             Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
@@ -130,16 +172,24 @@ pub fn write<'a>(
     describe: &mut dyn FnMut(&[u8]) -> Option<String>,
     evidence: &Evidence,
 ) -> String {
-    let (mut trace, mut text) = (Trace::default(), Text::new(describe));
-    let (mut machines, mut sent, mut end) = (BTreeSet::new(), BTreeMap::new(), 0);
+    let mut trace = Trace::default();
+    let mut descriptions = Text::new(describe);
+    let mut machines = BTreeSet::new();
+    // The event that has sent each message in flight.
+    let mut sent = BTreeMap::new();
+    let mut end = 0;
+
     for (index, (at, event)) in (0..).zip(events) {
         let note = view::note(&event);
         let observed = Observed { index, at, event: &event, note: note.as_ref() };
-        let line = text.line(&observed);
-        trace.follow_spans(&observed);
-        let Some((pid, track)) = place(&event) else { continue };
+        let line = descriptions.line(&observed);
+        trace.update_phases(&observed);
+
+        let Some((pid, track)) = machine_and_track(&event) else { continue };
         machines.insert(pid);
         end = at;
+
+        // The track shows the machine already, but not the other end of a link.
         let is_on_link = matches!(track, Track::Messages)
             || matches!(event.input(), Some(Input::Link { .. } | Input::Request { .. }));
         let name = if is_on_link {
@@ -147,37 +197,32 @@ pub fn write<'a>(
         } else {
             format!("{} {}", line.what, line.detail)
         };
-        // Each thread needs a number of its own.
-        let tid = u64::from(pid) * 1_000 + track as u64;
-        let mut slice = json!({ "ph": "X", "dur": 0, "name": name.trim_end(), "pid": pid, "tid": tid, "ts": at, "args": { "event": index } });
-        // Perfetto draws an arrow between two slices with the same `bind_id`.
+        let mut slice = json!({
+            "ph": "X", "dur": 0, "name": name.trim_end(),
+            "pid": pid, "tid": first_thread_id(pid) + track as u64, "ts": at, "args": { "event": index },
+        });
+
         match event {
             Event::Effect(Effect::Sent { message, .. }) => {
                 sent.insert(message, index);
-                (slice["bind_id"], slice["flow_out"]) = (index.into(), true.into());
+                slice["bind_id"] = index.into();
+                slice["flow_out"] = true.into();
             }
             Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. })
-                if let Some(id) = sent.remove(&message) =>
+                if let Some(send_index) = sent.remove(&message) =>
             {
-                (slice["bind_id"], slice["flow_in"]) = (id.into(), true.into());
+                slice["bind_id"] = send_index.into();
+                slice["flow_in"] = true.into();
             }
             _ => {}
         }
         trace.add(&slice);
     }
-    for op in &evidence.operations {
-        let Some(details) = evidence.details(op.began.event) else { continue };
-        let args = json!({ "result": details.line.text, "server": details.server, "reply": details.reply });
-        let client = evidence.traffic.client_machine(op.began.number()).unwrap_or(1);
-        let (name, until) = (&evidence.operation_name(op), op.ended.map_or(end, |ended| ended.at));
-        trace.span(&Span { node: client, category: "operation", name, from: op.began, until, args });
-    }
+
+    trace.add_operations(evidence, end);
     for pid in machines {
         trace.close(pid, &|_| true, end);
-        trace.add(&json!({ "ph": "M", "name": "process_name", "pid": pid, "args": { "name": Endpoint::of_node(pid).to_string() } }));
-        for (tid, name) in (u64::from(pid) * 1_000..).zip(TRACKS) {
-            trace.add(&json!({ "ph": "M", "name": "thread_name", "pid": pid, "tid": tid, "args": { "name": name } }));
-        }
+        trace.add_names(pid);
     }
     format!("{MARK}\"traceEvents\":[\n{}\n]}}\n", trace.text)
 }

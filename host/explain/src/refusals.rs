@@ -1,6 +1,8 @@
-//! Why a node denies a vote, rejects an append or a request, or steps down.
+//! Puts into words why a node denies a vote, rejects an append or a request, or steps down.
 //!
-//! Each reason has a sentence. A denied vote also has a caption for the film.
+//! A node reports its reason as a [`Refusal`], with the values that it has compared. Each reason has a sentence for the
+//! *story*, the list of a run's important events. A denied vote also has a caption for the *film*, the replay in the
+//! browser. The texts cite sections of the Raft paper and of Ongaro's thesis. `7@2` is the entry 7 with the term 2.
 
 use super::phrases::milliseconds;
 use raftbox_abi::note::Refusal;
@@ -21,8 +23,9 @@ pub(super) enum Family {
 
 /// Returns the family of a refusal, and a number for its reason.
 ///
-/// Between two elections, the story mentions each numbered reason once for each rejected node. Other refusals only add to a total,
-/// except those of `Family::Leadership`, which always get a sentence.
+/// The numbers only tell reasons apart. Between two elections, the story mentions each numbered reason once for each
+/// rejected node. Other refusals only add to a total, except those of `Family::Leadership`, which always get a
+/// sentence.
 pub(super) const fn family(refusal: &Refusal) -> (Family, Option<u8>) {
     match refusal {
         Refusal::VoteStaleTerm { .. } => (Family::Vote, Some(0)),
@@ -63,11 +66,11 @@ pub fn refusal(who: NodeId, peer: NodeId, refusal: &Refusal) -> String {
             vote(format!("term {theirs} is over, S{who} is in term {mine} (paper, 5.1)"))
         }
         Refusal::VoteTaken { term, by } => vote(format!("it already voted for S{by} in term {term} (paper, 5.2)")),
-        Refusal::VoteOlderLog { mine, theirs } if mine.1 != theirs.1 => {
-            vote(format!("S{peer}'s last log term is {}, S{who}'s is {} (paper, 5.4.1)", theirs.1, mine.1))
+        Refusal::VoteOlderLog { mine: (_, my_term), theirs: (_, their_term) } if my_term != their_term => {
+            vote(format!("S{peer}'s last log term is {their_term}, S{who}'s is {my_term} (paper, 5.4.1)"))
         }
-        Refusal::VoteOlderLog { mine, theirs } => {
-            vote(format!("S{peer}'s log ends at {}, S{who}'s at {} (paper, 5.4.1)", theirs.0, mine.0))
+        Refusal::VoteOlderLog { mine: (my_index, _), theirs: (their_index, _) } => {
+            vote(format!("S{peer}'s log ends at {their_index}, S{who}'s at {my_index} (paper, 5.4.1)"))
         }
         Refusal::VoteLeaderAlive { leader, heard, .. } => {
             vote(format!("S{who} heard from leader S{leader} {} ago (thesis, 4.2.3)", milliseconds(heard)))
@@ -75,6 +78,7 @@ pub fn refusal(who: NodeId, peer: NodeId, refusal: &Refusal) -> String {
         Refusal::VotePromised { left } => {
             vote(format!("an earlier leader may have a lease for another {} (thesis, 6.4.1)", milliseconds(left)))
         }
+
         Refusal::AppendStaleTerm { mine, theirs } => {
             format!("S{who} rejects S{peer}'s append: term {theirs} is over, S{who} is in term {mine} (paper, 5.1)")
         }
@@ -84,6 +88,7 @@ pub fn refusal(who: NodeId, peer: NodeId, refusal: &Refusal) -> String {
         Refusal::AppendMismatch { previous, mine, theirs } => {
             append(format!("it follows {previous}@{theirs}, S{who} has {previous}@{mine}"))
         }
+
         Refusal::NotLeader { hint: 0 } => request("it is not the leader, and knows none".into()),
         Refusal::NotLeader { hint } => request(format!("S{hint} is the leader")),
         Refusal::Uncommitted { bytes, bound } => {
@@ -91,6 +96,7 @@ pub fn refusal(who: NodeId, peer: NodeId, refusal: &Refusal) -> String {
         }
         Refusal::LogFull { bytes, bound } => request(format!("the log would have {bytes} bytes, the limit is {bound}")),
         Refusal::Transferring { to } => request(format!("it is transferring leadership to S{to} (thesis, 3.10)")),
+
         Refusal::ChangeUnderWay { index, commit } => {
             members(format!("the change at {index} is not committed yet (commit index {commit}; thesis, 4.1)"))
         }
@@ -108,6 +114,7 @@ pub fn refusal(who: NodeId, peer: NodeId, refusal: &Refusal) -> String {
                 "S{who} gives S{learner} no vote: S{learner} has the log up to {matched}, not {needed} (thesis, 4.2.1)"
             )
         }
+
         Refusal::NoVoter { node } => format!("S{who} does not transfer leadership to S{node}, which is no voter"),
         Refusal::LeadQuorumSilent { heard, voters, within } => {
             format!(

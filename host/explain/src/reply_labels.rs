@@ -1,8 +1,10 @@
-//! Names the binary messages of programs by the facts that announce them.
+//! Labels the binary messages of servers, such as "vote for term 3", for the arrows in the picture of a failure.
 //!
-//! A program reports `vote` or `ack` just before that reply leaves, but a fact names no packet. So a message gets the
-//! words of a fact only if its turn has no other such fact, and no other message with data to a server. A message
-//! whose bytes are readable keeps its own text.
+//! raftbox cannot decode those messages. But a server can report *facts*, steps of Raft in a fixed text form. It
+//! reports `vote` or `ack` just before that reply leaves, in the same *turn*: one run of the server after one input.
+//!
+//! A fact names no packet. So a message gets the words of a fact only if its turn has no other such fact, and no other
+//! message with data to a server. A message whose bytes are readable keeps its own text.
 
 use raftbox_event::datagram::Packet;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName};
@@ -21,6 +23,7 @@ impl ReplyLabels {
     /// Takes the next event. If that begins a turn, returns the message of the turn before it that has got a label.
     pub(crate) fn observe(&mut self, event: &Event<'_>) -> Option<(MessageName, String)> {
         match *event {
+            // `Decide` injects a fault into the current turn, and does not end it.
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(_) => return self.end_turn(),
             // A fact comes before its message, so a turn without one needs no look at its packets.
@@ -42,7 +45,7 @@ impl ReplyLabels {
     fn end_turn(&mut self) -> Option<(MessageName, String)> {
         let Self { announced, sent } = std::mem::take(self);
         match (<[String; 1]>::try_from(announced), &sent[..]) {
-            (Ok([label]), [(message, false)]) => Some((*message, label)),
+            (Ok([label]), [(message, is_readable)]) if !is_readable => Some((*message, label)),
             _ => None,
         }
     }

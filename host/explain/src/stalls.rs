@@ -1,6 +1,7 @@
-//! Finds stalled disks, for the story and for the page: a sync takes much longer than the scenario says.
+//! Finds stalled disks: a sync takes much longer than the scenario allows. Each description of a run asks this file.
 //!
-//! No event says that a disk stalls. Only its answer comes late.
+//! No event says that a disk stalls. Only its answer comes late. For example, syncs may take up to 5 ms, and one begins
+//! at 1.000 s. Without an answer by 1.105 s, the disk has stalled since 1.000 s.
 
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, Effect, Event, Micros, NodeId};
@@ -80,7 +81,9 @@ impl DiskStalls {
             Event::Cause(Cause::Resume { node }) => {
                 let syncs = self.nodes.or_default(node);
                 syncs.is_paused = false;
-                syncs.open.values_mut().for_each(|since| *since = observed.moment());
+                for since in syncs.open.values_mut() {
+                    *since = observed.moment();
+                }
             }
             Event::Cause(Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. })
             | Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node } | Effect::Exited { node, .. }) => {

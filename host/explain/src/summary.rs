@@ -1,4 +1,7 @@
-//! Collects the facts for the report of a run, event by event.
+//! Collects what the command prints about a run, event by event, so that it can print while the run continues.
+//!
+//! The main part is the *story*, a sentence for each important event, which the [`Timeline`] writes. A *note* is an
+//! event in which a node reports a step of Raft. The kinds of notes decide which properties can be checked.
 
 use crate::timeline::{Entry, Timeline};
 use raftbox_check::needs::NoteKinds;
@@ -67,6 +70,7 @@ impl Summary {
         self.timeline.observe(observed);
         self.notes.observe(observed);
         match observed.event {
+            // Each cause, an input to a node, is one step. But `Decide` injects a fault into the current one.
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(_) => self.steps += 1,
             Event::Effect(Effect::Halted { reason, .. }) if self.halted.is_none() => {

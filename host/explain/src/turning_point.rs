@@ -1,7 +1,10 @@
-//! The turning points of a run: the events after which a node has another state or role.
+//! Recognises the *turning points* of a run: the events after which a node has another state or role.
 //!
-//! This file alone decides which events those are. The [story](crate::timeline), the [markers](crate::view::marker) and the
-//! [film](crate::view::film) each put them into their own words.
+//! This file alone decides which events those are. Three descriptions of a run put them into their own words: the
+//! [story](crate::timeline), the [markers](crate::view::marker) on its time axis, and the [film](crate::view::film).
+//!
+//! A turning point is a *cause*, an input such as a crash, or a *note*, in which a node reports a step of Raft. A
+//! *turn* is a node's whole reaction to one input.
 
 use crate::phrases::becomes;
 use raftbox_abi::note::{Body, Refusal, Role};
@@ -75,8 +78,11 @@ pub(crate) enum TurningPoint<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
     Crash,
+    /// It crashes in the middle of its reaction to an input.
     CrashInTurn,
+    /// It stops on purpose.
     Halt,
+    /// Its WebAssembly traps, for example in a panic.
     Trap,
 }
 
@@ -111,15 +117,15 @@ pub(crate) fn of<'a, 'n>(
     let node = observed.event.node()?;
     let point = match observed.event {
         Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => TurningPoint::Signal(signal),
-        Event::Cause(cause) => of_cause(cause, before(node)?)?,
+        Event::Cause(cause) => from_cause(cause, before(node)?)?,
         Event::Effect(Effect::Halted { .. }) => TurningPoint::Stops(Stop::Halt),
         Event::Effect(Effect::Trapped { .. }) => TurningPoint::Stops(Stop::Trap),
-        Event::Effect(_) => of_note(&observed.note?.body, before(node)?)?,
+        Event::Effect(_) => from_note(&observed.note?.body, before(node)?)?,
     };
     Some((node, point))
 }
 
-fn of_cause(cause: &Cause, before: &Node) -> Option<TurningPoint<'static>> {
+fn from_cause(cause: &Cause, before: &Node) -> Option<TurningPoint<'static>> {
     Some(match (cause, before.state) {
         (Cause::Boot { .. }, _) => TurningPoint::Boots { again: before.boots > 0 },
         (Cause::Crash { .. }, State::Up | State::Paused) => TurningPoint::Stops(Stop::Crash),
@@ -132,7 +138,7 @@ fn of_cause(cause: &Cause, before: &Node) -> Option<TurningPoint<'static>> {
     })
 }
 
-fn of_note<'a>(body: &'a Body, before: &Node) -> Option<TurningPoint<'a>> {
+fn from_note<'a>(body: &'a Body, before: &Node) -> Option<TurningPoint<'a>> {
     let leads = before.role == Some(Role::Leader);
     Some(match *body {
         Body::Role { role, term, leader } => match role {
@@ -165,8 +171,9 @@ mod tests {
     #[test]
     fn a_role_is_a_turning_point_only_where_it_changes_something() {
         let point = |was, role| {
-            let (before, note) = (Node { role: Some(was), ..Node::default() }, Body::Role { role, term: 4, leader: 0 });
-            of_note(&note, &before).map(|point| format!("{point:?}"))
+            let before = Node { role: Some(was), ..Node::default() };
+            let note = Body::Role { role, term: 4, leader: 0 };
+            from_note(&note, &before).map(|point| format!("{point:?}"))
         };
         assert_eq!(point(Role::Follower, Role::PreCandidate).unwrap(), "Asks { term: 5, is_pre_vote: true }");
         assert_eq!(point(Role::PreCandidate, Role::Candidate).unwrap(), "Stands { term: 4 }");
@@ -176,7 +183,7 @@ mod tests {
 
     #[test]
     fn a_node_that_is_down_does_not_crash() {
-        let crash = |state| of_cause(&Cause::Crash { node: 1 }, &Node { state, ..Node::default() });
+        let crash = |state| from_cause(&Cause::Crash { node: 1 }, &Node { state, ..Node::default() });
         assert_eq!((crash(State::Paused), crash(State::Halted)), (Some(TurningPoint::Stops(Stop::Crash)), None));
     }
 }

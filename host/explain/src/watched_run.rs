@@ -1,6 +1,13 @@
-//! Runs that raftbox has only watched, as in the lab of a course.
+//! Stores and loads the result of a run that raftbox has only watched, and not controlled.
 //!
-//! Such a run cannot be repeated or judged again from its file. So its last event is a note with the result and the account.
+//! That is the case in the *lab* of a course, where the course's own tests drive a student's Raft. Such a run cannot be
+//! repeated or judged again from its file. So its last event is a *note*, a record with a kind and some bytes, which
+//! has the result and the *account*, the short explanation of the failure:
+//!
+//! ```text
+//! [["stale-term"], null]                                          one rule was checked, and the run has passed
+//! [["stale-term"], {"property": "stale-term", "server": 2, …}]    S2 has broken that rule
+//! ```
 
 use crate::failure::{FailureAccount, LabHints, Line};
 use raftbox_abi::note::OWN_KINDS;
@@ -10,14 +17,14 @@ use raftbox_observe::EventRef;
 use raftbox_scenario::plan::Header;
 use serde::{Deserialize, Serialize};
 
-/// The guest in the header of such a run. The bytes of its messages are already their descriptions.
+/// The name of the Raft module in the header of a watched run. The messages of such a run are plain text.
 pub const GUEST: &str = "recorded";
 /// The kind of the note with the hash and the label of a command.
 pub const COMMAND: u32 = OWN_KINDS | 0x7262_0001;
-/// The kind of the last note. It has a list in JSON: the names of the checked rules, and the `Finding` or `null`.
+/// The kind of the last note. It has a list in JSON: the checked rules, and the account or `null`.
 pub const RESULT: u32 = OWN_KINDS | 0x7262_0002;
 
-/// Whether a header is that of such a run.
+/// Whether a header is that of a watched run.
 #[must_use]
 pub fn is_one(header: &Header) -> bool {
     header.guests.first().is_some_and(|guest| guest == GUEST)
@@ -25,7 +32,7 @@ pub fn is_one(header: &Header) -> bool {
 
 /// The stored form of an account. Its JSON is in an event, so it is part of the run's digest.
 #[derive(Serialize, Deserialize)]
-struct Finding {
+struct StoredAccount {
     property: String,
     promise: String,
     broken: String,
@@ -38,10 +45,11 @@ struct Finding {
     chain: Vec<Line>,
 }
 
-impl Finding {
+impl StoredAccount {
     fn store(account: &FailureAccount) -> Self {
         let FailureAccount { property, promise, broken, chain, lab, breach, .. } = account.clone();
-        let (server, lab) = (breach.culprit.map_or(0, Endpoint::program), lab.expect("only labs are recorded"));
+        let server = breach.culprit.map_or(0, Endpoint::program);
+        let lab = lab.expect("only labs are recorded");
         Self { property, promise, broken, server, lab, event: breach.event, at_us: breach.at, chain }
     }
 
@@ -55,23 +63,24 @@ impl Finding {
 /// Returns the body of the [last note](RESULT).
 #[must_use]
 pub fn result_note(checked: &[&str], account: Option<&FailureAccount>) -> String {
-    serde_json::json!([checked, account.map(Finding::store)]).to_string()
+    serde_json::json!([checked, account.map(StoredAccount::store)]).to_string()
 }
 
-/// Returns the checked rules and the account in the events of a run, if it is such a run.
+/// Returns the checked rules and the account in the events of a run, if it is a watched run.
 #[must_use]
 pub fn result<'a>(events: impl Iterator<Item = (Micros, Event<'a>)>) -> Option<(Vec<String>, Option<FailureAccount>)> {
     let (_, Event::Effect(Effect::Note { kind: RESULT, body, .. })) = events.last()? else { return None };
-    let (checked, finding): (_, Option<Finding>) = serde_json::from_slice(body).ok()?;
-    Some((checked, finding.map(Finding::load)))
+    let (checked, stored): (_, Option<StoredAccount>) = serde_json::from_slice(body).ok()?;
+    Some((checked, stored.map(StoredAccount::load)))
 }
 
-/// Returns the account of such a run, with its lanes.
+/// Returns the account of a watched run, with the background for its picture.
 pub fn account<'a, I: Iterator<Item = (Micros, Event<'a>)>>(
     header: &Header,
     events: &dyn Fn() -> I,
 ) -> Option<FailureAccount> {
-    let mut account = result(events())?.1?;
+    let (_checked_rules, account) = result(events())?;
+    let mut account = account?;
     account.add_lanes(&header.plan.scenario, events(), &mut |words| Some(String::from_utf8_lossy(words).into()));
     Some(account)
 }

@@ -1,4 +1,8 @@
 //! A [`JudgedRun`] in the form of earlier releases, and the released functions that add results to a recording.
+//!
+//! Both forms have the results of a run of *programs*, ordinary servers and clients. These are its *story*, a sentence
+//! for each important event, the result of each property, and the clients' operations. `load` converts the released
+//! form to the current one, and `store` converts back.
 
 use crate::evidence::Evidence;
 use crate::judged_run::{JudgedRun, Printed};

@@ -1,6 +1,16 @@
-//! The board: the nodes as a table, with the columns that a step of a released lesson asks for.
+//! The *board*: the nodes as a table, with the columns that a step of a lesson asks for in its [`Focus`].
 //!
-//! Only users' programs need it. The command and the page show a figure instead.
+//! Only callers of the released API need it. The command and the page show a figure instead. As text, a board is:
+//!
+//! ```text
+//!               term   1        2
+//! S1  leader    2     [1 x=9]   2 y=1
+//! S2  follower  2     [1 x=9]
+//! C1  asks S1: put y "1" → waits
+//! ```
+//!
+//! A cell has the term and the label of an entry, in brackets if the node knows it to be committed. A [`View`] is the
+//! state after one event, and the field `noted` of a node has what that node has reported.
 
 use crate::phrases::node_names;
 use crate::view::band::Fault;
@@ -16,16 +26,18 @@ use std::fmt;
 use std::ops::Range;
 
 /// The most indexes of a board.
-const COLUMNS: u64 = 12;
-/// The number of indexes before and after a marked one, if the logs have more than [`COLUMNS`].
+const INDEXES_MAX: u64 = 12;
+/// The number of indexes before and after a marked one, if the logs are longer than that.
 const BEFORE_MARKED: u64 = 2;
 const AFTER_MARKED: u64 = 3;
 /// The most indexes in which a board looks for a conflict.
-const SEARCHED: u64 = 10_000;
+const SEARCHED_INDEXES_MAX: u64 = 10_000;
 /// The most keys of a node that a board shows.
-const KEYS: usize = 3;
+const KEYS_MAX: usize = 3;
 /// The most letters of a key, and of a value.
-const LETTERS: usize = 16;
+const LETTERS_MAX: usize = 16;
+/// With more indexes, the text of a board has no labels in its cells.
+const LABELLED_INDEXES_MAX: usize = 6;
 
 /// A table of the nodes, and a list of clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -93,14 +105,22 @@ impl Board {
     pub fn new(recording: &Recording, view: &View, focus: &Focus) -> Self {
         let marked = if focus.entry.is_none() && focus.conflict { conflict(view) } else { focus.entry };
         let indexes = if focus.logs { indexes(view, marked) } else { 1..1 };
-        let (event, operations) = (view.last_event(), &recording.tables().operations);
+        let event = view.last_event();
+
         let mut board = Self { indexes: indexes.clone().collect(), marked, ..Self::default() };
         for (id, node) in view.shown() {
             let is_wiped = recording.tables().bands.is_wiped(id, event);
             let cells = indexes.clone().map(|index| if is_wiped { None } else { cell(recording, node, index) });
-            let (role, up, term) = (role(id, node, is_wiped), node.noted.state.is_up(), node.noted.term);
-            board.rows.push(Row { id, role, up, term, cells: cells.collect(), texts: Vec::new() });
+            board.rows.push(Row {
+                id,
+                role: role(id, node, is_wiped),
+                up: node.noted.state.is_up(),
+                term: node.noted.term,
+                cells: cells.collect(),
+                texts: Vec::new(),
+            });
         }
+
         if focus.votes {
             board.add_column("vote", view, |id, node| vote(recording, id, node, event));
         }
@@ -113,6 +133,8 @@ impl Board {
         if view.shown().any(|(id, _)| fault(recording, id, event).is_some()) {
             board.add_column("fault", view, |id, _| fault(recording, id, event).unwrap_or_default().into());
         }
+
+        let operations = &recording.tables().operations;
         for (id, _) in operations.clients().filter(|(id, _)| focus.all_clients || focus.clients.contains(id)) {
             board.clients.extend(operations.current(id, event).map(|operation| request(operation, event)));
         }
@@ -130,23 +152,25 @@ impl Board {
 /// Returns the indexes to show: the last ones, or those around the marked one if the logs are long.
 fn indexes(view: &View, marked: Option<u64>) -> Range<u64> {
     let last = view.shown().map(|(_, node)| node.noted.log.last()).chain(marked).max().unwrap_or(0);
-    let Some(marked) = marked else { return last.saturating_sub(COLUMNS) + 1..last.saturating_add(1) };
-    if last <= COLUMNS {
+    let Some(marked) = marked else { return last.saturating_sub(INDEXES_MAX) + 1..last.saturating_add(1) };
+    if last <= INDEXES_MAX {
         return 1..last + 1;
     }
     marked.saturating_sub(BEFORE_MARKED).max(1)..last.min(marked.saturating_add(AFTER_MARKED)).saturating_add(1)
 }
 
-/// Returns the first index at which two logs have entries of different terms, or else the first committed one that the leader lacks.
+/// Returns the first index at which two logs have different terms, or else the first committed one that the leader
+/// lacks.
 fn conflict(view: &View) -> Option<u64> {
     let logs = || view.shown().map(|(_, node)| &node.noted.log);
     let last = logs().map(raftbox_observe::nodes::Log::last).max()?;
-    for index in last.saturating_sub(SEARCHED) + 1..=last {
+    for index in last.saturating_sub(SEARCHED_INDEXES_MAX) + 1..=last {
         let mut terms = logs().filter(|log| log.first() <= index).map(|log| log.term(index)).filter(|term| *term > 0);
         if terms.next().is_some_and(|first| terms.any(|term| term != first)) {
             return Some(index);
         }
     }
+
     let next = view.node(view.leader()?)?.noted.log.last() + 1;
     if next <= view.commit { Some(next) } else { None }
 }
@@ -204,8 +228,9 @@ fn data(node: &Node) -> String {
         return String::new();
     }
     let Some(values) = node.machine.values() else { return String::new() };
-    let short = |bytes: &[u8]| printable(&String::from_utf8_lossy(bytes)).chars().take(LETTERS).collect::<String>();
-    let pairs: Vec<String> = values.take(KEYS).map(|(key, value)| format!("{}={}", short(key), short(value))).collect();
+    let short = |bytes: &[u8]| printable(&String::from_utf8_lossy(bytes)).chars().take(LETTERS_MAX).collect::<String>();
+    let pairs: Vec<String> =
+        values.take(KEYS_MAX).map(|(key, value)| format!("{}={}", short(key), short(value))).collect();
     if pairs.is_empty() { "–".into() } else { pairs.join(" ") }
 }
 
@@ -237,10 +262,15 @@ impl fmt::Display for Board {
             None => String::new(),
             Some(Cell { term: 0, .. }) => "[…]".into(),
             Some(Cell { term, label, committed }) => {
-                let text = if self.indexes.len() <= 6 { format!("{term} {label}") } else { term.to_string() };
+                let text = if self.indexes.len() <= LABELLED_INDEXES_MAX {
+                    format!("{term} {label}")
+                } else {
+                    term.to_string()
+                };
                 if *committed { format!("[{text}]") } else { format!(" {text}") }
             }
         };
+
         let index = |index: &u64| format!("{}{index}", if self.marked == Some(*index) { '▾' } else { ' ' });
         let head = ["", "", "term"].into_iter().map(str::to_owned).chain(self.indexes.iter().map(index));
         let mut lines: Vec<Vec<String>> = vec![head.chain(self.heads.iter().map(|head| (*head).to_owned())).collect()];
@@ -248,11 +278,16 @@ impl fmt::Display for Board {
             let first = [format!("S{id}"), (*role).to_owned(), term.to_string()].into_iter();
             lines.push(first.chain(cells.iter().map(cell)).chain(texts.iter().cloned()).collect());
         }
+
         let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
         for line in &lines {
             let padded = line.iter().enumerate().map(|(column, text)| format!("{text:0$}", width(column)));
             writeln!(f, "{}", padded.collect::<Vec<_>>().join("  ").trim_end())?;
         }
-        self.clients.iter().try_for_each(|Request { id, asks, answer, .. }| writeln!(f, "C{id}  {asks} → {answer}"))
+
+        for Request { id, asks, answer, .. } in &self.clients {
+            writeln!(f, "C{id}  {asks} → {answer}")?;
+        }
+        Ok(())
     }
 }

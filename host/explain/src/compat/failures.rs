@@ -1,4 +1,8 @@
-//! The released functions that take failures as text.
+//! The functions of earlier releases that take a failure as text, a [`Broken`] or a [`Verdict`].
+//!
+//! raftbox itself now works on a [`Breach`] or a [`Ruling`], which have fields. So each function converts its
+//! arguments, and calls the current one. An *account* is the short explanation of a failure, and the *story* has a
+//! sentence for each important event of a run.
 
 use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
@@ -13,11 +17,13 @@ use raftbox_scenario::judgement::{EXPECTATION, Failure};
 /// Returns the failure of a run that has an account: its first violation.
 #[must_use]
 pub fn first(failures: &[Broken]) -> Option<&Broken> {
-    failures.iter().find(|one| one.event.is_some() && ![EXPECTATION, "determinism"].contains(&one.property.as_str()))
+    failures
+        .iter()
+        .find(|failure| failure.event.is_some() && ![EXPECTATION, "determinism"].contains(&failure.property.as_str()))
 }
 
-/// The story of a finished run, with a sentence for each violated property. `entries` has the other sentences, each with
-/// the number of the event that completed it. `end` is the number and the time of the last event.
+/// The story of a finished run, with a sentence for each violated property. `entries` has the other sentences, each
+/// with the number of the event that completed it. `end` is the number and the time of the last event.
 ///
 /// A sentence stands at the time of its violation. There is one exception: only the whole run shows some violations. If
 /// such a violation is earlier than all that the checkers saw during the run, its sentence stands at the end. So the

@@ -1,4 +1,6 @@
-//! A released method that raftbox itself no longer uses.
+//! A method of earlier releases that raftbox itself no longer uses.
+//!
+//! A [`FollowedWrite`] is the one write of a client that the replay in the browser follows to its commit.
 
 use crate::view::film::followed_write::FollowedWrite;
 use crate::view::{Recording, View};
@@ -8,7 +10,7 @@ impl FollowedWrite {
     /// The voters that have the entry on disk, and the number of all voters.
     #[must_use]
     pub fn copies(&self, recording: &Recording, view: &View) -> (Vec<NodeId>, usize) {
-        let have = self.tally(recording.tables(), view);
-        (have.nodes.iter().collect(), have.members.voting().len() as usize)
+        let with_entry = self.tally(recording.tables(), view);
+        (with_entry.nodes.iter().collect(), with_entry.members.voting().len() as usize)
     }
 }

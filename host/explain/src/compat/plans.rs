@@ -1,4 +1,6 @@
-//! The released functions that take [stored](raftbox_scenario::compat::stored) scenarios and plans.
+//! The functions of earlier releases that take a scenario in its [stored](raftbox_scenario::compat::stored) form.
+//!
+//! That form never changes. Each function converts it with `load` to the type that raftbox works on.
 
 use crate::timeline::Timeline;
 use crate::view::Recording;
