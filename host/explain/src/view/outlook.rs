@@ -3,7 +3,7 @@
 //! It applies the rules of Raft to a [`View`], the state after one event. For example, five voters with S4 and S5
 //! crashed and S3 cut off give "New writes can't commit. No side has a majority."
 //!
-//! A [`Tally`] is a set of voters together with their configuration, so it can tell whether they are a majority.
+//! A `Tally` is a set of voters together with their configuration, so it can tell whether they are a majority.
 
 use super::band::Fault;
 use super::marker::Kind;
