@@ -1,7 +1,10 @@
-//! The names that `raftbox` exports from its layers. Each documented name here is a promise to users.
+//! All that `raftbox` exports.
 //!
-//! A layer's other public items serve only the layers above it. So this list names single items, and never a module of a layer or `*`.
-//! A name can point to a stored type, or to a function that keeps a released signature.
+//! `cluster` and `test` have `Cluster` and `Test`, the interface of the library. The other modules list the names of
+//! the layers that earlier releases have exported. Those keep compiling, and no name is added to them.
+//!
+//! These lists name single items, and never a module of a layer or `*`. A name can point to a stored type, or to a
+//! function that keeps a released signature.
 
 #[cfg(feature = "run")]
 pub(crate) mod cluster;

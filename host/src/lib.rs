@@ -1,14 +1,16 @@
-//! Runs Raft nodes, servers and tests under a seed. The seed decides every message, crash and switch of threads, so the same
-//! seed always gives the same run.
+//! Runs Raft nodes, servers and tests under a seed. The seed decides every message, crash and switch of threads, so the
+//! same seed always gives the same run.
 //!
-//! | you have | in a `#[test]` | raftbox checks |
+//! Start with a [`Cluster`] or a [`Test`]. In a `#[test]`, add `.search(0..200).check()` to one of these:
+//!
+//! | you have | start with | raftbox checks |
 //! |---|---|---|
-//! | a Raft node for raftbox | `Cluster::built_in("chaos")?.guest("my-raft").search(0..200).check()` | the properties of Raft |
-//! | servers in Go or Rust | `Cluster::open("cluster.toml")?.search(0..200).check()` | exits, leaders and linearizability |
-//! | Go or Rust tests | `Test::go("queue")?.search(0..1000).check()` | the tests, under many schedules |
+//! | a Raft node for raftbox | `Cluster::built_in("chaos")?.guest("my-raft")` | the properties of Raft |
+//! | servers in Go or Rust | `Cluster::open("cluster.toml")?` | exits, leaders and linearizability |
+//! | Go or Rust tests | `Test::go("queue")?` or `Test::cargo("queue")?` | the tests, under many schedules |
 //!
-//! A [`Cluster`] or a [`Test`] runs one seed and returns its [`Outcome`], with each [`Failure`]. A [`Search`] runs many seeds on all
-//! cores, and returns a [`Summary`]. An [`Error`] means that there is no result.
+//! A [`Cluster`] or a [`Test`] runs one seed and returns its [`Outcome`], with each [`Failure`]. A [`Search`] runs many
+//! seeds on all cores, and returns a [`Summary`]. An [`Error`] means that there is no result.
 //!
 //! ```
 //! # #[cfg(feature = "run")] {
@@ -33,21 +35,23 @@
 //! opt-level = 1
 //! ```
 //!
-//! Cargo runs a test in the folder of its package, so relative paths start there. Go programs need [Go](https://go.dev/dl) 1.25 or
-//! newer on the path. The first build compiles wasmtime, which takes more than ten minutes on two slow cores. The first search
-//! compiles each program, which takes from seconds to minutes, and keeps it in the user's cache folder.
-//!
-//! # Below these types
-//!
-//! The modules of this crate are the layers of the simulator. You need them only to build tools of your own: a [scenario] and a seed
-//! go into the [simulator](sim), which produces [events](event). The [checkers](check) judge these, and [`explain`] describes them.
+//! Cargo runs a test in the folder of its package, so relative paths start there. Go programs need
+//! [Go](https://go.dev/dl) 1.25 or newer on the path. The first build compiles wasmtime, which takes more than ten
+//! minutes on two slow cores. The first search compiles each program, which takes from seconds to minutes, and keeps it
+//! in the user's cache folder.
 //!
 //! | feature | content |
 //! |---|---|
 //! | `run` | [`Cluster`] and [`Test`] |
 //! | `cli` (default) | the same, and the command |
 //! | `native` (default) | Raft nodes as native code, for debuggers: see [`Campaign`](tools::campaign::Campaign) |
-//! | none | the layers without an engine. They build for `wasm32-unknown-unknown` |
+//! | none | only the modules below, without an engine. They build for `wasm32-unknown-unknown` |
+//!
+//! # The modules are kept for compatibility
+//!
+//! [`Cluster`] and [`Test`], with the types that they return, are the interface of this crate. Only they get new
+//! features. The modules [`scenario`], [`sim`], [`event`], [`observe`], [`check`], [`explain`] and [`tools`] export the
+//! layers of the simulator as earlier releases did. Code that uses them keeps compiling, but they get no new names.
 
 // Some parts of `Cluster` and `Test` serve only the command.
 #![cfg_attr(

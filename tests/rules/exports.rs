@@ -1,5 +1,5 @@
 //! Nothing becomes a promise by accident: `raftbox` exports single names, and `tests/released/api` lists each documented one, with
-//! each documented method.
+//! each documented method. The exported layers get no new names at all.
 
 use super::outline::{Name, Outline};
 use super::tidy::{code, sources};
@@ -19,6 +19,9 @@ const CRATES: [(&str, &str); 11] = [
     ("raftbox_sim", "host/sim/src"),
     ("raftbox_tools", "host/tools/src"),
 ];
+
+/// The number of names that `raftbox` exports from its layers, hidden ones included.
+const NAMES_OF_LAYERS: usize = 686;
 
 fn outline() -> Outline {
     let mut outline = Outline::default();
@@ -85,6 +88,26 @@ fn mistakes(outline: &Outline) -> BTreeSet<String> {
         }
     }
     mistakes
+}
+
+/// Counts the public names in a module of `host/src/api` and in its inner modules.
+fn count_names(outline: &Outline, module: &str) -> usize {
+    let mut count = 0;
+    for name in outline.names(module).filter(|name| name.is_public) {
+        let path = format!("{module}::{}", name.name);
+        count += if outline.is_module(&path) { count_names(outline, &path) } else { 1 };
+    }
+    count
+}
+
+#[test]
+fn the_layers_get_no_new_names() {
+    let mut outline = outline();
+    let advice = "the layers are kept for compatibility: remove no name, and add new features to `Cluster` or `Test`";
+    assert_eq!(count_names(&outline, "raftbox::api"), NAMES_OF_LAYERS, "{advice}");
+
+    outline.read("raftbox::api::event::trace", "#[doc(hidden)]\npub use raftbox_event::planted::New;");
+    assert_eq!(count_names(&outline, "raftbox::api"), NAMES_OF_LAYERS + 1, "a hidden name counts too");
 }
 
 #[test]

@@ -1,4 +1,6 @@
-//! Judges a run by its events.
+//! Judges a run by its events. *Kept for compatibility.*
+//!
+//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
 //!
 //! Details: [`raftbox_check`].
 

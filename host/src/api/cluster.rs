@@ -54,10 +54,11 @@ use std::sync::atomic::AtomicBool;
 /// crash = { every = "3s", lasts = ["0s", "2s"] }
 /// ```
 ///
-/// A run fails if a program panics or exits with an error, if the answers that the client gets are not linearizable, or if the
-/// servers do not answer after the faults. Each server has its own files, also in its working folder and `/tmp`, and a crash loses what it has not synced. The built-in client
-/// sends requests to all servers, so they must share their data. `docs/clusters.md` in the repository has all keys, and the
-/// [guide](crate::scenario::GUIDE) has all steps.
+/// A run fails if a program panics or exits with an error, if the answers that the client gets are not linearizable, or
+/// if the servers do not answer after the faults. Each server has its own files, also in its working folder and `/tmp`,
+/// and a crash loses what it has not synced. The built-in client sends requests to all servers, so they must share
+/// their data. `docs/clusters.md` in the repository has all keys, and the [guide](crate::scenario::GUIDE) has all
+/// steps.
 ///
 /// The first run or search builds the nodes, and the later ones reuse them.
 ///
@@ -70,7 +71,7 @@ use std::sync::atomic::AtomicBool;
 /// println!("{}", cluster.story(17)?);
 /// println!("{}", cluster.account(17)?.expect("seed 17 fails")); // the server, the faults, and the events between them
 /// cluster.shrink(17, "small.toml")?; // the few faults that the failure needs
-/// cluster.save(17, "17.run")?; // for `raftbox serve 17.run`; `docs/install.md` in the repository installs that command
+/// cluster.save(17, "17.run")?; // for `raftbox serve 17.run`; `docs/install.md` installs that command
 /// # Ok::<(), raftbox::Error>(())
 /// ```
 #[must_use]
@@ -111,8 +112,8 @@ impl Cluster {
         Self::new(file.as_ref().to_string_lossy().into_owned(), true)
     }
 
-    /// Returns a built-in scenario, such as `calm`, `lossy`, `chaos` or `figure-8`. It runs the built-in Raft node, or a
-    /// [`guest`](Self::guest).
+    /// Returns a built-in scenario, such as `calm`, `lossy`, `chaos` or `figure-8`. It runs the built-in Raft node, or
+    /// a [`guest`](Self::guest).
     ///
     /// # Errors
     /// If there is no such scenario.
@@ -202,7 +203,8 @@ impl Cluster {
         self.with_seed(seed, |built| Ok(built.story(seed)?))
     }
 
-    /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed up to three times.
+    /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed up to three
+    /// times.
     pub fn account(&self, seed: u64) -> Result<Option<FailureAccount>, Error> {
         self.with_seed(seed, |built| {
             let outcome = self.judge(seed)?;
@@ -211,8 +213,8 @@ impl Cluster {
         })
     }
 
-    /// Reduces a failing seed to the few faults and nodes that it needs, and writes these as a file for [`open`](Self::open). Returns
-    /// its text, or `None` if the seed violates no property.
+    /// Reduces a failing seed to the few faults and nodes that it needs, and writes these as a file for
+    /// [`open`](Self::open). Returns its text, or `None` if the seed violates no property.
     pub fn shrink(&self, seed: u64, file: impl AsRef<Path>) -> Result<Option<String>, Error> {
         self.with_seed(seed, |built| {
             let file = file.as_ref();
@@ -233,15 +235,16 @@ impl Cluster {
         })
     }
 
-    /// Saves a seed with its nodes, for [`replay`](Self::replay) and `raftbox serve FILE` on any machine. The file has the variables
-    /// that programs get from your shell.
+    /// Saves a seed with its nodes, for [`replay`](Self::replay) and `raftbox serve FILE` on any machine. The file has
+    /// the variables that programs get from your shell.
     pub fn save(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         files::check_out(file.as_ref())?;
         let run = self.with_seed(seed, |built| built.nodes.record(&built.header(seed), Keep::All))?;
         files::write_run(file.as_ref(), &run).map(drop)
     }
 
-    /// Writes a seed as one HTML file, to watch it in a browser. This needs the feature `full`, or a checkout of raftbox.
+    /// Writes a seed as one HTML file, to watch it in a browser. This needs the feature `full`, or a checkout of
+    /// raftbox.
     pub fn page(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         self.with_seed(seed, |built| {
             let header = built.header(seed);
@@ -250,7 +253,8 @@ impl Cluster {
         })
     }
 
-    /// Writes the built nodes and their files into one file. Other machines [`open`](Self::open) it, and need neither Go nor Rust.
+    /// Writes the built nodes and their files into one file. Other machines [`open`](Self::open) it, and need neither
+    /// Go nor Rust.
     pub fn pack(&self, file: impl AsRef<Path>) -> Result<(), Error> {
         pack::check(file.as_ref())?;
         self.built()?.write_pack(file.as_ref()).map(drop)

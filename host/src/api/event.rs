@@ -1,4 +1,7 @@
-//! The events of a run: causes and effects, their binary form, digests, times and random numbers.
+//! The events of a run: causes and effects, their binary form, digests, times and random numbers. *Kept for
+//! compatibility.*
+//!
+//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
 //!
 //! Details: [`raftbox_event`].
 

@@ -1,4 +1,7 @@
-//! Describes a run to people: as lines, as a story, and as views of the cluster after any event.
+//! Describes a run to people: as lines, as a story, and as views of the cluster after any event. *Kept for
+//! compatibility.*
+//!
+//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
 //!
 //! Details: [`raftbox_explain`].
 

@@ -1,4 +1,6 @@
-//! The state of nodes, links and disks, derived from events.
+//! The state of nodes, links and disks, derived from events. *Kept for compatibility.*
+//!
+//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
 
 pub use raftbox_observe::Observed;
 

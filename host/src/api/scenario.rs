@@ -1,5 +1,7 @@
 //! The inputs of a run: scenarios as TOML files, plans, and the mix of faults of a seed. Also facts, lessons and
-//! earlier releases.
+//! earlier releases. *Kept for compatibility.*
+//!
+//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
 //!
 //! Details: [`raftbox_scenario`].
 

@@ -1,4 +1,6 @@
-//! Runs a cluster: schedules its events, applies them, and records them.
+//! Runs a cluster: schedules its events, applies them, and records them. *Kept for compatibility.*
+//!
+//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
 
 #[doc(no_inline)]
 pub use crate::event::draw;

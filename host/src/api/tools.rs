@@ -1,5 +1,7 @@
 //! Tools for whole runs. They test a node under many seeds and scenarios, shrink failures, and save, share and branch
-//! runs.
+//! runs. *Kept for compatibility.*
+//!
+//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
 
 /// Branches: variants of one run with different interventions.
 ///
