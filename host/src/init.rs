@@ -1,8 +1,8 @@
 //! Drafts the first cluster file of a project, for `raftbox init`.
 //!
-//! A project mostly says already how its servers run: in its manifests, its compose file and its Dockerfile. This module
-//! reads those files. It runs none of their commands, and never opens `.env` or the file of a secret. Each thing that it
-//! cannot know becomes a `Question`, which the file shows as a marked line.
+//! A project mostly says already how its servers run: in its manifests, its compose file and its Dockerfile. This
+//! module reads those files. It runs none of their commands, and never opens `.env` or the file of a secret. Each thing
+//! that it cannot know becomes a `Question`, which the file shows as a marked line.
 //!
 //! ```text
 //! compose ──Service──┐

@@ -1,6 +1,7 @@
-//! Runs one seed of a cluster without any fault, and notes what its servers do.
+//! Runs one seed of a cluster without any fault (a *calm* run), and notes what its servers do.
 //!
-//! A first cluster file mostly fails for plain reasons, such as a wrong port. Faults would only hide those.
+//! A first cluster file mostly fails for plain reasons, such as a wrong port. Faults would only hide those. So the
+//! command prints these observations as a checklist: who listens, who connects, who leads, and which requests succeed.
 
 use crate::Error;
 use crate::cluster::{Changes, Engine, Recipe};
@@ -32,7 +33,7 @@ pub(crate) struct CalmRun {
     pub(crate) servers: BTreeMap<NodeId, Server>,
     /// The first server that became the leader, and the time of that.
     pub(crate) leader: Option<(NodeId, Micros)>,
-    /// Whether a tap in the Raft library reports facts.
+    /// Whether the servers use a known Raft library, to which raftbox has added a *tap*: code that reports each step.
     pub(crate) has_tap: bool,
     /// The results of each kind of operation, such as `read`.
     pub(crate) operations: BTreeMap<String, Results>,
@@ -71,10 +72,11 @@ impl Results {
     }
 }
 
-/// The fields of a history's entry that matter here.
+/// A line that a client prints for a request or its result, such as `{"type": "ok", "f": "read", "value": 3}`.
 #[derive(Deserialize)]
 struct Entry {
     r#type: String,
+    /// The kind of operation.
     f: String,
     value: Option<serde_json::Value>,
     error: Option<String>,
@@ -115,28 +117,39 @@ impl CalmRun {
     }
 
     fn observe(&mut self, observed: &Observed<'_>, logs: &mut Logs) {
-        if logs.observe(observed.event).is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader)) {
-            self.leader = self.leader.or(observed.event.node().map(|node| (node, observed.at)));
+        let log_line = logs.observe(observed.event);
+        let shows_new_leader = log_line.is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader));
+        if shows_new_leader && self.leader.is_none() {
+            self.leader = observed.event.node().map(|node| (node, observed.at));
+        }
+
+        // A report of a Raft step is a printed line too, but no output of the server's own.
+        if let Some((_, RaftFact { change, .. })) = RaftFact::of(observed.event) {
+            if let Change::Start(start) = change {
+                self.has_tap |= start.is_tap;
+            }
+            return;
         }
 
         match *observed.event {
-            _ if let Some((_, RaftFact { change, .. })) = RaftFact::of(observed.event) => {
-                if let Change::Start(start) = change {
-                    self.has_tap |= start.is_tap;
-                }
-            }
             Event::Effect(Effect::Printed { node, line }) => self.read_line(node, &String::from_utf8_lossy(line)),
-            Event::Effect(Effect::Connection { node, peer, port, change }) => {
-                let Some(server) = self.servers.get_mut(&peer).filter(|_| node != peer) else { return };
-                if change == Connection::Made {
-                    server.accepted_ports.insert(port);
-                    server.refused_ports.remove(&port);
-                    server.peer_ports.extend(is_server(node).then_some(port));
-                } else if change == Connection::Refused && !server.accepted_ports.contains(&port) {
-                    server.refused_ports.insert(port);
-                }
+            Event::Effect(Effect::Connection { node, peer, port, change }) if node != peer => {
+                self.note_connection(node, peer, port, change);
             }
             _ => {}
+        }
+    }
+
+    fn note_connection(&mut self, from: NodeId, to: NodeId, port: u16, change: Connection) {
+        let Some(server) = self.servers.get_mut(&to) else { return };
+        if change == Connection::Made {
+            server.accepted_ports.insert(port);
+            server.refused_ports.remove(&port);
+            if is_server(from) {
+                server.peer_ports.insert(port);
+            }
+        } else if change == Connection::Refused && !server.accepted_ports.contains(&port) {
+            server.refused_ports.insert(port);
         }
     }
 
@@ -160,7 +173,9 @@ impl CalmRun {
             }
             _ => {
                 results.failures += 1;
-                entry.error.into_iter().for_each(|error| *results.errors.entry(error).or_default() += 1);
+                if let Some(error) = entry.error {
+                    *results.errors.entry(error).or_default() += 1;
+                }
             }
         }
     }

@@ -1,4 +1,11 @@
-//! Reads the services of a compose file. Most keys have a short and a long form, and this file makes them equal.
+//! Reads the services of a Docker Compose file, for `raftbox init`.
+//!
+//! Most keys have a short and a long form. Both give the same [`Service`]:
+//!
+//! ```text
+//! volumes: ['./conf:/etc/kv:ro']     volumes: [{type: bind, source: conf, target: /etc/kv, read_only: true}]
+//! environment: [A=1]                 environment: {A: 1}
+//! ```
 //!
 //! Compose fills its variables from the shell and from `.env`. Both can have secrets, so here a variable gets only the
 //! default that the compose file itself has.
@@ -74,12 +81,8 @@ impl Service {
         let networks = Vec::from_iter(keys["networks"].as_hash().into_iter().flat_map(|networks| networks.values()));
         let aliases = networks.iter().flat_map(|network| texts(&network["aliases"]));
         let mut host_names = Vec::new();
-        for host_name in text(&keys["hostname"])
-            .into_iter()
-            .chain([name.clone()])
-            .chain(text(&keys["container_name"]))
-            .chain(aliases)
-        {
+        let own_names = [text(&keys["hostname"]), Some(name.clone()), text(&keys["container_name"])];
+        for host_name in own_names.into_iter().flatten().chain(aliases) {
             if !host_names.contains(&host_name) {
                 host_names.push(host_name);
             }
@@ -117,7 +120,7 @@ impl Service {
 fn text(value: &Yaml) -> Option<String> {
     match value {
         // Paths often begin with `$PWD`, which Compose takes for the folder of its file.
-        Yaml::String(text) => Some(shell::expand(text, &|name| (name == "PWD").then(|| ".".into()))),
+        Yaml::String(text) => Some(shell::expand(text, &|name| if name == "PWD" { Some(".".into()) } else { None })),
         Yaml::Real(text) => Some(text.clone()),
         Yaml::Integer(number) => Some(number.to_string()),
         Yaml::Boolean(switch) => Some(switch.to_string()),
@@ -138,7 +141,7 @@ fn texts(value: &Yaml) -> Vec<String> {
     items(value).filter_map(text).collect()
 }
 
-/// Returns the items of a list whose long form has the name in a key.
+/// Returns the names in a list. An item is a name, or a table with the name in `key`.
 fn names(value: &Yaml, key: &str) -> Vec<String> {
     items(value).filter_map(|item| text(item).or_else(|| text(&item[key]))).collect()
 }
@@ -168,7 +171,11 @@ fn variables(value: &Yaml) -> BTreeMap<String, String> {
 }
 
 fn build_settings(build: &Yaml, folder: &Path) -> Option<BuildSettings> {
-    let context = text(build).or_else(|| text(&build["context"])).or_else(|| build.is_hash().then(|| ".".into()))?;
+    let context = match text(build).or_else(|| text(&build["context"])) {
+        Some(context) => context,
+        None if build.is_hash() => ".".into(),
+        None => return None,
+    };
     let context = normalize(&folder.join(context));
     Some(BuildSettings {
         dockerfile: normalize(&context.join(text(&build["dockerfile"]).as_deref().unwrap_or(USUAL_NAME))),
@@ -178,6 +185,7 @@ fn build_settings(build: &Yaml, folder: &Path) -> Option<BuildSettings> {
     })
 }
 
+/// Returns the source on the host of each path in the container, from the keys `volumes`, `tmpfs` and `configs`.
 fn mounts(keys: &Yaml, document: &Yaml, folder: &Path) -> BTreeMap<String, Option<PathBuf>> {
     let mut mounts = BTreeMap::new();
     let mut add = |target: &str, source: Option<String>| {
@@ -195,8 +203,11 @@ fn mounts(keys: &Yaml, document: &Yaml, folder: &Path) -> BTreeMap<String, Optio
         // A source without a path is the name of a volume.
         let is_path =
             |source: &String| source.starts_with(['.', '/', '~', '$']) || volume["type"].as_str() == Some("bind");
-        target.iter().for_each(|target| add(target, source.clone().filter(is_path)));
+        if let Some(target) = target {
+            add(&target, source.filter(is_path));
+        }
     }
+
     for line in texts(&keys["tmpfs"]) {
         add(line.split(':').next().unwrap_or_default(), None);
     }
@@ -213,12 +224,14 @@ fn mounts(keys: &Yaml, document: &Yaml, folder: &Path) -> BTreeMap<String, Optio
 fn read_only_target(volume: &Yaml) -> Option<String> {
     let Some(line) = text(volume) else {
         let target = text(&volume["target"])?;
-        return volume["read_only"].as_bool()?.then(|| absolute(&target));
+        return if volume["read_only"].as_bool()? { Some(absolute(&target)) } else { None };
     };
-    let [_, target, options] = Vec::from_iter(line.split(':'))[..] else { return None };
-    options.split(',').any(|option| option == "ro").then(|| absolute(target))
+
+    let [_source, target, options] = Vec::from_iter(line.split(':'))[..] else { return None };
+    if options.split(',').any(|option| option == "ro") { Some(absolute(target)) } else { None }
 }
 
+/// Returns the absolute form of a path in a container.
 fn absolute(target: &str) -> String {
     normalize(&Path::new("/").join(target)).to_string_lossy().into_owned()
 }

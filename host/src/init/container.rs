@@ -1,7 +1,14 @@
-//! Works out how a service starts its program: the arguments, variables and files that its container would have.
+//! Works out how a service of a compose file starts its program, for `raftbox init`.
 //!
-//! A service overrides its image, as in Docker. If the command is a script such as `sleep 5 && ./server -v`, its last
-//! command is the program. raftbox understands a few commands before that one, and asks about the others.
+//! The result is a [`Launch`]: the arguments, variables and files that the container would have. A service overrides
+//! its image, as in Docker. If the command is a shell script, its last command is the program:
+//!
+//! ```text
+//! command:  sh -c 'sleep 2 && mkdir -p /data && exec kv -id $HOSTNAME'     on the host n1
+//! launch:   start = 2 s,  folders = [/data],  args = [-id, n1]              of the program kv
+//! ```
+//!
+//! Each thing that raftbox does not understand, such as another command in that script, becomes a [`Question`].
 
 use super::compose::Service;
 use super::dockerfile::Image;
@@ -45,6 +52,7 @@ impl Container {
         let mut container =
             Self { service, image: image.unwrap_or_default(), program: None, launch, questions: Vec::new() };
 
+        // The variables come first, because a script can use them.
         container.launch.env.clone_from(&container.image.env);
         container.launch.env.retain(|name, _| !SYSTEM_VARIABLES.contains(&name.as_str()));
         container.launch.env.extend(container.service.env.clone());
@@ -73,8 +81,12 @@ impl Container {
         // A new entry point also cancels the command of the image.
         let Self { service, image, .. } = self;
         let entrypoint = service.entrypoint.as_ref().unwrap_or(&image.entrypoint);
-        let command = service.command.as_ref().or(service.entrypoint.is_none().then_some(&image.command));
-        let words = Vec::from_iter(entrypoint.iter().chain(command.into_iter().flatten()).cloned());
+        let command: &[String] = match (&service.command, &service.entrypoint) {
+            (Some(command), _) => command,
+            (None, Some(_)) => &[],
+            (None, None) => &image.command,
+        };
+        let words = [entrypoint, command].concat();
 
         match &words[..] {
             [shell, flag, script, ..] if is_shell(shell) && flag.starts_with('-') && flag.ends_with('c') => {
@@ -87,26 +99,19 @@ impl Container {
     /// Notes the effects of the first commands of a script, and returns its last one.
     fn read_script(&mut self, script: &str) -> Vec<String> {
         let host_name = self.service.host_names.first().cloned();
-        let lookup =
-            |name: &str| self.launch.env.get(name).cloned().or(host_name.clone().filter(|_| name == "HOSTNAME"));
+        let lookup = |name: &str| match self.launch.env.get(name) {
+            Some(value) => Some(value.clone()),
+            None if name == "HOSTNAME" => host_name.clone(),
+            None => None,
+        };
         let script = shell::expand(script, &lookup).replace("$(hostname)", host_name.as_deref().unwrap_or_default());
         let mut commands = shell::commands(&script).unwrap_or_default();
         let last = commands.pop().unwrap_or_default();
 
-        let mut is_understood = !last.is_empty() && !script.contains("$(") && !script.contains('`');
+        let has_substitution = script.contains("$(") || script.contains('`');
+        let mut is_understood = !last.is_empty() && !has_substitution;
         for command in &commands {
-            match Vec::from_iter(command.iter().map(String::as_str))[..] {
-                ["sleep", time] if let Ok(Span(pause)) = format!("{}s", time.trim_end_matches('s')).parse() => {
-                    self.launch.start = self.launch.start.saturating_add(pause);
-                }
-                ["mkdir", ref paths @ ..] if paths.iter().all(|path| path.starts_with(['-', '/'])) => {
-                    self.launch
-                        .folders
-                        .extend(paths.iter().filter(|path| path.starts_with('/')).map(|path| (*path).to_owned()));
-                }
-                ["echo" | "set", ..] => {}
-                _ => is_understood = false,
-            }
+            is_understood &= self.apply_command(&Vec::from_iter(command.iter().map(String::as_str)));
         }
         if !is_understood {
             self.ask(
@@ -114,12 +119,38 @@ impl Container {
             );
         }
 
+        // The last command can look like `A=1 B=2 exec kv -v`.
         let assignments = Vec::from_iter(last.iter().map_while(|word| shell::assignment(word)));
         self.launch.env.extend(assignments.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         last.iter().skip(assignments.len()).skip_while(|word| *word == "exec").cloned().collect()
     }
 
+    /// Applies a command that comes before the program to the launch. Returns whether raftbox understands it.
+    fn apply_command(&mut self, words: &[&str]) -> bool {
+        match words {
+            ["sleep", time] if let Ok(Span(pause)) = format!("{}s", time.trim_end_matches('s')).parse() => {
+                self.launch.start = self.launch.start.saturating_add(pause);
+            }
+            ["mkdir", args @ ..] if args.iter().all(|arg| arg.starts_with(['-', '/'])) => {
+                let folders = args.iter().filter(|arg| arg.starts_with('/'));
+                self.launch.folders.extend(folders.map(|folder| (*folder).to_owned()));
+            }
+            ["echo" | "set", ..] => {}
+            _ => return false,
+        }
+        true
+    }
+
     /// Splits a command line into the program and its arguments.
+    ///
+    /// ```text
+    /// words                       program   arguments
+    /// /bin/kv -a                  kv        -a
+    /// go run ./cmd/kv -a          kv        -a
+    /// cargo run --bin kv -- -a    kv        -a
+    /// tini -- kv -a               kv        -a
+    /// /start.sh -a                unknown   -a, and a question
+    /// ```
     fn find_program(&mut self, words: &[String], programs: &[String], has_image: bool) {
         let names = Vec::from_iter(words.iter().map(|word| base_name(word)));
         let built = self.image.builds.iter().filter_map(|build| build.name.as_ref());
@@ -134,11 +165,17 @@ impl Container {
             ["cargo", "run", ..] => (names[..after_dashes].iter().copied().find(is_known), after_dashes),
             _ if names.get(after_dashes).is_some_and(is_known) => (Some(names[after_dashes]), after_dashes + 1),
             [first, ..] if first.ends_with(".sh") || is_shell(first) => {
-                let script_count = if is_shell(first) { 2 } else { 1 }.min(words.len());
-                let script = &words[script_count - 1];
-                self.ask(format!("The containers start through {script}, which raftbox does not run. Add the arguments that it passes."));
-                let program = names.get(script_count).copied().filter(is_known);
-                (program, script_count + usize::from(program.is_some()))
+                // This is `start.sh ...` or `sh start.sh ...`.
+                let script_index = usize::from(is_shell(first) && words.len() > 1);
+                let script = &words[script_index];
+                self.ask(format!(
+                    "The containers start through {script}, which raftbox does not run. \
+                     Add the arguments that it passes."
+                ));
+                match names.get(script_index + 1) {
+                    Some(name) if is_known(name) => (Some(*name), script_index + 2),
+                    _ => (None, script_index + 1),
+                }
             }
             // Without the Dockerfile, the entry point is unknown, and the words are its arguments.
             [first, ..] if !words[0].starts_with('-') && (has_image || words[0].contains('/')) => (Some(first), 1),
@@ -148,6 +185,7 @@ impl Container {
         self.launch.args = words[first_arg..].to_vec();
     }
 
+    /// Adds the files that the image copies, and then the service's mounts, which hide those below them.
     fn add_files(&mut self, programs: &[String]) {
         let Self { service, image, launch, .. } = self;
 
@@ -160,16 +198,16 @@ impl Container {
         launch.files.extend(copies.map(|(target, source)| (target.clone(), source.to_string_lossy().into_owned())));
         launch.folders.extend(image.folders.iter().cloned());
 
-        let mut outside = Vec::new();
-        let mut writable = Vec::new();
+        let mut mounts_outside_project = Vec::new();
+        let mut writable_mounts = Vec::new();
         for (target, source) in &service.mounts {
             launch.files.retain(|path, _| !Path::new(path).starts_with(target));
             match source {
-                Some(source) if !is_in_project(source) => outside.push(target.clone()),
+                Some(source) if !is_in_project(source) => mounts_outside_project.push(target.clone()),
                 Some(source) if source.exists() => {
                     launch.files.insert(target.clone(), source.to_string_lossy().into_owned());
                     if source.is_dir() && !service.read_only_mounts.contains(target) {
-                        writable.push(target.clone());
+                        writable_mounts.push(target.clone());
                     }
                 }
                 // Docker creates a missing source as an empty folder.
@@ -179,22 +217,23 @@ impl Container {
 
         // A relative path needs the container's working folder. Otherwise the program starts in its package.
         let working_folder = service.working_folder.as_deref().or(image.working_folder.as_deref()).unwrap_or("/");
-        let is_used = match working_folder {
+        let needs_working_folder = match working_folder {
             "/" => launch.files.keys().any(|path| !path.starts_with("/etc/")),
             _ => launch.files.keys().chain(&launch.folders).any(|path| Path::new(path).starts_with(working_folder)),
         };
-        if is_used {
+        if needs_working_folder {
             launch.env.insert("PWD".into(), working_folder.into());
         }
 
         launch.folders.retain(|folder| !launch.files.contains_key(folder) && !folder.contains('$'));
         launch.folders.sort();
         launch.folders.dedup();
-        for target in writable {
+
+        for target in writable_mounts {
             let advice = "If that has the data of an earlier run, list the path in `folders` instead of `files`.";
             self.ask(format!("The servers start with a copy of your folder in {target}. {advice}"));
         }
-        for target in outside {
+        for target in mounts_outside_project {
             let example = format!("files.{} = \"path/in/project\"", toml_syntax::key(&target));
             self.ask_with_example(
                 format!(
@@ -255,6 +294,7 @@ fn is_shell(program: &str) -> bool {
     matches!(base_name(program), "sh" | "ash" | "bash" | "dash")
 }
 
+/// Whether a path is relative, and has no `..`, `~` or variable.
 fn is_in_project(path: &Path) -> bool {
     let is_plain = |part: Component<'_>| match part {
         Component::Normal(name) => !name.to_string_lossy().contains(['~', '$']),

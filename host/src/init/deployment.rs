@@ -1,7 +1,15 @@
-//! Chooses a project's compose file, and the services in it that are its servers.
+//! Chooses a project's compose file, and the services in it that are its servers, for `raftbox init`.
 //!
-//! Servers are services that run the same program from the same image. A compose file can have other services too, such
-//! as a dashboard. So the largest group wins that has an image of this project.
+//! Servers are services that run the same program from the same image. Each such set is a [`Candidate`]. A compose file
+//! can have other services too, so a candidate needs [`Evidence`] that its image belongs to this project:
+//!
+//! ```text
+//! services               image                 evidence
+//! node1, node2, node3    build: .              the file builds it       chosen
+//! grafana                grafana/grafana       none                     left out
+//! ```
+//!
+//! The result is a [`Deployment`]. Each thing that raftbox must guess becomes a [`Question`] for the user.
 
 use super::compose::{self, Service};
 use super::container::Container;
@@ -22,12 +30,16 @@ const START_DELAY: Micros = 100_000;
 /// The same if the second one waits for a health check, which raftbox does not run.
 const HEALTHY_DELAY: Micros = 3_000_000;
 
+/// The fewest servers with which Raft survives a crash.
+const SMALLEST_CLUSTER: usize = 3;
+
 /// The servers of a compose file.
 pub(crate) struct Deployment {
     pub(crate) file: PathBuf,
     pub(crate) server_count: usize,
+    /// The key `hosts`, unless the servers have the usual names.
     pub(super) hosts: Option<Hosts>,
-    /// The largest group is the first.
+    /// The servers that share one table of the cluster file. The largest group is the first.
     pub(super) groups: Vec<Group>,
     /// The name of their executable, and the builds of their Dockerfile.
     pub(super) program: Option<String>,
@@ -61,7 +73,10 @@ struct Candidate {
 impl Deployment {
     /// Reads the user's compose file, or else the one in the project that has the most servers.
     pub(super) fn find(chosen_file: Option<&Path>, packages: &[Package]) -> Result<Option<Self>, Error> {
-        let mut files = chosen_file.map_or_else(|| find_files(&is_compose_file), |file| vec![file.to_owned()]);
+        let mut files = match chosen_file {
+            Some(file) => vec![file.to_owned()],
+            None => find_files(&is_compose_file),
+        };
         // A longer name is that of a variant, such as `compose.test.yml`.
         files.sort_by_key(|file| (file.components().count(), file.as_os_str().len()));
 
@@ -76,17 +91,24 @@ impl Deployment {
 
         // Of equal ones, `max_by_key` takes the last, and the nearest file is the first.
         let best = candidates.into_iter().rev().max_by_key(Candidate::rank);
-        match (best, first_error, chosen_file) {
-            // A broken file must not leave the choice to one that is further away.
-            (best, Some((file, error)), _) if best.is_none() || *file == files[0] => Err(error),
-            (None, _, Some(file)) => {
+
+        // A broken file must not leave the choice to one that is further away.
+        if let Some((file, error)) = first_error
+            && (best.is_none() || *file == files[0])
+        {
+            return Err(error);
+        }
+        match (best, chosen_file) {
+            (Some(candidate), _) => Self::from_candidate(candidate).map(Some),
+            (None, Some(file)) => {
                 Err(wrong(format!("{}: no service of this file runs a program of this project", file.display())))
             }
-            (best, ..) => best.map(Self::of).transpose(),
+            (None, None) => Ok(None),
         }
     }
 
-    fn of(Candidate { file, mut containers, evidence, left_out }: Candidate) -> Result<Self, Error> {
+    fn from_candidate(candidate: Candidate) -> Result<Self, Error> {
+        let Candidate { file, mut containers, evidence, left_out } = candidate;
         let mut questions = Vec::from_iter(remove_job(&mut containers));
         let server_count = containers.len();
         if server_count > NODES_MAX as usize {
@@ -138,10 +160,13 @@ fn is_compose_file(name: &str) -> bool {
 }
 
 impl Candidate {
+    /// Returns the candidates in one compose file.
     fn all_in(file: &Path, packages: &[Package]) -> Result<Vec<Self>, Error> {
         let programs = Vec::from_iter(packages.iter().map(|package| package.name.clone()));
         let project_image =
             [folder_of(file), Path::new(".")].into_iter().find_map(|folder| Image::in_folder(folder).ok()?);
+
+        // A service with profiles starts only on demand. It counts if it has a build, or if all services are like that.
         let mut services = compose::read(file)?;
         if services.iter().any(|service| !service.has_profiles) {
             services.retain(|service| !service.has_profiles || service.build.is_some());
@@ -179,10 +204,10 @@ impl Candidate {
         Ok(groups.into_iter().filter_map(candidate).collect())
     }
 
-    /// A cluster beats a single server, whatever its evidence.
+    /// The candidate with the highest rank is chosen. A cluster beats a single server, whatever its evidence.
     fn rank(&self) -> (bool, Evidence, usize) {
         // Three servers show as much as five, and cost less.
-        (self.containers.len() > 1, self.evidence, self.containers.len().min(3))
+        (self.containers.len() > 1, self.evidence, self.containers.len().min(SMALLEST_CLUSTER))
     }
 }
 
@@ -198,6 +223,7 @@ fn replicas(service: &Service) -> Vec<Service> {
         .collect()
 }
 
+/// Two services have the same image if they build the same folder, or else name the same one.
 fn runs_same_program(one: &Container, other: &Container) -> bool {
     let origin = |Container { service, .. }: &Container| match &service.build {
         Some(build) => (Some(build.context.clone()), None),
@@ -210,29 +236,27 @@ fn evidence_of(containers: &[Container], programs: &[String], has_dockerfile: bo
     let service = &containers[0].service;
     let image_name =
         base_name(service.image.as_deref().unwrap_or_default()).split([':', '@']).next().unwrap_or_default();
-    let runs_own_program = service
-        .command
-        .iter()
-        .chain(&service.entrypoint)
-        .flatten()
-        .any(|word| programs.iter().any(|name| name == base_name(word)));
+    let mut words = service.command.iter().chain(&service.entrypoint).flatten();
+    let runs_own_program = words.any(|word| programs.iter().any(|name| name == base_name(word)));
 
     if service.build.is_some() {
         Some(Evidence::Build)
     } else if runs_own_program || programs.iter().any(|name| name == image_name) {
         Some(Evidence::Name)
+    } else if has_dockerfile && containers.len() >= SMALLEST_CLUSTER {
+        Some(Evidence::Count)
     } else {
-        (has_dockerfile && containers.len() >= 3).then_some(Evidence::Count)
+        None
     }
 }
 
 /// Removes a service that has the servers' program, but seems to be a command for them: it waits for a server, and its
-/// name breaks their pattern. Returns a question about it.
+/// name breaks their pattern, as `init` does beside `node1` to `node3`. Returns a question about it.
 fn remove_job(containers: &mut Vec<Container>) -> Option<Question> {
     let stem = |container: &Container| container.service.name.replace(|letter: char| letter.is_ascii_digit(), "");
     let is_job = |job: &Container| {
         let others = Vec::from_iter(containers.iter().filter(|other| stem(other) != stem(job)));
-        let has_pattern = others.len() >= 3 && others.iter().all(|other| stem(other) == stem(others[0]));
+        let has_pattern = others.len() >= SMALLEST_CLUSTER && others.iter().all(|other| stem(other) == stem(others[0]));
         let waits_for = |other: &&Container| job.service.dependencies.iter().any(|it| it.service == other.service.name);
         has_pattern && others.len() == containers.len() - 1 && others.iter().any(waits_for)
     };
@@ -277,8 +301,11 @@ fn delay_dependent_servers(containers: &mut [Container]) {
 /// Replaces the fixed addresses of the servers by those of their machines. Returns a question if there are any.
 fn replace_fixed_addresses(containers: &mut [Container]) -> Option<Question> {
     let addresses = Vec::from_iter(containers.iter().map(|container| container.service.fixed_address.clone()));
-    addresses.iter().flatten().next()?;
+    if addresses.iter().all(Option::is_none) {
+        return None;
+    }
 
+    // A text is cut after each character that no IPv4 address has: `-join=172.20.0.5:80` has the piece `172.20.0.5:`.
     let is_in_address = |letter: char| letter.is_ascii_digit() || letter == '.';
     let replace = |piece: &str| {
         let address = piece.trim_end_matches(|letter| !is_in_address(letter));

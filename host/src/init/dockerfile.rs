@@ -1,4 +1,16 @@
-//! Reads a Dockerfile: the program that it builds, and the command, variables and files of its image.
+//! Reads a Dockerfile for `raftbox init`: the program that it builds, and the command, variables and files of its
+//! image.
+//!
+//! Nothing is run. A [`StageReader`] follows the instructions of each stage, and notes their effects in an [`Image`]:
+//!
+//! ```text
+//! FROM golang AS build
+//! COPY . /src                                  files: /src comes from the project's root
+//! RUN cd /src && go build -o /kv ./cmd/kv      builds: the package cmd/kv, as the executable kv
+//! FROM alpine                                  a new image, which keeps only the list of builds
+//! COPY --from=build /src/kv.conf /etc/         files: /etc/kv.conf comes from the project's kv.conf
+//! CMD ["/kv", "-v"]                            command
+//! ```
 
 use super::project_files::{base_name, normalize};
 use super::shell;
@@ -14,7 +26,7 @@ use std::path::{Path, PathBuf};
 
 pub(super) const USUAL_NAME: &str = "Dockerfile";
 
-/// The key `build` of a service.
+/// The key `build` of a service in a compose file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct BuildSettings {
     /// The folder from which the Dockerfile copies.
@@ -68,7 +80,7 @@ impl Image {
     pub(super) fn in_folder(folder: &Path) -> Result<Option<Self>, Error> {
         let dockerfile = normalize(&folder.join(USUAL_NAME));
         let settings = BuildSettings { context: ".".into(), dockerfile, ..BuildSettings::default() };
-        settings.dockerfile.is_file().then(|| Self::read(&settings)).transpose()
+        if settings.dockerfile.is_file() { Self::read(&settings).map(Some) } else { Ok(None) }
     }
 
     pub(super) fn read(settings: &BuildSettings) -> Result<Self, Error> {
@@ -80,8 +92,11 @@ impl Image {
         let text = text.replace("\r\n", "\n");
         let dockerfile: Dockerfile<'_> = parser::parse(&text).map_err(|error| error.to_string())?;
 
+        // An `ARG` before the first stage holds for all stages.
         let mut global = StageReader { settings, earlier: &[], args: BTreeMap::new(), image: Self::default() };
-        dockerfile.global_args().for_each(|arg| global.declare_args(&arg.arguments.value));
+        for arg in dockerfile.global_args() {
+            global.declare_args(&arg.arguments.value);
+        }
 
         let mut stages: Vec<(String, Self)> = Vec::new();
         for stage in dockerfile.stages() {
@@ -108,10 +123,14 @@ impl Image {
     /// Returns the place in the project from which a path in the image was copied.
     fn source_of(&self, path: &str) -> Option<PathBuf> {
         let path = self.absolute(path);
-        self.files
-            .iter()
-            .rev()
-            .find_map(|(target, source)| Some(normalize(&source.join(Path::new(&path).strip_prefix(target).ok()?))))
+
+        // In reverse order, a path comes before the folders that contain it.
+        for (target, source) in self.files.iter().rev() {
+            if let Ok(rest) = Path::new(&path).strip_prefix(target) {
+                return Some(normalize(&source.join(rest)));
+            }
+        }
+        None
     }
 }
 
@@ -133,10 +152,11 @@ impl StageReader<'_> {
                 Instruction::Entrypoint(entrypoint) => self.image.entrypoint = words_of(&entrypoint.arguments),
                 Instruction::Cmd(command) => self.image.command = words_of(&command.arguments),
                 Instruction::Expose(expose) => {
-                    let texts = Vec::from_iter(expose.arguments.iter().map(|port| self.expand(&port.value)));
-                    self.image
-                        .ports
-                        .extend(texts.iter().filter_map(|text| text.trim_end_matches("/tcp").parse::<u16>().ok()));
+                    for port in &expose.arguments {
+                        if let Ok(port) = self.expand(&port.value).trim_end_matches("/tcp").parse() {
+                            self.image.ports.push(port);
+                        }
+                    }
                 }
                 Instruction::Volume(volume) => {
                     let paths = match &volume.arguments {
@@ -163,34 +183,41 @@ impl StageReader<'_> {
         named.or_else(|| self.earlier.get(name.parse::<usize>().ok()?)).map(|(_, image)| image)
     }
 
+    /// Replaces the variables in a text. An `ENV` overrides an `ARG`.
     fn expand(&self, text: &str) -> String {
         shell::expand(text, &|name| self.image.env.get(name).or_else(|| self.args.get(name)).cloned())
     }
 
+    /// Reads an `ARG`, such as `A B=2`. A value from the compose file overrides the default.
     fn declare_args(&mut self, text: &str) {
         for word in shlex::split(text).unwrap_or_default() {
-            let (name, default) = word.split_once('=').map_or((&*word, None), |(name, value)| (name, Some(value)));
-            if let Some(value) = self.settings.args.get(name).cloned().or_else(|| default.map(|text| self.expand(text)))
-            {
+            let (name, default) = match word.split_once('=') {
+                Some((name, default)) => (name, Some(self.expand(default))),
+                None => (word.as_str(), None),
+            };
+            if let Some(value) = self.settings.args.get(name).cloned().or(default) {
                 self.args.insert(name.to_owned(), value);
             }
         }
     }
 
-    /// Reads `A=1 B=2`, or the old form `A 1`.
+    /// Reads an `ENV`: `A=1 B=2`, or the old form `A 1`. Its values see only the variables of earlier instructions.
     fn set_variables(&mut self, text: &str) {
         let words = shlex::split(text).unwrap_or_default();
-        let pairs = match words.split_first() {
-            Some((name, value)) if !name.contains('=') => vec![(name.clone(), self.expand(&value.join(" ")))],
-            _ => words
-                .iter()
-                .filter_map(|word| word.split_once('='))
-                .map(|(name, value)| (name.to_owned(), self.expand(value)))
-                .collect(),
-        };
-        self.image.env.extend(pairs);
+        let mut variables = Vec::new();
+        if let Some((name, value)) = words.split_first()
+            && !name.contains('=')
+        {
+            variables.push((name.clone(), self.expand(&value.join(" "))));
+        } else {
+            for (name, value) in words.iter().filter_map(|word| word.split_once('=')) {
+                variables.push((name.to_owned(), self.expand(value)));
+            }
+        }
+        self.image.env.extend(variables);
     }
 
+    /// Reads a `COPY` or an `ADD`. A file from an earlier stage is traced back to the project.
     fn copy(&mut self, options: &[parser::Flag<'_>], sources: &[parser::Source<'_>], destination: &str) {
         let from = options.iter().find(|flag| flag.name.value == "from").and_then(|flag| flag.value.as_ref());
         let destination = self.expand(destination);
@@ -221,7 +248,9 @@ impl StageReader<'_> {
             Command::Shell(script) => script.value.to_owned(),
             other => shlex::try_join(words_of(other).iter().map(String::as_str)).unwrap_or_default(),
         };
-        run.here_docs.iter().for_each(|document| script += &format!("\n{}", document.value));
+        for document in &run.here_docs {
+            script += &format!("\n{}", document.value);
+        }
 
         let mut folder = ".".to_owned();
         for command in shell::commands(&self.expand(&script)).unwrap_or_default() {
@@ -229,12 +258,11 @@ impl StageReader<'_> {
                 Vec::from_iter(command.iter().map(String::as_str).skip_while(|word| shell::assignment(word).is_some()));
             match words[..] {
                 ["cd", path] => folder = Path::new(&folder).join(path).to_string_lossy().into_owned(),
-                ["mkdir", ref paths @ ..] => {
-                    let paths = paths.iter().filter(|path| !path.starts_with('-'));
-                    let paths = Vec::from_iter(
-                        paths.map(|path| self.image.absolute(&Path::new(&folder).join(path).to_string_lossy())),
-                    );
-                    self.image.folders.extend(paths);
+                ["mkdir", ref arguments @ ..] => {
+                    for path in arguments.iter().filter(|argument| !argument.starts_with('-')) {
+                        let new_folder = self.image.absolute(&Path::new(&folder).join(path).to_string_lossy());
+                        self.image.folders.push(new_folder);
+                    }
                 }
                 ["go", "build" | "install", ref arguments @ ..] => {
                     self.image.builds.push(self.go_build(arguments, &folder));
@@ -247,7 +275,7 @@ impl StageReader<'_> {
         }
     }
 
-    /// `folder` is the working folder of the command.
+    /// Reads the arguments of `go build`. `folder` is the working folder of that command.
     fn go_build(&self, arguments: &[&str], folder: &str) -> Build {
         // Go takes its flags first, and then the package or its files. The value of a flag follows that flag.
         let takes_value = |word: &&str| word.starts_with('-') && !word.contains('=') && !GO_SWITCHES.contains(word);
@@ -263,13 +291,14 @@ impl StageReader<'_> {
 
         let path = path.to_string_lossy();
         let source = self.image.source_of(&path).unwrap_or_else(|| normalize(&self.settings.context.join(&*path)));
+        let builds_all_packages = package.ends_with("...");
+        let output_file = value_of(arguments, &["-o"]).filter(|output| !output.ends_with('/'));
+        let tags_flag = value_of(arguments, &["-tags", "--tags"]).map(|tags| format!("-tags={tags}"));
         Build {
             language: Source::Go,
-            folder: Some(source).filter(|_| !package.ends_with("...")),
-            name: value_of(arguments, &["-o"])
-                .filter(|file| !file.ends_with('/'))
-                .map(|file| base_name(file).to_owned()),
-            flags: value_of(arguments, &["-tags", "--tags"]).map(|tags| format!("-tags={tags}")).into_iter().collect(),
+            folder: if builds_all_packages { None } else { Some(source) },
+            name: output_file.map(|file| base_name(file).to_owned()),
+            flags: Vec::from_iter(tags_flag),
         }
     }
 }
@@ -277,6 +306,7 @@ impl StageReader<'_> {
 /// The flags of `go build` without a value.
 const GO_SWITCHES: [&str; 8] = ["-a", "-asan", "-buildvcs", "-cover", "-race", "-trimpath", "-v", "-x"];
 
+/// Reads the arguments of `cargo build`.
 fn cargo_build(arguments: &[&str]) -> Build {
     let switches = arguments.iter().filter(|word| matches!(**word, "--no-default-features" | "--all-features"));
     let features = value_of(arguments, &["--features", "-F"]).map(|features| format!("--features={features}"));
@@ -291,10 +321,14 @@ fn cargo_build(arguments: &[&str]) -> Build {
 
 /// Returns the value of the first of these flags, from `FLAG VALUE` or `FLAG=VALUE`.
 fn value_of<'a>(arguments: &[&'a str], flags: &[&str]) -> Option<&'a str> {
-    arguments.iter().enumerate().find_map(|(index, word)| match word.split_once('=') {
-        Some((flag, value)) => flags.contains(&flag).then_some(value),
-        None => arguments.get(index + 1).copied().filter(|_| flags.contains(word)),
-    })
+    for (index, word) in arguments.iter().enumerate() {
+        match word.split_once('=') {
+            Some((flag, value)) if flags.contains(&flag) => return Some(value),
+            None if flags.contains(word) => return arguments.get(index + 1).copied(),
+            _ => {}
+        }
+    }
+    None
 }
 
 /// Returns the words of a command as Docker starts it.

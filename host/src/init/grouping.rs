@@ -1,4 +1,7 @@
-//! Joins the servers that differ only in their number, so that one table with `{node}` describes them.
+//! Joins the servers that differ only in their number, so that one table of a new cluster file describes them.
+//!
+//! A [`Launch`] has the arguments, variables and files of one server. A *pattern* is a launch or a text with the
+//! placeholder `{node}`, which counts from 1, or `{node0}`, which counts from 0:
 //!
 //! ```text
 //! S1  -id=node1 -bootstrap       ─▶  S1       -id=node1 -bootstrap
@@ -26,17 +29,11 @@ pub(super) fn groups(launches: &[Launch]) -> Vec<Group> {
     let mut remaining = Vec::from_iter((1..).zip(launches));
     let mut groups = Vec::new();
     while !remaining.is_empty() {
-        // Two servers suggest a pattern, and one alone stands for itself. Of equal groups, the later servers win,
-        // because the first one is often the founder.
-        let pairs = remaining.iter().flat_map(|one| remaining.iter().map(move |other| (*one, *other)));
-        let candidates = pairs.filter_map(|(one, other)| launch_pattern(one, other)).map(|launch| {
-            let fits = |(node, own): &&(u32, &Launch)| fill_in(&launch, *node) == **own;
-            Group { nodes: remaining.iter().filter(fits).map(|(node, _)| *node).collect(), launch }
-        });
-        let largest = candidates.max_by_key(|group| group.nodes.len()).filter(|group| !group.nodes.is_empty());
-
         // No pattern gives a text with a backslash before a placeholder, so such a server keeps its texts.
-        let group = largest.unwrap_or_else(|| Group { nodes: vec![remaining[0].0], launch: remaining[0].1.clone() });
+        let group = find_largest_group(&remaining).unwrap_or_else(|| {
+            let (node, launch) = remaining[0];
+            Group { nodes: vec![node], launch: launch.clone() }
+        });
         remaining.retain(|(node, _)| !group.nodes.contains(node));
         groups.push(group);
     }
@@ -44,7 +41,27 @@ pub(super) fn groups(launches: &[Launch]) -> Vec<Group> {
     groups
 }
 
-/// Returns the key `hosts` for the names of each server, unless they are the usual ones.
+/// Derives a pattern from each pair of servers, and returns the one that fits the most servers.
+///
+/// A server also pairs with itself. Of equal groups the later one wins, because the first server is often special.
+fn find_largest_group(servers: &[(u32, &Launch)]) -> Option<Group> {
+    let mut largest: Option<Group> = None;
+    for &one in servers {
+        for &other in servers {
+            let Some(pattern) = launch_pattern(one, other) else { continue };
+            let fitting = servers.iter().filter(|(node, launch)| fill_in(&pattern, *node) == **launch);
+            let nodes = Vec::from_iter(fitting.map(|(node, _)| *node));
+
+            let size_to_reach = largest.as_ref().map_or(1, |group| group.nodes.len());
+            if nodes.len() >= size_to_reach {
+                largest = Some(Group { nodes, launch: pattern });
+            }
+        }
+    }
+    largest
+}
+
+/// Returns the key `hosts` for the names of each server, unless they are the usual `s1`, `s2` and so on.
 pub(super) fn hosts(names: Vec<String>) -> Option<Hosts> {
     let numbered = Vec::from_iter((1..).zip(names.iter().map(String::as_str)));
     let pattern = text_pattern(*numbered.first()?, *numbered.last()?);
@@ -55,7 +72,7 @@ pub(super) fn hosts(names: Vec<String>) -> Option<Hosts> {
     }
 }
 
-/// Returns the text that gives each of two servers its own text, if there is one.
+/// Returns the pattern for the texts of two servers, if there is one: `n2` of S2 and `n3` of S3 give `n{node}`.
 fn text_pattern((node, text): (u32, &str), (other_node, other_text): (u32, &str)) -> Option<String> {
     let text = escape(text);
     let other_text = escape(other_text);

@@ -1,6 +1,9 @@
-//! Finds the programs of a Go or Rust project, and chooses the one that is its server.
+//! Finds the programs of a Go or Rust project, and chooses the one that is its server, for `raftbox init`.
 //!
 //! Go and cargo list the packages. Neither command builds anything, or changes a file of the project.
+//!
+//! The best evidence for a server is that the project's containers run it. The next best is that it uses a Raft
+//! library. If several programs remain, their names decide, and the user is asked to check.
 
 use super::dockerfile::Build;
 use super::project_files::{base_name, find_files, normalize};
@@ -59,7 +62,7 @@ pub(crate) fn required_raft_library(folder: &Path) -> Option<String> {
         version.starts_with('v').then_some(path)
     });
 
-    // The lock file also has the dependencies of a workspace's members. Only those have a source.
+    // The lock file also has the dependencies of a workspace's members. Unlike the members, they have a `source`.
     let read_table = |name| read(name).parse::<toml::Table>().unwrap_or_default();
     let manifest = read_table("Cargo.toml");
     let lock_file = read_table("Cargo.lock");
@@ -100,7 +103,12 @@ impl Package {
                 return Ok(packages);
             }
         }
-        first_error.filter(|_| packages.is_empty()).map_or(Ok(packages), Err)
+
+        // A broken manifest matters only if no other one has a program.
+        match first_error {
+            Some(error) if packages.is_empty() => Err(error),
+            _ => Ok(packages),
+        }
     }
 
     /// Whether a command of a Dockerfile builds this program.
@@ -117,7 +125,7 @@ impl Package {
         }
     }
 
-    /// Orders the programs by how much they resemble a server. This only chooses a default, which the file marks.
+    /// The program with the lowest rank most resembles a server. This only chooses a default, which the file marks.
     fn rank(&self) -> impl Ord + use<> {
         let mentions = |words: &[&str]| words.iter().any(|word| self.name.contains(word));
         (
@@ -153,12 +161,14 @@ impl Choice {
         }
         packages.sort_by_key(Package::rank);
 
-        // A command that names no package builds them all.
+        // Take the tags or features from the Dockerfile's command. One that names no package builds them all.
         let mut package = packages.remove(0);
         let builds_all =
             |build: &&Build| build.language == package.language && build.folder.is_none() && build.name.is_none();
         let build = builds.iter().find(|build| package.is_built_by(build)).or_else(|| builds.iter().find(builds_all));
-        package.flags.extend(build.into_iter().flat_map(|build| build.flags.clone()));
+        if let Some(build) = build {
+            package.flags.extend_from_slice(&build.flags);
+        }
         Self { package, alternatives: packages }
     }
 }
@@ -179,6 +189,7 @@ fn output_of(command: &mut Command, manifest: &Path) -> Result<Vec<u8>, Error> {
     Ok(output.stdout)
 }
 
+/// One package in the output of `go list`.
 #[derive(Deserialize, Default)]
 #[serde(default, rename_all = "PascalCase")]
 struct GoPackage {
@@ -195,6 +206,7 @@ struct GoModule {
     path: String,
 }
 
+/// Returns the main packages of a Go module.
 fn list_go(manifest: &Path) -> Result<Vec<Package>, Error> {
     let mut command = Command::new("go");
     command.args(["list", "-e", "-json=Dir,ImportPath,Name,Deps,Module", "./..."]).current_dir(folder_of(manifest));
@@ -225,6 +237,7 @@ fn executable_of_go(import_path: &str) -> &str {
     import_path.rsplit('/').find(|part| !is_version(part)).unwrap_or(import_path)
 }
 
+/// The output of `cargo metadata`.
 #[derive(Deserialize)]
 struct Workspace {
     packages: Vec<Crate>,
@@ -251,6 +264,7 @@ struct Target {
     required_features: Vec<String>,
 }
 
+/// Returns the binaries and examples of a cargo workspace.
 fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
     // In another folder, rustup does not look for the toolchain that the project pins.
     let mut command = Command::new("cargo");
@@ -289,6 +303,7 @@ fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
 impl Workspace {
     /// Returns the Raft library of a member, which can use it through other members.
     fn raft_library_of(&self, member: &Crate) -> Option<String> {
+        // Search the members breadth first. A library from outside the workspace is preferred.
         let mut used_members = vec![member];
         let mut foreign = Vec::new();
         let mut next = 0;

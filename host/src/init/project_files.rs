@@ -21,7 +21,9 @@ pub(super) fn find_files(is_wanted: &dyn Fn(&str) -> bool) -> Vec<PathBuf> {
             let is_hidden = name.starts_with('.') && !name.contains("docker") && !name.contains("deploy");
             let is_foreign = is_hidden || matches!(&*name, "node_modules" | "target" | "testdata" | "vendor");
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                folders.extend((!is_foreign).then(|| entry.path()));
+                if !is_foreign {
+                    folders.push(entry.path());
+                }
             } else if is_wanted(&name) {
                 found.push(normalize(&entry.path()));
             }

@@ -1,7 +1,13 @@
-//! Keeps the passwords of a compose file out of the cluster file.
+//! Keeps the passwords of a compose file out of the cluster file that `raftbox init` writes.
 //!
-//! Only its name or its place in a URL shows that a value is secret. So this is a guess, and each replacement gets a
-//! marked line.
+//! ```text
+//! DB_PASSWORD=hunter2            becomes   DB_PASSWORD=not-the-real-one
+//! --db=pg://user:hunter2@host    becomes   --db=pg://user:not-the-real-one@host
+//! --private-key /etc/key.pem     stays, because a path is no secret
+//! ```
+//!
+//! Only its name or its place in a URL shows that a value is secret. So this is a guess, and the user is asked to check
+//! each replacement.
 
 use super::launch::Launch;
 use super::shell;
@@ -25,13 +31,14 @@ pub(super) fn hide(launch: &mut Launch) -> Vec<String> {
         }
     }
 
-    let mut open_flag = String::new();
+    // A value follows its flag after `=`, or as the next word.
+    let mut flag_without_value = String::new();
     for word in &mut launch.args {
         let original = word.clone();
         let (flag, value) = match original.split_once('=') {
             Some(pair) if original.starts_with('-') => pair,
             _ if original.starts_with('-') => ("", ""),
-            _ => (open_flag.as_str(), original.as_str()),
+            _ => (flag_without_value.as_str(), original.as_str()),
         };
         if let Some(replacement) = replacement(flag, value) {
             word.replace_range(original.len() - value.len().., &replacement);
@@ -39,7 +46,7 @@ pub(super) fn hide(launch: &mut Launch) -> Vec<String> {
         }
 
         let awaits_value = original.starts_with('-') && !original.contains('=');
-        open_flag = if awaits_value { original } else { String::new() };
+        flag_without_value = if awaits_value { original } else { String::new() };
     }
     hidden
 }
@@ -58,7 +65,8 @@ fn replacement(name: &str, value: &str) -> Option<String> {
     }
 
     let urls = Vec::from_iter(value.split(',').map(|url| without_password(url).unwrap_or_else(|| url.to_owned())));
-    Some(urls.join(",")).filter(|replaced| replaced != value)
+    let replaced = urls.join(",");
+    if replaced == value { None } else { Some(replaced) }
 }
 
 fn is_name_of_secret(name: &str) -> bool {
@@ -67,7 +75,7 @@ fn is_name_of_secret(name: &str) -> bool {
     let words = Vec::from_iter(words);
     let is_word = |word: &str, wanted: &str| word == wanted || word.strip_suffix('s') == Some(wanted);
 
-    // In `TOKEN_TTL`, the secret only describes the value.
+    // Mostly the last word decides: `API_TOKEN` is a secret, but `TOKEN_TTL` is not.
     match words[..] {
         ["no", ..] | [] => false,
         [.., _, "pwd"] | [.., "secret", "key", _] => true,

@@ -1,8 +1,14 @@
-//! Reads the parts of the shell's language that compose files and Dockerfiles use: variables, and lists of simple commands.
+//! Reads the parts of the shell's language that compose files and Dockerfiles use, for `raftbox init`. It runs nothing.
+//!
+//! ```text
+//! expand     --id=$ID --port=${PORT:-80} $PEER       with ID=1:   --id=1 --port=80 ${PEER}
+//! commands   sleep 2 && kv -a 2>&1 | tee log         gives        [sleep, 2], [kv, -a]
+//! ```
 
 /// Defaults nest at most this deep, as in `${A:-${B:-1}}`.
 const NESTING_MAX: usize = 8;
-/// A text has at most this many bytes after its expansion. Variables that repeat each other could double it in each line.
+/// A text has at most this many bytes after its expansion. Variables that repeat each other could double it in each
+/// line.
 const EXPANDED_BYTES_MAX: usize = 1 << 16;
 
 /// Returns the value of a variable, if it is known.
@@ -20,7 +26,7 @@ fn expand_nested(text: &str, lookup: Lookup<'_>, depth_left: usize) -> String {
     let mut rest = text;
     while let Some((before, after)) = rest.split_once('$') {
         expanded += before;
-        let Some((name, operation, following)) = split_variable(after) else {
+        let Some(Variable { name, operation, following }) = split_variable(after) else {
             expanded.push('$');
             rest = after.strip_prefix('$').unwrap_or(after);
             continue;
@@ -30,11 +36,15 @@ fn expand_nested(text: &str, lookup: Lookup<'_>, depth_left: usize) -> String {
         // With a colon, an empty value counts as none.
         let value = lookup(name).filter(|value| !(value.is_empty() && operation.starts_with(':')));
         let value = value.filter(|value| expanded.len() + value.len() <= EXPANDED_BYTES_MAX);
+
+        // The operators `-` and `=` give a default, `+` replaces a value that is set, and `?` demands one.
         let operation = operation.strip_prefix(':').unwrap_or(operation);
-        let word = || expand_nested(&operation[1..], lookup, depth_left - 1);
-        expanded += &match (value, operation.chars().next()) {
+        let operator = operation.chars().next();
+        expanded += &match (value, operator) {
             (Some(value), None | Some('-' | '=' | '?')) => value,
-            (None, Some('-' | '=')) | (Some(_), Some('+')) if depth_left > 0 => word(),
+            (None, Some('-' | '=')) | (Some(_), Some('+')) if depth_left > 0 => {
+                expand_nested(&operation[1..], lookup, depth_left - 1)
+            }
             (None, Some('+')) => String::new(),
             _ => format!("${{{name}}}"),
         };
@@ -42,22 +52,44 @@ fn expand_nested(text: &str, lookup: Lookup<'_>, depth_left: usize) -> String {
     expanded + rest
 }
 
-/// Splits the text after a `$` into the name of a variable, the operation in its braces, and the rest.
-fn split_variable(text: &str) -> Option<(&str, &str, &str)> {
-    let name_length =
-        |text: &str| text.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').unwrap_or(text.len());
-    let Some(inner) = text.strip_prefix('{') else {
-        let (name, rest) = text.split_at(name_length(text));
-        return (!name.is_empty()).then_some((name, "", rest));
+/// The text after a `$`. In `${PORT:-80}/tcp`, the three parts are `PORT`, `:-80` and `/tcp`.
+struct Variable<'a> {
+    name: &'a str,
+    operation: &'a str,
+    following: &'a str,
+}
+
+/// Splits the text after a `$`. Returns `None` if no variable begins there.
+fn split_variable(text: &str) -> Option<Variable<'_>> {
+    let (content, following) = match text.strip_prefix('{') {
+        Some(inner) => {
+            let end = find_closing_brace(inner)?;
+            (&inner[..end], &inner[end + 1..])
+        }
+        None => text.split_at(name_length(text)),
     };
 
+    let (name, operation) = content.split_at(name_length(content));
+    if name.is_empty() { None } else { Some(Variable { name, operation, following }) }
+}
+
+/// Returns the length of the variable's name with which a text begins.
+fn name_length(text: &str) -> usize {
+    text.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').unwrap_or(text.len())
+}
+
+/// Returns the offset of the `}` that matches a `{` just before the text.
+fn find_closing_brace(text: &str) -> Option<usize> {
     let mut open_braces = 1;
-    let end = inner.find(|letter| {
-        open_braces += i32::from(letter == '{') - i32::from(letter == '}');
-        open_braces == 0
-    })?;
-    let (name, operation) = inner[..end].split_at(name_length(inner));
-    (!name.is_empty()).then_some((name, operation, &inner[end + 1..]))
+    for (offset, letter) in text.char_indices() {
+        match letter {
+            '{' => open_braces += 1,
+            '}' if open_braces == 1 => return Some(offset),
+            '}' => open_braces -= 1,
+            _ => {}
+        }
+    }
+    None
 }
 
 /// Returns the variables that [`expand`] has left in a text.
@@ -74,19 +106,20 @@ pub(super) fn commands(script: &str) -> Option<Vec<Vec<String>>> {
     let script = script.replace("\r\n", "\n").replace("\\\n", " ").replace('\n', "\n ; ");
 
     let mut commands = vec![Vec::new()];
-    let mut is_redirection = false;
+    // This holds from a redirection or a pipe to the end of the command.
+    let mut skips_words = false;
     for word in shlex::split(&script)? {
         let is_pipe = word == "|";
         let ends_command = word.ends_with(';') || matches!(&*word, "&&" | "||" | "|" | "&");
         let word = if ends_command { word.trim_end_matches([';', '&', '|']) } else { &word };
-        is_redirection |= word.trim_start_matches(['1', '2', '&']).starts_with(['<', '>']);
+        skips_words |= word.trim_start_matches(['1', '2', '&']).starts_with(['<', '>']);
         let is_separator = ends_command && word.is_empty();
-        if !is_redirection && !is_separator {
+        if !skips_words && !is_separator {
             commands.last_mut()?.push(word.to_owned());
         }
         if ends_command {
             commands.push(Vec::new());
-            is_redirection = is_pipe;
+            skips_words = is_pipe;
         }
     }
     commands.retain(|command| !command.is_empty());

@@ -1,4 +1,25 @@
-//! Writes the text of a new cluster file, with its comments. A line that needs the user begins with [`MARK`].
+//! Writes the text of the new cluster file of `raftbox init`, from the [`Draft`] with all that is known of the project.
+//!
+//! A [`Question`] for the user becomes a line that begins with [`MARK`]. Without its other comments, a file looks like
+//! this:
+//!
+//! ```text
+//! nodes = 3
+//! profile = "chaos"
+//!
+//! [program]                     the largest group of servers that start in the same way (a `Launch`)
+//! go = "./cmd/kv"
+//! args = ["-id={node}", "-join=s1"]
+//!
+//! [[program.other]]             each further group
+//! nodes = ["S1"]
+//! args = ["-id=1", "-bootstrap"]
+//!
+//! [client]
+//! protocol = "http"
+//! # TODO: Write the port of your API.
+//! port = 8080
+//! ```
 
 use super::deployment::Deployment;
 use super::draft::Draft;
@@ -66,14 +87,19 @@ impl ClusterText {
         let text = printable(&one_line(text)).into_owned();
         self.add(format!("{MARK}{text}"));
         self.questions.push((self.lines.len(), text));
-        example.lines().for_each(|line| self.comment(line));
+        for line in example.lines() {
+            self.comment(line);
+        }
     }
 
+    /// Adds a list of texts, unless it is empty.
     fn add_list(&mut self, key: &str, items: &[String]) {
         let line = format!("{key} = [{}]", Vec::from_iter(items.iter().map(|item| quoted(item))).join(", "));
         if line.len() > LINE_WIDTH {
             self.add(format!("{key} = ["));
-            items.iter().for_each(|item| self.add(format!("    {},", quoted(item))));
+            for item in items {
+                self.add(format!("    {},", quoted(item)));
+            }
             self.add("]");
         } else if !items.is_empty() {
             self.add(line);
@@ -123,7 +149,9 @@ impl ClusterText {
             self.comment(&format!("For {servers}. The tables below inherit all of this, except `args` and `start`."));
         }
         self.add_launch(&main.launch, &Launch::default());
-        deployment.questions.iter().for_each(|question| self.ask(question));
+        for question in &deployment.questions {
+            self.ask(question);
+        }
 
         let mut others = Vec::from_iter(others);
         others.sort_by_key(|group| &group.nodes);

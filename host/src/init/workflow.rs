@@ -12,7 +12,7 @@ const GO_STEP: &str = "      - uses: actions/setup-go";
 /// The start of the step that runs raftbox.
 const RAFTBOX_STEP: &str = "      - uses: OWNER/";
 
-/// The thing that the user must still do.
+/// The text of the `# TODO` line in a new workflow.
 pub(crate) const QUESTION: &str =
     "Replace OWNER/raftbox by the repository of raftbox, and VERSION by a tag or a commit.";
 
@@ -35,6 +35,7 @@ impl Workflow {
             return Err(wrong(format!("--ci: GitHub would take the name of the folder {project} for an expression")));
         }
 
+        // The template ends with Go's step and raftbox's step. Only a Go project keeps the first of them.
         let (head, steps) = TEMPLATE.split_at(TEMPLATE.find(GO_STEP).expect("the template has this step"));
         let (go_step, raftbox_step) = steps.split_at(steps.find(RAFTBOX_STEP).expect("the template has this step"));
         let mut text = [head, if needs_go { go_step } else { "" }].concat();

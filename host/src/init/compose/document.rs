@@ -1,4 +1,10 @@
-//! Loads the services of a compose file as plain YAML: with their merge keys, `extends`, and the file that overrides them.
+//! Loads a Docker Compose file as plain YAML, for `raftbox init`. It resolves three ways to share keys:
+//!
+//! | way | example | resolved by |
+//! |---|---|---|
+//! | a merge key of YAML | `<<: *common` | [`parse`] |
+//! | a second file | `compose.override.yml` | [`load_with_override`] |
+//! | a service that extends another one | `extends: base` | [`extended`] |
 
 use crate::Error;
 use crate::init::project_files::normalize;
@@ -30,12 +36,16 @@ pub(super) fn load_with_override(file: &Path) -> Result<Yaml, Error> {
 
 /// Returns a service with the keys of the one that it extends. `document` is the content of `file`.
 pub(super) fn extended(service: &Yaml, document: &Yaml, file: &Path) -> Result<Yaml, Error> {
+    // Collect the service, its base, the base of that, and so on.
     let mut chain = vec![service.clone()];
     let mut document = document.clone();
     let mut file = file.to_owned();
-    while let Some(extends) =
-        chain.last().map(|service| service["extends"].clone()).filter(|value| !value.is_badvalue())
-    {
+    loop {
+        let extends = chain[chain.len() - 1]["extends"].clone();
+        // A missing key reads as a "bad value".
+        if extends.is_badvalue() {
+            break;
+        }
         if let Some(other) = extends["file"].as_str() {
             file = normalize(&folder_of(&file).join(other));
             document = load(&file)?;
@@ -53,7 +63,9 @@ pub(super) fn extended(service: &Yaml, document: &Yaml, file: &Path) -> Result<Y
     }
 
     let mut whole = Yaml::Null;
-    chain.into_iter().rev().for_each(|service| merge(&mut whole, service));
+    for service in chain.into_iter().rev() {
+        merge(&mut whole, service);
+    }
     Ok(whole)
 }
 
@@ -76,12 +88,14 @@ fn check_size(text: &str) -> Result<(), String> {
     // Each open table or list has its anchor, and the number of values before it.
     let mut open = Vec::new();
     loop {
-        let (event, place) = parser.next_token().map_err(|error| error.to_string())?;
+        let (event, position) = parser.next_token().map_err(|error| error.to_string())?;
         match event {
             Event::StreamEnd => return Ok(()),
             Event::MappingStart(anchor, _) | Event::SequenceStart(anchor, _) => open.push((anchor, value_count)),
             Event::MappingEnd | Event::SequenceEnd => {
-                anchor_sizes.extend(open.pop().map(|(anchor, count_before)| (anchor, value_count - count_before)));
+                if let Some((anchor, count_before)) = open.pop() {
+                    anchor_sizes.insert(anchor, value_count - count_before);
+                }
             }
             Event::Alias(anchor) => value_count += anchor_sizes.get(&anchor).unwrap_or(&0),
             _ => {}
@@ -91,7 +105,7 @@ fn check_size(text: &str) -> Result<(), String> {
         if value_count > VALUES_MAX || open.len() > DEPTH_MAX {
             return Err(format!(
                 "line {}: a compose file has at most {VALUES_MAX} values in {DEPTH_MAX} levels",
-                place.line()
+                position.line()
             ));
         }
     }
