@@ -1,4 +1,13 @@
 //! Reads a lesson, runs its scenarios, and checks each claim of the lesson against those runs.
+//!
+//! A *lesson* is a TOML file that explains a part of Raft. `raftbox lesson` prints it, and the web page plays it.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | beat | one step of a lesson: a text about one moment of a run, with claims about the cluster at that moment |
+//! | task | an optional exercise: the student adds steps, such as a crash, to a scenario until a *goal* is reached |
+//! | broken node | the built-in Raft node with a planted bug. Some installations lack these modules |
+//! | header | a scenario, a seed, and the hashes of the modules that run it |
 
 use crate::Error;
 use crate::cluster::guests::Guests;
@@ -13,7 +22,7 @@ use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::Step;
 use raftbox_scenario::teaching::Lesson;
-use raftbox_scenario::{Scenario, parted};
+use raftbox_scenario::{Mistake, Scenario, parted};
 use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::Simulation;
 use raftbox_tools::error::wrong;
@@ -43,26 +52,33 @@ pub(crate) struct Run {
 }
 
 impl Run {
+    fn new(name: &str, mut scenario: Scenario, guests: Guests) -> Self {
+        // A simulation keeps its final state, the `facts`, only if its scenario has a table `[expect]`.
+        scenario.expect.get_or_insert_default();
+        let header = Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, guests.sha256());
+        Self { name: name.into(), guests, header }
+    }
+
     /// Returns the header with the steps that a student adds to the scenario.
-    pub(crate) fn with(&self, interventions: &[Step]) -> Header {
+    pub(crate) fn header_with_steps(&self, interventions: &[Step]) -> Header {
         let plan = Plan { interventions: interventions.to_vec(), ..self.header.plan.clone() };
         Header { plan, ..self.header.clone() }
     }
 
+    /// Runs the scenario, and returns all that the beats can show or claim.
     fn record(&self, environment: &Environment) -> Result<lesson::Run, Error> {
         let scenario = self.header.plan.scenario.clone();
         let engine = self.guests.engine(scenario.arena.0, environment)?;
-        let (mut describer, mut simulation) = (engine.node(0)?, Simulation::start(engine, &self.header, Keep::All)?);
+        // Only a node can decode its own messages. This spare instance never boots.
+        let mut decoder = engine.node(0)?;
+        let mut simulation = Simulation::start(engine, &self.header, Keep::All)?;
         simulation.run()?;
+
         let mut recording = Recording::of(&scenario);
-        recording.follow(&simulation.record().trace, |datagram| describer.describe(datagram));
+        recording.follow(&simulation.record().trace, |message| decoder.describe(message));
         let breaches = objections(&recording, recording.events());
-        Ok(lesson::Run {
-            scenario,
-            recording,
-            breaches,
-            end: simulation.facts().expect("it expects something").clone(),
-        })
+        let end = simulation.facts().expect("it expects something").clone();
+        Ok(lesson::Run { scenario, recording, breaches, end })
     }
 
     /// Returns the failures that its scenario does not expect.
@@ -75,7 +91,10 @@ impl Checked {
     /// Reads a built-in lesson or a file, runs its scenarios, and checks its claims.
     pub(crate) fn read(name: &str, environment: &Environment) -> Result<Self, Error> {
         let mut checked = Self::read_partly(name, environment)?;
-        checked.missing.take().map_or(Ok(checked), Err)
+        match checked.missing.take() {
+            Some(error) => Err(error),
+            None => Ok(checked),
+        }
     }
 
     /// Like `read`, but leaves out the scenarios of a built-in lesson whose broken nodes are not installed.
@@ -83,95 +102,154 @@ impl Checked {
         Self::read_as(name, None, environment)
     }
 
-    /// Like `read_partly`. `in_page` replaces the name of the lesson in the page.
-    pub(crate) fn read_as(name: &str, in_page: Option<&str>, environment: &Environment) -> Result<Self, Error> {
-        let (path, is_file) = (Path::new(name), Recipe::is_file(name));
-        if is_file && !path.exists() {
-            return Err(wrong(format!("{name}: there is no such lesson file")));
-        }
-        let read = match is_file {
-            true => Lesson::read(name, &files::read_scenario(path)?, None).map(|one| (slug(&one.about.title), one)),
-            false => Lesson::built_in(name).map(|(name, one)| (name.to_owned(), one)),
-        };
-        let (name, lesson) = read.map_err(|mistake| wrong(mistake.to_string()))?;
-        let name = in_page.map_or(name, str::to_owned);
-        let (mut runs, mut missing, mut files) = (Vec::new(), None, Vec::new());
-        for (run, key) in lesson.runs() {
-            let has_file = Recipe::is_file(run);
-            let folder = path.parent().filter(|_| has_file);
-            let source = folder.map_or_else(|| run.to_owned(), |folder| folder.join(run).to_string_lossy().into());
-            let mistake = |error: Error| wrong(lesson.source.mistake(&key, error.to_string()).to_string());
-            let mut scenario = Recipe::read(&source, has_file, &Changes::default()).map_err(mistake)?.scenario;
-            if has_file {
-                scenario.name = own_name(&name, run, &mut files);
+    /// Like `read_partly`. `name_in_page` replaces the name that the lesson would have in the page.
+    pub(crate) fn read_as(source: &str, name_in_page: Option<&str>, environment: &Environment) -> Result<Self, Error> {
+        let is_built_in = !Recipe::is_file(source);
+        let (default_name, lesson) = read_lesson(source, is_built_in)?;
+        let name = name_in_page.map_or(default_name, str::to_owned);
+
+        let mut runs = Vec::new();
+        let mut missing = None;
+        let mut scenario_files = Vec::new();
+        for (run_name, key) in lesson.runs() {
+            let mut scenario = read_scenario(run_name, Path::new(source))
+                .map_err(|error| to_error(lesson.source.mistake(&key, error.to_string())))?;
+            if Recipe::is_file(run_name) {
+                scenario.name = scenario_name_in_page(&name, run_name, &mut scenario_files);
             }
-            lesson.check_against(run, &scenario).map_err(|mistake| wrong(mistake.to_string()))?;
+            lesson.check_against(run_name, &scenario).map_err(to_error)?;
+
             match Guests::read(&scenario, None, environment) {
-                Err(error) if !is_file => missing = Some(error),
-                guests => runs.push(Self::run(run, scenario, guests?)),
+                Ok(guests) => runs.push(Run::new(run_name, scenario, guests)),
+                Err(error) if is_built_in => missing = Some(error),
+                Err(error) => return Err(error),
             }
         }
-        let shown = runs.iter().filter(|run| lesson.beats().any(|beat| beat.run == run.name));
-        let recorded = shown.map(|run| Ok((&run.name, run.record(environment)?))).collect::<Result<Vec<_>, Error>>()?;
-        let beats = Beats::new(&lesson, &|name| recorded.iter().find(|(known, _)| *known == name).map(|(_, run)| run));
-        let checked = Self { beats: beats.map_err(|mistake| wrong(mistake.to_string()))?, name, lesson, runs, missing };
+
+        let beats = check_beats(&lesson, &runs, environment)?;
+        let checked = Self { name, lesson, runs, beats, missing };
         checked.check_task(environment)?;
         Ok(checked)
     }
 
-    fn run(name: &str, mut scenario: Scenario, guests: Guests) -> Run {
-        // A run keeps its facts only if its scenario expects something.
-        scenario.expect.get_or_insert_default();
-        let header = Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, guests.sha256());
-        Run { name: name.into(), guests, header }
-    }
-
+    /// Returns the scenario that has this name in the lesson.
     pub(crate) fn run_of(&self, name: &str) -> Option<&Run> {
         self.runs.iter().find(|run| run.name == name)
     }
 
-    /// Checks that the solution reaches the goal, and that the run alone does not.
+    /// Checks that the task's own solution reaches its goal, and that the scenario alone does not.
     fn check_task(&self, environment: &Environment) -> Result<(), Error> {
-        let Some((task, run)) = self.lesson.task.as_ref().and_then(|task| Some((task, self.run_of(&task.run)?))) else {
-            return Ok(());
-        };
-        let end = run.header.plan.scenario.duration;
+        let Some(task) = &self.lesson.task else { return Ok(()) };
+        let Some(run) = self.run_of(&task.run) else { return Ok(()) };
+        let error_at = |key: &str, what: String| to_error(self.lesson.source.mistake(key, what));
+
+        let scenario = &run.header.plan.scenario;
+        let end = scenario.duration;
         if task.from > end.0 {
-            let what = format!("this is after the end of the scenario's `for`, which is {end}");
-            return Err(wrong(self.lesson.source.mistake("goal.from", what).to_string()));
+            return Err(error_at(
+                "goal.from",
+                format!("this is after the end of the scenario's `for`, which is {end}"),
+            ));
         }
-        let engine = run.guests.engine(run.header.plan.scenario.arena.0, environment)?;
-        let reaches = |by: &[Step]| {
-            let mut simulation = Simulation::start(engine.clone(), &run.with(by), Keep::Nothing)?;
+
+        let engine = run.guests.engine(scenario.arena.0, environment)?;
+        let attempt = |steps: &[Step]| -> Result<Attempt, Error> {
+            let mut simulation = Simulation::start(engine.clone(), &run.header_with_steps(steps), Keep::Nothing)?;
             simulation.run()?;
-            let (facts, fact) = (simulation.facts().expect("it expects something"), task.fact.as_ref());
-            let value = fact.map(|fact| format!("; at the end of `for`, the value is {}", fact.actual(facts)));
+
+            let facts = simulation.facts().expect("it expects something");
+            let value_hint = match &task.fact {
+                Some(fact) => format!("; at the end of `for`, the value is {}", fact.actual(facts)),
+                None => String::new(),
+            };
             let verdicts = || simulation.record().checkers.verdicts();
-            Ok::<_, Error>((is_reached(task.violates.as_deref(), fact, facts, verdicts), value.unwrap_or_default()))
+            let reaches_goal = is_reached(task.violates.as_deref(), task.fact.as_ref(), facts, verdicts);
+            Ok(Attempt { reaches_goal, value_hint })
         };
-        let (key, what) = match (reaches(&[])?, reaches(&task.by)?) {
-            ((true, _), _) => ("goal", "the run reaches this goal by itself".into()),
-            (_, (false, value)) => ("goal.by", format!("these steps do not reach the goal{value}")),
-            _ => return Ok(()),
-        };
-        Err(wrong(self.lesson.source.mistake(key, what).to_string()))
+
+        let without_steps = attempt(&[])?;
+        let with_solution = attempt(&task.by)?;
+        if without_steps.reaches_goal {
+            return Err(error_at("goal", "the run reaches this goal by itself".into()));
+        }
+        if !with_solution.reaches_goal {
+            return Err(error_at("goal.by", format!("these steps do not reach the goal{}", with_solution.value_hint)));
+        }
+        Ok(())
     }
+}
+
+/// The result of one run of a task.
+struct Attempt {
+    reaches_goal: bool,
+    /// If the goal is about a value, such as the number of elections, a clause with its final value.
+    value_hint: String,
+}
+
+#[allow(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn to_error(mistake: Mistake) -> Error {
+    wrong(mistake.to_string())
+}
+
+/// Returns the default name of a lesson in the page, and the lesson.
+fn read_lesson(source: &str, is_built_in: bool) -> Result<(String, Lesson), Error> {
+    if is_built_in {
+        let (name, lesson) = Lesson::built_in(source).map_err(to_error)?;
+        return Ok((name.to_owned(), lesson));
+    }
+
+    let path = Path::new(source);
+    if !path.exists() {
+        return Err(wrong(format!("{source}: there is no such lesson file")));
+    }
+    let lesson = Lesson::read(source, &files::read_scenario(path)?, None).map_err(to_error)?;
+    Ok((slug(&lesson.about.title), lesson))
+}
+
+/// Reads a scenario that a lesson names. A path is relative to the lesson's file.
+fn read_scenario(name: &str, lesson_file: &Path) -> Result<Scenario, Error> {
+    let is_file = Recipe::is_file(name);
+    let source = match lesson_file.parent() {
+        Some(folder) if is_file => folder.join(name).to_string_lossy().into_owned(),
+        _ => name.to_owned(),
+    };
+    Ok(Recipe::read(&source, is_file, &Changes::default())?.scenario)
+}
+
+/// Runs the scenarios that the beats show, and checks the claims of each beat.
+fn check_beats(lesson: &Lesson, runs: &[Run], environment: &Environment) -> Result<Beats, Error> {
+    let mut recordings = Vec::new();
+    for run in runs {
+        if lesson.beats().any(|beat| beat.run == run.name) {
+            recordings.push((&run.name, run.record(environment)?));
+        }
+    }
+    let find_recording = |name: &str| recordings.iter().find(|(known, _)| *known == name).map(|(_, run)| run);
+    Beats::new(lesson, &find_recording).map_err(to_error)
 }
 
 /// Turns a title into a name for URLs: "My lesson" becomes `My-lesson`. The page derives the title from that name.
 fn slug(title: &str) -> String {
-    let words: Vec<&str> =
-        title.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
-    Some(words.join("-")).filter(|slug| slug.is_ascii() && !slug.is_empty()).unwrap_or_else(|| "lesson".into())
+    let words = title.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+    let slug = Vec::from_iter(words).join("-");
+    if slug.is_ascii() && !slug.is_empty() { slug } else { "lesson".into() }
 }
 
-/// Returns the name in the page for the scenario in a file: that of the lesson, with a number from the second file on.
-fn own_name<'a>(lesson: &str, run: &'a str, files: &mut Vec<&'a str>) -> String {
-    let (file, variant) = if run.contains(".toml:") { parted(run) } else { (run, None) };
-    if !files.contains(&file) {
-        files.push(file);
+/// Returns the page's name for a scenario file of a lesson. `known_files` collects the files in their order.
+///
+/// In the lesson `Votes`, `a.toml` becomes `Votes`, `b.toml` then `Votes-2`, and `a.toml:slow` becomes `Votes:slow`.
+fn scenario_name_in_page<'a>(lesson_name: &str, run_name: &'a str, known_files: &mut Vec<&'a str>) -> String {
+    let (file, variant) = if run_name.contains(".toml:") { parted(run_name) } else { (run_name, None) };
+    if !known_files.contains(&file) {
+        known_files.push(file);
     }
-    let number = files.iter().position(|known| *known == file).filter(|place| *place > 0);
-    let number = number.map(|place| format!("-{}", place + 1)).unwrap_or_default();
-    format!("{lesson}{number}{}", variant.map(|variant| format!(":{variant}")).unwrap_or_default())
+
+    let mut name = lesson_name.to_owned();
+    if let Some(index @ 1..) = known_files.iter().position(|known| *known == file) {
+        name += &format!("-{}", index + 1);
+    }
+    if let Some(variant) = variant {
+        name += &format!(":{variant}");
+    }
+    name
 }

@@ -1,8 +1,9 @@
 //! Builds the *account* of a failure: the chain of events that led to a violation (a `Breach`).
 //!
 //! A search keeps no events. So [`Nodes::account`] runs the failing seed again, and records them. `raftbox replay` has
-//! the events already, and calls [`Nodes::account_from_events`]. The crate `raftbox-explain` does the reasoning. This file adds
-//! the parts that need the compiled nodes: descriptions of messages, disk reads, stacks and compiler versions.
+//! the events already, and calls [`Nodes::account_from_events`]. The crate `raftbox-explain` does the reasoning. This
+//! file adds the parts that need the compiled nodes: descriptions of messages, disk reads, stacks and compiler
+//! versions.
 //!
 //! Nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
 

@@ -1,4 +1,7 @@
-//! Reads a guest from a file, or builds it from the folder of its crate.
+//! Reads a *guest*, a Raft node written for raftbox, from a `.wasm` file, or builds it from the folder of its crate.
+//!
+//! Stack traces and the debugger need further builds with debug information. Each has its own folder inside cargo's
+//! `target`, so it does not invalidate the ordinary build.
 
 use crate::Error;
 use raftbox_guest_build::{TARGET, require_target};
@@ -8,7 +11,8 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-const BUILD: [&str; 7] =
+/// With these arguments, cargo prints errors as text, and a line of JSON for each file that it builds.
+const BUILD_ARGS: [&str; 7] =
     ["build", "--release", "--lib", "--target", TARGET, "--message-format", "json-render-diagnostics"];
 
 /// Returns the bytes of the guest in this file, or of the crate in this folder.
@@ -38,7 +42,7 @@ fn build(folder: &Path) -> Result<PathBuf, String> {
     }
     require_target(folder)?;
     let mut cargo = Command::new("cargo");
-    cargo.args(BUILD).stderr(Stdio::inherit());
+    cargo.args(BUILD_ARGS).stderr(Stdio::inherit());
     // Only the first build takes some seconds, so only that one shows cargo's progress.
     if folder.join("target").exists() {
         cargo.arg("--quiet");
@@ -48,18 +52,16 @@ fn build(folder: &Path) -> Result<PathBuf, String> {
 
 /// Builds the crate in a folder with line tables, and returns its module. The ordinary build stays as it is.
 pub(super) fn build_with_lines(folder: &Path) -> Result<Vec<u8>, String> {
-    let cargo = || {
-        let mut cargo = Command::new("cargo");
-        cargo.args(BUILD).arg("--quiet");
-        cargo
-    };
-    let built = run_cargo(&mut cargo(), folder).and_then(|ordinary| {
-        let own = target_folder(&ordinary).join("raftbox-lines");
-        let profile = [("CARGO_PROFILE_RELEASE_DEBUG", "line-tables-only"), ("CARGO_PROFILE_RELEASE_STRIP", "none")];
-        run_cargo(cargo().arg("--target-dir").arg(own).envs(profile), folder)
-    });
-    let module = built.ok().and_then(|module| std::fs::read(module).ok());
-    module.ok_or_else(|| format!("{} does not build with line tables", folder.display()))
+    let error = || format!("{} does not build with line tables", folder.display());
+
+    // The ordinary build is up to date. It runs only to find the target folder.
+    let ordinary = run_cargo(Command::new("cargo").args(BUILD_ARGS).arg("--quiet"), folder).map_err(|_| error())?;
+
+    let mut cargo = Command::new("cargo");
+    cargo.args(BUILD_ARGS).arg("--quiet").arg("--target-dir").arg(target_folder(&ordinary).join("raftbox-lines"));
+    cargo.envs([("CARGO_PROFILE_RELEASE_DEBUG", "line-tables-only"), ("CARGO_PROFILE_RELEASE_STRIP", "none")]);
+    let module = run_cargo(&mut cargo, folder).map_err(|_| error())?;
+    std::fs::read(module).map_err(|_| error())
 }
 
 /// Builds the crate in a folder with the DWARF of its variables. The ordinary build stays as it is.
@@ -74,14 +76,14 @@ pub(crate) fn build_for_debugger(
     let ordinary = build(folder).map_err(as_error)?;
 
     let mut cargo = Command::new("cargo");
-    cargo.args(BUILD).arg("--quiet").arg("--target-dir").arg(target_folder(&ordinary).join("raftbox-debugger"));
+    cargo.args(BUILD_ARGS).arg("--quiet").arg("--target-dir").arg(target_folder(&ordinary).join("raftbox-debugger"));
     cargo.envs([("CARGO_PROFILE_RELEASE_DEBUG", "full"), ("CARGO_PROFILE_RELEASE_STRIP", "none")]);
     if variant == Variant::Unoptimised {
         cargo.envs([("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"), ("CARGO_PROFILE_RELEASE_LTO", "off")]);
     }
     let (file, messages) = run_cargo_with_messages(&mut cargo, folder).map_err(as_error)?;
 
-    // The crate of the boundary lies in the user's folder, but is raftbox's code.
+    // The crate `raftbox-abi` lies in the user's folder, but is raftbox's code.
     let mut packages = raftbox_toolchain::rust::debugger::source_packages(&messages);
     for package in &mut packages {
         package.is_own &= !package.name.starts_with("raftbox-abi-");
@@ -99,28 +101,42 @@ fn run_cargo(cargo: &mut Command, folder: &Path) -> Result<PathBuf, String> {
     run_cargo_with_messages(cargo, folder).map(|(module, _)| module)
 }
 
+/// Like [`run_cargo`], but also returns cargo's JSON messages.
 fn run_cargo_with_messages(cargo: &mut Command, folder: &Path) -> Result<(PathBuf, Vec<Value>), String> {
     let built = cargo.current_dir(folder).output().map_err(|error| format!("cargo does not start: {error}"))?;
     if !built.status.success() {
         return Err("this crate does not build; the errors are above".into());
     }
+
     let manifest = std::fs::canonicalize(folder.join("Cargo.toml")).map_err(|error| error.to_string())?;
     let output = String::from_utf8_lossy(&built.stdout);
     let messages = Vec::from_iter(output.lines().filter_map(|line| serde_json::from_str(line).ok()));
-    module(&messages, &manifest).map(|module| (module, messages)).ok_or_else(|| {
-        "this crate makes no WebAssembly module; add these lines to its Cargo.toml:\n  [lib]\n  crate-type = [\"cdylib\"]"
-            .into()
-    })
+
+    let Some(module) = find_module(&messages, &manifest) else {
+        let lines = "  [lib]\n  crate-type = [\"cdylib\"]";
+        return Err(format!("this crate makes no WebAssembly module; add these lines to its Cargo.toml:\n{lines}"));
+    };
+    Ok((module, messages))
 }
 
-/// Returns the module of the crate with this manifest, from the messages of cargo.
-fn module(messages: &[Value], manifest: &Path) -> Option<PathBuf> {
-    let is_ours = |message: &&Value| {
-        let path = message["manifest_path"].as_str();
-        path.is_some_and(|path| std::fs::canonicalize(path).is_ok_and(|path| path == manifest))
-    };
-    let files =
-        messages.iter().filter(is_ours).filter_map(|message| message["filenames"].as_array().cloned()).flatten();
-    let mut files = files.filter_map(|file| file.as_str().map(PathBuf::from));
-    files.find(|file| file.extension().is_some_and(|extension| extension == "wasm"))
+/// Returns the module of the crate with this manifest. Cargo prints a message for it, and one for each dependency:
+///
+/// ```text
+/// {"manifest_path": "/my-raft/Cargo.toml", "filenames": ["/my-raft/target/.../my_raft.wasm"], ...}
+/// ```
+fn find_module(messages: &[Value], manifest: &Path) -> Option<PathBuf> {
+    for message in messages {
+        let Some(path) = message["manifest_path"].as_str() else { continue };
+        if !std::fs::canonicalize(path).is_ok_and(|path| path == manifest) {
+            continue;
+        }
+
+        let Some(files) = message["filenames"].as_array() else { continue };
+        for file in files.iter().filter_map(Value::as_str).map(PathBuf::from) {
+            if file.extension().is_some_and(|extension| extension == "wasm") {
+                return Some(file);
+            }
+        }
+    }
+    None
 }

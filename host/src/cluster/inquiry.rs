@@ -63,7 +63,8 @@ impl Nodes {
         )
     }
 
-    /// Runs a failing plan without the few faults that its account points to. Returns the result in words, if it has tried any.
+    /// Runs a failing plan without the few faults that its account points to. Returns the result in words, if it has
+    /// tried any.
     pub(crate) fn try_suspects(
         &self,
         header: &Header,
@@ -217,7 +218,8 @@ impl Nodes {
         })
     }
 
-    /// Runs a plan up to an event, and returns the files that the programs have written. Each path starts with its machine.
+    /// Runs a plan up to an event, and returns the files that the programs have written. Each path starts with its
+    /// machine.
     pub(crate) fn written_files(&self, header: &Header, last_event: u64) -> Result<Vec<WrittenFile>, Abort> {
         // A simulated disk knows its files only by number. Their paths follow from the events.
         let mut names = Files::default();

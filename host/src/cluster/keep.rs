@@ -1,4 +1,10 @@
-//! Turns a failing run of a cluster into a kept file. `raftbox_tools::keep` chooses and measures its situation.
+//! Turns a failing run of a cluster into a *kept file*: a regression test, written by `raftbox keep`.
+//!
+//! A seed stops failing as soon as an edit shifts its timing. So a kept file has no seed, but a *situation*: the faults
+//! and settings under which many seeds fail. `raftbox_tools::keep` tries candidates for it, and measures the failure
+//! rate of the best. This file gives that search its engines, and fills in the table `[kept]` of the new file.
+//!
+//! A failing run is passed as its `Header`, with the scenario and the seed, and its `Breach`, the violation.
 
 use super::built::Built;
 use super::inquiry::with_engine_factory;
@@ -18,12 +24,14 @@ use std::path::Path;
 use std::rc::Rc;
 
 impl Nodes {
-    /// Finds and measures the situation in which these nodes fail most often like a run.
+    /// Finds and measures the situation in which these nodes most often fail in the same way as `run`.
     pub(crate) fn find_situation(&self, run: (&Header, &Breach), limits: Limits<'_>) -> Result<Found, Stop> {
         with_engine_factory!(self, |new_engine| find_situation(new_engine, run, limits))
     }
 
-    /// Measures a shrunk walk. Returns `None` unless the nodes are a user's guests, which the built-in node can check.
+    /// Measures the failure rate of a fixed row of steps, which shrinking has left of a run with random steps.
+    ///
+    /// The built-in Raft node must pass those steps. So this returns `None` unless the user's own Raft node has failed.
     pub(crate) fn measure_row(
         &self,
         run: (&Header, &Breach),
@@ -31,14 +39,15 @@ impl Nodes {
         environment: &Environment,
     ) -> Result<Option<Result<Measured<Candidate>, Stop>>, Error> {
         let Self::Guests(guests, compiled) = self else { return Ok(None) };
-        let Some(reference) = guests.reference(run.0.plan.scenario.arena.0, environment)? else { return Ok(None) };
+        let (header, _) = run;
+        let Some(reference) = guests.reference(header.plan.scenario.arena.0, environment)? else { return Ok(None) };
         let reference = Rc::new(Wasmtime::new(&reference)?);
         Ok(Some(measure_row(&|| Wasmtime::new(compiled).map(Rc::new), reference, run, limits)))
     }
 }
 
 impl Built {
-    /// Returns the table of a kept file in `folder` that has these nodes, and its own scenario.
+    /// Returns `[kept]` for a file in `folder` that contains its own scenario. The table only names the nodes.
     pub(crate) fn kept_nodes(&self, folder: &Path, situation: Situation) -> Kept {
         let from_folder = |path: &Path| relative_path(folder, path).to_string_lossy().into_owned();
         Kept {
@@ -49,7 +58,7 @@ impl Built {
         }
     }
 
-    /// Returns the table of a kept file in `folder` that refers to this scenario, with the flags that change it.
+    /// Returns `[kept]` for a file in `folder` that refers to this scenario, with the flags that change it.
     pub(crate) fn kept_scenario(&self, folder: &Path, situation: Situation) -> Kept {
         let changes = self.changes_to_repeat();
         let mut kept = Kept {
@@ -61,9 +70,11 @@ impl Built {
             set: changes.set.into_iter().collect(),
             ..self.kept_nodes(folder, situation)
         };
+
+        // The pace, the election time to which the faults are fitted, has a key of its own.
         kept.pace = kept.set.remove(Pace::KEY).and_then(|pace| pace.parse().ok());
 
-        // A cluster takes the parts of its schedule as settings too.
+        // Flags such as `--interrupt` are stored as settings of the nodes.
         for (key, value) in changes.scheduling.overrides.settings() {
             kept.set.insert(key.to_owned(), value);
         }

@@ -43,7 +43,8 @@ const PROBES: u64 = 3;
 const PATIENCE: Micros = 20_000_000;
 /// The time between the first election and the crash of its winner.
 const REIGN: Micros = 500_000;
-/// The same for a second attempt, after no successor appeared. The other servers may have needed more time to join the cluster.
+/// The same for a second attempt, after no successor appeared. The other servers may have needed more time to join the
+/// cluster.
 const LONG_REIGN: Micros = 15_000_000;
 /// The pace of servers whose elections raftbox cannot measure.
 const ASSUMED_PACE: Pace = Pace { start: 1_000_000, election: 600_000 };
@@ -67,7 +68,7 @@ fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error>
 /// The things that faults can aim at or ask for in these servers.
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct Abilities {
-    /// The name of their tap.
+    /// The name of their *tap*: code that raftbox adds to a known Raft library, to print facts and to trigger actions.
     tap: Option<String>,
     has_facts: bool,
     can_snapshot: bool,
@@ -86,8 +87,8 @@ impl Abilities {
         }
     }
 
-    /// Switches off the faults of `chaos` that these servers cannot have. Otherwise the seeds with moves would have
-    /// hardly any fault. A kind that the file names stays, so that the result reports its absence.
+    /// Switches off the faults of `chaos` that these servers cannot have. Otherwise a seed that draws only such
+    /// faults would test nothing. A kind that the file names stays, so that the result reports its absence.
     fn fit(&self, scenario: &mut Scenario, file: OwnFile<'_>) -> Result<(), Error> {
         for (kind, is_possible) in [
             (FaultKind::Moves, self.has_facts),
@@ -197,7 +198,8 @@ fn run_probe(
 
     Ok(match (first_elected_at, crashed_at, election_time) {
         (Some(start), _, Some(election)) => Succession::Measured { start, election, abilities },
-        // Without clients, a run can end early because no event is left. Then no leader would have appeared later either.
+        // Without clients, a run can end early because no event is left. Then no leader would have appeared later
+        // either.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
             Succession::Missing { by_facts }
         }
@@ -226,7 +228,9 @@ fn measure_successions(
     if let Some(((successions, locations, questions, answers_hash), _)) = cached
         && servers.disk.answers_to(&questions).hash() == answers_hash
     {
-        locations.iter().for_each(|location| loops.report(location));
+        for location in &locations {
+            loops.report(location);
+        }
         return Ok(successions);
     }
 
@@ -302,37 +306,33 @@ pub(super) fn fit(
         }
     }
 
-    if fixed_pace.is_none() {
-        built.chosen_pace = choose_pace(&paces, &built.scenario, scenario_for, notes)?;
-    }
-    if let Some(pace) = fixed_pace.or(built.chosen_pace) {
+    if let Some(pace) = fixed_pace {
         built.scenario = scenario_for(pace)?;
-    }
-    built.election_setting = Some(election_setting(abilities.tap.as_deref()));
-    abilities.fit(&mut built.scenario, file)
-}
-
-/// Returns the pace for the measured ones, and says which it is. Returns `None` if the faults keep their usual times.
-fn choose_pace(
-    measured: &[Pace],
-    scenario: &Scenario,
-    scenario_for: &dyn Fn(Pace) -> Result<Scenario, Error>,
-    notes: &mut dyn Write,
-) -> Result<Option<Pace>, Error> {
-    if !measured.is_empty() {
-        let start = median(measured.iter().map(|pace| pace.start).collect());
-        let election = median(measured.iter().map(|pace| pace.election).collect());
+    } else if paces.is_empty() {
+        built.chosen_pace = warn_of_unknown_pace(&built.scenario, notes)?;
+        if built.chosen_pace.is_some() {
+            built.scenario = assumed_scenario;
+        }
+    } else {
+        let start = median(paces.iter().map(|pace| pace.start).collect());
+        let election = median(paces.iter().map(|pace| pace.election).collect());
         let pace = Pace { start, election }.rounded();
+        built.scenario = scenario_for(pace)?;
+        built.chosen_pace = Some(pace);
         writeln!(
             notes,
             "chaos: the servers replace a leader in {}, so {} is \"{pace}\", and `for` is {}",
             seconds(election),
             Pace::KEY,
-            scenario_for(pace)?.duration
+            built.scenario.duration
         )?;
-        return Ok(Some(pace));
     }
+    built.election_setting = Some(election_setting(abilities.tap.as_deref()));
+    abilities.fit(&mut built.scenario, file)
+}
 
+/// Warns that no election was measured. Returns [`ASSUMED_PACE`], or `None` if the faults keep their usual times.
+fn warn_of_unknown_pace(scenario: &Scenario, notes: &mut dyn Write) -> Result<Option<Pace>, Error> {
     // A run that is too short for the usual times would have no faults.
     let Scenario { faults: Faults { from, until, .. }, duration, .. } = scenario;
     let (pace, consequence) = if duration >= until && duration > from {

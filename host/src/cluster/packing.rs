@@ -22,7 +22,7 @@ impl Built {
             Nodes::Guests(guests, _) => write_parts(&guests.modules()),
             Nodes::Programs(servers) => {
                 let recorder = pack::record_all_files(&servers.disk, servers.sources(&self.scenario))?;
-                let last_part = servers.surroundings(&recorder)?;
+                let last_part = servers.encode_host_state(&recorder)?;
                 let parts: Vec<&[u8]> = servers.modules.iter().chain([&last_part]).map(Vec::as_slice).collect();
                 write_parts(&parts)
             }

@@ -1,4 +1,7 @@
-//! Finds the parts of a valid cluster file that will probably not do what the user expects.
+//! Warns of a valid cluster file that will probably not do what the user expects.
+//!
+//! So far there is one such pitfall. The simulated clocks start at a fixed date, so a TLS certificate that is valid
+//! today can be invalid in the run. This file looks for certificates among the files that the programs can see.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -13,70 +16,121 @@ use std::path::{Path, PathBuf};
 const ENTRIES_MAX: usize = 5_000;
 /// The most bytes of a file with certificates.
 const PEM_BYTES_MAX: u64 = 1 << 20;
+/// The ends of the names of files with certificates.
+const CERTIFICATE_SUFFIXES: [&str; 4] = [".cer", ".cert", ".crt", ".pem"];
+
+// The tags of DER, the binary form of a certificate.
+const SEQUENCE: u8 = 0x30;
+const UTC_TIME: u8 = 0x17;
+
+/// The days on which a certificate becomes valid, and expires.
+struct Validity {
+    first_day: Date,
+    last_day: Date,
+}
 
 /// Returns a warning for each pitfall. `sources` are the files and folders that the programs see.
 pub(super) fn find(scenario: &Scenario, sources: impl Iterator<Item = PathBuf>) -> Vec<String> {
-    let mut warnings = Vec::new();
-    let mut spans = Vec::new();
-    for file in certificates(sources) {
+    let mut certificates = Vec::new();
+    for file in find_certificate_files(sources) {
         let name = printable(&file.to_string_lossy()).into_owned();
-        spans.extend(validities(&file).into_iter().map(|days| (days, name.clone())));
+        for validity in read_validities(&file) {
+            certificates.push((validity, name.clone()));
+        }
     }
-    let last_start = spans.iter().map(|([from, _], file)| (from, file)).max();
-    if let Some((day, file)) = last_start.filter(|(day, _)| **day >= scenario.clock.first_day()) {
+
+    let mut warnings = Vec::new();
+    let day_of_run = scenario.clock.first_day();
+    let latest_start = certificates.iter().map(|(validity, file)| (validity.first_day, file)).max();
+    if let Some((day, file)) = latest_start
+        && day >= day_of_run
+    {
         warnings.push(format!(
-            "the certificate {file} becomes valid during {day}, after the run starts; if a program uses it, set clock.date to the next day"
+            "the certificate {file} becomes valid during {day}, after the run starts; if a program uses it, set \
+             clock.date to the next day"
         ));
     }
-    let first_end = spans.iter().map(|([_, until], file)| (until, file)).min();
-    if let Some((day, file)) = first_end.filter(|(day, _)| **day < scenario.clock.first_day()) {
+
+    let earliest_end = certificates.iter().map(|(validity, file)| (validity.last_day, file)).min();
+    if let Some((day, file)) = earliest_end
+        && day < day_of_run
+    {
         warnings.push(format!(
-            "the certificate {file} expired on {day}, before the run starts; if a program uses it, set clock.date to an earlier day"
+            "the certificate {file} expired on {day}, before the run starts; if a program uses it, set clock.date to \
+             an earlier day"
         ));
     }
     warnings
 }
 
-/// Returns the sources that are files, and the files below the others whose names are those of certificates.
-fn certificates(sources: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
-    let (mut folders, mut files): (VecDeque<_>, Vec<_>) = (VecDeque::new(), Vec::new());
+/// Returns each source that is a file. Searches the others, breadth first, for files with the name of a certificate.
+fn find_certificate_files(sources: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
+    let mut folders = VecDeque::new();
+    let mut files = Vec::new();
     for source in sources.collect::<BTreeSet<_>>() {
-        if source.is_dir() { folders.push_back(source) } else { files.push(source) }
+        if source.is_dir() {
+            folders.push_back(source);
+        } else {
+            files.push(source);
+        }
     }
-    let mut left = ENTRIES_MAX;
+
+    let mut entries_left = ENTRIES_MAX;
     while let Some(folder) = folders.pop_front() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten().take(left) {
-            left -= 1;
+        let Ok(entries) = fs::read_dir(folder) else { continue };
+        for entry in entries.flatten().take(entries_left) {
+            entries_left -= 1;
             let name = entry.file_name().to_string_lossy().into_owned();
-            if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                files.extend(
-                    [".cer", ".cert", ".crt", ".pem"].iter().any(|end| name.ends_with(end)).then(|| entry.path()),
-                );
-            } else if !name.starts_with('.') && !matches!(&*name, "node_modules" | "target" | "vendor") {
-                folders.push_back(entry.path());
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                if !name.starts_with('.') && !matches!(&*name, "node_modules" | "target" | "vendor") {
+                    folders.push_back(entry.path());
+                }
+            } else if CERTIFICATE_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
+                files.push(entry.path());
             }
         }
     }
     files
 }
 
-/// Returns the first and the last day of each certificate in a PEM file. Days after 2049 count as the last one of that year.
+/// Returns the validity of each certificate in a PEM file. A file that cannot be read has none.
+fn read_validities(file: &Path) -> Vec<Validity> {
+    let is_small_file = fs::metadata(file).is_ok_and(|metadata| metadata.is_file() && metadata.len() <= PEM_BYTES_MAX);
+    if !is_small_file {
+        return Vec::new();
+    }
+    let text = fs::read_to_string(file).unwrap_or_default();
+    text.split("-----BEGIN CERTIFICATE-----").skip(1).filter_map(parse_validity).collect()
+}
+
+/// Finds the validity in the base64 text that follows a `BEGIN CERTIFICATE`.
 ///
-/// This serves only a warning, and a library for X.509 would add about 2 % to the first build.
-fn validities(file: &Path) -> Vec<[Date; 2]> {
-    let day = |digits: &[u8]| {
-        let digits = str::from_utf8(digits).ok().filter(|text| text.bytes().all(|digit| digit.is_ascii_digit()))?;
-        let century = if digits < "50" { 20 } else { 19 };
-        format!("{century}{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..]).parse().ok()
-    };
-    let days = |block: &str| {
-        let der = STANDARD.decode(block.split('-').next()?.split_whitespace().collect::<String>()).ok()?;
-        // The validity is a sequence of two times. Up to 2049 each has the tag 0x17, and the text YYMMDDhhmmssZ.
-        let times = der.windows(25).find(|bytes| matches!(bytes, [0x30, 0x1e | 0x20, 0x17, 13, ..]))?;
-        let until = if times[17] == 0x17 { day(&times[19..])? } else { date(2049, 12, 31) };
-        Some([day(&times[4..10])?, until])
-    };
-    let is_small = fs::metadata(file).is_ok_and(|about| about.is_file() && about.len() <= PEM_BYTES_MAX);
-    let text = is_small.then(|| fs::read_to_string(file).ok()).flatten().unwrap_or_default();
-    text.split("-----BEGIN CERTIFICATE-----").skip(1).filter_map(days).collect()
+/// This serves only a warning, and a library for X.509 would add about 2 % to the first build. So it searches the bytes
+/// for a sequence of two times. Each value has a tag and a length:
+///
+/// ```text
+/// offset   0    1    2    3    4                 17   18   19
+/// bytes    30   1e   17   0d   "250131120000Z"   17   0d   "260131120000Z"      2025-01-31 to 2026-01-31
+/// ```
+///
+/// A time after 2049 has another tag and two more digits. As the second time, it counts as the last day of 2049.
+fn parse_validity(pem: &str) -> Option<Validity> {
+    let base64: String = pem.split('-').next()?.split_whitespace().collect();
+    let der = STANDARD.decode(base64).ok()?;
+
+    // The window ends after the day of the second time.
+    let bytes = der.windows(25).find(|bytes| matches!(bytes, [SEQUENCE, 0x1e | 0x20, UTC_TIME, 0x0d, ..]))?;
+    let first_day = parse_day(&bytes[4..10])?;
+    let last_day = if bytes[17] == UTC_TIME { parse_day(&bytes[19..])? } else { date(2049, 12, 31) };
+    Some(Validity { first_day, last_day })
+}
+
+/// Parses the six digits `YYMMDD`, for the years 1950 to 2049.
+fn parse_day(bytes: &[u8]) -> Option<Date> {
+    if !bytes.iter().all(u8::is_ascii_digit) {
+        return None;
+    }
+    let digits = str::from_utf8(bytes).ok()?;
+    let century = if digits < "50" { 20 } else { 19 };
+    format!("{century}{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..]).parse().ok()
 }

@@ -1,4 +1,7 @@
-//! Turns a *script*, a Raft in JavaScript, into a guest.
+//! Turns a *script*, a Raft node in JavaScript, into a WebAssembly module that raftbox can run (a *guest*).
+//!
+//! That module is the *interpreter*, a build of QuickJS, with the text of the script attached as its last section.
+//! The command can contain the interpreter. Otherwise its C code is compiled with zig at the first use.
 
 use crate::Error;
 use crate::assets;
@@ -12,7 +15,7 @@ use raftbox_tools::files;
 use std::fs;
 use std::path::Path;
 
-/// In UTF-16, the line end of Windows takes four bytes of a file for one byte of a script.
+/// A larger file is surely too long. At worst, four bytes of it become one of the script: a CR LF in UTF-16.
 const FILE_BYTES_MAX: usize = 4 * BYTES_MAX;
 
 /// Whether a guest's path names a script.
@@ -47,7 +50,7 @@ pub(crate) fn available_interpreter(environment: &Environment) -> Result<Option<
         return Ok(Some(module));
     }
 
-    // A checkout shares the build with its page.
+    // In a checkout of raftbox's repository, the build of the web page uses the same folder.
     let cache_folder = environment.builds();
     let _cache_lock = cache::hold(&cache_folder);
     let folder = match &environment.checkout {

@@ -1,4 +1,14 @@
-//! The programs of a cluster: built from their sources, or read from a run file or a pack.
+//! The programs of a cluster, servers and clients alike: built from their sources, or read from a saved file.
+//!
+//! A *run file* saves one run, and a *pack* saves a cluster for any seed. Both must work on another host. So they have
+//! the module of each program, and then one more part with the [`HostState`]:
+//!
+//! ```text
+//! {"settings":[...],"is_tested":false,"version":...,"machine":{...},"files":[["/a.conf",12],["/b.pem",900]]}
+//! the 12 bytes of /a.conf, then the 900 bytes of /b.pem
+//! ```
+//!
+//! A `Disk` here is the programs' read-only view of the host's files. It can record what they read, or replay that.
 
 use super::source;
 use crate::Error;
@@ -25,6 +35,7 @@ const SAVED_BYTES_MAX: usize = 1 << 30;
 
 /// The programs of a cluster, in the order of [`Scenario::programs`].
 pub(crate) struct Servers {
+    /// The machine code and the settings of each program.
     kinds: Vec<Kind>,
     pub(crate) modules: Vec<Vec<u8>>,
     pub(crate) sha256: Vec<String>,
@@ -32,6 +43,7 @@ pub(crate) struct Servers {
     packed: OnceLock<Vec<PackedGuest>>,
     /// The files of the host that the programs can read.
     pub(crate) disk: Disk,
+    /// Whether the client is a Go test.
     is_tested: bool,
     /// The version of the simulated machine: the current one, or the one that saved the run.
     pub(crate) version: Version,
@@ -39,82 +51,96 @@ pub(crate) struct Servers {
     pub(crate) inherited: BTreeSet<String>,
 }
 
-/// The environment of the programs on the machine that recorded a run. It follows the modules in the run file.
+/// All that the programs got from the host that saved them. Files store these fields by name.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Surroundings {
+struct HostState {
     /// The settings of each program.
     settings: Vec<Settings>,
     /// Whether the client is a Go test.
     is_tested: bool,
     /// The version of the simulated machine.
-    #[serde(default = "unnumbered")]
+    #[serde(default = "version_before_numbering")]
     version: Version,
+    /// What the programs have seen of the host's file system, except for the contents of files.
     machine: Recording,
     /// The files that the programs read, with their sizes. Their contents follow.
     files: Vec<(PathBuf, usize)>,
 }
 
-fn unnumbered() -> Version {
+fn version_before_numbering() -> Version {
     Version::V0_1_2
 }
 
-/// Programs that are not compiled yet.
+/// The programs in a run file or a pack, before their compilation.
 pub(crate) struct PackedServers {
     modules: Vec<Vec<u8>>,
-    surroundings: Surroundings,
+    host_state: HostState,
 }
 
 impl PackedServers {
-    /// Reads the parts of a run file or a pack: the modules, and then their `Surroundings`. Returns `None` if they are damaged.
-    pub(crate) fn read(mut modules: Vec<Vec<u8>>) -> Option<Self> {
-        let last = modules.pop()?;
-        let (line, mut rest) = last.split_at(last.iter().position(|byte| *byte == b'\n')? + 1);
-        let mut surroundings: Surroundings = serde_json::from_slice(line).ok()?;
-        for (path, size) in std::mem::take(&mut surroundings.files) {
-            surroundings.machine.files.insert(path, rest.split_off(..size)?.to_vec());
+    /// Reads the parts of a run file or a pack: the modules, and then their `HostState`. Returns `None` if they are
+    /// damaged.
+    pub(crate) fn read(mut parts: Vec<Vec<u8>>) -> Option<Self> {
+        let last_part = parts.pop()?;
+        let modules = parts;
+
+        let newline = last_part.iter().position(|byte| *byte == b'\n')?;
+        let (json_line, mut contents) = last_part.split_at(newline + 1);
+        let mut host_state: HostState = serde_json::from_slice(json_line).ok()?;
+        for (path, size) in std::mem::take(&mut host_state.files) {
+            host_state.machine.files.insert(path, contents.split_off(..size)?.to_vec());
         }
-        // The file may come from a stranger, so it cannot allow more work than a build does.
-        surroundings.settings.iter_mut().for_each(|settings| settings.work = settings.work.min(WORK_MAX));
-        (surroundings.settings.len() == modules.len()).then_some(Self { modules, surroundings })
+
+        // The file may come from a stranger, so its programs may not compute for longer than those of a build.
+        for settings in &mut host_state.settings {
+            settings.work = settings.work.min(WORK_MAX);
+        }
+        if host_state.settings.len() != modules.len() {
+            return None;
+        }
+        Some(Self { modules, host_state })
     }
 
     pub(crate) fn compile(self, environment: &Environment) -> Result<Servers, Error> {
-        let Surroundings { settings, is_tested, version, machine, .. } = self.surroundings;
+        let HostState { settings, is_tested, version, machine, .. } = self.host_state;
         let servers = Servers::new(self.modules.into_iter().zip(settings).collect(), is_tested, environment)?;
         Ok(Servers { disk: Disk::replay(machine), version, ..servers })
     }
 }
 
 impl Servers {
+    /// Compiles modules to machine code.
     fn new(programs: Vec<(Vec<u8>, Settings)>, is_tested: bool, environment: &Environment) -> Result<Self, Error> {
-        let (mut kinds, mut modules) = (Vec::new(), Vec::new());
+        let mut kinds = Vec::new();
+        let mut modules = Vec::new();
         for (module, settings) in programs {
             let name = settings.args.first().map_or("", |name| name.trim_end_matches(".test"));
             kinds.push(Kind { program: environment.compile(name, &module)?, settings });
             modules.push(module);
         }
-        let (sha256, disk) = (modules.iter().map(|module| sha256(module)).collect(), Disk::default());
+
+        let sha256 = modules.iter().map(|module| sha256(module)).collect();
         Ok(Self {
             kinds,
             modules,
             sha256,
             packed: OnceLock::new(),
-            disk,
+            disk: Disk::default(),
             is_tested,
             version: Version::CURRENT,
             inherited: BTreeSet::new(),
         })
     }
 
-    /// Passes the forecast of a search to each program.
+    /// Tells each program how many seeds a search will run. With many, a slower compiler with faster code pays off.
     pub(super) fn forecast(&self, started_seeds: u64, remaining_seeds: u64) {
         for kind in &self.kinds {
             kind.program.forecast(started_seeds, remaining_seeds);
         }
     }
 
-    /// Whether a program has failpoints of gofail.
+    /// Whether a program has failpoints of the Go library gofail.
     pub(super) fn has_failpoints(&self) -> bool {
         self.modules.iter().any(|module| raftbox_programs::has_failpoints(module))
     }
@@ -125,7 +151,8 @@ impl Servers {
         environment: &Environment,
         warnings: &mut dyn Write,
     ) -> Result<Self, Error> {
-        let (mut programs, mut inherited) = (Vec::new(), BTreeSet::new());
+        let mut programs = Vec::new();
+        let mut inherited = BTreeSet::new();
         for (_, program) in scenario.programs() {
             programs.push(source::build(program, scenario, &mut inherited, environment, warnings)?);
         }
@@ -135,17 +162,12 @@ impl Servers {
 
     /// Returns the programs in a run file.
     pub(super) fn recorded(file: &RunFile, environment: &Environment) -> Result<Self, Error> {
-        let hashes =
-            file.guests().split_last().into_iter().flat_map(|(_, modules)| modules).map(|module| &module.sha256);
-        let mut room = SAVED_BYTES_MAX;
-        let unpack = |part: &PackedGuest| part.unpack_within(room).inspect(|bytes| room -= bytes.len());
-        let is_complete = hashes.eq(&file.head.header.guests)
-            && file.guests().len() <= file.header().plan.scenario.programs().count() + 1;
-        let packed =
-            is_complete.then(|| file.guests().iter().map(unpack).collect()).flatten().and_then(PackedServers::read);
-        let servers =
-            packed.ok_or_else(|| wrong("this run file lacks a program; copy it again"))?.compile(environment)?;
-        Ok(Self { packed: file.guests()[..servers.modules.len()].to_vec().into(), ..servers })
+        let packed = unpack_run_file(file).ok_or_else(|| wrong("this run file lacks a program; copy it again"))?;
+        let servers = packed.compile(environment)?;
+
+        // Saving this run again need not compress the modules again.
+        let compressed_modules = file.guests()[..servers.modules.len()].to_vec();
+        Ok(Self { packed: compressed_modules.into(), ..servers })
     }
 
     /// Returns an engine. It reads the files of the machine from `disk`.
@@ -172,32 +194,36 @@ impl Servers {
         serde_json::json!(Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings.environment))).to_string()
     }
 
-    /// Returns a cache key: the hashes and the settings of the programs. The plan and the host's files also determine a run.
+    /// Returns a cache key: the hashes and the settings of the programs. The plan and the host's files also determine a
+    /// run.
     pub(crate) fn key(&self) -> String {
         serde_json::json!((&self.sha256, Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings)))).to_string()
     }
 
-    /// Returns the files and folders that any machine can see.
+    /// Returns the host's files and folders that any machine can see, with each value for `{node}` and for settings.
     pub(crate) fn sources<'a>(&'a self, scenario: &'a Scenario) -> impl Iterator<Item = PathBuf> {
         let mounts = self.kinds.iter().flat_map(|kind| &kind.settings.mounts);
         let sources = mounts.flat_map(|(_, source)| scenario.expand_settings(&source.to_string_lossy()));
         sources.flat_map(|source| (1..=CLIENTS_MAX).map(move |node| fill_node(&source, node).into()))
     }
 
-    /// Serializes the `Surroundings`: the settings of the programs, and the host's files that `disk` has recorded.
-    pub(crate) fn surroundings(&self, disk: &Disk) -> Result<Vec<u8>, Error> {
+    /// Serializes the `HostState`: the settings of the programs, and the host's files that `disk` has recorded.
+    pub(crate) fn encode_host_state(&self, disk: &Disk) -> Result<Vec<u8>, Error> {
         let mut machine = disk.take_recording();
-        let read = std::mem::take(&mut machine.files);
-        let surroundings = Surroundings {
+        let contents_by_path = std::mem::take(&mut machine.files);
+        let host_state = HostState {
             settings: self.kinds.iter().map(|kind| kind.settings.clone()).collect(),
             is_tested: self.is_tested,
             version: self.version,
             machine,
-            files: read.iter().map(|(path, bytes)| (path.clone(), bytes.len())).collect(),
+            files: contents_by_path.iter().map(|(path, bytes)| (path.clone(), bytes.len())).collect(),
         };
-        let mut bytes = serde_json::to_vec(&surroundings).map_err(|error| wrong(format!("--out: {error}")))?;
+
+        let mut bytes = serde_json::to_vec(&host_state).map_err(|error| wrong(format!("--out: {error}")))?;
         bytes.push(b'\n');
-        read.values().for_each(|part| bytes.extend(part));
+        for content in contents_by_path.values() {
+            bytes.extend(content);
+        }
         Ok(bytes)
     }
 
@@ -207,24 +233,49 @@ impl Servers {
             disk.files_read().iter().map(|file| printable(&file.to_string_lossy()).into_owned()).collect();
         let variables = self.kinds.iter().flat_map(|kind| &kind.settings.environment).map(|(name, _)| name);
         let variables: BTreeSet<_> = variables.filter(|name| self.inherited.contains(*name)).collect();
-        let parts = [
-            (!variables.is_empty()).then(|| format!("these variables of your shell: {}", names(variables))),
-            (!files.is_empty()).then(|| format!("these files: {}", names(files))),
-        ];
-        parts.into_iter().flatten().reduce(|variables, files| format!("{variables}; and {files}"))
+
+        let mut parts = Vec::new();
+        if !variables.is_empty() {
+            parts.push(format!("these variables of your shell: {}", names(variables)));
+        }
+        if !files.is_empty() {
+            parts.push(format!("these files: {}", names(files)));
+        }
+        if parts.is_empty() { None } else { Some(parts.join("; and ")) }
     }
 
-    /// Compresses the modules and their surroundings for a run file.
+    /// Compresses the modules and the state of the host for a run file.
     pub(super) fn packed(&self, disk: &Disk) -> Result<Vec<PackedGuest>, Error> {
-        let surroundings = self.surroundings(disk)?;
-        let bytes = self.modules.iter().chain([&surroundings]).map(Vec::len).sum::<usize>();
+        let host_state = self.encode_host_state(disk)?;
+        let bytes = self.modules.iter().chain([&host_state]).map(Vec::len).sum::<usize>();
         if bytes > SAVED_BYTES_MAX {
-            let (has, most) = (bytes >> 20, SAVED_BYTES_MAX >> 20);
+            let size = bytes >> 20;
+            let limit = SAVED_BYTES_MAX >> 20;
             return Err(Error::File(format!(
-                "--out: the programs and the files that they read have {has} MiB; the maximum is {most}"
+                "--out: the programs and the files that they read have {size} MiB; the maximum is {limit}"
             )));
         }
+
         let modules = self.packed.get_or_init(|| self.modules.iter().map(|module| PackedGuest::new(module)).collect());
-        Ok(modules.iter().cloned().chain([PackedGuest::new(&surroundings)]).collect())
+        Ok(modules.iter().cloned().chain([PackedGuest::new(&host_state)]).collect())
     }
+}
+
+/// Decompresses the programs of a run file. Returns `None` if they are damaged, too large, or not those of its header.
+fn unpack_run_file(file: &RunFile) -> Option<PackedServers> {
+    let compressed_parts = file.guests();
+    let (_host_state, modules) = compressed_parts.split_last()?;
+    let has_right_hashes = modules.iter().map(|module| &module.sha256).eq(&file.head.header.guests);
+    if !has_right_hashes || modules.len() > file.header().plan.scenario.programs().count() {
+        return None;
+    }
+
+    let mut bytes_left = SAVED_BYTES_MAX;
+    let mut parts = Vec::new();
+    for compressed in compressed_parts {
+        let part = compressed.unpack_within(bytes_left)?;
+        bytes_left -= part.len();
+        parts.push(part);
+    }
+    PackedServers::read(parts)
 }

@@ -1,4 +1,13 @@
-//! The public URL of a site that `raftbox site` has written, and the URLs of links in it.
+//! The public URL of a site that `raftbox site` has written, and the URLs that open a shared run in it.
+//!
+//! A *link* is a text that encodes a run, or a student's script in the workshop. A page reads it after the `#`:
+//!
+//! ```text
+//! site       https://example.org/raft/
+//! a run      https://example.org/raft/sandbox.html#LINK
+//! own node   https://example.org/raft/sandbox.html#link=LINK&guest=guests/1a2b3c4d.wasm
+//! a script   https://example.org/raft/workshop.html#LINK
+//! ```
 
 use raftbox_tools::workshop::WorkshopLink;
 use std::str::FromStr;
@@ -20,10 +29,9 @@ impl FromStr for SiteAddress {
             Some((folder, file)) if file.is_empty() || file.ends_with(".html") => folder,
             _ => path,
         };
-        if !["http", "https"].contains(&&*scheme.to_lowercase())
-            || folder.is_empty()
-            || folder.contains(char::is_control)
-        {
+
+        let is_web = matches!(scheme.to_lowercase().as_str(), "http" | "https");
+        if !is_web || folder.is_empty() || folder.contains(char::is_control) {
             return Err(expected());
         }
         Ok(Self(format!("{scheme}://{}/", folder.replace(' ', "%20"))))
@@ -36,14 +44,21 @@ impl SiteAddress {
         format!("{}{path}", site.map_or("", |site| &site.0))
     }
 
-    /// Returns the URL that opens a link in a site, or only the link if the site is unknown. `node` is the hash of a user's node.
-    pub(crate) fn of_link(site: Option<&Self>, link: String, node: Option<&String>) -> String {
-        match (site, node) {
-            (None, _) => link,
-            _ if WorkshopLink::is_one(&link) => Self::of(site, &format!("workshop.html#{link}")),
-            (_, None) => Self::of(site, &format!("sandbox.html#{link}")),
-            (_, Some(hash)) => Self::of(site, &format!("sandbox.html#link={link}&guest={}", node_path(hash))),
+    /// Returns the URL that opens a link in a site, or only the link if the site is unknown.
+    ///
+    /// `node_hash` is the SHA-256 of the user's own Raft node, if the run has one.
+    pub(crate) fn of_link(site: Option<&Self>, link: String, node_hash: Option<&String>) -> String {
+        if site.is_none() {
+            return link;
         }
+        let path = if WorkshopLink::is_one(&link) {
+            format!("workshop.html#{link}")
+        } else if let Some(hash) = node_hash {
+            format!("sandbox.html#link={link}&guest={}", node_path(hash))
+        } else {
+            format!("sandbox.html#{link}")
+        };
+        Self::of(site, &path)
     }
 }
 

@@ -6,7 +6,7 @@
 //! | of a lesson's task | the run `lessons/NAME.run` |
 //! | of a challenge | its `hints` in `lessons.json`, since the last hint names the moves |
 //!
-//! The questions inside a lesson keep their answers, because the next beat shows what happens.
+//! The questions inside a lesson keep their answers, because its next step shows what happens.
 
 use crate::Error;
 use crate::assets::outdated_page_error;
@@ -43,7 +43,8 @@ fn remove_hints(list: &mut Value) -> Option<()> {
     Some(())
 }
 
-/// Changes a JSON file. `edit` returns `None` if a field is missing: the answers could then be elsewhere, so that is an error.
+/// Changes a JSON file. `edit` returns `None` if a field is missing: the answers could then be elsewhere, so that is an
+/// error.
 fn edit_json(bytes: &mut Vec<u8>, edit: fn(&mut Value) -> Option<()>) -> Result<(), Error> {
     let mut json: Value = serde_json::from_slice(bytes).map_err(|_| outdated_page_error())?;
     edit(&mut json).ok_or_else(outdated_page_error)?;

@@ -1,4 +1,6 @@
-//! Runs the first seeds of the prepared experiments, so that the page can open each one with its curves.
+//! Runs the first seeds of the web page's prepared experiments, so that each one opens with results.
+//!
+//! An *experiment* compares scenarios, such as several election timeouts. It plots one *curve* of runs for each.
 //!
 //! `cargo web` and `site` write these files. The server of an installed command makes one when a user opens it.
 

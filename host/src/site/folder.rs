@@ -1,7 +1,14 @@
-//! Writes a site into a folder that may have other files.
+//! Writes the files of `raftbox site` into a folder that may also have files of the user.
 //!
-//! A list in the folder has a line for each file of raftbox: its path, and the hash of its content. Only files that still have that
-//! content are replaced or removed.
+//! The file `.raftbox-site` in the folder lists each file that raftbox wrote, with the SHA-256 of its content. The next
+//! command replaces or removes only the files that still have that content:
+//!
+//! ```text
+//! index.html 9f86d081...
+//! lessons/votes.json 2c26b46b...
+//! ```
+//!
+//! Earlier releases listed only the paths.
 
 use crate::Error;
 use raftbox_scenario::plan::sha256;
@@ -23,45 +30,56 @@ pub(crate) fn is_plain(path: &str) -> bool {
     path.split('/').all(|name| !name.is_empty() && !name.starts_with('.') && name.chars().all(plain))
 }
 
-/// Writes files by their paths, and removes those of an earlier site that are no longer among them. A refusal changes nothing.
+/// Writes files by their paths, and removes those of an earlier site that are no longer among them.
+///
+/// All checks come first, so a refusal changes nothing.
 pub(super) fn write(folder: &Path, site: &BTreeMap<String, Vec<u8>>) -> Result<(), Error> {
     if folder.exists() && !folder.is_dir() {
         return Err(wrong(format!("{}: this is a file; name the folder of the site first", folder.display())));
     }
-    if let Some(link) = site.keys().map(String::as_str).chain([LIST]).find_map(|path| first_link(folder, path)) {
+    if let Some(link) = site.keys().map(String::as_str).chain([LIST]).find_map(|path| find_symlink(folder, path)) {
         return Err(refusal(&link, "this is a symbolic link, and `raftbox site` follows none"));
     }
 
     let old_list = fs::read_to_string(folder.join(LIST)).unwrap_or_default();
-    let mut earlier: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for line in old_list.lines() {
-        let mut words = line.split(' ');
-        if let Some(path) = words.next().filter(|path| is_plain(path)) {
-            earlier.entry(path).or_default().extend(words);
-        }
-    }
+    let earlier = parse_list(&old_list);
     for (path, bytes) in site {
         check_replaceable(&folder.join(path), bytes, earlier.get(path.as_str()))?;
     }
 
-    // Until the end, the list has both contents of each file. So the next command recognises them after an interruption.
+    // Until the end, the list has both contents of each file. So the next command recognises them after an
+    // interruption.
     let new_list = String::from_iter(site.iter().map(|(path, bytes)| format!("{path} {}\n", sha256(bytes))));
     replace(&folder.join(LIST), format!("{new_list}{old_list}").as_bytes())?;
+
     for (path, hashes) in earlier {
         let file = folder.join(path);
-        let is_obsolete = !site.contains_key(path) && first_link(folder, path).is_none();
+        let is_obsolete = !site.contains_key(path) && find_symlink(folder, path).is_none();
         if is_obsolete && fs::read(&file).is_ok_and(|bytes| hashes.contains(sha256(&bytes).as_str())) {
             fs::remove_file(&file).map_err(|error| files::unwritten(COMMAND, &file, &error))?;
         }
     }
+
     for (path, bytes) in site {
         replace(&folder.join(path), bytes)?;
     }
     replace(&folder.join(LIST), new_list.as_bytes())
 }
 
+/// Returns the hashes of each path in the list.
+fn parse_list(list: &str) -> BTreeMap<&str, BTreeSet<&str>> {
+    let mut hashes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for line in list.lines() {
+        let mut words = line.split(' ');
+        if let Some(path) = words.next().filter(|path| is_plain(path)) {
+            hashes.entry(path).or_default().extend(words);
+        }
+    }
+    hashes
+}
+
 /// Returns a symbolic link on the way from a folder to one of its files.
-fn first_link(folder: &Path, path: &str) -> Option<PathBuf> {
+fn find_symlink(folder: &Path, path: &str) -> Option<PathBuf> {
     let inner_paths = Path::new(path).ancestors().filter(|inner| !inner.as_os_str().is_empty());
     inner_paths.map(|inner| folder.join(inner)).find(|file| file.is_symlink())
 }

@@ -273,7 +273,7 @@ pub(super) fn lesson_run_files(checked: &Checked, environment: &Environment) -> 
         && let Some(run) = checked.run_of(&task.run)
     {
         let path = format!("lessons/{}.run", checked.name);
-        let solution = run.with(&task.by);
+        let solution = run.header_with_steps(&task.by);
         files.extend(guest_run_files(&path, &solution, &solution.bytes(), &run.guests, environment));
     }
     files

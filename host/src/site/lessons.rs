@@ -1,4 +1,5 @@
-//! Turns a lesson whose scenarios have run into the JSON that the web page reads. `web/static/lessons.js` has the types.
+//! Turns a lesson whose scenarios have run into the JSON that the web page reads. `web/static/lessons.js` has the
+//! types.
 //!
 //! `lessons.json` lists all lessons. `lessons/NAME.json` has the *beats* of one, which are its steps, with their
 //! figures. So the browser shows a lesson without running it.

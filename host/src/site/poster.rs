@@ -1,4 +1,6 @@
-//! The first paint of a saved page: the picture of its failure, which needs no script. `whole.js` removes it when the page is ready.
+//! Draws the *poster* of a run that `--html` has saved: a static picture of its failure.
+//!
+//! The poster needs no script, so the browser shows it at once. `whole.js` removes it when the real page has started.
 
 use raftbox_explain::failure::{FailureAccount, PICTURE_WIDTH};
 
@@ -15,17 +17,22 @@ const STYLE: &str = "
 @media (scripting: none) { #poster > p { display: none; } }
 ";
 
-/// Returns the poster as HTML. Without an account, it only says that the page is loading.
+/// Returns the poster as HTML. Without the account of a failure, it only says that the page is loading.
 pub(super) fn html(account: Option<&FailureAccount>) -> String {
-    // All pictures use the same ID for the tips of their arrows, so each needs a shadow root.
-    let picture = |(class, width)| {
-        let svg = account?.picture(width, true);
-        Some(format!(
-            "<div class=\"{class}\"><template shadowrootmode=\"open\">\
-             <style>svg {{ display: block; width: 100%; height: auto; max-height: inherit; }}</style>{svg}</template></div>\n"
-        ))
-    };
-    let sizes = [("landscape", PICTURE_WIDTH), ("portrait", NARROW_WIDTH)];
-    let pictures = String::from_iter(sizes.into_iter().filter_map(picture));
+    let mut pictures = String::new();
+    if let Some(account) = account {
+        // The style sheet shows one of the two, by the width of the screen.
+        for (class, width) in [("landscape", PICTURE_WIDTH), ("portrait", NARROW_WIDTH)] {
+            let is_in_page = true;
+            let svg = account.picture(width, is_in_page);
+
+            // All pictures use the same ID for the tips of their arrows, so each needs a shadow root.
+            pictures += &format!(
+                "<div class=\"{class}\"><template shadowrootmode=\"open\">\
+                 <style>svg {{ display: block; width: 100%; height: auto; max-height: inherit; }}</style>\
+                 {svg}</template></div>\n"
+            );
+        }
+    }
     format!("<div id=\"poster\"><style>{STYLE}</style>\n{pictures}<p role=\"status\">Loading the run…</p></div>\n")
 }

@@ -1,4 +1,11 @@
-//! Assembles the site of `raftbox site`: the whole page for a static host, with a teacher's own lessons and nodes.
+//! Assembles the site of `raftbox site`: raftbox's web page for a static host, with a teacher's own lessons and nodes.
+//!
+//! The command creates a [`Published`] with the files of the page, adds each of the teacher's files, and writes it:
+//!
+//! | the teacher's file | new files in the site | new item in `lessons.json` |
+//! |---|---|---|
+//! | the lesson `votes.toml` | `lessons/our-votes.json`, and the runs of its scenarios | in `lessons` |
+//! | the Raft node `mine.wasm` | `guests/our-mine.wasm`, and a copy that is named by its hash | in `nodes` |
 
 use super::address::{SiteAddress, node_path};
 use super::repository::Repository;
@@ -40,50 +47,66 @@ fn is_node(path: &Path) -> bool {
     path.extension().is_some_and(|end| end.eq_ignore_ascii_case("wasm")) || path.join("Cargo.toml").is_file()
 }
 
-/// Returns a lesson or a node, or all of them in a folder.
+/// Returns the path itself if it is a lesson or a node. For another folder, returns the lessons and nodes in it.
 pub(crate) fn sources(path: &Path) -> Result<Vec<PathBuf>, Error> {
     let mistake = |what: &dyn std::fmt::Display| wrong(format!("{}: {what}", path.display()));
     if !path.exists() {
         return Err(mistake(&"there is no such file or folder"));
     }
-    // A folder can have JavaScript for other purposes, so a script counts only if the user names it.
+    // A folder can have JavaScript for other purposes, so a node in JavaScript counts only if the user names it.
     if is_toml(path) || is_node(path) || scripts::is_script(path) {
         return Ok(vec![path.to_owned()]);
     }
-    let mut all = Vec::new();
+
+    let mut found = Vec::new();
     if path.is_dir() {
         for entry in fs::read_dir(path).map_err(|error| mistake(&error))? {
             let entry = entry.map_err(|error| mistake(&error))?;
-            let (file, is_hidden) = (entry.path(), entry.file_name().to_string_lossy().starts_with('.'));
-            if !is_hidden && (is_node(&file) || is_toml(&file) && LessonFile::is_one(&files::read_scenario(&file)?)) {
-                all.push(file);
+            let is_hidden = entry.file_name().to_string_lossy().starts_with('.');
+            let file = entry.path();
+            if !is_hidden && (is_node(&file) || is_lesson(&file)?) {
+                found.push(file);
             }
         }
     }
-    if all.is_empty() {
-        return Err(mistake(
-            &"expected a lesson (.toml with a `title`), a node (.wasm or a crate), or a folder with these",
-        ));
+
+    if found.is_empty() {
+        let expected = "expected a lesson (.toml with a `title`), a node (.wasm or a crate), or a folder with these";
+        return Err(mistake(&expected));
     }
-    all.sort();
-    Ok(all)
+    found.sort();
+    Ok(found)
 }
 
-/// Returns the name of a file in URLs. The prefix `our-` avoids clashes with built-in names, also with those of later releases.
-fn name_of(path: &Path) -> String {
+/// A scenario is a TOML file too, so this looks at the content.
+fn is_lesson(file: &Path) -> Result<bool, Error> {
+    Ok(is_toml(file) && LessonFile::is_one(&files::read_scenario(file)?))
+}
+
+/// Returns the name of a file in URLs: `My Café.toml` becomes `our-my-cafe9`, since `é` is U+00E9.
+///
+/// The prefix avoids clashes with built-in names, also with those of later releases.
+fn name_in_site(path: &Path) -> String {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let plain = |letter: char| match letter {
-        _ if letter.is_ascii_alphanumeric() => letter.to_ascii_lowercase().to_string(),
-        _ if letter.is_ascii() => "-".into(),
-        _ => format!("{:x}", u32::from(letter)),
-    };
-    format!("our-{}", String::from_iter(path.file_stem().unwrap_or_default().to_string_lossy().chars().map(plain)))
+    let mut name = "our-".to_owned();
+    for letter in path.file_stem().unwrap_or_default().to_string_lossy().chars() {
+        if letter.is_ascii_alphanumeric() {
+            name.push(letter.to_ascii_lowercase());
+        } else if letter.is_ascii() {
+            name.push('-');
+        } else {
+            name += &format!("{:x}", u32::from(letter));
+        }
+    }
+    name
 }
 
 impl<'a> Published<'a> {
     /// Reads the page, and runs the built-in lessons and experiments that it lacks.
     pub(crate) fn new(environment: &'a Environment, out: &mut dyn Write) -> Result<Self, Error> {
         let mut files = read_page_files(&find_or_build_page(environment, out)?, &[])?;
+
+        // Students write Raft in JavaScript in the site's workshop, which needs the interpreter.
         if let Entry::Vacant(file) = files.entry(PAGE_PATH.into()) {
             match scripts::available_interpreter(environment)? {
                 Some(interpreter) => _ = file.insert(interpreter),
@@ -91,7 +114,7 @@ impl<'a> Published<'a> {
             }
         }
 
-        let _shown = environment.show_progress("running the lessons and the experiments");
+        let _progress = environment.show_progress("running the lessons and the experiments");
         for (name, _) in LESSONS {
             if let Entry::Vacant(file) = files.entry(lessons::path(name)) {
                 file.insert(lessons::beats(&Checked::read(name, environment)?));
@@ -108,43 +131,47 @@ impl<'a> Published<'a> {
 
     /// Checks a lesson or a node, and adds it.
     pub(crate) fn add(&mut self, source: &Path) -> Result<(), Error> {
-        let name = name_of(source);
+        let name = name_in_site(source);
         let own = if is_toml(source) { self.add_lesson(source, &name)? } else { self.add_node(source, &name)? };
         if self.own.contains(&own) {
-            return Err(same_name(source, &name));
+            return Err(name_clash_error(source, &name));
         }
         self.own.push(own);
         Ok(())
     }
 
+    /// Adds the files of a lesson, and returns its item for `self.own`.
     fn add_lesson(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
         let checked = Checked::read_as(&source.to_string_lossy(), Some(name), self.environment)?;
         for (path, bytes) in html::lesson_run_files(&checked, self.environment) {
-            // The page has the built-in scenarios and nodes already.
+            // The page has the built-in scenarios and nodes already. Only a path with the new name can clash.
             if path.contains(name) && self.files.get(&path).is_some_and(|other| *other != bytes) {
-                return Err(same_name(source, name));
+                return Err(name_clash_error(source, name));
             }
             self.files.entry(path).or_insert(bytes);
         }
         self.files.insert(lessons::path(name), lessons::beats(&checked));
-        self.append("lessons", lessons::own_lesson_entry(&checked))?;
+        self.append_to_list("lessons", lessons::own_lesson_entry(&checked))?;
         Ok(("lesson", format!("lesson.html#lesson={name}")))
     }
 
+    /// The same for a Raft node.
     fn add_node(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
         let module = read_guest(source, self.environment)?;
         admit(&module, Scenario::default().arena.0, &source.display().to_string())?;
+
         // The module is stored twice, because a link from `raftbox run --share` knows only its hash.
-        let (named, hashed) = (format!("guests/{name}.wasm"), node_path(&sha256(&module)));
-        let address = format!("sandbox.html#scenario=practice&guest={named}");
+        let path_by_name = format!("guests/{name}.wasm");
+        let path_by_hash = node_path(&sha256(&module));
+        let address = format!("sandbox.html#scenario=practice&guest={path_by_name}");
         let title = source.file_stem().map_or(name.into(), |stem| stem.to_string_lossy());
-        self.append("nodes", json!({ "title": title, "address": address }))?;
-        self.files.extend([(hashed, module.clone()), (named, module)]);
+        self.append_to_list("nodes", json!({ "title": title, "address": address }))?;
+        self.files.extend([(path_by_hash, module.clone()), (path_by_name, module)]);
         Ok(("node", address))
     }
 
     /// Appends an item to a list in `lessons.json`.
-    fn append(&mut self, list: &str, item: Value) -> Result<(), Error> {
+    fn append_to_list(&mut self, list: &str, item: Value) -> Result<(), Error> {
         let bytes = self.files.get_mut("lessons.json").ok_or_else(outdated_page_error)?;
         let mut json: Value = serde_json::from_slice(bytes).map_err(|_| outdated_page_error())?;
         json.get_mut(list).and_then(Value::as_array_mut).ok_or_else(outdated_page_error)?.push(item);
@@ -157,7 +184,7 @@ impl<'a> Published<'a> {
         answers::remove(&mut self.files)
     }
 
-    /// Adds the links to the source.
+    /// Adds the links to raftbox's source code.
     pub(crate) fn link_to(&mut self, repository: &Repository) -> Result<(), Error> {
         // An older page has no manual, and no marks for these links.
         if !self.files.contains_key("manual/index.html") {
@@ -179,6 +206,6 @@ impl<'a> Published<'a> {
     }
 }
 
-fn same_name(source: &Path, name: &str) -> Error {
+fn name_clash_error(source: &Path, name: &str) -> Error {
     wrong(format!("{}: another file already has the name {name} in the site; rename one of them", source.display()))
 }
