@@ -1,7 +1,16 @@
-//! Opens a run in the debugger: builds its programs with DWARF, and records its trace.
+//! Opens a run in the debugger: builds its programs again with debug information, and records a replay with them.
 //!
-//! The builds with the most variables are the least likely to give the same run. So they are tried in turn, and the
-//! first one counts whose events are those of the run. The cache keeps the result for further questions.
+//! The debugger adds a *probe*, a call of the host, before each statement. Its replay must have the same events as the
+//! original run. An unoptimised build shows the most variables, but is the least likely to give the same run. So
+//! [`Target::open`] tries each `Variant` of the build in turn, and takes the first one that does:
+//!
+//! ```text
+//! unoptimised                  gives another run: refused
+//! optimised, with variables    gives the same run: the session uses this build
+//! line tables only             not tried
+//! ```
+//!
+//! The cache (a `Memo`) keeps that session, so further questions about the run need no build.
 
 pub(crate) mod cover;
 pub(crate) mod errors;
@@ -27,6 +36,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 /// A run, and the way to build its programs again.
 pub(crate) struct Target<'a> {
+    /// The run, of a cluster or of a test.
     pub(crate) subject: Subject,
     /// Identifies the run and its code in the cache.
     pub(crate) key: String,
@@ -36,13 +46,13 @@ pub(crate) struct Target<'a> {
     pub(crate) compile: Compile<'a>,
 }
 
-/// The build that a session has.
+/// The build that a session uses.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Choice {
     pub(crate) variant: Variant,
     /// The reason why the build before it in the list was refused.
     pub(crate) refusal: Option<String>,
-    /// A variable with a new name can leave a module as it was. So the sources count too.
+    /// Renaming a variable can leave the module unchanged. So a cached session is valid only for the same sources.
     sources_hash: u64,
 }
 
@@ -76,7 +86,9 @@ impl<'a> Target<'a> {
         Ok((Self { subject: Subject::Cluster(run.into()), key, variants, build, compile }, violation))
     }
 
-    /// Returns the session, from the cache if it has one. `included` has parts of the names of further files with probes.
+    /// Returns the session, from the cache if it has one.
+    ///
+    /// The user's own files get probes. So does each other file whose name contains one of `included`.
     pub(crate) fn open(self, included: &[String], environment: &Environment) -> Result<(Session, Choice), Error> {
         let compile = |modules: &[&[u8]]| {
             (self.compile)(modules).map_err(|error| raftbox_debug::Error::Unable(error.to_string()))
@@ -99,7 +111,9 @@ impl<'a> Target<'a> {
             match Session::record(Rc::clone(&subject), builds, included, &compile) {
                 Ok(session) => {
                     let choice = Choice { variant, refusal, sources_hash: hash_sources(&session) };
-                    memo.inspect(|memo| memo.write(&choice, &session.save()));
+                    if let Some(memo) = memo {
+                        memo.write(&choice, &session.save());
+                    }
                     return Ok((session, choice));
                 }
                 Err(raftbox_debug::Error::OtherRun(reason)) => {
@@ -142,6 +156,7 @@ fn record_events(
         return Err(Error::File("this run file does not repeat; `raftbox replay` shows where it differs".into()));
     }
 
+    // Take the earliest violation of `property`, or else of any property. Known failures of the scenario do not count.
     let mut rulings = record.rulings();
     rulings.retain(|ruling| !Known::accept(&header.plan.scenario.known, ruling));
     let breaches = rulings.iter().filter_map(|ruling| ruling.breach());
@@ -149,7 +164,9 @@ fn record_events(
     let violation = breach.map(|breach| Violation { property: breach.property.to_string(), event: breach.event.get() });
 
     let events = RunFile::of(header.store(), &record.trace);
-    memo.inspect(|memo| memo.write(&violation, &events.write()));
+    if let Some(memo) = memo {
+        memo.write(&violation, &events.write());
+    }
     Ok((events, violation))
 }
 

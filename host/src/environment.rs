@@ -1,4 +1,7 @@
-//! The machine on which raftbox runs: its terminal, its cache and its shell.
+//! The host on which raftbox runs: its terminal, its cache folder and its shell.
+//!
+//! The command and the library each create one [`Environment`], and pass it to everything that builds or prints. None
+//! of it affects a run. A *checkout* is a clone of raftbox's repository, in which the command can build its web page.
 
 use crate::Error;
 use crate::progress::BuildProgress;
@@ -12,7 +15,7 @@ use std::sync::atomic::AtomicBool;
 pub(crate) static ENDS_SEEDS: AtomicBool = AtomicBool::new(false);
 
 /// The variable that overrides the choice of the compiler for programs.
-const COMPILER: &str = "RAFTBOX_COMPILER";
+const COMPILER_VARIABLE: &str = "RAFTBOX_COMPILER";
 
 /// The environment in which the command runs.
 #[derive(Clone, Debug, Default)]
@@ -35,7 +38,7 @@ impl Environment {
         let width = terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| usize::from(width.0));
         let cache = etcetera::choose_base_strategy().ok().map(|user| user.cache_dir().join("raftbox"));
         let folders = [std::env::current_dir(), std::env::current_exe()];
-        let checkout = folders.iter().flatten().find_map(|folder| checkout(folder));
+        let checkout = folders.iter().flatten().find_map(|folder| find_checkout(folder));
         let progress = io::IsTerminal::is_terminal(&io::stderr());
         Self { width, cache, checkout, progress }
     }
@@ -45,7 +48,7 @@ impl Environment {
         Self { progress: false, ..Self::of_this_process() }
     }
 
-    /// Returns the folder for builds, which need one also without a cache.
+    /// Returns the folder for builds: the cache, or a temporary folder if there is none.
     pub(crate) fn builds(&self) -> PathBuf {
         self.cache.clone().unwrap_or_else(|| std::env::temp_dir().join("raftbox"))
     }
@@ -55,38 +58,39 @@ impl Environment {
         if self.progress { BuildProgress::on_terminal(phase) } else { BuildProgress::in_log(phase) }
     }
 
-    /// Does the same for a tool that shows its own progress on a terminal.
+    /// Like [`Self::show_progress`], but draws no spinner. This is for cargo, which shows its own on a terminal.
     pub(crate) fn log_progress(&self, phase: &str) -> BuildProgress {
         if self.progress { BuildProgress::default() } else { BuildProgress::in_log(phase) }
     }
 
     /// Compiles a module to machine code, or loads it from the cache. `name` is its name in messages.
     pub(crate) fn compile(&self, name: &str, module: &[u8]) -> Result<Program, Error> {
-        let _shown =
+        let _progress =
             self.show_progress(&format!("compiling {name} to machine code, {} MB", module.len().div_ceil(1_000_000)));
         let cache = self.cache.as_deref();
-        let compiler = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
+        let compiler = match &*std::env::var_os(COMPILER_VARIABLE).unwrap_or_default().to_string_lossy() {
             "" => None,
             "optimizing" => Some(Compiler::Optimizing),
             "baseline" => Some(Compiler::Baseline),
-            other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
+            other => return Err(wrong(format!("{COMPILER_VARIABLE} is {other:?}; expected baseline or optimizing"))),
         };
 
         let compile = |module: &[u8]| match compiler {
             Some(compiler) => Program::with_compiler(module, cache, compiler),
             None => Program::new(module, cache),
         };
+        // The "module" of the built-in client is its configuration, which may be followed by a real module.
         let compiled = raftbox_client::load(module, &compile).unwrap_or_else(|| compile(module));
         compiled.map_err(|failure| wrong(format!("{name}: {failure}")))
     }
 }
 
 /// Returns the checkout that contains a folder.
-fn checkout(folder: &Path) -> Option<PathBuf> {
+fn find_checkout(folder: &Path) -> Option<PathBuf> {
     folder.ancestors().find(|folder| folder.join("web/bundler/Cargo.toml").is_file()).map(Path::to_owned)
 }
 
-/// Returns the environment of this process.
+/// Returns the environment variables of this process.
 pub(crate) fn variables() -> Vec<(String, String)> {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.to_string_lossy().into_owned())))

@@ -1,4 +1,7 @@
-//! Gives a ledger the files that the programs of a search have read, so that it skips a passed seed only while they are unchanged.
+//! Tells a search which of the host's files its programs have read.
+//!
+//! A search can keep its results in a *ledger*, and skip the seeds that have passed before. That is only right while
+//! those files are unchanged. A `Disk` is one program's view of the host's files.
 
 use raftbox_programs::Disk;
 use raftbox_tools::search::Inputs;

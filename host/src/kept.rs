@@ -1,6 +1,8 @@
 //! Finds and opens *kept files*, the regression tests that `raftbox keep` writes.
 //!
-//! Their paths are relative to the file, so that a repository can move. The command works with paths that are relative
+//! A kept file names a scenario, a cluster file or a test, and fixes the conditions under which that once failed.
+//!
+//! Its paths are relative to the file, so that a repository can move. The command works with paths that are relative
 //! to the current folder, and [`KeptFile::resolve`] converts between the two.
 
 pub(crate) use crate::paths::{folder_of, relative_path, shortest_form, without_variant};

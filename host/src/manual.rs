@@ -1,6 +1,7 @@
 //! The manual: the pages of the folder `docs`, the guide to scenarios, and the list of broken nodes.
 //!
-//! It exists only in the documentation that a checkout builds with the feature `manual`: packages do not contain the pages.
+//! It exists only in the documentation that a checkout builds with the feature `manual`: packages do not contain the
+//! pages.
 
 // The names of pages in earlier releases.
 #[doc(hidden)]
@@ -12,7 +13,8 @@ pub use self::{
 
 /// Makes a module of each page, from its path in `docs` and the anchors that other pages link to.
 ///
-/// The pages use these paths as the labels of their links. The first definition of a link counts, so each module begins with its own definitions.
+/// The pages use these paths as the labels of their links. The first definition of a link counts, so each module begins
+/// with its own definitions.
 macro_rules! pages {
     ($($name:ident $path:literal [$($anchor:literal)*])*) => {
         pages! {

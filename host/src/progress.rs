@@ -17,6 +17,8 @@ pub(crate) fn log_builds() {
 }
 
 /// The times of progress lines. Each comes at twice the time of the last one, up to a longest pause.
+///
+/// For a build, they come after 5, 10, 20, 40, 80, 140 and 200 s, and then each minute.
 #[derive(Clone, Copy)]
 pub(crate) struct LineSchedule {
     next: Duration,
@@ -76,7 +78,7 @@ impl BuildProgress {
     }
 }
 
-/// Writes a line after each pause that the build outlasts.
+/// Writes lines until the build ends. `outlasts` waits for a pause, and returns whether the build still runs.
 fn log(phase: &str, outlasts: &mut dyn FnMut(Duration) -> bool, err: &mut dyn Write) {
     let mut elapsed = Duration::ZERO;
     let mut lines = BUILD_LINES;

@@ -49,11 +49,18 @@ impl Binary {
     /// Finds a source file that a test has printed. Go names it from the package's folder, and Rust from the workspace.
     pub(crate) fn find_source(&self, file: &str) -> Option<PathBuf> {
         let (_, folder) = self.settings.environment.iter().find(|(name, _)| name == "PWD")?;
-        let mut paths = Path::new(folder).ancestors().map(|folder| folder.join(file));
-        paths.find_map(|path| {
-            let on_host = |(inside, source): &(String, PathBuf)| Some(source.join(path.strip_prefix(inside).ok()?));
-            self.settings.mounts.iter().filter_map(on_host).find(|path| path.is_file())
-        })
+        for ancestor in Path::new(folder).ancestors() {
+            // This is a path on the simulated machine. A mount leads from there to the host.
+            let path = ancestor.join(file);
+            for (mount_point, host_folder) in &self.settings.mounts {
+                if let Ok(rest) = path.strip_prefix(mount_point)
+                    && host_folder.join(rest).is_file()
+                {
+                    return Some(host_folder.join(rest));
+                }
+            }
+        }
+        None
     }
 
     /// Returns a program whose tests run together and print their output.

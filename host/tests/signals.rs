@@ -1,4 +1,8 @@
-//! Signals end a hunt, and its results stay. A signal is for a whole process, so these tests start the real command.
+//! Tests that Ctrl-C or SIGTERM ends a search cleanly: its results so far are printed, and its files are complete.
+//!
+//! A signal reaches a whole process, so most of these tests start the real command, `raftbox hunt`. A *ledger* is its
+//! file with one line for each finished seed. An *account* is its explanation of a failure, which takes further runs.
+//! The exit code is 1 after a failure, and otherwise 128 plus the number of the signal.
 
 #![cfg(all(feature = "cli", unix))]
 
@@ -36,7 +40,7 @@ impl Hunt {
         true
     }
 
-    /// Sends a signal as soon as the output has this text.
+    /// Sends a signal as soon as the output has this text. With an empty text, that is at once.
     fn signal_after(&mut self, text: &str, signal: &str) {
         assert!(self.prints(text), "no {text:?} in {}", self.text);
         let kill = format!("kill -{signal} {}", self.process.id());
@@ -66,11 +70,14 @@ fn an_interrupted_hunt_is_no_success_and_its_files_are_complete() {
         let args = ["calm", "--for", "1s", "--seeds", "0..1000000", "--ledger", &ledger, "--junit", &junit];
         let mut hunt = Hunt::start(&args);
         assert!(hunt.prints("seeds 0 to 999999"), "{}", hunt.text);
+
+        // Wait for the first finished seed.
         let seeds_run = || fs::read_to_string(&ledger).unwrap_or_default().lines().count();
         while seeds_run() == 0 && hunt.process.try_wait().unwrap().is_none() {
             std::thread::yield_now();
         }
         hunt.signal_after("", signal);
+
         let (text, code) = hunt.end();
         assert_eq!(code, expected, "{text}");
         let reason = format!("interrupted after {} of 1000000 seeds", seeds_run());
@@ -83,7 +90,8 @@ fn an_interrupted_hunt_is_no_success_and_its_files_are_complete() {
 
 #[test]
 fn the_second_interrupt_ends_long_seeds_and_still_prints_the_result() {
-    // The first interrupt can arrive before any seed has started. Then the command has nothing to wait for, and starts again.
+    // The first interrupt can arrive before any seed has started. Then the command has nothing to wait for, and starts
+    // again.
     let waiting = (0..100).find_map(|_| {
         let mut hunt = Hunt::start(&["calm", "--for", "24h", "--seeds", "0..4"]);
         hunt.signal_after("seeds 0 to 3", "INT");
@@ -159,7 +167,8 @@ impl Write for ImpatientReader {
     }
 }
 
-/// Runs a failing cluster in the process of the tests. Returns the output before and after the signal, and the exit code.
+/// Runs a failing cluster in the process of the tests. Returns the output before and after the signal, and the exit
+/// code.
 fn interrupt_after(awaited: &'static str, signal: Signal, command: &str, flags: &[&str]) -> (String, String, u8) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _guard = ONE_AT_A_TIME.lock();

@@ -1,6 +1,14 @@
-//! Gives the nodes of a cluster their probes for `--cover`, and runs its search with them.
+//! Implements `--cover` for a cluster: finds the lines of the user's code that no seed of a search has run.
 //!
-//! Only the seeds of the search have probes. Accounts, shrinking and run files use the usual nodes.
+//! The nodes are built again with *probes*, calls of the host that report a line. Probes cost time, so there are two
+//! such builds:
+//!
+//! 1. The first has a probe for each line, and runs only the first seed. That run must have the same *digest*, the hash
+//!    of its events, as without probes.
+//! 2. The second has probes only for the lines that this seed did not reach. It runs the search.
+//!
+//! Explaining, shrinking and saving a failure use the ordinary nodes. Those are either ordinary *programs*, or
+//! *guests*, which are Raft nodes written for raftbox.
 
 use super::errors::{changed_run, convert};
 use super::rebuild::{Rebuild, can_open};
@@ -30,13 +38,15 @@ impl ProbedNodes {
     fn compile(rebuild: &Rebuild<'_>, counters: &[LineCounter]) -> Result<Self, Error> {
         let modules = counters.iter().map(LineCounter::probed_module);
         let modules: Vec<_> = modules.collect::<Result<_, _>>().map_err(convert)?;
+
+        // Each rebuilt module has its index among all programs or guests, and the table in which its probes count.
         let hits = Vec::from_iter(rebuild.replaced_kinds.iter().copied().zip(counters.iter().map(LineCounter::hits)));
 
         match (rebuild.compile)(&Vec::from_iter(modules.iter().map(Vec::as_slice)))? {
             MachineCode::Programs(programs) => {
                 let mut kinds = rebuild.kinds.clone();
-                for ((kind, hits), program) in hits.into_iter().zip(programs) {
-                    kinds[kind].program = program.with_inspector(hits);
+                for ((index, hits), program) in hits.into_iter().zip(programs) {
+                    kinds[index].program = program.with_inspector(hits);
                 }
                 Ok(Self::Programs(kinds))
             }
@@ -44,6 +54,7 @@ impl ProbedNodes {
                 let take_probe: TakeProbe = Arc::new(move |probe| {
                     let (_, hits) = hits.iter().find(|(guest, _)| *guest == probe.guest)?;
                     hits.note(probe.number);
+                    // Counting does not need the local variables at the probe.
                     Some(false)
                 });
                 Ok(Self::Guests(compiled, take_probe))
@@ -61,6 +72,7 @@ impl ProbedNodes {
 
 /// A cluster whose runs count the lines of the user's code.
 pub(crate) struct CountedCluster {
+    /// One for each module that is built from source.
     counters: Vec<LineCounter>,
     nodes: ProbedNodes,
 }

@@ -1,4 +1,13 @@
-//! Builds the nodes of a cluster again for the debugger, and compiles them once they have their probes.
+//! Says how to build the nodes of a cluster again, for the debugger and for `--cover`.
+//!
+//! That takes three steps, and a [`Rebuild`] has the first and the last:
+//!
+//! ```text
+//! sources ──build──▶ modules with DWARF ──the caller adds probes──▶ modules ──compile──▶ machine code
+//! ```
+//!
+//! A *probe* is a call of the host before a statement. Only the nodes with sources get any: ordinary *programs* in Go
+//! or Rust, and the crates of *guests*, which are Raft nodes written for raftbox. All others stay as they are.
 
 use crate::Error;
 use crate::cluster::guests::{self, Guests};
@@ -19,12 +28,13 @@ pub(crate) type Compile<'a> = Box<dyn Fn(&[&[u8]]) -> Result<MachineCode, Error>
 
 /// The way to build the nodes of a cluster again.
 pub(super) struct Rebuild<'a> {
-    /// Its programs as they are. A cluster of guests has none.
+    /// The machine code and the settings of its ordinary programs. A cluster of guests has none.
     pub(super) kinds: Vec<Kind>,
     /// The indexes of the programs or of the guests that have sources.
     pub(super) replaced_kinds: Vec<usize>,
     /// Identifies the files that its programs see.
     pub(super) files_key: String,
+    /// The builds to try, from the one with the most variables to the one with the fewest.
     pub(super) variants: Vec<Variant>,
     pub(super) build: Build<'a>,
     pub(super) compile: Compile<'a>,
@@ -38,7 +48,7 @@ pub(crate) fn can_open(nodes: &Nodes, scenario: &Scenario) -> bool {
     }
 }
 
-/// An adapter is a part of the built-in client, which has no probes.
+/// An *adapter*, the user's glue between the built-in client and an API, has sources. But it gets no probes.
 fn is_built_from_source(program: &Program) -> bool {
     !program.is_adapter() && program.sources().next().is_some_and(|(kind, _)| kind != Source::Wasm)
 }
@@ -94,6 +104,7 @@ impl<'a> Rebuild<'a> {
                  `raftbox replay --node S1` prints the state of any other guest",
             ));
         }
+
         let build: Build<'a> =
             Box::new(move |variant| folders.iter().map(|folder| crates::build_for_debugger(folder, variant)).collect());
 

@@ -1,4 +1,7 @@
-//! Makes one seed of a test program the subject of the debugger, or gives the program its probes for `--cover`.
+//! Prepares a Go or Rust test program for the debugger, or for the line counts of `--cover`.
+//!
+//! Both run another build of the program, with a *probe* before its statements: a call that reports the statement to
+//! the host. Probes must not change what the program does, so a run with them is compared with one without them.
 
 use super::runner::Runner;
 use crate::Error;
@@ -35,11 +38,14 @@ impl Runner {
             return Err(changed_run(first_seed, &difference));
         }
 
+        // The lines of that seed are counted now. The next build has probes only for the others, so it runs faster.
         self.program = probed_program()?;
         Ok(())
     }
 
-    /// Returns the run of a seed. If `test` also fails alone, the run has no other test.
+    /// Returns the debugger's *subject*: a function that repeats a seed with the build that the debugger passes to it.
+    ///
+    /// If `test` also fails alone, the other tests do not run.
     pub(crate) fn into_subject(self, seed: u64, test: Option<&str>) -> Result<Subject, Abort> {
         let mut runner = self;
         if let Some(alone) = test.and_then(|test| runner.with_single_test(test))

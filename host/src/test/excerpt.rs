@@ -1,8 +1,18 @@
-//! Chooses the steps of a shrunk test that fit one screen.
+//! Chooses the steps of a shrunk Go test that fit one screen.
 //!
-//! Each remaining interruption is needed, but most only shift the timing of a later one. An interruption is a *race*
-//! if another goroutine uses its lock or channel meanwhile, or if time passes. The excerpt has the races first, and of
-//! these the ones nearest to the failure.
+//! An *interruption* suspends a goroutine (a `task`) just before it uses a lock or a channel (an `object`). Shrinking
+//! keeps those that the failure needs, and records the steps around them as a *story*.
+//!
+//! Most of these interruptions only shift the timing of a later one. An interruption is a *race* if another goroutine
+//! uses the same object meanwhile, or if time passes. The excerpt prefers races, and then the interruptions nearest to
+//! the failure. It shows three steps of each:
+//!
+//! ```text
+//! task 1 is interrupted before it locks A     shown: `begin`
+//! task 2 sends on B                           left out
+//! task 2 locks A                              shown: `meanwhile`; this step makes it a race
+//! task 1 continues                            shown: `end`
+//! ```
 
 use raftbox_programs::interrupt::{StepKind, StoryStep};
 use std::collections::BTreeSet;
@@ -14,7 +24,7 @@ const INTERRUPTIONS_MAX: usize = LINES_MAX / 6;
 
 /// A part of a story.
 pub(crate) struct Excerpt {
-    /// Its steps, which count the steps that are left out before them.
+    /// Its steps. The field `skipped` of each counts the steps that are left out before it.
     pub(crate) steps: Vec<StoryStep>,
     /// The number of interruptions that it leaves out.
     pub(crate) omitted_interruptions: usize,
@@ -25,14 +35,14 @@ pub(crate) struct Excerpt {
 /// The indices of the steps that belong to one interruption.
 struct Interruption {
     begin: usize,
-    /// The step that overtakes it, or else the first one of another goroutine.
+    /// The step of another goroutine on the same object, or else the first step of any other goroutine.
     meanwhile: Option<usize>,
     end: Option<usize>,
     is_race: bool,
 }
 
 impl Interruption {
-    fn at(story: &[StoryStep], begin: usize) -> Self {
+    fn starting_at(story: &[StoryStep], begin: usize) -> Self {
         let interrupted = &story[begin];
         let end = (begin + 1..story.len()).find(|index| story[*index].task == interrupted.task);
         let mut between = begin + 1..end.unwrap_or(story.len());
@@ -53,7 +63,7 @@ impl Excerpt {
 
         let is_interrupted = |index: &usize| story[*index].kind == StepKind::Interrupted;
         let beginnings = (0..story.len()).filter(is_interrupted);
-        let mut interruptions = Vec::from_iter(beginnings.map(|begin| Interruption::at(story, begin)));
+        let mut interruptions = Vec::from_iter(beginnings.map(|begin| Interruption::starting_at(story, begin)));
         interruptions.sort_by_key(|interruption| (interruption.is_race, interruption.begin));
 
         let mut shown = BTreeSet::new();
@@ -68,7 +78,7 @@ impl Excerpt {
     }
 }
 
-/// Returns the steps with some indices. Their objects get new numbers, again from 1.
+/// Returns the steps with these indices. Their objects are numbered again from 1, in the order of their first use.
 fn select(story: &[StoryStep], indices: &BTreeSet<usize>) -> Vec<StoryStep> {
     let mut steps = Vec::new();
     let mut objects = Vec::new();

@@ -1,4 +1,9 @@
-//! The trait `Judge` runs one instance of a test program. The judge of a lab also watches the RPCs, and adds a diagnosis to failures.
+//! The trait [`Judge`], through which `Runner` starts a test program, and lets an observer amend its failures.
+//!
+//! An *instance* is one execution of the program on a fresh simulated machine. For each one, the runner calls
+//! [`Judge::run`]. If that instance decides the result of a test, the runner then calls [`Judge::review`].
+//!
+//! [`OutputJudge`] observes nothing. The other judge is for a student's Raft, and checks its RPCs while the test runs.
 
 use raftbox_check::reasons;
 use raftbox_programs::{Ending, Outcome as Run, Program, ProgramError, Schedule, Settings};
@@ -13,6 +18,7 @@ pub(crate) trait Judge {
     /// Its observations of one instance.
     type Notes;
 
+    /// Runs one instance.
     fn run(
         &self,
         program: &Program,
@@ -52,16 +58,20 @@ impl Judge for OutputJudge {
 /// The name of a failure that belongs to no test.
 pub(crate) const WHOLE_PROGRAM: &str = "program";
 
-/// Describes the end of a failed run; `None` if it passed. An exit code comes with the last printed line, which often has the reason.
+/// Describes the end of a failed run; `None` if it passed. An exit code comes with the last printed line, which often
+/// has the reason.
 pub(super) fn describe_failed_exit(run: &Run) -> Option<String> {
-    Some(match &run.ending {
-        Ending::Exit(0) => return None,
-        Ending::Exit(code) => {
-            let line = reasons::last_line(&String::from_utf8_lossy(&run.output));
-            format!("exit code {code}{}", line.map(|line| format!("; its last line: {line}")).unwrap_or_default())
+    match &run.ending {
+        Ending::Exit(0) => None,
+        Ending::Exit(code) => match reasons::last_line(&String::from_utf8_lossy(&run.output)) {
+            Some(line) => Some(format!("exit code {code}; its last line: {line}")),
+            None => Some(format!("exit code {code}")),
+        },
+        ending => {
+            let description = ending.describe().unwrap_or_default();
+            Some(description.lines().next().unwrap_or_default().to_owned())
         }
-        ending => ending.describe().unwrap_or_default().lines().next().unwrap_or_default().to_owned(),
-    })
+    }
 }
 
 /// Sends output to a user who watches the run live. A listener that has gone away is no error.

@@ -1,7 +1,11 @@
 //! Finds the schedule under which a Go or Rust test fails most often, for `raftbox keep`.
 //!
-//! Each seed draws the parts of its schedule, such as its kind of interruptions, and most of them do not suit a given
-//! bug. A kept file fixes the parts that do. Its seeds then draw only the details, so an edit does not lose the bug.
+//! A *schedule* decides the order of threads, their delays, and their *interruptions*, which are forced switches to
+//! another thread. Each seed draws its own, and most schedules do not suit a given bug. So `raftbox keep` writes a
+//! regression test with `Overrides`, which fix the parts that do. Its seeds draw only the details, so it still finds
+//! the bug after an edit of the program.
+//!
+//! This file proposes some overrides. `Sampler` runs seeds under each, and measures the failure rate of the best.
 
 use super::needs::FailureCondition;
 use super::runner::{Isolation, Runner};
@@ -11,7 +15,7 @@ use raftbox_scenario::schedule::{Choice, Overrides, Strategy, Variations};
 use raftbox_sim::engine::Abort;
 use raftbox_tools::keep::{Limits, Measured, RunSeed, Sample, SampleResult, Sampler, Stop, Witness};
 
-/// The kinds of interruptions that race against that of the failing seed.
+/// The ways to choose interruptions that are tried, besides that of the failing seed.
 const STRATEGIES: [Strategy; 6] = [
     Strategy::None,
     Strategy::OneIn(2),
@@ -29,7 +33,8 @@ pub(crate) struct KeptSchedule {
 }
 
 impl Runner {
-    /// Finds and measures the best schedule for a test that fails in a seed. Returns `None` if no other seed has failed.
+    /// Finds and measures the best schedule for a test that fails in a seed. Returns `None` if no other seed has
+    /// failed.
     pub(crate) fn find_schedule(
         &self,
         test: &str,
@@ -47,19 +52,21 @@ impl Runner {
             filter = self.filter_for(test);
         }
 
-        let start = || -> RunSeed<'_, Overrides> { Box::new(|overrides, seed| runner.sample(test, overrides, seed)) };
-        Sampler::with(limits, &start, |sampler| {
+        let create_worker =
+            || -> RunSeed<'_, Overrides> { Box::new(|overrides, seed| runner.sample(test, overrides, seed)) };
+        Sampler::with(limits, &create_worker, |sampler| {
             let Some(best) = sampler.choose(self.candidates(test, seed)?)? else { return Ok(None) };
             Ok(Some(KeptSchedule { measured: sampler.measure(best)?, filter }))
         })
     }
 
-    /// The only test needs a filter too, because others can join it later.
+    /// Returns the arguments that select the only test of a Go program. The user can add more tests later.
     fn filter_for_only_test(&self, test: &str) -> Vec<String> {
         let Isolation::PerGoTest(tests) = &self.isolation else { return Vec::new() };
         tests.pattern_of_only_test(test).map(|pattern| vec!["-run".into(), pattern]).unwrap_or_default()
     }
 
+    /// Returns the arguments that select one of several tests.
     fn filter_for(&self, test: &str) -> Vec<String> {
         match &self.isolation {
             Isolation::PerGoTest(tests) => {
@@ -70,35 +77,42 @@ impl Runner {
         }
     }
 
-    /// Returns the schedule of a failing seed with each kind of interruptions, and the user's own flags.
+    /// Returns the overrides to try: the failing seed's schedule with each strategy, and last the user's flags alone.
     fn candidates(&self, test: &str, seed: u64) -> Result<Vec<Overrides>, Abort> {
         // A list of interruptions fits only one run.
-        let mut own = self.scheduling.overrides.clone();
-        own.interrupt.take_if(|choice| matches!(choice, Choice::At(_)));
+        let mut user_flags = self.scheduling.overrides.clone();
+        user_flags.interrupt.take_if(|choice| matches!(choice, Choice::At(_)));
 
-        // A variation is fixed only if the failure needs it.
-        let needed = self.find_failure_conditions(seed, test)?;
-        let variations = Variations::from_iter(needed.iter().filter_map(FailureCondition::variation));
+        // A variation is a legal but rare behaviour, such as a reused port. It is fixed only if the failure needs it.
+        let conditions = self.find_failure_conditions(seed, test)?;
+        let needed = Variations::from_iter(conditions.iter().filter_map(FailureCondition::variation));
+        let needed_variations = if needed == Variations::NONE { None } else { Some(needed) };
 
-        let drawn = Schedule::for_test(seed).with_overrides(&own);
-        let to_span = |nanos: u64| Some(Span(nanos / 1_000));
-        let of_seed = Overrides {
-            look: to_span(drawn.look),
-            oversleep: to_span(drawn.oversleep),
-            late: to_span(drawn.late),
+        let drawn = Schedule::for_test(seed).with_overrides(&user_flags);
+        let span_of_nanos = |nanos: u64| Some(Span(nanos / 1_000));
+        let like_seed = Overrides {
+            look: span_of_nanos(drawn.look),
+            oversleep: span_of_nanos(drawn.oversleep),
+            late: span_of_nanos(drawn.late),
             order: Some(drawn.order),
-            vary: own.vary.or(Some(variations).filter(|variations| *variations != Variations::NONE)),
-            ..own.clone()
+            vary: user_flags.vary.or(needed_variations),
+            ..user_flags.clone()
         };
 
         let mut strategies = vec![drawn.interrupt];
-        if own.interrupt.is_none() {
+        if user_flags.interrupt.is_none() {
             strategies.extend(STRATEGIES.into_iter().filter(|strategy| *strategy != drawn.interrupt));
         }
-        let with_strategy = |strategy| Overrides { interrupt: Some(Choice::Drawn(strategy)), ..of_seed.clone() };
-        Ok(strategies.into_iter().map(with_strategy).chain([own]).collect())
+
+        let mut candidates = Vec::new();
+        for strategy in strategies {
+            candidates.push(Overrides { interrupt: Some(Choice::Drawn(strategy)), ..like_seed.clone() });
+        }
+        candidates.push(user_flags);
+        Ok(candidates)
     }
 
+    /// Runs one seed under these overrides, and reports whether `test` fails.
     fn sample(&self, test: &str, overrides: &Overrides, seed: u64) -> Result<Sample, Abort> {
         let judged = self.run_with_overrides(seed, overrides)?;
         let result = if judged.failures.iter().any(|failure| failure.property == test) {

@@ -1,25 +1,40 @@
-//! Reports the rules of Raft that the nodes in a test have broken. Tests break rules on purpose, so by default that is a warning.
+//! Reports the rules of Raft that the nodes inside a Go or Rust test have broken.
+//!
+//! If a test uses a known Raft library, raftbox checks each step of its nodes. Tests often break rules on purpose, for
+//! example with a forged message. So a broken rule is only a warning, unless the user passes `--strict-raft`.
 
 use super::judge::WHOLE_PROGRAM;
 use raftbox_check::Ruling;
 use raftbox_programs::Outcome as Run;
 use raftbox_tools::scope::{Absence, Item, Scope, Topic};
 
-/// Returns each test whose nodes have broken a rule, with the first violation.
-pub(super) fn broken_rules(run: &Run) -> impl Iterator<Item = (String, String)> {
-    run.raft.iter().filter_map(|(test, judged)| {
-        let first = judged.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event)?;
-        Some((if test.is_empty() { WHOLE_PROGRAM } else { test }.to_owned(), format!("{}: {first}", first.property)))
-    })
+/// Returns the name of each test whose nodes have broken a rule, with a description of the first violation.
+pub(super) fn broken_rules(run: &Run) -> Vec<(String, String)> {
+    let mut broken = Vec::new();
+    for (test, judged) in &run.raft {
+        let violations = judged.rulings.iter().filter_map(Ruling::breach);
+        let Some(first) = violations.min_by_key(|violation| violation.event) else { continue };
+        let test = if test.is_empty() { WHOLE_PROGRAM } else { test };
+        broken.push((test.to_owned(), format!("{}: {first}", first.property)));
+    }
+    broken
 }
 
-/// Adds the rules that were off to the scope. Without `--strict-raft`, it also adds the broken rules, as warnings.
+/// Adds the unchecked rules and the warnings to `scope`, the part of a result that says what was tested.
 pub(super) fn add_to_scope(scope: &mut Scope, run: &Run, seed: u64, is_strict: bool) {
-    run.raft.iter().for_each(|(_, judged)| scope.add_disabled_properties(judged.disabled_rules.clone()));
-    for (test, what) in broken_rules(run).filter(|_| !is_strict) {
-        let why = format_args!(
-            "{test} breaks a rule of Raft in seed {seed}: {what}. With --strict-raft, that fails the test"
+    for (_, judged) in &run.raft {
+        scope.add_disabled_properties(judged.disabled_rules.clone());
+    }
+    if is_strict {
+        // The broken rules are failures already.
+        return;
+    }
+
+    for (test, violation) in broken_rules(run) {
+        let warning = format_args!(
+            "{test} breaks a rule of Raft in seed {seed}: {violation}. With --strict-raft, that fails the test"
         );
-        scope.add(Topic::Raft, &test, Item::counted(0).if_absent(Absence::Notable, why));
+        // An item with the count 0 is absent, so the result always prints its text.
+        scope.add(Topic::Raft, &test, Item::counted(0).if_absent(Absence::Notable, warning));
     }
 }

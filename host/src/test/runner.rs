@@ -257,7 +257,8 @@ impl Runner {
             Isolation::SingleInstance => self.run_whole_program(judge, settings, seed, schedule)?,
             Isolation::PerGoTest(tests) => tests.run(judge, &self.program, settings, run_instance)?,
             Isolation::PerRustTest(tests) => {
-                // `run_with_syscall_races` may repeat a test that has passed, with interruptions at its calls on files and sockets.
+                // `run_with_syscall_races` may repeat a test that has passed, with interruptions at its calls on files
+                // and sockets.
                 let run_test = |settings: &Settings| run_instance(judge, settings).map(|(run, _)| run);
                 tests.run(seed, settings, |settings| rust_harness::run_with_syscall_races(seed, settings, &run_test))?
             }
