@@ -24,6 +24,7 @@
 //! | `children` | programs that a test starts |
 //! | `monitor` | reports to a monitor |
 //! | `taps` | the facts of Raft nodes |
+//! | `census` | counts the memory, tasks and descriptors of a server |
 //! | `probes` | the calls that a debugger inserts |
 //! | `rust` | the two functions of WASI 0.2 that Rust's standard library calls |
 //!

@@ -1,5 +1,19 @@
-//! The virtual clock of a program, and how it differs from the true time.
-//! A *read* moves the clock by a random step, so that code takes time. A *peek* shows a time, and does not move the clock.
+//! The virtual clock of a machine. The kernel has one, and the system calls for the time use it.
+//!
+//! [`Clock::now`] is the *true time* of the simulation. A program sees it through a [`Skew`], by which its date can be
+//! wrong, and its clocks can run too fast or too slowly. A program gets the time in one of two ways:
+//!
+//! - A *read* moves the clock by a random step, so that code seems to take time.
+//! - A *peek* does not move the clock, so that an added log line changes no run. Successive peeks still increase.
+//!
+//! ```text
+//! call            returns   true time afterwards
+//! read            1000      1000
+//! peek            1000      1000
+//! peek            1001      1000
+//! logger's peek   1001      1000
+//! read            1700      1700                   the step is at least 256 ns, so it passes all peeks
+//! ```
 
 use crate::nanos::Nanos;
 use crate::random::{Purpose, RandomStream};
@@ -13,9 +27,9 @@ pub(crate) const MONOTONIC: u32 = 1;
 /// A time that never comes.
 pub const NEVER: Nanos = Nanos::MAX;
 /// The time by which [peeks](Clock::peek) can be ahead of the clock.
-const PEEKS: Nanos = Nanos::new(256);
+const PEEK_LEAD_MAX: Nanos = Nanos::new(256);
 /// The time by which long steps can exceed their share of the time, before reads use short steps.
-const BURST: Nanos = Nanos::from_millis(20);
+const LONG_STEP_BURST: Nanos = Nanos::from_millis(20);
 /// A drift is given in parts per million.
 const MILLION: i128 = 1_000_000;
 
@@ -23,19 +37,19 @@ const MILLION: i128 = 1_000_000;
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DelayBudget {
     /// The time until which the delays so far have used up the budget.
-    paid: Nanos,
+    used_until: Nanos,
 }
 
 impl DelayBudget {
-    const PARTS: u64 = 4;
+    const TIME_PER_DELAY: u64 = 4;
 
     /// Whether the delays exceed their share by more than `burst`.
     pub(crate) fn is_spent(self, now: Nanos, burst: Nanos) -> bool {
-        self.paid > now.saturating_add(burst.saturating_mul(Self::PARTS))
+        self.used_until > now.saturating_add(burst.saturating_mul(Self::TIME_PER_DELAY))
     }
 
     pub(crate) fn spend(&mut self, now: Nanos, delay: Nanos) {
-        self.paid = self.paid.max(now).saturating_add(delay.saturating_mul(Self::PARTS));
+        self.used_until = self.used_until.max(now).saturating_add(delay.saturating_mul(Self::TIME_PER_DELAY));
     }
 }
 
@@ -44,12 +58,12 @@ impl DelayBudget {
 pub(crate) struct Skew {
     /// The true time from which the drift counts.
     since: Nanos,
-    /// How far all clocks were ahead at that time.
+    /// The nanoseconds by which all clocks were ahead at that time.
     ahead: i64,
     /// How much faster the clocks run, in parts per million.
     drift: i32,
-    /// How far the date is ahead of that.
-    date: i64,
+    /// The further nanoseconds by which only the date is ahead.
+    date_ahead: i64,
 }
 
 impl Skew {
@@ -60,17 +74,17 @@ impl Skew {
 
     /// Creates a skew in which only the date is ahead. It has no drift, because the simulator has applied that already.
     pub(crate) fn of_date(ahead: i64) -> Self {
-        Self { date: ahead, ..Self::default() }
+        Self { date_ahead: ahead, ..Self::default() }
     }
 
     /// Lets the date jump, and sets the drift from now on.
     pub(crate) fn set(&mut self, now: Nanos, jump: i64, drift: i32) {
-        *self = Self { since: now, ahead: self.ahead(now), drift, date: self.date.saturating_add(jump) };
+        *self = Self { since: now, ahead: self.ahead(now), drift, date_ahead: self.date_ahead.saturating_add(jump) };
     }
 
     /// Returns what a clock shows.
     pub(crate) fn reading(&self, clock: u32, now: Nanos) -> Nanos {
-        let date = if clock == WALL { self.date } else { 0 };
+        let date = if clock == WALL { self.date_ahead } else { 0 };
         now.saturating_add_signed(self.ahead(now).saturating_add(date))
     }
 
@@ -88,10 +102,10 @@ pub(crate) struct Clock {
     /// The number of reads of the clock.
     pub(crate) reads: u64,
     pub(crate) skew: Skew,
-    /// Whether the program peeks. Each read then moves the clock by at least `PEEKS`, past all times that peeks have shown.
+    /// Whether the program peeks. Each read then moves the clock by at least `PEEK_LEAD_MAX`, past all times that peeks have shown.
     pub(crate) has_peeks: bool,
     /// The time of the last peek.
-    peek: Nanos,
+    last_peek: Nanos,
     long_steps: DelayBudget,
     steps: RandomStream,
     sleeps: RandomStream,
@@ -106,7 +120,7 @@ impl Clock {
             reads: 0,
             skew,
             has_peeks: false,
-            peek: Nanos::ZERO,
+            last_peek: Nanos::ZERO,
             long_steps: DelayBudget::default(),
             steps,
             sleeps,
@@ -116,32 +130,39 @@ impl Clock {
     /// Draws the remaining steps with another seed.
     pub(crate) fn reseed(&mut self, seed: u64) {
         let Self { steps, sleeps, .. } = Self::new(self.now, self.skew, seed);
-        (self.steps, self.sleeps) = (steps, sleeps);
+        self.steps = steps;
+        self.sleeps = sleeps;
     }
 
-    /// Returns a time, and does not move the clock. Each peek shows 1 ns more than the last one, unless it `is_free`, as a logger's is.
-    /// Returns `None` once peeks are `PEEKS` ahead: the program probably waits in a loop, and must read the clock.
-    pub(crate) fn peek(&mut self, is_free: bool) -> Option<Nanos> {
-        let next = self.now.max(self.peek + Nanos::new(u64::from(!is_free)));
-        if !is_free {
-            self.peek = Some(next).filter(|next| *next < self.now + PEEKS)?;
+    /// Returns a time, and does not move the clock. Each peek shows 1 ns more than the last one, except a logger's.
+    ///
+    /// Returns `None` once peeks are too far ahead: the program probably waits in a loop, and must read the clock.
+    pub(crate) fn peek(&mut self, is_logger: bool) -> Option<Nanos> {
+        if is_logger {
+            return Some(self.now.max(self.last_peek));
         }
+
+        let next = self.now.max(self.last_peek + Nanos::new(1));
+        if next >= self.now + PEEK_LEAD_MAX {
+            return None;
+        }
+        self.last_peek = next;
         Some(next)
     }
 
     /// Reads the clock, which moves it by less than `step`.
     fn read(&mut self, step: Nanos) -> Nanos {
         self.reads += 1;
-        let least = if self.has_peeks { PEEKS } else { Nanos::ZERO };
-        self.now += least + self.steps.duration_below(step.saturating_sub(least));
-        assert!(!self.has_peeks || self.now > self.peek, "the clock never shows an earlier time than a peek did");
+        let min_step = if self.has_peeks { PEEK_LEAD_MAX } else { Nanos::ZERO };
+        self.now += min_step + self.steps.duration_below(step.saturating_sub(min_step));
+        assert!(!self.has_peeks || self.now > self.last_peek, "the clock never shows an earlier time than a peek did");
         self.now
     }
 
     /// Does the same with a `long` step, or with a `short` one if the long ones have had their share of the time.
     pub(crate) fn read_within_budget(&mut self, long: Nanos, short: Nanos) -> Nanos {
         let before = self.now;
-        if self.long_steps.is_spent(before, BURST) {
+        if self.long_steps.is_spent(before, LONG_STEP_BURST) {
             return self.read(short);
         }
         let step = self.read(long) - before;
@@ -149,10 +170,10 @@ impl Clock {
         self.now
     }
 
-    /// Sleeps until a time, and less than `late` longer.
-    pub(crate) fn sleep(&mut self, until: Nanos, late: Nanos) {
+    /// Sleeps until a time, and less than `max_oversleep` longer.
+    pub(crate) fn sleep(&mut self, until: Nanos, max_oversleep: Nanos) {
         if until > self.now {
-            self.now = until.saturating_add(self.sleeps.duration_below(late));
+            self.now = until.saturating_add(self.sleeps.duration_below(max_oversleep));
         }
     }
 
@@ -192,7 +213,7 @@ mod tests {
             let all: Vec<_> = (0..peeks).flat_map(|_| [clock.peek(false), clock.peek(true)]).collect();
             (all, clock.read(Nanos::new(2_000)), clock.peek(false))
         };
-        let (none, all, more) = (after(0), after(PEEKS.as_nanos()), after(PEEKS.as_nanos() + 1));
+        let (none, all, more) = (after(0), after(PEEK_LEAD_MAX.as_nanos()), after(PEEK_LEAD_MAX.as_nanos() + 1));
         assert_eq!(all.0[..4], [START, START, START + Nanos::new(1), START + Nanos::new(1)].map(Some));
         assert!((none.1, none.2) == (all.1, all.2) && all.2 > *all.0.last().unwrap());
         assert_eq!(more.0.iter().filter(|peek| peek.is_none()).count(), 1, "a loop must let time pass");

@@ -1,4 +1,4 @@
-//! How a program ends, or why it has no result.
+//! The ways in which a program can end, and the error for a run that has no result.
 
 use raftbox_sim::engine::Abort;
 use std::fmt;
@@ -22,7 +22,7 @@ pub enum Ending {
     Interrupted,
     /// It did something that WebAssembly forbids. The text says what, with the stack.
     Trap(String),
-    /// Its monitor has stopped it.
+    /// Its [monitor](crate::Monitor) has found a violation, and has stopped it.
     WrongStep,
 }
 
@@ -33,7 +33,7 @@ impl Default for Ending {
 }
 
 impl Ending {
-    /// Describes an ending by the host.
+    /// Returns the message for an ending that the host has caused. An exit has none, and a monitor gives its own.
     #[must_use]
     pub fn describe(&self) -> Option<String> {
         Some(match self {

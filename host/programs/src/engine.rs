@@ -216,7 +216,7 @@ impl ProgramNode {
         let native_boot = NativeBoot {
             version: settings.version,
             scenario,
-            number: arguments::number(node, &roster),
+            number: arguments::node_number(node, &roster),
             nodes: voters,
             hosts,
             roster,

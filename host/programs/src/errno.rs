@@ -1,4 +1,7 @@
-//! The error codes of WASI preview 1 that the host returns.
+//! The error codes of system calls, and the result type of those calls.
+//!
+//! WASI and Linux number their errors differently, and a program can ask for either. The names here are spelled out:
+//! `NoEntry` is `ENOENT`, and `Again` is `EAGAIN`.
 
 /// Defines [`Errno`] from the number of each error in WASI and in Linux.
 macro_rules! errors {

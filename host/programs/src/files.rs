@@ -59,10 +59,10 @@ pub(crate) const ROOT: InodeId = 0;
 /// The size up to which a program can extend a file. A mounted file can be larger.
 const FILE_BYTES_MAX: u64 = 1 << 31;
 
-/// The permissions to read, to write, and to search a folder, as in `access(2)`.
+/// The permissions to read, to write, and to search a folder or run a file, as in `access(2)`.
 pub(crate) const R_OK: u16 = 4;
 pub(crate) const W_OK: u16 = 2;
-const X_OK: u16 = 1;
+pub(crate) const X_OK: u16 = 1;
 
 /// The bits in the mode of an empty file that is the name of a Unix socket.
 pub(crate) const S_IFSOCK: u16 = 0o140_000;
@@ -553,7 +553,7 @@ impl Files {
     /// other mapping   a Z c d    becomes X Z c Y
     /// ```
     pub(crate) fn write_page(&mut self, inode: InodeId, offset: u64, new: &[u8], now: Nanos) -> SyscallResult {
-        if self.mappings.of(inode).count() < 2 {
+        if self.mappings.of_file(inode).count() < 2 {
             return self.write(inode, offset, new, now);
         }
 

@@ -91,7 +91,7 @@ pub(crate) struct Kernel {
     pub(crate) machine: Option<Box<dyn Machine>>,
     /// The sockets, without a cluster.
     loopback: Stack,
-    shared_sockets: sharing::Sockets,
+    shared_sockets: sharing::SharedSockets,
 
     /// The caller's observer of a test, which gets its output and its reports.
     pub(crate) monitor: Option<Box<dyn Monitor>>,
@@ -142,7 +142,7 @@ impl Kernel {
             executables: executables::Executables::default(),
             machine: None,
             loopback,
-            shared_sockets: sharing::Sockets::default(),
+            shared_sockets: sharing::SharedSockets::default(),
             monitor: None,
             deadline: START.saturating_add(Nanos::new(settings.timeout)),
             cancel_flag: settings.cancel_flag,

@@ -18,7 +18,8 @@
 //! | module | contents |
 //! |---|---|
 //! | `nanos` | the unit of time |
-//! | `random`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
+//! | `random`, `ending`, `errno` | random numbers, the ways in which a program ends, and error codes |
+//! | `clock`, `memory` | the virtual clock, and the memory of a program |
 //! | [`compat`] | all that only saved runs of earlier releases need; two of its parts have later rows |
 //! | `guide` | makes a debugger's build of Rust switch its threads as the usual one does |
 //! | `rewrite` | rewrites modules before they are compiled |

@@ -103,22 +103,25 @@ impl Memory<'_> {
 
     /// Writes bytes to several buffers, one after the other, as far as they fit. Returns the number of bytes.
     pub(crate) fn scatter(&mut self, buffers: &[Buffer], bytes: &[u8]) -> SyscallResult<u32> {
-        let (mut rest, mut total) = (bytes, 0);
+        let mut rest = bytes;
         for Buffer { ptr, len } in buffers {
             let (part, after) = rest.split_at(rest.len().min(*len as usize));
             self.write(*ptr, part)?;
-            (rest, total) = (after, total + part.len());
+            rest = after;
         }
-        Ok(u32::try_from(total).map_err(|_| Errno::Invalid)?)
+        Ok(u32::try_from(bytes.len() - rest.len()).map_err(|_| Errno::Invalid)?)
     }
 
-    /// Reads a list of buffers.
+    /// Reads an array of WASI's `iovec`s. Each has the address and the length of a buffer, in 4 bytes each.
     pub(crate) fn read_iovecs(&self, ptr: GuestPtr, count: u32) -> SyscallResult<Vec<Buffer>> {
-        let list = self.read(ptr, count.checked_mul(8).ok_or(Errno::Fault)?)?;
-        let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |sum, byte| sum << 8 | u32::from(*byte));
-        Ok(list
-            .chunks_exact(8)
-            .map(|pair| Buffer { ptr: GuestPtr::new(number(&pair[..4])), len: number(&pair[4..]) })
-            .collect())
+        const IOVEC_BYTES: u32 = 8;
+
+        let bytes = self.read(ptr, count.checked_mul(IOVEC_BYTES).ok_or(Errno::Fault)?)?;
+        let (words, _) = bytes.as_chunks();
+        let (iovecs, _) = words.as_chunks();
+        let to_buffer = |&[address, len]: &[[u8; 4]; 2]| {
+            Buffer::new(GuestPtr::new(u32::from_le_bytes(address)), u32::from_le_bytes(len))
+        };
+        Ok(iovecs.iter().map(to_buffer).collect())
     }
 }

@@ -1,4 +1,11 @@
-//! The arguments and results of calls, as wasmtime passes them.
+//! Converts the arguments and results of system calls between wasmtime and the host. All files of `calls` use it.
+//!
+//! A system call is a function that the program's module imports. It gets only numbers, and returns one: an errno, or
+//! a value with errors as negative numbers. It can also end the program, with a trap. The macros [`with_memory`] and
+//! [`with_process`] define such functions in one line each.
+//!
+//! To explain a failure, raftbox replays the run, and records the call stacks behind its important events. Only in
+//! such a replay does a process have a `witness`, the recorder of those stacks.
 
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
@@ -21,10 +28,12 @@ pub(crate) const RAFTBOX: &str = "raftbox";
 
 /// Whether a module imports this function of raftbox.
 pub(super) fn has_import(module: &[u8], name: &str) -> bool {
-    let mut payloads = wasmparser::Parser::new(0).parse_all(module).flatten();
-    let imports = payloads.find_map(|payload| if let Payload::ImportSection(all) = payload { Some(all) } else { None });
-    imports
-        .is_some_and(|all| all.into_imports().flatten().any(|import| (import.module, import.name) == (RAFTBOX, name)))
+    for payload in wasmparser::Parser::new(0).parse_all(module).flatten() {
+        if let Payload::ImportSection(imports) = payload {
+            return imports.into_imports().flatten().any(|import| import.module == RAFTBOX && import.name == name);
+        }
+    }
+    false
 }
 
 /// The type of a parameter of a system call. The macros that define calls convert each raw number with it.
@@ -60,14 +69,15 @@ arguments! {
     GuestPtr: u32 => GuestPtr::new;
 }
 
-/// Records the stack of a call, if the explanation of a failure needs it. The process then has a `witness`, which records stacks.
+/// Records the stack of a call, if the explanation of a failure needs it.
 #[inline]
 pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
     #[cold]
     fn record(caller: &mut Caller<'_>, kind: CallKind) {
         let Process { witness: Some(witness), kernel, .. } = caller.data() else { return };
-        let (witness, before) = (witness.clone(), kernel.machine.as_ref().map_or(0, |machine| machine.event_count()));
-        witness.record(caller, before, kind);
+        let witness = witness.clone();
+        let event_count = kernel.machine.as_ref().map_or(0, |machine| machine.event_count());
+        witness.record(caller, event_count, kind);
         witness.stacks.note_thread(caller.data().threads.running());
     }
     if wants_stacks(caller) {
@@ -75,7 +85,7 @@ pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
     }
 }
 
-/// Whether this turn repeats one with an event that an account shows.
+/// Whether a replay is now at an event whose stack it must record.
 #[inline]
 pub(super) fn wants_stacks(caller: &Caller<'_>) -> bool {
     caller.data().witness.as_ref().is_some_and(|witness| witness.stacks.are_wanted())
@@ -95,6 +105,7 @@ pub(crate) fn memory_and_process<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>,
 
 /// Returns the error code of a call, or the trap that ends the program.
 pub(super) fn to_errno(result: SyscallResult, process: &mut Process) -> wasmtime::Result<u32> {
+    // Any call can make a descriptor ready for a waiting thread.
     process.threads.needs_poll = true;
     let ending = match result {
         _ if process.kernel.is_cancelled() => Ending::Interrupted,
@@ -113,19 +124,21 @@ pub(super) fn to_errno(result: SyscallResult, process: &mut Process) -> wasmtime
     Err(wasmtime::Error::msg("the program has ended"))
 }
 
-/// Returns the number of a new descriptor, or the error as a negative number; or the trap that ends the program.
+/// Returns the value of a call, or its errno as a negative number, or the trap that ends the program.
 pub(super) fn to_value_or_errno(result: SyscallResult<u32>, process: &mut Process) -> wasmtime::Result<i32> {
-    let (number, result) = result.map_or_else(|error| (0, Err(error)), |number| (number, Ok(())));
-    let errno = to_errno(result, process)?;
-    let number = if errno == 0 { i32::try_from(number) } else { i32::try_from(errno).map(|errno| -errno) };
+    let value = *result.as_ref().unwrap_or(&0);
+    let errno = to_errno(result.map(drop), process)?;
+    let number = if errno == 0 { i32::try_from(value) } else { i32::try_from(errno).map(|errno| -errno) };
     Ok(number.unwrap_or(-1))
 }
 
 /// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
-pub(super) fn to_sync_fd(number: SyscallResult<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
-    let lowest = u32::from(!process.kernel.quirks.sync_can_take_fd_0);
-    let add = |number| process.descriptors.add_from(lowest, Descriptor::Sync(number));
-    let fd = number.map(|number| number.map_or(0, add));
+pub(super) fn to_sync_fd(pending_sync: SyscallResult<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
+    let min_fd = if process.kernel.quirks.sync_can_take_fd_0 { 0 } else { 1 };
+    let fd = pending_sync.map(|sync_id| match sync_id {
+        Some(sync_id) => process.descriptors.add_from(min_fd, Descriptor::Sync(sync_id)),
+        None => 0,
+    });
     to_value_or_errno(fd, process)
 }
 
@@ -137,14 +150,23 @@ pub(super) fn running_test(caller: &Caller<'_>) -> Option<String> {
     tests.next().map(str::to_owned)
 }
 
-/// Defines functions that return an error number. `$convert` makes it from the result.
+/// Defines imports of the module `raftbox`, each from one line.
+///
+/// ```text
+/// with_memory!(linker, |process, memory|
+///     to_errno unmap(ptr: GuestPtr, len: u32) => process.unmap(memory, Buffer::new(ptr, len));
+/// );
+/// ```
+///
+/// This defines the import `unmap`. The expression gives a `SyscallResult`, and the first word converts that for the
+/// program: [`to_errno`], [`to_value_or_errno`] or [`to_sync_fd`].
 macro_rules! with_memory {
     ($linker:expr, |$process:ident, $memory:ident| $($convert:ident $name:ident($($arg:ident: $kind:ty),*) => $result:expr;)*) => {$(
         $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $crate::calls::abi::Raw<$kind>),*| {
             $(let $arg: $kind = $crate::calls::abi::Argument::from_raw($arg);)*
-            let (mut own, $process) = memory_and_process(&mut caller);
-            let $memory = &mut own;
-            let _ = &$memory;
+            let (mut guest_memory, $process) = memory_and_process(&mut caller);
+            let $memory = &mut guest_memory;
+            let _ = &$memory; // Some calls do not use it.
             let result = $result;
             $crate::calls::census::note_new_descriptor(&mut caller);
             $convert(result, caller.data_mut())

@@ -1,7 +1,17 @@
-//! Takes the [census](raftbox_observe::census) of a server, and notes the lines that create its descriptors and threads.
+//! Takes the [census](raftbox_observe::census) of a server: its memory, tasks and descriptors at the end of a run.
 //!
-//! The host counts the threads and the memory of Rust by itself. Go's runtime reports its goroutines and its live
-//! memory, with the functions of `census.go`.
+//! The figures show leaks. To say where a leak comes from, this file also notes the source line that creates each
+//! descriptor and thread. The `CensusTaker` of the process keeps those lines, and only a server has one.
+//!
+//! The simulator asks for a census through the machine. For a Rust program, [`answer_request`] counts everything at
+//! once. In Go, only the runtime knows the goroutines and the live memory, so `census.go` takes part:
+//!
+//! ```text
+//! census_offer()            at the start: this program will answer
+//! poll_wait(..)             returns CENSUS_IS_DUE after a request
+//! census_task(file, line)   for each goroutine, with the line that has started it
+//! census_end(live_bytes)    the host adds the descriptors, and records the census
+//! ```
 
 use super::abi::{Caller, RAFTBOX, has_import, memory_and_process};
 use crate::kernel::Kernel;

@@ -1,5 +1,8 @@
-//! Makes calls on files and sockets *points*: places where the scheduler can interrupt a thread of Rust. The rewrite of a program
-//! adds points only at atomic instructions, and these calls have none.
+//! Lets the scheduler preempt a thread of a Rust program before its calls on files and sockets.
+//!
+//! A [point](crate::schedule::interrupt) is a place at which the scheduler can interrupt a thread. raftbox rewrites a
+//! program so that it has points at its atomic instructions. But threads also race through files, without any atomic
+//! value. So in a program with threads, the system calls here replace the usual ones, and begin with a point.
 
 use super::abi::{Argument, Caller, Raw, WASI, memory_and_process, to_errno};
 use super::{files, paths, read_write, sockets, threads};
@@ -12,40 +15,44 @@ use wasmtime::{Linker, Result, WasmBacktrace};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The bytes of a segment of TCP. A longer write can arrive in parts.
-const SEGMENT: usize = 1_460;
-/// All these points count as uses of one object with this address, as if it were a lock. No real atomic value has the address 1.
-const FILES: u64 = 1;
+const SEGMENT_BYTES: usize = 1_460;
+/// Each point names the lock that it uses, by its address. These points share one that no real lock can have.
+const IO_OBJECT: u64 = 1;
 
-/// Returns whether the running thread is interrupted at a call.
-fn interrupts(caller: &mut Caller<'_>, action: &'static str) -> bool {
+/// Decides whether the running thread is interrupted before a call. `action` names the call, such as `write`.
+fn should_interrupt(caller: &mut Caller<'_>, action: &'static str) -> bool {
     let process = caller.data_mut();
     let Some(call_sites) = process.threads.call_sites.clone() else { return false };
     if !process.kernel.interrupter.reach_io_call(process.threads.is_contended()) {
         return false;
     }
+
+    // The decision depends on which other threads could run.
     process.wake_threads();
     let task = process.threads.running().into();
     let point = Point {
         task,
         site: xxh3_64(action.as_bytes()) >> 32,
-        object: FILES,
+        object: IO_OBJECT,
         action: action.as_bytes(),
         others_are_ready: process.threads.has_ready(),
         is_contended: process.threads.is_contended(),
         now: process.threads.reach_point().then_some(process.kernel.clock.now),
     };
-    let mut place = None;
+
+    // A story lists the points for the user, with their source lines.
+    let mut location = None;
     if process.kernel.interrupter.records_story() {
         let name = process.threads.current_mut().name.clone();
         process.kernel.interrupter.set_task_name(task, name);
-        place = call_sites.own_call(&WasmBacktrace::force_capture(&*caller)).map(|site| call_sites.line(site));
+        location = call_sites.own_call(&WasmBacktrace::force_capture(&*caller)).map(|site| call_sites.line(site));
     }
-    caller.data_mut().kernel.interrupter.decide(point, place.unwrap_or_default()) == Decision::Interrupt
+    caller.data_mut().kernel.interrupter.decide(point, location.unwrap_or_default()) == Decision::Interrupt
 }
 
 /// Lets the scheduler interrupt the running thread before a call.
 pub(super) async fn allow_preemption(caller: &mut Caller<'_>, action: &'static str) -> Result<()> {
-    if interrupts(caller, action) { threads::interrupt(caller).await } else { Ok(()) }
+    if should_interrupt(caller, action) { threads::interrupt(caller).await } else { Ok(()) }
 }
 
 /// The state of a write after its point.
@@ -74,20 +81,22 @@ pub(super) async fn preempt_write(
         Ok(Descriptor::Socket(socket)) => Some(*socket),
         Ok(_) => None,
     };
-    if !interrupts(caller, "write") {
+    if !should_interrupt(caller, "write") {
         return Ok(WriteState::NotStarted);
     }
+
     let (memory, process) = memory_and_process(caller);
-    let bytes = read_write::gather(&memory, iovs_ptr, iovs_len).ok().filter(|bytes| bytes.len() > SEGMENT);
+    let bytes = read_write::gather(&memory, iovs_ptr, iovs_len).ok().filter(|bytes| bytes.len() > SEGMENT_BYTES);
     let stream = socket.filter(|socket| process.kernel.network().0.is_stream(*socket));
     let (Some(socket), Some(bytes)) = (stream, bytes) else {
         return threads::interrupt(caller).await.map(|()| WriteState::NotStarted);
     };
-    let first = sockets::write(process, socket, &bytes[..SEGMENT]);
+
+    let first_write = sockets::write(process, socket, &bytes[..SEGMENT_BYTES]);
     process.threads.needs_poll = true;
     threads::interrupt(caller).await?;
     // As on Linux, an error after some bytes is left to the next call.
-    Ok(match first {
+    Ok(match first_write {
         Ok(sent) => WriteState::Sent(sent + sockets::write(caller.data_mut(), socket, &bytes[sent..]).unwrap_or(0)),
         Err(error) => WriteState::Failed(error),
     })

@@ -134,8 +134,8 @@ fn define_mapping_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory|
         to_errno map(fd: u32, ptr: GuestPtr, buf_len: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
             // A mapping of 4 GiB or more does not fit into WebAssembly's memory, so it has a shorter buffer.
-            let is_cut = len > buf_len.into();
-            let options = MapOptions { offset, is_cut, writes: writes != 0, is_shared: is_shared != 0 };
+            let is_truncated = len > buf_len.into();
+            let options = MapOptions { offset, is_truncated, writes: writes != 0, is_shared: is_shared != 0 };
             process.map(memory, fd, Buffer::new(ptr, buf_len), options)
         };
         to_errno overlap_mapping(ptr: GuestPtr, len: u32) => process.overlap_mapping(memory, Buffer::new(ptr, len));

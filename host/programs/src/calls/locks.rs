@@ -39,7 +39,7 @@ pub(super) fn lock(
     let owner = match owner_kind {
         0 => Owner::Flock(file.open_id),
         1 => Owner::Process(process.pid),
-        _ => Owner::Opening(file.open_id),
+        _ => Owner::OpenFile(file.open_id),
     };
     let wanted = Lock { inode: file.inode, owner, bytes, is_exclusive: lock_type == F_WRLCK };
 
@@ -70,7 +70,7 @@ pub(super) fn lock(
         }
         return Err(Errno::Again.into());
     }
-    locks.set(wanted);
+    locks.set(&wanted);
     Ok(())
 }
 

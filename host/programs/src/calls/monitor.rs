@@ -1,4 +1,7 @@
-//! The functions by which a test reports to its [monitor](crate::Monitor).
+//! The calls by which a test reports to its [monitor](crate::Monitor): code of the host that follows the running test.
+//!
+//! For example, the Raft lab of a course reports each RPC, and its monitor checks the rules of Raft. To the machine, a
+//! report is only bytes.
 
 use super::abi::{Caller, RAFTBOX, has_import, memory_and_process, to_errno};
 use crate::memory::GuestPtr;
@@ -15,24 +18,33 @@ pub fn has_reports(module: &[u8]) -> bool {
 }
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(RAFTBOX, "printer", |mut caller: Caller<'_>, label: u64| {
-        let Process { kernel, pid, .. } = caller.data_mut();
-        kernel.monitor.iter_mut().for_each(|monitor| monitor.label(*pid, label));
-    })?;
-    linker.func_wrap(
-        RAFTBOX,
-        REPORT,
-        |mut caller: Caller<'_>, report_ptr: u32, report_len: u32, attachment_ptr: u32, attachment_len: u32| {
-            let (memory, process) = memory_and_process(&mut caller);
-            let [report, attachment] = [
-                memory.read(GuestPtr::new(report_ptr), report_len),
-                memory.read(GuestPtr::new(attachment_ptr), attachment_len),
-            ]
-            .map(Result::unwrap_or_default);
-            let result = process.kernel.report(process.pid, report, attachment);
-            let is_yes = result == Ok(true);
-            to_errno(result.map(drop), process).map(|_| u32::from(is_yes))
-        },
-    )?;
+    linker.func_wrap(RAFTBOX, "printer", label_next_output)?;
+    linker.func_wrap(RAFTBOX, REPORT, report)?;
     Ok(())
+}
+
+/// Tells the monitor who prints the next output of this process.
+fn label_next_output(mut caller: Caller<'_>, label: u64) {
+    let Process { kernel, pid, .. } = caller.data_mut();
+    if let Some(monitor) = &mut kernel.monitor {
+        monitor.label(*pid, label);
+    }
+}
+
+/// Passes a report to the monitor, and returns its answer as 1 or 0. Traps if the monitor ends the test.
+fn report(
+    mut caller: Caller<'_>,
+    report_ptr: u32,
+    report_len: u32,
+    attachment_ptr: u32,
+    attachment_len: u32,
+) -> wasmtime::Result<u32> {
+    let (memory, process) = memory_and_process(&mut caller);
+    let report = memory.read(GuestPtr::new(report_ptr), report_len).unwrap_or_default();
+    let attachment = memory.read(GuestPtr::new(attachment_ptr), attachment_len).unwrap_or_default();
+
+    let result = process.kernel.report(process.pid, report, attachment);
+    let answer = result == Ok(true);
+    to_errno(result.map(drop), process)?;
+    Ok(u32::from(answer))
 }

@@ -1,4 +1,7 @@
-//! Passes the calls of [probes](crate::probes) to the inspector of the process.
+//! Defines the import that [probes](crate::probes) call: the calls that a debugger inserts before each statement.
+//!
+//! The host passes each call to the debugger's *inspector*, which can read the program's memory. The probe must not
+//! change the run. So the host then gives back its *fuel*, wasmtime's count of the instructions that it has run.
 
 use super::abi::{Caller, RAFTBOX};
 use crate::clock::START;
@@ -12,7 +15,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(
         RAFTBOX,
         PROBE_IMPORT,
-        |mut caller: Caller<'_>, number: u32, fuel: u32, first: u64, second: u64, third: u64| {
+        |mut caller: Caller<'_>, number: u32, probe_fuel: u32, first: u64, second: u64, third: u64| {
             let process = caller.data();
             let (Some(attached), Some(memory)) = (&process.inspector, process.memory) else {
                 return Err(Error::msg("the program has probes, and no debugger"));
@@ -33,7 +36,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             }
 
             let unused_fuel = caller.get_fuel()?;
-            caller.set_fuel(unused_fuel + u64::from(fuel))?;
+            caller.set_fuel(unused_fuel + u64::from(probe_fuel))?;
             Ok(u32::from(reply == Reply::PassLocals))
         },
     )?;

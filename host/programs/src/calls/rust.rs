@@ -1,4 +1,7 @@
-//! The functions that only Rust calls: two of WASI 0.2, which its standard library calls without its C library, and one for `poll`.
+//! The imports that only Rust programs have, and the errors by which such a program hits a limit of raftbox.
+//!
+//! Rust's standard library makes most system calls through WASI preview 1. But it gets its arguments and the seed of
+//! its hash maps from WASI 0.2, so this file defines those two functions. It also adds `has_hung_up`, for `poll`.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
 use crate::files::Descriptor;
@@ -9,17 +12,22 @@ use wasmtime::{Extern, Linker, Module, Trap, UnknownImportError, WasmBacktrace};
 /// The export that allocates memory in a program for WASI 0.2.
 const ALLOCATE: &str = "cabi_realloc";
 
-/// Copies bytes to new memory of the program. Returns their address and `count`, as WASI 0.2 encodes a list.
-async fn give(caller: &mut Caller<'_>, bytes: &[u8], count: usize) -> wasmtime::Result<Vec<u8>> {
-    let allocate = caller.get_export(ALLOCATE).and_then(Extern::into_func);
-    let allocate = allocate.ok_or_else(|| wasmtime::Error::msg("the program cannot allocate memory"))?;
-    let allocate = allocate.typed::<(u32, u32, u32, u32), u32>(&*caller)?;
-    let address = allocate.call_async(&mut *caller, (0, 0, 4, u32::try_from(bytes.len())?)).await?;
-    write(caller, GuestPtr::new(address), bytes)?;
-    Ok([address.to_le_bytes(), u32::try_from(count)?.to_le_bytes()].concat())
+/// Copies the items of a list to new memory of the program. Returns the list as WASI 0.2 encodes it: the address of the
+/// items, and their number.
+async fn allocate_list(caller: &mut Caller<'_>, items: &[u8], item_count: usize) -> wasmtime::Result<Vec<u8>> {
+    const ALIGNMENT: u32 = 4;
+
+    let realloc = caller.get_export(ALLOCATE).and_then(Extern::into_func);
+    let realloc = realloc.ok_or_else(|| wasmtime::Error::msg("the program cannot allocate memory"))?;
+    let realloc = realloc.typed::<(u32, u32, u32, u32), u32>(&*caller)?;
+
+    // The first two arguments are the address and the size of the old allocation, and there is none.
+    let address = realloc.call_async(&mut *caller, (0, 0, ALIGNMENT, u32::try_from(items.len())?)).await?;
+    write_or_trap(caller, GuestPtr::new(address), items)?;
+    Ok([address.to_le_bytes(), u32::try_from(item_count)?.to_le_bytes()].concat())
 }
 
-fn write(caller: &mut Caller<'_>, ptr: GuestPtr, bytes: &[u8]) -> wasmtime::Result<()> {
+fn write_or_trap(caller: &mut Caller<'_>, ptr: GuestPtr, bytes: &[u8]) -> wasmtime::Result<()> {
     let (mut memory, process) = memory_and_process(caller);
     match to_errno(memory.write(ptr, bytes), process)? {
         0 => Ok(()),
@@ -27,16 +35,19 @@ fn write(caller: &mut Caller<'_>, ptr: GuestPtr, bytes: &[u8]) -> wasmtime::Resu
     }
 }
 
-async fn arguments(caller: &mut Caller<'_>, result_ptr: GuestPtr) -> wasmtime::Result<()> {
-    let (args, mut list) = (caller.data().arguments.args.clone(), Vec::new());
+/// Writes the arguments of the program, as a list of strings. A string is a list of bytes without a final 0.
+async fn get_arguments(caller: &mut Caller<'_>, result_ptr: GuestPtr) -> wasmtime::Result<()> {
+    let args = caller.data().arguments.args.clone();
+    let mut strings = Vec::new();
     for arg in &args {
         let text = arg.strip_suffix(b"\0").unwrap_or(arg);
-        list.extend(give(caller, text, text.len()).await?);
+        strings.extend(allocate_list(caller, text, text.len()).await?);
     }
-    let list = give(caller, &list, args.len()).await?;
-    write(caller, result_ptr, &list)
+    let list = allocate_list(caller, &strings, args.len()).await?;
+    write_or_trap(caller, result_ptr, &list)
 }
 
+/// Whether a descriptor is a socket that gets no more bytes (`POLLRDHUP`).
 fn has_hung_up(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> bool {
     let Ok(&mut Descriptor::Socket(socket)) = descriptors.get(fd) else { return false };
     kernel.network().0.stack().is_ok_and(|stack| stack.has_hung_up(socket))
@@ -52,11 +63,15 @@ pub(crate) fn limit(module: &Module, error: &wasmtime::Error) -> Option<String> 
     if let Some(missing) = error.downcast_ref::<UnknownImportError>() {
         return Some(format!("the program calls the C function `{}`, which raftbox lacks", missing.name()));
     }
-    // The linker replaces such a call by a function that traps.
-    let top = error.downcast_ref::<WasmBacktrace>()?.frames().first()?.func_name()?;
-    let has_wrong_type = top.starts_with("signature_mismatch:") || error.downcast_ref() == Some(&Trap::BadSignature);
-    (has_wrong_type && is_rust(module))
-        .then(|| "the program calls a function with other types than it has, which WebAssembly cannot do".into())
+
+    // The linker replaces a direct call with the wrong types by a function that traps.
+    let innermost = error.downcast_ref::<WasmBacktrace>()?.frames().first()?.func_name()?;
+    let has_wrong_type =
+        innermost.starts_with("signature_mismatch:") || error.downcast_ref() == Some(&Trap::BadSignature);
+    if !has_wrong_type || !is_rust(module) {
+        return None;
+    }
+    Some("the program calls a function with other types than it has, which WebAssembly cannot do".into())
 }
 
 /// Defines the functions in the versions that a Rust program imports. Other unknown functions trap when they are called: the
@@ -69,18 +84,23 @@ pub(crate) fn define(linker: &mut Linker<Process>, module: &Module) -> wasmtime:
     linker.func_wrap(RAFTBOX, "has_hung_up", |mut caller: Caller<'_>, fd: u32| {
         u32::from(has_hung_up(caller.data_mut(), fd))
     })?;
-    for (interface, name) in module.imports().map(|import| (import.module(), import.name())) {
-        match (interface.split_once("@0.2.").map(|(interface, _)| interface), name) {
+
+    // The name of an interface ends with its exact version, as in `wasi:cli/environment@0.2.4`.
+    for import in module.imports() {
+        let interface = import.module();
+        let name = import.name();
+        let unversioned = interface.split_once("@0.2.").map(|(start, _patch)| start);
+        match (unversioned, name) {
             (Some("wasi:cli/environment"), "get-arguments") => {
                 linker.func_wrap_async(interface, name, |mut caller: Caller<'_>, (result_ptr,): (u32,)| {
-                    Box::new(async move { arguments(&mut caller, GuestPtr::new(result_ptr)).await })
+                    Box::new(async move { get_arguments(&mut caller, GuestPtr::new(result_ptr)).await })
                 })?;
             }
             (Some("wasi:random/insecure-seed"), "insecure-seed") => {
                 linker.func_wrap(interface, name, |mut caller: Caller<'_>, result_ptr: u32| {
                     let mut seed = [0; 16];
                     caller.data_mut().choices.fill(&mut seed);
-                    write(&mut caller, GuestPtr::new(result_ptr), &seed)
+                    write_or_trap(&mut caller, GuestPtr::new(result_ptr), &seed)
                 })?;
             }
             _ => {}

@@ -194,13 +194,13 @@ fn listen_unix(process: &mut Process, path: &str) -> SyscallResult<u32> {
     let port = socket_address(process, fd, false)?.port;
 
     // A closed listener may have had the same port. Its path must not lead to this one.
-    let ports_by_path = &mut process.kernel.family.unix;
+    let ports_by_path = &mut process.kernel.family.unix_socket_ports;
     ports_by_path.retain(|_, earlier| *earlier != port);
     ports_by_path.insert(path.to_owned(), port);
     Ok(fd)
 }
 
 fn dial_unix(process: &mut Process, path: &str) -> SyscallResult<u32> {
-    let port = *process.kernel.family.unix.get(path).ok_or(Errno::NoEntry)?;
+    let port = *process.kernel.family.unix_socket_ports.get(path).ok_or(Errno::NoEntry)?;
     dial(process, ANY_IP, ANY_PORT, UNIX_SOCKET_IP, port.into())
 }

@@ -1,4 +1,7 @@
-//! Calls on descriptors that Linux has and WASI lacks: copies, pipes, blocking, and the path of a folder.
+//! Calls on descriptors that Linux has and WASI lacks: `dup`, pipes, blocking mode, `poll`, and the path of a folder.
+//!
+//! raftbox's copy of Go's library builds Linux's system calls from these imports. A *stream* is any descriptor that is
+//! no file: a pipe, a socket, the input or an output. No call here waits, even for a stream in blocking mode.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, to_value_or_errno, with_memory};
 use super::paths;
@@ -10,9 +13,22 @@ use crate::process::Process;
 use wasmtime::Linker;
 
 /// The highest number of a descriptor, as `RLIMIT_NOFILE` has it.
-const NUMBER_MAX: u32 = (1 << 20) - 1;
+const FD_MAX: u32 = (1 << 20) - 1;
 
-/// Returns the descriptors of a new pipe: the one to read from, and above 32 bits the one to write to.
+/// The flags of `F_GETFL`.
+const O_RDONLY: u32 = 0;
+const O_WRONLY: u32 = 1;
+const O_RDWR: u32 = 2;
+const O_NONBLOCK: u32 = 0x800;
+
+/// The events of `poll`.
+const POLLIN: u32 = 1;
+const POLLOUT: u32 = 4;
+const POLLERR: u32 = 8;
+const POLLHUP: u32 = 16;
+const POLLNVAL: u32 = 32;
+
+/// Creates a pipe. The result has the descriptor of the read end in its low 32 bits, and that of the write end above.
 fn pipe(process: &mut Process) -> u64 {
     let [reader, writer] = PipeEnd::pair().map(|end| u64::from(process.descriptors.add(Descriptor::Pipe(end.into()))));
     writer << 32 | reader
@@ -22,57 +38,59 @@ fn pipe_end(process: &mut Process, fd: u32) -> SyscallResult<&PipeEnd> {
     if let Descriptor::Pipe(end) = process.descriptors.get(fd)? { Ok(end) } else { Err(Errno::Invalid.into()) }
 }
 
-/// Copies the first bytes of a pipe, and returns the number of all.
+/// Copies the first bytes of a pipe, and leaves them in it. Returns the number of all its unread bytes.
 fn peek(process: &mut Process, memory: &mut Memory<'_>, fd: u32, buffer: Buffer) -> SyscallResult<u32> {
     let end = pipe_end(process, fd)?;
     memory.write(buffer.ptr, &end.peek(buffer.len as usize))?;
-    Ok(u32::try_from(end.count()).expect("a pipe is small"))
+    Ok(u32::try_from(end.unread_len()).expect("a pipe is small"))
 }
 
-/// Copies a descriptor to the lowest free number from one on.
-fn duplicate(Process { kernel, descriptors, .. }: &mut Process, fd: u32, lowest: u32) -> SyscallResult<u32> {
-    descriptors.get(fd)?;
-    let lowest = Some(lowest).filter(|lowest| *lowest <= NUMBER_MAX).ok_or(Errno::Invalid)?;
-    let copy = kernel.copy(descriptors.get(fd)?);
-    Ok(descriptors.add_from(lowest, copy))
+/// Copies a descriptor to the lowest free number that is at least `min_fd`, as `F_DUPFD` does.
+fn duplicate(Process { kernel, descriptors, .. }: &mut Process, fd: u32, min_fd: u32) -> SyscallResult<u32> {
+    let original = descriptors.get(fd)?;
+    if min_fd > FD_MAX {
+        return Err(Errno::Invalid.into());
+    }
+    let copy = kernel.copy(original);
+    Ok(descriptors.add_from(min_fd, copy))
 }
 
-/// Returns the result of `F_GETFL` for a pipe, a socket, the input or an output.
+/// Returns the result of `F_GETFL` for a stream.
 fn stream_flags(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> SyscallResult<u32> {
-    let [read, write, both, nonblocking] = [0, 1, 2, 0x800];
     let descriptor = descriptors.get(fd)?;
-    let access = match descriptor {
+    let access_mode = match descriptor {
         Descriptor::File(_) => return Err(Errno::Invalid.into()),
-        Descriptor::Input => read,
-        Descriptor::Output => write,
-        Descriptor::Pipe(end) => u32::from(end.writes) << u32::from(end.reads),
-        Descriptor::Socket(_) | Descriptor::Sync(_) => both,
+        Descriptor::Pipe(end) if end.writes && end.reads => O_RDWR,
+        Descriptor::Pipe(end) if end.writes => O_WRONLY,
+        Descriptor::Input | Descriptor::Pipe(_) => O_RDONLY,
+        Descriptor::Output => O_WRONLY,
+        Descriptor::Socket(_) | Descriptor::Sync(_) => O_RDWR,
     };
-    Ok(if kernel.blocks(descriptor) { access } else { access | nonblocking })
+    Ok(if kernel.blocks(descriptor) { access_mode } else { access_mode | O_NONBLOCK })
 }
 
-/// Returns the events of a descriptor, as `poll` has them.
+/// Returns the `revents` that `poll` reports for a descriptor.
 fn poll_events(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> u32 {
-    let [readable, writable, error, hung_up, invalid] = [1, 4, 8, 16, 32];
-    let each = match descriptors.get(fd) {
-        Err(_) => return invalid,
-        Ok(Descriptor::Pipe(end)) => [
-            end.reads && end.count() > 0,
-            end.writes && end.has_room(),
-            end.writes && end.is_alone(),
-            end.reads && end.is_alone(),
-        ],
-        Ok(_) => {
-            let [reads, writes] = [false, true].map(|writes| kernel.is_ready(descriptors, Interest { fd, writes }));
-            [reads, writes, false, false]
+    let event_if = |event: u32, condition: bool| if condition { event } else { 0 };
+    match descriptors.get(fd) {
+        Err(_) => POLLNVAL,
+        Ok(Descriptor::Pipe(end)) => {
+            event_if(POLLIN, end.reads && end.unread_len() > 0)
+                | event_if(POLLOUT, end.writes && end.has_space())
+                | event_if(POLLERR, end.writes && end.has_peer_closed())
+                | event_if(POLLHUP, end.reads && end.has_peer_closed())
         }
-    };
-    [readable, writable, error, hung_up].into_iter().zip(each).map(|(event, is_set)| event * u32::from(is_set)).sum()
+        Ok(_) => {
+            event_if(POLLIN, kernel.is_ready(descriptors, Interest { fd, writes: false }))
+                | event_if(POLLOUT, kernel.is_ready(descriptors, Interest { fd, writes: true }))
+        }
+    }
 }
 
 /// Writes as much of the path of an open folder as fits, and returns its length.
 fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, buffer: Buffer) -> SyscallResult<u32> {
-    let (folder, files) = (process.descriptors.file(fd)?.inode, &process.kernel.files);
+    let folder = process.descriptors.file(fd)?.inode;
+    let files = &process.kernel.files;
     if files.inode(folder).link_count == 0 {
         return Err(Errno::NoEntry.into());
     }
@@ -81,9 +99,10 @@ fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, buffer: 
     Ok(u32::try_from(path.len()).map_err(|_| Errno::NameTooLong)?)
 }
 
+/// Defines the imports. The first word of a line in the macro converts the result for the program.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory|
-        to_value_or_errno duplicate(fd: u32, lowest: u32) => duplicate(process, fd, lowest);
+        to_value_or_errno duplicate(fd: u32, min_fd: u32) => duplicate(process, fd, min_fd);
         to_value_or_errno stream_flags(fd: u32) => stream_flags(process, fd);
         to_errno set_blocking(fd: u32, blocks: u32) =>
             process.descriptors.get(fd).map(|descriptor| process.kernel.set_blocks(descriptor, blocks != 0));

@@ -1,29 +1,41 @@
-//! Arguments, environment, time and random numbers.
+//! WASI's calls for the arguments, the environment, the time and random numbers.
+//!
+//! Each public function implements the call of that name. A parameter `*_ptr` points into the program's memory.
 
 use crate::errno::{Errno, SyscallResult};
 use crate::memory::{GuestPtr, Memory};
 use crate::process::Process;
 
-/// Writes texts one after another, and their addresses to a list.
-fn put_texts(
+/// WASI has four clocks: the date, the monotonic clock, and the CPU time of the process and of the thread.
+const LAST_CLOCK_ID: u32 = 3;
+const CLOCK_RESOLUTION_NANOS: u64 = 1;
+
+/// Writes strings one after another to `buf_ptr`, and the address of each to `pointers_ptr`, as C's `argv` has them.
+fn write_strings(
     memory: &mut Memory<'_>,
-    texts: &[Vec<u8>],
-    mut list_ptr: GuestPtr,
+    strings: &[Vec<u8>],
+    mut pointers_ptr: GuestPtr,
     mut buf_ptr: GuestPtr,
 ) -> SyscallResult {
-    for text in texts {
-        memory.write_u32(list_ptr, buf_ptr.address())?;
-        memory.write(buf_ptr, text)?;
-        list_ptr = list_ptr.byte_add(4);
-        buf_ptr = buf_ptr.byte_add(u32::try_from(text.len()).map_err(|_| Errno::Fault)?);
+    for string in strings {
+        memory.write_u32(pointers_ptr, buf_ptr.address())?;
+        memory.write(buf_ptr, string)?;
+        pointers_ptr = pointers_ptr.byte_add(4);
+        buf_ptr = buf_ptr.byte_add(u32::try_from(string.len()).map_err(|_| Errno::Fault)?);
     }
     Ok(())
 }
 
-fn put_sizes(memory: &mut Memory<'_>, texts: &[Vec<u8>], count_ptr: GuestPtr, buf_size_ptr: GuestPtr) -> SyscallResult {
+/// Writes the number of strings, and the bytes that they need together.
+fn write_sizes(
+    memory: &mut Memory<'_>,
+    strings: &[Vec<u8>],
+    count_ptr: GuestPtr,
+    buf_size_ptr: GuestPtr,
+) -> SyscallResult {
     let number = |number: usize| u32::try_from(number).map_err(|_| Errno::Fault);
-    memory.write_u32(count_ptr, number(texts.len())?)?;
-    memory.write_u32(buf_size_ptr, number(texts.iter().map(Vec::len).sum())?)
+    memory.write_u32(count_ptr, number(strings.len())?)?;
+    memory.write_u32(buf_size_ptr, number(strings.iter().map(Vec::len).sum())?)
 }
 
 pub(super) fn args_get(
@@ -32,7 +44,7 @@ pub(super) fn args_get(
     argv_ptr: GuestPtr,
     argv_buf_ptr: GuestPtr,
 ) -> SyscallResult {
-    put_texts(memory, &process.arguments.args, argv_ptr, argv_buf_ptr)
+    write_strings(memory, &process.arguments.args, argv_ptr, argv_buf_ptr)
 }
 
 pub(super) fn args_sizes_get(
@@ -41,7 +53,7 @@ pub(super) fn args_sizes_get(
     count_ptr: GuestPtr,
     buf_size_ptr: GuestPtr,
 ) -> SyscallResult {
-    put_sizes(memory, &process.arguments.args, count_ptr, buf_size_ptr)
+    write_sizes(memory, &process.arguments.args, count_ptr, buf_size_ptr)
 }
 
 pub(super) fn environ_get(
@@ -50,7 +62,7 @@ pub(super) fn environ_get(
     environ_ptr: GuestPtr,
     environ_buf_ptr: GuestPtr,
 ) -> SyscallResult {
-    put_texts(memory, &process.arguments.environment, environ_ptr, environ_buf_ptr)
+    write_strings(memory, &process.arguments.environment, environ_ptr, environ_buf_ptr)
 }
 
 pub(super) fn environ_sizes_get(
@@ -59,7 +71,7 @@ pub(super) fn environ_sizes_get(
     count_ptr: GuestPtr,
     buf_size_ptr: GuestPtr,
 ) -> SyscallResult {
-    put_sizes(memory, &process.arguments.environment, count_ptr, buf_size_ptr)
+    write_sizes(memory, &process.arguments.environment, count_ptr, buf_size_ptr)
 }
 
 pub(super) fn clock_res_get(
@@ -68,20 +80,20 @@ pub(super) fn clock_res_get(
     clock: u32,
     resolution_ptr: GuestPtr,
 ) -> SyscallResult {
-    if clock > 3 {
+    if clock > LAST_CLOCK_ID {
         return Err(Errno::Invalid.into());
     }
-    memory.write_u64(resolution_ptr, 1)
+    memory.write_u64(resolution_ptr, CLOCK_RESOLUTION_NANOS)
 }
 
-/// Returns the virtual time. Outside a cluster all clocks show the same one.
+/// Returns the virtual time. The call fails in an endless loop, so that the program ends and prints its stacks.
 pub(super) fn clock_time_get(
     process: &mut Process,
     memory: &mut Memory<'_>,
     clock: u32,
     time_ptr: GuestPtr,
 ) -> SyscallResult {
-    if clock > 3 || process.work.is_exhausted() {
+    if clock > LAST_CLOCK_ID || process.work.is_exhausted() {
         return Err(Errno::Invalid.into());
     }
     let now = process.runtime.read_clock(&mut process.kernel, clock);

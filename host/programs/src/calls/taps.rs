@@ -1,5 +1,8 @@
-//! The functions by which the tap of a Raft library reports [facts](raftbox_observe::facts), and learns of
-//! [levers](raftbox_event::Lever). A test has no machine, and so no levers.
+//! The calls of a *tap*: code that raftbox adds to a Raft library, such as etcd's, when it builds a program.
+//!
+//! A tap reports [facts](raftbox_observe::facts): lines of text on the state of its node, which the checkers read. It
+//! also polls for [levers](raftbox_event::Lever): requests of the simulator, such as to take a snapshot or to transfer
+//! the leadership. The levers of a boot have numbers from 0. Only a machine of a cluster gets any.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process};
 use crate::memory::GuestPtr;
@@ -9,23 +12,9 @@ use wasmtime::Linker;
 
 /// Defines the functions. They take no virtual time, and no fault is injected during them.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(
-        RAFTBOX,
-        "fact",
-        |mut caller: Caller<'_>, text_ptr: u32, len: u32, data_ptr: u32, data_len: i32| {
-            let (memory, process) = memory_and_process(&mut caller);
-            let (text, data) = (
-                memory.read_str(GuestPtr::new(text_ptr), len).unwrap_or_default(),
-                data_len.try_into().map(|len| memory.read(GuestPtr::new(data_ptr), len)),
-            );
-            match data {
-                Ok(Ok(data)) => {
-                    process.kernel.record_fact(process.pid, &format!("{text} hash={:x}", raftbox_abi::hash(data)));
-                }
-                _ => process.kernel.record_fact(process.pid, text),
-            }
-        },
-    )?;
+    linker.func_wrap(RAFTBOX, "fact", record_fact)?;
+
+    // While the tap reads the library's state, its locks must not give the scheduler further chances to preempt.
     linker.func_wrap(RAFTBOX, "tap_reads", |mut caller: Caller<'_>, begins: u32| {
         caller.data_mut().kernel.interrupter.is_muted = begins != 0;
     })?;
@@ -36,6 +25,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             machine.note_lever(number as usize);
         }
     })?;
+    // A lever can also stall one kind of the library's work. The tap asks before it does that work.
     linker.func_wrap(RAFTBOX, "lever_stalls", |mut caller: Caller<'_>, work_index: u32| {
         let machine = caller.data_mut().kernel.machine.as_mut();
         let work = Work::ALL.get(work_index as usize);
@@ -44,7 +34,20 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// Writes the lever with this number to a buffer, and returns its length. Returns 0 if nobody has pulled it yet.
+/// Records a fact. Unless `data_len` is negative, the fact also gets the hash of that data, such as a log entry's.
+fn record_fact(mut caller: Caller<'_>, text_ptr: u32, text_len: u32, data_ptr: u32, data_len: i32) {
+    let (memory, process) = memory_and_process(&mut caller);
+    let text = memory.read_str(GuestPtr::new(text_ptr), text_len).unwrap_or_default();
+    if let Ok(data_len) = u32::try_from(data_len)
+        && let Ok(data) = memory.read(GuestPtr::new(data_ptr), data_len)
+    {
+        process.kernel.record_fact(process.pid, &format!("{text} hash={:x}", raftbox_abi::hash(data)));
+    } else {
+        process.kernel.record_fact(process.pid, text);
+    }
+}
+
+/// Writes the lever with this number to a buffer, and returns its length. Returns 0 if there is none yet.
 ///
 /// The first byte is its kind, as in [`raftbox_event::Lever::encode`]. For a transfer, the library's ID of the successor follows.
 fn lever(mut caller: Caller<'_>, number: u32, buf_ptr: u32, buf_len: u32) -> u32 {

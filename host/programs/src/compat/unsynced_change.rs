@@ -3,7 +3,7 @@
 /// A change of a file that is not durable yet: what it replaced.
 #[derive(Debug)]
 pub(crate) struct UnsyncedChange {
-    /// The place of the replaced bytes.
+    /// The offset of the replaced bytes in the file.
     pub(super) at: usize,
     pub(super) replaced: Vec<u8>,
     /// The length of the file before the change.

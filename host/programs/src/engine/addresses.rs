@@ -1,7 +1,19 @@
-//! The addresses and names of the machines, as one of them sees them.
+//! Maps between the machines of a cluster and their IP addresses, and writes the names for `/etc/hosts`.
 //!
-//! A replacement server gets a new address, and no machine answers at the old one. Only clients still reach it there, as through a
-//! load balancer. So a client with a fixed list of servers keeps working.
+//! Each `SimulatedMachine` has its own [`Addresses`], and asks it for the receiver or the sender of each datagram. The
+//! simulator knows a machine only by its fixed [`NodeId`]. But the address of a machine can change, because a run can
+//! replace its server, or move that server to another address. The [`Roster`] lists the current server of each machine.
+//! A server's address is `10.MOVES.0.NUMBER`, and its default host name is `sNUMBER`:
+//!
+//! ```text
+//! machine 2                    name   address     servers reach it at   clients reach it at
+//! at the start                 s2     10.0.0.2    10.0.0.2              10.0.0.2
+//! a new server replaces s2     s12    10.0.0.12   10.0.0.12             10.0.0.2, 10.0.0.12
+//! s12 moves to a new address   s12    10.1.0.12   10.1.0.12             10.0.0.2, 10.0.0.12, 10.1.0.12
+//! ```
+//!
+//! So clients can still use an old address, as if a load balancer forwarded it. That keeps a client with a fixed list
+//! of servers working. The reply must then seem to come from the old address, or the client's TCP would reject it.
 
 use crate::net::Host;
 use crate::net::tcp::Ip;
@@ -13,125 +25,160 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 
+/// The addresses of all machines, as one machine sees them.
 pub(crate) struct Addresses {
-    own: NodeId,
+    own_node: NodeId,
     /// All machines, with their current addresses.
     pub(super) machines: Vec<Host>,
-    /// The machines that can get a server with another number.
-    operated: Vec<NodeId>,
+    /// The machines whose server the run can replace.
+    replaceable_nodes: Vec<NodeId>,
     roster: Roster,
-    /// The user's own names for the machines of the servers.
-    hosts: Option<Hosts>,
-    /// For a client: the address to which each of its ports has last sent, for each server.
-    dialed: BTreeMap<(NodeId, u16), Ip>,
-    /// The names that its program has, if they are outdated.
-    stale_names: Option<String>,
+    /// The host names that the user has chosen for the servers.
+    custom_names: Option<Hosts>,
+    /// For a client: the address to which it has last sent, by the receiving machine and its own port.
+    last_destinations: BTreeMap<(NodeId, u16), Ip>,
+    /// The lines that the program still has in `/etc/hosts`, if the roster has changed since they were written.
+    outdated_hosts_file: Option<String>,
 }
 
-fn current(roster: &Roster, node: NodeId) -> Ip {
-    Ip::from_be_bytes(if is_server(node) { roster.server(node).address() } else { super::address(node) })
+fn current_ip(roster: &Roster, node: NodeId) -> Ip {
+    let octets = if is_server(node) { roster.server(node).address() } else { super::address(node) };
+    Ip::from_be_bytes(octets)
 }
 
 /// Returns the names of a machine whose server has this number. The first one is its host name.
-pub(super) fn server_names(hosts: Option<&Hosts>, node: NodeId, number: u32) -> Vec<String> {
-    let mut names = hosts.map(|hosts| hosts.names(node, number)).unwrap_or_default();
-    let usual_name = format!("s{number}");
-    if !names.contains(&usual_name) {
-        names.push(usual_name);
+pub(super) fn server_names(custom_names: Option<&Hosts>, node: NodeId, number: u32) -> Vec<String> {
+    let mut names = custom_names.map(|hosts| hosts.names(node, number)).unwrap_or_default();
+    let default_name = format!("s{number}");
+    if !names.contains(&default_name) {
+        names.push(default_name);
     }
     names
 }
 
+fn write_hosts_line(text: &mut String, ip: Ip, names: &[String]) {
+    writeln!(text, "{} {}", Ipv4Addr::from(ip), names.join(" ")).expect("a string takes everything");
+}
+
 impl Addresses {
     pub(super) fn new(
-        own: NodeId,
-        all: &[NodeId],
-        operated: Vec<NodeId>,
+        own_node: NodeId,
+        nodes: &[NodeId],
+        replaceable_nodes: Vec<NodeId>,
         roster: Roster,
-        hosts: Option<Hosts>,
+        custom_names: Option<Hosts>,
     ) -> Self {
-        let machines = all.iter().map(|node| Host { node: *node, ip: current(&roster, *node) }).collect();
-        Self { own, machines, operated, roster, hosts, dialed: BTreeMap::new(), stale_names: None }
-    }
-
-    pub(super) fn own_ip(&self) -> Ip {
-        current(&self.roster, self.own)
-    }
-
-    /// Takes the addresses of a roster, if they are newer.
-    pub(super) fn update(&mut self, roster: &Roster) {
-        if roster.edition != self.roster.edition {
-            self.stale_names = self.stale_names.take().or_else(|| Some(self.hosts_file()));
-            self.roster = *roster;
-            self.machines.iter_mut().for_each(|host| host.ip = current(roster, host.node));
+        Self {
+            own_node,
+            machines: nodes.iter().map(|&node| Host { node, ip: current_ip(&roster, node) }).collect(),
+            replaceable_nodes,
+            roster,
+            custom_names,
+            last_destinations: BTreeMap::new(),
+            outdated_hosts_file: None,
         }
     }
 
-    /// Returns the lines of `/etc/hosts`. Go keeps that file for 5 s, so the names of later servers are there from the start.
+    pub(super) fn own_ip(&self) -> Ip {
+        current_ip(&self.roster, self.own_node)
+    }
+
+    /// Adopts the addresses of a roster. Its `edition` counts the changes of addresses.
+    pub(super) fn update(&mut self, roster: &Roster) {
+        if roster.edition == self.roster.edition {
+            return;
+        }
+
+        if self.outdated_hosts_file.is_none() {
+            self.outdated_hosts_file = Some(self.hosts_file());
+        }
+        self.roster = *roster;
+        for host in &mut self.machines {
+            host.ip = current_ip(roster, host.node);
+        }
+    }
+
+    /// Returns the lines of `/etc/hosts`, such as `10.0.0.2 s2`.
     pub(super) fn hosts_file(&self) -> String {
         let mut text = String::new();
-        let mut add = |ip: Ip, names: Vec<String>| {
-            writeln!(text, "{} {}", Ipv4Addr::from(ip), names.join(" ")).expect("a string takes everything");
-        };
-        for Host { node, ip } in &self.machines {
-            if !is_server(*node) {
-                add(*ip, vec![Endpoint::of_node(*node).to_string().to_lowercase()]);
-                continue;
-            }
-            if !self.operated.contains(node) {
-                add(*ip, server_names(self.hosts.as_ref(), *node, *node));
-                continue;
-            }
-
-            let server = self.roster.server(*node);
-            let current_names = server_names(self.hosts.as_ref(), *node, server.number.into());
-            for number in (0..=NUMBERS_MAX).map(|count| server.number % NUMBER_STEP + count * NUMBER_STEP) {
-                let mut names = server_names(self.hosts.as_ref(), *node, number.into());
-                let mut moves = server.moves;
-                if number != server.number {
-                    // A name without a number passes from one server of the machine to the next.
-                    names.retain(|name| !current_names.contains(name));
-                    moves = 0;
-                }
-                add(Ip::from_be_bytes(Server { number, moves, ..server }.address()), names);
+        for &Host { node, ip } in &self.machines {
+            if !is_server(node) {
+                write_hosts_line(&mut text, ip, &[Endpoint::of_node(node).to_string().to_lowercase()]);
+            } else if self.replaceable_nodes.contains(&node) {
+                self.write_all_servers_of(node, &mut text);
+            } else {
+                write_hosts_line(&mut text, ip, &server_names(self.custom_names.as_ref(), node, node));
             }
         }
         text
     }
 
-    /// Returns the old and the new lines, if they have changed since the last call.
-    pub(super) fn take_hosts_change(&mut self) -> Option<[String; 2]> {
-        Some([self.stale_names.take()?, self.hosts_file()]).filter(|[old, new]| old != new)
-    }
+    /// Writes a line for each server that a machine can ever have: s2, s12, s22 and so on for machine 2.
+    ///
+    /// Go caches `/etc/hosts` for 5 s, so the name of a future server must be there from the start.
+    fn write_all_servers_of(&self, node: NodeId, text: &mut String) {
+        let current = self.roster.server(node);
+        let current_names = server_names(self.custom_names.as_ref(), node, current.number.into());
+        let first_number = current.number % NUMBER_STEP;
 
-    fn has_aliases(&self) -> bool {
-        is_client(self.own) && self.roster.edition > 0
-    }
-
-    /// Returns the machine with an address.
-    pub(super) fn machine_at(&self, ip: Ip) -> Option<NodeId> {
-        self.machines.iter().find(|host| host.ip == ip).map(|host| host.node).or_else(|| {
-            let [10, _, 0, number] = ip.to_be_bytes() else { return None };
-            let node = NodeId::from(number % NUMBER_STEP);
-            (self.has_aliases() && self.operated.contains(&node) && number <= self.roster.server(node).number)
-                .then_some(node)
-        })
-    }
-
-    /// Notes the address of a datagram to a machine. The replies must come from that one.
-    pub(super) fn note_destination(&mut self, to: NodeId, ip: Ip, datagram: &[u8]) {
-        if self.has_aliases()
-            && let Some(Packet { ports: (own, _), .. }) = Packet::read(datagram)
-        {
-            self.dialed.insert((to, own), ip);
+        for replacement_count in 0..=NUMBERS_MAX {
+            let number = first_number + replacement_count * NUMBER_STEP;
+            let mut names = server_names(self.custom_names.as_ref(), node, number.into());
+            let mut server = current;
+            if number != current.number {
+                // A custom name without a number, such as `beta`, belongs to the current server alone.
+                names.retain(|name| !current_names.contains(name));
+                server = Server { number, moves: 0, ..current };
+            }
+            write_hosts_line(text, Ip::from_be_bytes(server.address()), &names);
         }
     }
 
-    /// Returns the address from which a datagram of a machine comes.
-    pub(super) fn source(&self, from: NodeId, datagram: &[u8]) -> Option<Ip> {
-        let dialed = || self.dialed.get(&(from, Packet::read(datagram)?.ports.1)).copied();
-        let dialed = self.has_aliases().then(dialed).flatten();
-        dialed.or_else(|| self.machines.iter().find(|host| host.node == from).map(|host| host.ip))
+    /// Returns the old and the new lines of `/etc/hosts`, if they have changed since the last call.
+    pub(super) fn take_hosts_change(&mut self) -> Option<[String; 2]> {
+        let old = self.outdated_hosts_file.take()?;
+        let new = self.hosts_file();
+        if old == new { None } else { Some([old, new]) }
+    }
+
+    /// Whether this machine is a client, and some server has an old address.
+    fn reaches_old_addresses(&self) -> bool {
+        is_client(self.own_node) && self.roster.edition > 0
+    }
+
+    /// Returns the machine that gets a datagram for this address.
+    pub(super) fn machine_at(&self, ip: Ip) -> Option<NodeId> {
+        if let Some(host) = self.machines.iter().find(|host| host.ip == ip) {
+            return Some(host.node);
+        }
+
+        // The address can be that of an earlier server, or an earlier one of the current server.
+        let [10, _moves, 0, number] = ip.to_be_bytes() else { return None };
+        let node = NodeId::from(number % NUMBER_STEP);
+        let is_forwarded = self.reaches_old_addresses()
+            && self.replaceable_nodes.contains(&node)
+            && number <= self.roster.server(node).number;
+        is_forwarded.then_some(node)
+    }
+
+    /// Remembers the address of an outgoing datagram, so that [`Self::source_ip`] can give it to the replies.
+    pub(super) fn note_destination(&mut self, to: NodeId, ip: Ip, datagram: &[u8]) {
+        if self.reaches_old_addresses()
+            && let Some(Packet { ports: (own_port, _), .. }) = Packet::read(datagram)
+        {
+            self.last_destinations.insert((to, own_port), ip);
+        }
+    }
+
+    /// Returns the address that the program sees as the sender of an incoming datagram.
+    pub(super) fn source_ip(&self, from: NodeId, datagram: &[u8]) -> Option<Ip> {
+        if self.reaches_old_addresses()
+            && let Some(Packet { ports: (_, own_port), .. }) = Packet::read(datagram)
+            && let Some(ip) = self.last_destinations.get(&(from, own_port))
+        {
+            return Some(*ip);
+        }
+        self.machines.iter().find(|host| host.node == from).map(|host| host.ip)
     }
 }
 

@@ -1,6 +1,10 @@
-//! The machine's audit of itself: a boot must find all that its disk has [promised](Promises).
+//! Checks raftbox itself: after a boot, the files of a machine must have all names and data that were durable.
 //!
-//! A loss is a bug of raftbox. It must never reach the program, which would get the blame.
+//! While a program runs, `storage` records in [`Promises`] what a crash must not lose, such as synced bytes. At the
+//! next boot it rebuilds the files from the simulated disk, and calls [`check_boot`] to compare the two. A loss is a
+//! bug in raftbox. It must never reach the program, which would get the blame.
+//!
+//! The disk stores each change of a name as one line of a [journal](crate::files::Journal).
 
 use crate::files::{DirectoryChange, Files};
 use raftbox_sim::world::promises::{NameChange, Named, Promises};
@@ -27,11 +31,11 @@ pub(super) fn check_boot(promises: &mut Promises, files: &mut Files, journal_lin
     let least_lines = promises.least_lines();
     assert!(journal_lines >= least_lines, "a boot has lost {} changes of names", least_lines - journal_lines);
 
-    for (path, named, witness) in promises.begin_boot(journal_lines) {
+    for (path, named, promised_data) in promises.begin_boot(journal_lines) {
         let Some(inode) = files.peek(&path) else { panic!("a boot has lost {path:?}") };
         if let Named::File(file) = named {
             assert!(files.disk_file(inode) == Some(file), "a boot has another file at {path:?}");
-            let has_data = files.bytes(inode).is_ok_and(|content| witness.agrees_with(content));
+            let has_data = files.bytes(inode).is_ok_and(|content| promised_data.agrees_with(content));
             assert!(has_data, "a boot has lost data of {path:?}");
         }
     }

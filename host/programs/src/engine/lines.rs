@@ -1,39 +1,58 @@
-//! Cuts the output of a program into the lines that a run records.
+//! Cuts the output of a program into lines. `SimulatedMachine` records each line as an event.
+//!
+//! The checkers look for *reports* in those lines: assertions, and entries of a client's history, both in JSON. They
+//! also look for Go's panics. So a complete report ends its line even without a newline, and a panic begins a new one:
+//!
+//! ```text
+//! write                 completed lines
+//! "stops... "           none
+//! "panic: "             "stops... "
+//! "full\n"              "panic: full"
+//! a report, up to "}"   that report
+//! "\n"                  none: it belongs to the report
+//! ```
 
 use raftbox_check::{assertions, programs::is_entry};
 use raftbox_event::LINE_BYTES_MAX;
 use serde::de::IgnoredAny;
 
-/// The incomplete last line of the output.
+/// Go's runtime begins a crash with a write of only one of these texts, also in the middle of a line.
+const CRASH_PREFIXES: [&[u8]; 2] = [b"panic: ", b"fatal error: "];
+
+/// Buffers the output of a program until a line is complete.
 pub(super) struct Lines {
-    line: Vec<u8>,
-    /// Whether a whole assertion or entry ends its line, and a crash begins one. The checkers would miss them otherwise.
-    ends_reports: bool,
-    /// Whether such a report has ended the last line, whose newline can still follow.
-    owes_newline: bool,
+    incomplete: Vec<u8>,
+    /// Whether reports and panics get lines of their own. Only saved runs of old releases lack this.
+    separates_reports: bool,
+    /// Whether a report has ended the last line, so that a newline right after it ends no further one.
+    skips_newline: bool,
 }
 
 impl Lines {
-    pub(super) fn new(ends_reports: bool) -> Self {
-        Self { line: Vec::new(), ends_reports, owes_newline: false }
+    pub(super) fn new(separates_reports: bool) -> Self {
+        Self { incomplete: Vec::new(), separates_reports, skips_newline: false }
     }
 
     /// Adds the bytes of one write. Returns the lines, and the pieces of long lines, that they complete.
     pub(super) fn add(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
-        // Go's runtime writes the first words of a crash on their own, also into an unfinished line.
-        let begins_crash = self.ends_reports && [&b"panic: "[..], b"fatal error: "].contains(&bytes);
-        let mut lines = Vec::from_iter(begins_crash.then(|| self.take_incomplete()).flatten());
-        for byte in bytes {
-            let is_owed = std::mem::take(&mut self.owes_newline);
-            if *byte != b'\n' {
-                self.line.push(*byte);
+        let mut lines = Vec::new();
+        if self.separates_reports && CRASH_PREFIXES.contains(&bytes) {
+            lines.extend(self.take_incomplete());
+        }
+
+        for &byte in bytes {
+            let skips_newline = std::mem::take(&mut self.skips_newline);
+            if byte != b'\n' {
+                self.incomplete.push(byte);
             }
-            if *byte == b'\n' && !is_owed || self.line.len() >= LINE_BYTES_MAX {
-                lines.push(std::mem::take(&mut self.line));
+            let ends_line = byte == b'\n' && !skips_newline;
+            if ends_line || self.incomplete.len() >= LINE_BYTES_MAX {
+                lines.push(std::mem::take(&mut self.incomplete));
             }
         }
-        if self.ends_reports && bytes.ends_with(b"}") && str::from_utf8(&self.line).is_ok_and(is_report) {
-            self.owes_newline = true;
+
+        if self.separates_reports && bytes.ends_with(b"}") && str::from_utf8(&self.incomplete).is_ok_and(is_report) {
+            self.skips_newline = true;
             lines.extend(self.take_incomplete());
         }
         lines
@@ -41,13 +60,19 @@ impl Lines {
 
     /// Takes the incomplete line, if there is one.
     pub(super) fn take_incomplete(&mut self) -> Option<Vec<u8>> {
-        Some(std::mem::take(&mut self.line)).filter(|line| !line.is_empty())
+        let line = std::mem::take(&mut self.incomplete);
+        if line.is_empty() { None } else { Some(line) }
     }
 }
 
+/// Whether a line is an assertion or an entry of a history, with all of its JSON.
 fn is_report(line: &str) -> bool {
-    let start = assertions::start(line).or_else(|| is_entry(line).then_some(0));
-    start.is_some_and(|start| serde_json::from_str::<IgnoredAny>(&line[start..]).is_ok())
+    let json_start = match assertions::start(line) {
+        Some(start) => start,
+        None if is_entry(line) => 0,
+        None => return false,
+    };
+    serde_json::from_str::<IgnoredAny>(&line[json_start..]).is_ok()
 }
 
 #[cfg(test)]

@@ -189,7 +189,7 @@ impl SimulatedMachine {
         match input {
             Input::Datagram { from, bytes } => {
                 // Each protocol drops the datagrams of the other one.
-                if let Some(ip) = self.addresses.source(from, &bytes) {
+                if let Some(ip) = self.addresses.source_ip(from, &bytes) {
                     self.stack.tcp.receive(ip, &bytes, now);
                     self.stack.udp.receive(ip, &bytes);
                 }

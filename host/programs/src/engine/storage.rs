@@ -8,10 +8,10 @@
 //! All changes of names and modes are lines of one [journal](Journal), which becomes durable in order. So a sync either
 //! *covers* the whole journal, or saves only the data of its file. The scenario chooses one of two rules:
 //!
-//! | sync of | as ext4 | as POSIX promises |
+//! | a sync of | covers it as ext4 does | covers it as POSIX promises |
 //! |---|---|---|
-//! | a folder | covers it | covers it if a name in this folder is not durable |
-//! | a file | covers it if the file has changed, or was created or renamed | covers it only for a new mode, if its creation is durable |
+//! | a folder | always | if a name in this folder is not durable |
+//! | a file | if it has changed, or was created or renamed | only for a new mode, if its creation is durable |
 //!
 //! To decide this, changes get increasing numbers, and an inode remembers the last one that its sync must cover. With
 //! the rule of POSIX:
@@ -118,7 +118,7 @@ impl Storage {
         let last_change = ChangeNumber::from(has_unsynced);
         let removed_files: BTreeMap<_, _> =
             files.take_freed().into_iter().map(|freed| (freed.file, last_change)).collect();
-        let mut damage = if quirks.no_disk_notes { None } else { Damage::of(turn.metadata(), quirks) };
+        let mut damage = if quirks.no_disk_notes { None } else { Damage::at_boot(turn.metadata(), quirks) };
 
         // Delete the files whose removal is durable. A file whose name was lost also goes, and a new one gets its
         // number.
@@ -164,9 +164,9 @@ impl Storage {
     pub(crate) fn note_read(&mut self, turn: &mut Turn, files: &Files, inode: InodeId, bytes: &Range<u64>) {
         let Some(damage) = &mut self.damage else { return };
         if let Some(file) = files.disk_file(inode) {
-            damage.read(turn, file, bytes);
+            damage.note_read(turn, file, bytes);
         } else if files.is_folder(inode) {
-            damage.list_folder(turn);
+            damage.note_folder_listing(turn);
         }
     }
 
@@ -180,7 +180,7 @@ impl Storage {
     /// Notes that the program has replaced some bytes, so that it cannot read their damage.
     fn clear_damage(&mut self, file: u32, bytes: &Range<u64>) {
         if let Some(damage) = &mut self.damage {
-            damage.overwrite(file, bytes);
+            damage.note_write(file, bytes);
         }
     }
 
@@ -303,7 +303,7 @@ impl Storage {
         }
         let Some(mapped_file) = files.disk_file(part.inode) else { return };
         turn.retry_failed_writes(&|file, offset| {
-            file == mapped_file && part.bytes().contains(&saturating_usize(offset))
+            file == mapped_file && part.file_range().contains(&saturating_usize(offset))
         });
     }
 

@@ -1,34 +1,60 @@
-//! Reports a failed sync to each descriptor that was open then, once, as Linux does. The failure has lost the writes of all of them.
+//! Decides which calls of `fsync` fail after the disk has failed one. `Storage` reports each sync here.
+//!
+//! A failed sync loses the writes of all descriptors of its file. So Linux reports it once to each descriptor that was
+//! open at that time. Each call of `open` has an `open_id`, and a later call has a higher one:
+//!
+//! ```text
+//! open_id   the disk   fsync returns
+//! 1         fails      EIO             1 and 2 are open
+//! 1         succeeds   0               1 has had the error
+//! 3         succeeds   0               3 was opened later
+//! 2         succeeds   EIO             2 gets the error now
+//! ```
 
 use crate::files::{InodeId, SyncRequest};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// A sync that the disk has not answered.
+struct PendingSync {
+    request: SyncRequest,
+    /// The highest `open_id` at its start.
+    last_open_id: u64,
+}
+
 /// The last failed sync of a file.
 struct FailedSync {
-    /// The descriptors up to this number were open when it began.
-    newest: u64,
-    reported: BTreeSet<u64>,
+    /// The highest `open_id` at its start.
+    last_open_id: u64,
+    /// The `open_id`s that have had its error.
+    reported_to: BTreeSet<u64>,
 }
 
 #[derive(Default)]
 pub(super) struct SyncErrors {
-    /// The syncs without an answer, each with the number of the newest descriptor at its start.
-    pending: BTreeMap<u64, (SyncRequest, u64)>,
+    pending_by_id: BTreeMap<u64, PendingSync>,
     failures: BTreeMap<InodeId, FailedSync>,
 }
 
 impl SyncErrors {
-    pub(super) fn begin(&mut self, number: u64, request: SyncRequest, newest: u64) {
-        self.pending.insert(number, (request, newest));
+    pub(super) fn begin(&mut self, sync_id: u64, request: SyncRequest, last_open_id: u64) {
+        self.pending_by_id.insert(sync_id, PendingSync { request, last_open_id });
     }
 
-    /// Takes the answer of the disk. Returns whether the call succeeds.
-    pub(super) fn end(&mut self, number: u64, succeeds: bool) -> bool {
-        let Some((SyncRequest { inode, open_id, .. }, newest)) = self.pending.remove(&number) else { return succeeds };
-        if !succeeds {
-            self.failures.insert(inode, FailedSync { newest, reported: BTreeSet::new() });
+    /// Takes the answer of the disk. Returns whether the program's call succeeds.
+    pub(super) fn end(&mut self, sync_id: u64, disk_succeeded: bool) -> bool {
+        let Some(PendingSync { request, last_open_id }) = self.pending_by_id.remove(&sync_id) else {
+            return disk_succeeded;
+        };
+        if !disk_succeeded {
+            self.failures.insert(request.inode, FailedSync { last_open_id, reported_to: BTreeSet::new() });
         }
-        self.failures.get_mut(&inode).is_none_or(|last| open_id > last.newest || !last.reported.insert(open_id))
+
+        let Some(failure) = self.failures.get_mut(&request.inode) else { return true };
+        if request.open_id > failure.last_open_id {
+            return true;
+        }
+        let is_first_report = failure.reported_to.insert(request.open_id);
+        !is_first_report
     }
 }
 

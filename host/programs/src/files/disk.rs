@@ -1,12 +1,23 @@
-//! Reads the user's real file system for programs, and can record each answer. A saved run uses that recording instead of the files.
+//! Reads the user's real files for a program, and can record those reads. This is not the simulated disk of a cluster.
+//!
+//! A program sees the real folders that are mounted into its file system. `load` asks a [`Disk`] three *questions*
+//! about them: what is at a path, which names a folder has, and which bytes a file has. A disk has three modes:
+//!
+//! | created by | answers come from | use |
+//! |---|---|---|
+//! | `Disk::default` | the real file system | an ordinary run |
+//! | [`Disk::recorder`] | the same, and go into a [`Recording`] | saving a run |
+//! | [`Disk::replay`] | a recording | repeating a saved run on any machine |
+//!
+//! The clones of a disk share their recording, and their list of used paths.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{fs, io};
 
-/// A folder, a file or a symbolic link of the machine.
+/// A folder, a file or a symbolic link in the real file system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Entry {
@@ -18,7 +29,7 @@ pub(super) struct Entry {
     pub(super) size: u64,
 }
 
-/// All answers of the machine during a run.
+/// All answers of the real file system during a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Recording {
@@ -53,16 +64,16 @@ impl Recording {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Questions([Vec<PathBuf>; 3]);
 
-/// The source of the files that programs see: the machine, or a recording.
+/// The source of the files that programs see: the real file system, or a recording.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
-    /// The recording that has all answers, so that nothing reaches the machine.
+    /// The recording that has all answers, so that nothing reaches the real file system.
     source: Option<Arc<Recording>>,
     /// The answers so far, if the disk records them.
     answers: Option<Arc<Mutex<Recording>>>,
     /// The files that were read, and the folders that were listed.
     used: Arc<Mutex<BTreeSet<PathBuf>>>,
-    /// The first error of the machine.
+    /// The first error of the real file system.
     error: Arc<OnceLock<String>>,
 }
 
@@ -72,16 +83,17 @@ impl Disk {
     /// # Errors
     /// The first such path, with the reason.
     pub fn check(&self) -> Result<(), String> {
-        self.error.get().cloned().map_or(Ok(()), Err)
+        match self.error.get() {
+            Some(error) => Err(error.clone()),
+            None => Ok(()),
+        }
     }
 
     /// Returns the paths of the files that a recorder has read.
     #[must_use]
     pub fn files_read(&self) -> Vec<PathBuf> {
-        let paths = |answers: &Arc<Mutex<Recording>>| {
-            answers.lock().unwrap_or_else(PoisonError::into_inner).files.keys().cloned().collect()
-        };
-        self.answers.as_ref().map(paths).unwrap_or_default()
+        let Some(answers) = &self.answers else { return Vec::new() };
+        lock(answers).files.keys().cloned().collect()
     }
 
     /// Returns a disk with the same files, which records its answers.
@@ -94,9 +106,15 @@ impl Disk {
     #[must_use]
     pub fn answers_to(&self, Questions([entries, folders, files]): &Questions) -> Recording {
         let recorder = self.recorder();
-        entries.iter().for_each(|path| drop(recorder.entry(path)));
-        folders.iter().for_each(|path| drop(recorder.names(path)));
-        files.iter().for_each(|path| drop(recorder.read(path)));
+        for path in entries {
+            recorder.entry(path);
+        }
+        for path in folders {
+            recorder.names(path);
+        }
+        for path in files {
+            recorder.read(path);
+        }
         recorder.take_recording()
     }
 
@@ -109,41 +127,39 @@ impl Disk {
     /// Takes the recorded answers out of the disk.
     #[must_use]
     pub fn take_recording(&self) -> Recording {
-        let take = |answers: &Arc<Mutex<Recording>>| {
-            std::mem::take(&mut *answers.lock().unwrap_or_else(PoisonError::into_inner))
-        };
-        self.answers.as_ref().map(take).unwrap_or_default()
+        let Some(answers) = &self.answers else { return Recording::default() };
+        std::mem::take(&mut *lock(answers))
     }
 
     /// Asks for everything at and below a path, so that a recorder has all that a program can read there. The folders of Git and
     /// those that call themselves caches, such as cargo's `target`, stay empty.
     ///
     /// # Errors
-    /// The file that no longer fits into `room`, which is a number of bytes.
-    pub fn visit(&self, path: &Path, room: &mut u64) -> Result<(), PathBuf> {
+    /// The file that no longer fits into `budget_bytes`.
+    pub fn visit(&self, path: &Path, budget_bytes: &mut u64) -> Result<(), PathBuf> {
         let Some(entry) = self.entry(path) else { return Ok(()) };
         if !entry.is_folder {
-            *room = room.checked_sub(entry.size).ok_or(path)?;
+            *budget_bytes = budget_bytes.checked_sub(entry.size).ok_or(path)?;
             self.read(path);
         } else if !path.ends_with(".git") && self.entry(&path.join("CACHEDIR.TAG")).is_none() {
             for path in self.names(path).iter().map(|name| path.join(name)) {
                 // A program follows links by itself, among the files that it sees.
                 if self.entry(&path).is_some_and(|entry| entry.link.is_none()) {
-                    self.visit(&path, room)?;
+                    self.visit(&path, budget_bytes)?;
                 }
             }
         }
         Ok(())
     }
 
-    pub(super) fn note(&self, path: &Path) {
-        self.used.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned());
+    pub(super) fn note_use(&self, path: &Path) {
+        lock(&self.used).insert(path.to_owned());
     }
 
     /// Returns the files and folders that programs have read since the last call.
     #[must_use]
     pub fn take_used(&self) -> BTreeSet<PathBuf> {
-        std::mem::take(&mut self.used.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut lock(&self.used))
     }
 
     /// Returns the bytes of a file, or the names and links in a folder. `take_used` does not list this read.
@@ -154,70 +170,91 @@ impl Disk {
             Some(target) => format!("{name}\0{target}"),
             None => name,
         };
-        [disk.read(path), Vec::from_iter(disk.names(path).into_iter().map(with_link)).join("/").into_bytes()].concat()
+
+        // For a folder, the read gives no bytes. For a file, the listing has no names.
+        let mut content = disk.read(path);
+        let names: Vec<String> = disk.names(path).into_iter().map(with_link).collect();
+        content.extend(names.join("/").into_bytes());
+        content
     }
 
+    /// Answers one kind of question, and records the answer if this disk is a recorder.
+    ///
+    /// `table` and `table_mut` select the answers of that kind in a recording. `read_real` asks the real file system.
     fn answer<T: Clone + Default>(
         &self,
         path: &Path,
-        known: fn(&Recording) -> &BTreeMap<PathBuf, T>,
-        part: fn(&mut Recording) -> &mut BTreeMap<PathBuf, T>,
-        ask: fn(&Path) -> io::Result<T>,
+        table: fn(&Recording) -> &BTreeMap<PathBuf, T>,
+        table_mut: fn(&mut Recording) -> &mut BTreeMap<PathBuf, T>,
+        read_real: fn(&Path) -> io::Result<T>,
     ) -> T {
-        let asked = || match &self.source {
-            Some(source) => known(source).get(path).cloned().unwrap_or_default(),
-            None => ask(&real(path)).unwrap_or_else(|error| {
+        let find_answer = || match &self.source {
+            Some(recording) => table(recording).get(path).cloned().unwrap_or_default(),
+            None => read_real(&real_path(path)).unwrap_or_else(|error| {
                 if error.kind() != io::ErrorKind::NotFound {
                     self.error.get_or_init(|| format!("cannot read {} for the program: {error}", path.display()));
                 }
                 T::default()
             }),
         };
-        let Some(answers) = &self.answers else { return asked() };
-        let mut answers = answers.lock().unwrap_or_else(PoisonError::into_inner);
-        part(&mut answers).entry(path.to_owned()).or_insert_with(asked).clone()
+
+        // A recorder repeats its first answer, even if the real file changes during the run.
+        let Some(answers) = &self.answers else { return find_answer() };
+        table_mut(&mut lock(answers)).entry(path.to_owned()).or_insert_with(find_answer).clone()
     }
 
     /// Returns what is at a path. Devices and sockets are left out.
     pub(super) fn entry(&self, path: &Path) -> Option<Entry> {
-        self.answer(path, |all| &all.entries, |all| &mut all.entries, |path| Ok(entry(path)))
+        self.answer(path, |all| &all.entries, |all| &mut all.entries, |path| Ok(read_entry(path)))
     }
 
     /// Returns the names in a folder, in order.
     pub(super) fn names(&self, folder: &Path) -> Vec<String> {
-        self.note(folder);
-        self.answer(folder, |all| &all.folders, |all| &mut all.folders, names)
+        self.note_use(folder);
+        self.answer(folder, |all| &all.folders, |all| &mut all.folders, read_names)
     }
 
     /// Returns the bytes of a file.
     pub fn read(&self, file: &Path) -> Vec<u8> {
-        self.note(file);
+        self.note_use(file);
         self.answer(file, |all| &all.files, |all| &mut all.files, |file| fs::read(file))
     }
 }
 
-/// Returns the path on the machine. Programs see U+FFFD in place of the bytes of a name that are no UTF-8.
-fn real(path: &Path) -> PathBuf {
-    let original = || {
-        let (folder, name) = (real(path.parent()?), path.file_name()?.to_str()?);
-        Some(fs::read_dir(folder).ok()?.flatten().find(|entry| entry.file_name().to_string_lossy() == name)?.path())
-    };
-    path.to_string_lossy().contains('\u{fffd}').then(original).flatten().unwrap_or_else(|| path.to_owned())
+/// Returns the real path for one that a program sees. Programs see U+FFFD in place of the bytes of a name that are no UTF-8.
+fn real_path(path: &Path) -> PathBuf {
+    if path.to_string_lossy().contains(char::REPLACEMENT_CHARACTER)
+        && let Some(original) = find_by_lossy_name(path)
+    {
+        return original;
+    }
+    path.to_owned()
 }
 
-fn entry(path: &Path) -> Option<Entry> {
-    let about = fs::symlink_metadata(path).ok()?;
-    if about.is_symlink() {
+fn find_by_lossy_name(path: &Path) -> Option<PathBuf> {
+    let folder = real_path(path.parent()?);
+    let name = path.file_name()?.to_str()?;
+    let mut entries = fs::read_dir(folder).ok()?.flatten();
+    Some(entries.find(|entry| entry.file_name().to_string_lossy() == name)?.path())
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn read_entry(path: &Path) -> Option<Entry> {
+    let metadata = fs::symlink_metadata(path).ok()?;
+    if metadata.is_symlink() {
         let link = fs::read_link(path).ok()?.to_string_lossy().into_owned();
         let target = fs::metadata(path).ok();
         let (is_folder, size) = target.map(|target| (target.is_dir(), target.len())).unwrap_or_default();
         return Some(Entry { link: Some(link), is_folder, size });
     }
-    let is_known = about.is_dir() || about.is_file();
-    is_known.then(|| Entry { link: None, is_folder: about.is_dir(), size: about.len() })
+    let is_known = metadata.is_dir() || metadata.is_file();
+    is_known.then(|| Entry { link: None, is_folder: metadata.is_dir(), size: metadata.len() })
 }
 
-fn names(folder: &Path) -> io::Result<Vec<String>> {
+fn read_names(folder: &Path) -> io::Result<Vec<String>> {
     let entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?.into_iter();
     let mut names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();

@@ -1,4 +1,8 @@
-//! Reads folders and files of the machine, when a program first looks at them.
+//! Puts the first files into the tree of a machine: the user's mounts, and the files that raftbox provides.
+//!
+//! A *mount* shows a real folder or file of the user at a path in the tree. It is loaded lazily. Until the program
+//! first looks at such an inode, it has only its `source`: the real path. A *provided* file, such as `/etc/hosts`,
+//! exists only in memory. A name that exists already is never replaced.
 
 use super::disk::Entry;
 use super::{Content, Device, Files, InodeId, ROOT, ResolvedPath};
@@ -10,18 +14,18 @@ use std::path::Path;
 impl Files {
     /// Creates all folders of an absolute path, and returns the last one.
     pub(crate) fn create_folders(&mut self, path: &str, now: Nanos) -> SyscallResult<InodeId> {
-        let mut at = ROOT;
+        let mut folder = ROOT;
         for name in path.split('/').filter(|name| !name.is_empty()) {
-            let resolved = self.find(at, name, true)?;
-            at = match resolved.inode {
+            let resolved = self.find(folder, name, true)?;
+            folder = match resolved.inode {
                 Some(inode) => inode,
                 None => self.create_folder(&resolved, now)?,
             };
         }
-        Ok(at)
+        Ok(folder)
     }
 
-    /// Shows a folder or a file of the machine at a path.
+    /// Shows the real folder or file `source` at a path.
     pub(crate) fn mount(&mut self, path: &str, source: &Path, now: Nanos) -> SyscallResult {
         let entry = self.disk.entry(source).ok_or(Errno::NoEntry)?;
         self.mounts.push((path.to_owned(), source.to_owned()));
@@ -48,7 +52,7 @@ impl Files {
         Ok(())
     }
 
-    /// Creates a file in memory, with its folders.
+    /// Creates a file in memory with its folders, unless it exists.
     pub(crate) fn provide(&mut self, path: &str, bytes: &[u8], now: Nanos) -> SyscallResult {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
         let folder = self.create_folders(folder, now)?;
@@ -59,7 +63,7 @@ impl Files {
         Ok(())
     }
 
-    /// Replaces the end of a file that the machine provides, unless the user or the program has changed it.
+    /// Replaces the end of a file that raftbox provides, unless the user or the program has changed it.
     pub(crate) fn replace_provided(&mut self, path: &str, old: &str, new: &str, now: Nanos) {
         let Ok(ResolvedPath { inode: Some(inode), .. }) = self.find(ROOT, path.trim_start_matches('/'), true) else {
             return;
@@ -68,7 +72,8 @@ impl Files {
         if let Content::File { bytes, source: None } = &mut inode.content
             && let Some(start) = bytes.strip_suffix(old.as_bytes())
         {
-            (*bytes, inode.modified) = ([start, new.as_bytes()].concat(), now);
+            *bytes = [start, new.as_bytes()].concat();
+            inode.modified = now;
         }
     }
 
@@ -81,8 +86,7 @@ impl Files {
         Ok(())
     }
 
-    /// Lists the folder of the machine behind a folder, if that was not done yet. The names of the program hide those of
-    /// the machine.
+    /// Loads the entries of a mounted folder, if that was not done yet. A name that it has already hides the real one.
     pub(super) fn load_entries(&mut self, folder: InodeId) {
         let Content::Folder { source, .. } = &mut self.inodes[folder].content else { return };
         let Some(source) = source.take() else { return };
@@ -91,13 +95,13 @@ impl Files {
             let path = source.join(&name);
             let Some(entry) = self.disk.entry(&path) else { continue };
             let is_folder = entry.is_folder;
-            let inode = self.add_inode(content(entry, &path, folder), now);
+            let inode = self.add_inode(unloaded_content(entry, &path, folder), now);
             let Content::Folder { entries, .. } = &mut self.inodes[folder].content else { return };
-            let mine = *entries.entry(name).or_insert(inode);
-            if mine == inode {
+            let existing = *entries.entry(name).or_insert(inode);
+            if existing == inode {
                 self.inodes[inode].link_count = 1;
-            } else if let (Content::Folder { source, .. }, true) = (&mut self.inodes[mine].content, is_folder) {
-                // The program has this folder already, because something in it is provided.
+            } else if is_folder && let Content::Folder { source, .. } = &mut self.inodes[existing].content {
+                // This folder exists already, because it has a provided file. It gets the real entries too.
                 source.get_or_insert(path);
             }
         }
@@ -106,7 +110,7 @@ impl Files {
     /// Notes that the program has seen the size of a file, so that its run depends on that file.
     pub(crate) fn record_dependency(&self, inode: InodeId) {
         if let Content::File { source: Some((path, _)), .. } = &self.inodes[inode].content {
-            self.disk.note(path);
+            self.disk.note_use(path);
         }
     }
 
@@ -115,7 +119,7 @@ impl Files {
         matches!(self.inodes[inode].content, Content::File { source: None, .. })
     }
 
-    /// Reads the file of the machine behind a file, if that was not done yet.
+    /// Loads the bytes of a mounted file, if that was not done yet.
     pub(super) fn load_bytes(&mut self, inode: InodeId) {
         let Content::File { bytes, source } = &mut self.inodes[inode].content else { return };
         if let Some((path, _)) = source.take() {
@@ -124,7 +128,8 @@ impl Files {
     }
 }
 
-fn content(entry: Entry, path: &Path, parent: InodeId) -> Content {
+/// Returns the content of a new inode for the real file or folder at `path`.
+fn unloaded_content(entry: Entry, path: &Path, parent: InodeId) -> Content {
     match entry {
         Entry { link: Some(target), .. } => Content::Link(target),
         Entry { is_folder: true, .. } => {

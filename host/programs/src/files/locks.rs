@@ -1,4 +1,14 @@
-//! The advisory locks of `flock` and `fcntl`. They block only other locks, not reads or writes, and end with their process.
+//! The advisory locks of `flock` and `fcntl` on a machine. `calls::locks` sets them, and a `close` releases them.
+//!
+//! A lock covers a range of bytes. It blocks only other locks, not reads or writes. An owner has at most one lock on
+//! each byte, so a new lock splits or merges its earlier ones:
+//!
+//! ```text
+//! call of one owner    its locks afterwards
+//! read-lock 0..100     read 0..100
+//! write-lock 40..60    read 0..40, write 40..60, read 60..100
+//! read-lock 40..60     read 0..100
+//! ```
 
 use super::InodeId;
 use std::ops::Range;
@@ -6,12 +16,12 @@ use std::ops::Range;
 /// The holder of a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
-    /// An [opening](super::OpenFile::open_id) (one call of `open`), by `flock`. These locks never conflict with those of `fcntl`.
+    /// The open file with this [id](super::OpenFile::open_id), by `flock`. It never conflicts with the other two kinds.
     Flock(u64),
-    /// A process, by `F_SETLK`.
+    /// The process with this pid, by `F_SETLK`.
     Process(u32),
-    /// An opening, by `F_OFD_SETLK`.
-    Opening(u64),
+    /// The open file with this id, by `F_OFD_SETLK`.
+    OpenFile(u64),
 }
 
 /// A lock on some bytes of a file.
@@ -28,8 +38,25 @@ impl Lock {
         self.bytes.start < other.bytes.end && other.bytes.start < self.bytes.end
     }
 
-    fn is_beside(&self, other: &Self) -> bool {
-        (self.inode, self.owner) == (other.inode, other.owner)
+    fn has_same_file_and_owner(&self, other: &Self) -> bool {
+        self.inode == other.inode && self.owner == other.owner
+    }
+
+    fn is_flock(&self) -> bool {
+        matches!(self.owner, Owner::Flock(_))
+    }
+
+    fn conflicts_with(&self, other: &Self) -> bool {
+        self.inode == other.inode
+            && self.owner != other.owner
+            && self.is_flock() == other.is_flock()
+            && (self.is_exclusive || other.is_exclusive)
+            && self.overlaps(other)
+    }
+
+    fn can_merge_with(&self, other: &Self) -> bool {
+        let is_adjacent = self.bytes.end == other.bytes.start || self.bytes.start == other.bytes.end;
+        self.has_same_file_and_owner(other) && self.is_exclusive == other.is_exclusive && is_adjacent
     }
 }
 
@@ -38,41 +65,39 @@ impl Lock {
 pub(crate) struct Locks(Vec<Lock>);
 
 impl Locks {
-    /// Returns a lock that is in the way of another.
+    /// Returns a held lock that prevents the wanted one. Of several, that is the first in the file.
     pub(crate) fn conflict(&self, wanted: &Lock) -> Option<&Lock> {
-        let is_whole = |lock: &Lock| matches!(lock.owner, Owner::Flock(_));
-        let others = self.0.iter().filter(|held| held.inode == wanted.inode && !held.is_beside(wanted));
-        others
-            .filter(|held| is_whole(held) == is_whole(wanted) && (held.is_exclusive || wanted.is_exclusive))
-            .filter(|held| held.overlaps(wanted))
-            .min_by_key(|held| held.bytes.start)
+        self.0.iter().filter(|held| held.conflicts_with(wanted)).min_by_key(|held| held.bytes.start)
     }
 
-    /// Frees the bytes of a lock for its owner, which keeps those around them.
-    pub(crate) fn clear(&mut self, lock: &Lock) {
-        for held in Vec::from_iter(self.0.extract_if(.., |held| held.is_beside(lock))) {
-            let Range { start, end } = held.bytes;
-            let around = [start..end.min(lock.bytes.start), start.max(lock.bytes.end)..end];
-            self.0.extend(around.into_iter().filter(|bytes| !bytes.is_empty()).map(|bytes| Lock { bytes, ..held }));
+    /// Unlocks the bytes of `unlocked` for its owner, which keeps its locks on the bytes around them.
+    pub(crate) fn clear(&mut self, unlocked: &Lock) {
+        let own_locks: Vec<Lock> = self.0.extract_if(.., |held| held.has_same_file_and_owner(unlocked)).collect();
+        for held in own_locks {
+            let before = held.bytes.start..held.bytes.end.min(unlocked.bytes.start);
+            let after = held.bytes.start.max(unlocked.bytes.end)..held.bytes.end;
+            for bytes in [before, after] {
+                if !bytes.is_empty() {
+                    self.0.push(Lock { bytes, ..held });
+                }
+            }
         }
     }
 
-    /// Sets a lock, and joins it with its neighbours.
-    pub(crate) fn set(&mut self, mut lock: Lock) {
-        self.clear(&lock);
-        let own = lock.clone();
-        let touches = |held: &Lock| held.bytes.end == own.bytes.start || held.bytes.start == own.bytes.end;
-        for held in
-            self.0.extract_if(.., |held| held.is_beside(&own) && held.is_exclusive == own.is_exclusive && touches(held))
-        {
-            lock.bytes = lock.bytes.start.min(held.bytes.start)..lock.bytes.end.max(held.bytes.end);
+    /// Sets a lock that has no [conflict](Self::conflict), and merges it with its neighbours.
+    pub(crate) fn set(&mut self, requested: &Lock) {
+        self.clear(requested);
+
+        let mut bytes = requested.bytes.clone();
+        for neighbour in self.0.extract_if(.., |held| held.can_merge_with(requested)) {
+            bytes = bytes.start.min(neighbour.bytes.start)..bytes.end.max(neighbour.bytes.end);
         }
-        assert!(self.conflict(&lock).is_none(), "an exclusive lock has no other holder");
-        assert!(
-            !self.0.iter().any(|held| held.is_beside(&lock) && held.overlaps(&lock)),
-            "an owner has one lock on a byte"
-        );
-        self.0.push(lock);
+        let merged = Lock { bytes, ..*requested };
+
+        assert!(self.conflict(&merged).is_none(), "an exclusive lock has no other holder");
+        let is_locked_twice = self.0.iter().any(|held| held.has_same_file_and_owner(&merged) && held.overlaps(&merged));
+        assert!(!is_locked_twice, "an owner has one lock on a byte");
+        self.0.push(merged);
     }
 
     /// Ends the locks of an owner on a file.

@@ -1,23 +1,29 @@
-//! Follows paths, in the order in which Linux does. That order decides which error a wrong path gets.
+//! Resolves a path to an inode, as Linux does (`path_resolution(7)`). The system calls on paths begin here.
+//!
+//! Each component before the last must lead to a folder, and its symbolic links are always followed. The caller says
+//! how the [last component](LastComponent) is used. That one need not exist, so the result has its folder and name too.
+//! The order of the checks must stay, because it decides which error a wrong path gets.
 
 use super::{Content, Files, InodeId, ROOT, ResolvedPath, X_OK};
 use crate::errno::{Errno, SyscallResult};
 
 /// The most symbolic links that a path may lead through.
 const LINKS_MAX: u32 = 40;
+/// The most bytes of a name.
+const NAME_MAX: usize = 255;
 
 /// The use of the last part of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LastComponent {
-    /// The name itself is to change, so it is never followed.
+    /// The call creates, removes or renames the name itself, so a symbolic link is never followed.
     Name,
-    /// It must lead to a folder if a slash follows. Otherwise `follows` says whether a symbolic link is followed.
+    /// The call needs an inode. A symbolic link is followed with `follows`, or before a final slash.
     Inode { follows: bool },
-    /// It is opened, and becomes a file if it is missing.
+    /// The same for an `open` with `O_CREAT`, which fails at a final slash.
     File { follows: bool },
 }
 
-/// The end of a path.
+/// The result of a lookup.
 #[derive(Debug)]
 pub(crate) struct PathLookup {
     pub(crate) resolved: ResolvedPath,
@@ -35,15 +41,16 @@ impl PathLookup {
 impl Files {
     /// Follows a path from a folder.
     pub(crate) fn look_up(&mut self, base: InodeId, path: &str, last: LastComponent) -> SyscallResult<PathLookup> {
-        let mut links = 0;
-        let end = self.walk(base, path, &mut links)?;
-        self.follow(end, last, &mut links)
+        let mut link_count = 0;
+        let lookup = self.resolve_up_to_last(base, path, &mut link_count)?;
+        self.follow_links(lookup, last, &mut link_count)
     }
 
-    /// Returns the place of a path, without regard to a slash at its end. `follows` says whether a symbolic link there is followed.
+    /// Resolves a path, and ignores slashes at its end. `follows` says whether a symbolic link there is followed.
     pub(crate) fn find(&mut self, base: InodeId, path: &str, follows: bool) -> SyscallResult<ResolvedPath> {
-        let trimmed = Some(path.trim_end_matches('/')).filter(|path| !path.is_empty());
-        Ok(self.look_up(base, trimmed.unwrap_or(path), LastComponent::Inode { follows })?.resolved)
+        let trimmed = path.trim_end_matches('/');
+        let path = if trimmed.is_empty() { path } else { trimmed };
+        Ok(self.look_up(base, path, LastComponent::Inode { follows })?.resolved)
     }
 
     /// Resolves a path from the root, and does not follow a symbolic link at its end.
@@ -51,52 +58,61 @@ impl Files {
         self.find(ROOT, path, false)
     }
 
-    /// Follows all parts of a path but the last one.
-    fn walk(&mut self, base: InodeId, path: &str, links: &mut u32) -> SyscallResult<PathLookup> {
+    /// Resolves a path, but does not follow a symbolic link at its end. `link_count` counts the followed links.
+    fn resolve_up_to_last(&mut self, base: InodeId, path: &str, link_count: &mut u32) -> SyscallResult<PathLookup> {
         let mut folder = if path.starts_with('/') { ROOT } else { base };
         let mut names = path.split('/').filter(|name| !name.is_empty());
         let last = names.next_back().unwrap_or(".");
         for name in names {
-            let end = PathLookup { resolved: self.child(folder, name)?, has_trailing_slash: true };
-            folder = self.follow(end, LastComponent::Inode { follows: true }, links)?.resolved.inode()?;
+            let lookup = PathLookup { resolved: self.look_up_name(folder, name)?, has_trailing_slash: true };
+            folder = self.follow_links(lookup, LastComponent::Inode { follows: true }, link_count)?.resolved.inode()?;
         }
-        Ok(PathLookup { resolved: self.child(folder, last)?, has_trailing_slash: path.ends_with('/') })
+        Ok(PathLookup { resolved: self.look_up_name(folder, last)?, has_trailing_slash: path.ends_with('/') })
     }
 
-    fn child(&mut self, folder: InodeId, name: &str) -> SyscallResult<ResolvedPath> {
+    fn look_up_name(&mut self, folder: InodeId, name: &str) -> SyscallResult<ResolvedPath> {
         let Content::Folder { parent, .. } = self.inodes[folder].content else { return Err(Errno::NotFolder.into()) };
         self.check_access(folder, X_OK)?;
         let inode = match name {
             "." => Some(folder),
             ".." => Some(parent),
-            _ if name.len() > 255 => return Err(Errno::NameTooLong.into()),
+            _ if name.len() > NAME_MAX => return Err(Errno::NameTooLong.into()),
             _ => self.entries(folder)?.get(name).copied(),
         };
         Ok(ResolvedPath { folder, name: name.to_owned(), inode })
     }
 
-    fn follow(&mut self, mut end: PathLookup, last: LastComponent, links: &mut u32) -> SyscallResult<PathLookup> {
+    /// Follows the symbolic links at the end of a lookup, as far as its use allows.
+    fn follow_links(
+        &mut self,
+        mut lookup: PathLookup,
+        last: LastComponent,
+        link_count: &mut u32,
+    ) -> SyscallResult<PathLookup> {
         loop {
             let follows = match last {
-                LastComponent::Name => return Ok(end),
-                LastComponent::File { .. } if end.has_trailing_slash && !end.ends_in_dots() => {
+                LastComponent::Name => return Ok(lookup),
+                LastComponent::File { .. } if lookup.has_trailing_slash && !lookup.ends_in_dots() => {
                     return Err(Errno::IsFolder.into());
                 }
-                LastComponent::Inode { follows } | LastComponent::File { follows } => follows || end.has_trailing_slash,
+                LastComponent::Inode { follows } | LastComponent::File { follows } => {
+                    follows || lookup.has_trailing_slash
+                }
             };
-            let target = match end.resolved.inode.map(|inode| &self.inodes[inode].content) {
+            let target = match lookup.resolved.inode.map(|inode| &self.inodes[inode].content) {
                 Some(Content::Link(target)) if follows => target.clone(),
-                Some(Content::File { .. } | Content::Device(_)) if end.has_trailing_slash => {
+                Some(Content::File { .. } | Content::Device(_)) if lookup.has_trailing_slash => {
                     return Err(Errno::NotFolder.into());
                 }
-                _ => return Ok(end),
+                _ => return Ok(lookup),
             };
-            *links += 1;
-            if *links > LINKS_MAX {
+
+            *link_count += 1;
+            if *link_count > LINKS_MAX {
                 return Err(Errno::TooManyLinks.into());
             }
-            let next = self.walk(end.resolved.folder, &target, links)?;
-            end = PathLookup { has_trailing_slash: next.has_trailing_slash || end.has_trailing_slash, ..next };
+            let next = self.resolve_up_to_last(lookup.resolved.folder, &target, link_count)?;
+            lookup = PathLookup { has_trailing_slash: next.has_trailing_slash || lookup.has_trailing_slash, ..next };
         }
     }
 }

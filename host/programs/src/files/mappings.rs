@@ -1,4 +1,15 @@
-//! The parts of files that are mapped to memory, and the bytes that have changed since they were copied there.
+//! The table of a machine's file mappings (`mmap`). `process::mmap` moves their bytes.
+//!
+//! WebAssembly cannot map a file, so a mapping is a copy in the memory of a process. When the file changes, those bytes
+//! become *stale* in each mapping, until its process copies them again. A mapping has two ranges of the same length:
+//!
+//! ```text
+//! file      offset 4096 ...... 12288       `file_range()`
+//! memory    address 65536 .... 73728       `addresses`
+//! ```
+//!
+//! Huge mappings do not fit into 4 GiB side by side. Each then has memory only for its start, and the rest is its
+//! *tail*, which the program must not use. `process::mmap::overlap` explains that.
 
 use super::{Files, InodeId};
 use crate::memory::Buffer;
@@ -6,21 +17,21 @@ use crate::nanos::Nanos;
 use std::ops::Range;
 
 /// The time after which dirty pages are written back. Linux usually waits longer, but does not have to.
-const INTERVAL: Nanos = Nanos::from_millis(200);
+const WRITE_BACK_INTERVAL: Nanos = Nanos::from_millis(200);
 
 /// A part of a file in the memory of a process.
 #[derive(Clone, Debug)]
 pub(crate) struct Mapping {
     pub(crate) pid: u32,
     pub(crate) inode: InodeId,
-    /// The opening of its descriptor.
+    /// The [id](super::OpenFile::open_id) of the open file that was mapped.
     pub(crate) open_id: u64,
-    /// Its place in the memory.
+    /// Its range in the memory of the process.
     pub(crate) addresses: Range<usize>,
-    /// The place of its first byte in the file.
+    /// The offset of its first byte in the file.
     pub(crate) offset: usize,
     /// Whether the program has asked for a larger mapping than fits into memory, so that only its start is mapped.
-    pub(crate) is_cut: bool,
+    pub(crate) is_truncated: bool,
     /// The further bytes of the file that the program has mapped, if their addresses overlap those of other mappings.
     pub(crate) tail: Range<usize>,
     /// Whether the file has data in its tail.
@@ -35,7 +46,7 @@ pub(crate) struct Mapping {
 #[derive(Clone, Copy)]
 pub(crate) enum MappedRange {
     All,
-    /// Those of a file, from a place up to another.
+    /// Those of a file, from one offset up to another.
     File(InodeId, u64, u64),
     /// Those from an address up to another.
     Memory(usize, usize),
@@ -51,13 +62,14 @@ pub(crate) fn saturating_usize(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
-fn common(one: &Range<usize>, other: &Range<usize>) -> Option<Range<usize>> {
-    Some(one.start.max(other.start)..one.end.min(other.end)).filter(|common| !common.is_empty())
+fn intersection(one: &Range<usize>, other: &Range<usize>) -> Option<Range<usize>> {
+    let range = one.start.max(other.start)..one.end.min(other.end);
+    if range.is_empty() { None } else { Some(range) }
 }
 
 impl Mapping {
-    /// Returns its place in the file.
-    pub(crate) fn bytes(&self) -> Range<usize> {
+    /// Returns its range in the file.
+    pub(crate) fn file_range(&self) -> Range<usize> {
         self.offset..self.offset + self.addresses.len()
     }
 
@@ -72,11 +84,11 @@ impl Mapping {
             MappedRange::All => self.addresses.clone(),
             MappedRange::File(inode, ..) if inode != self.inode => return None,
             MappedRange::File(_, start, end) => {
-                let bytes = common(&self.bytes(), &(saturating_usize(start)..saturating_usize(end)))?;
+                let bytes = intersection(&self.file_range(), &(saturating_usize(start)..saturating_usize(end)))?;
                 let start = self.addresses.start + (bytes.start - self.offset);
                 start..start + bytes.len()
             }
-            MappedRange::Memory(start, end) => common(&self.addresses, &(start..end))?,
+            MappedRange::Memory(start, end) => intersection(&self.addresses, &(start..end))?,
         };
         let offset = self.offset + (addresses.start - self.addresses.start);
         (!addresses.is_empty()).then(|| Self { addresses, offset, ..self.clone() })
@@ -88,20 +100,25 @@ impl Mapping {
 pub(crate) struct Mappings {
     all: Vec<Mapping>,
     /// The time of the last periodic write-back.
-    written: Nanos,
+    written_back_at: Nanos,
 }
 
 impl Mappings {
     /// Notes that bytes of a file have changed. A private mapping that the program can write to keeps its own.
     pub(super) fn mark_stale(&mut self, inode: InodeId, bytes: Range<u64>) {
-        let concerned = |mapping: &&mut Mapping| mapping.inode == inode && (mapping.is_shared || !mapping.writes);
-        for mapping in self.all.iter_mut().filter(concerned).filter(|_| !bytes.is_empty()) {
-            mapping.stale.push(saturating_usize(bytes.start)..saturating_usize(bytes.end));
+        if bytes.is_empty() {
+            return;
+        }
+        for mapping in &mut self.all {
+            let follows_file = mapping.is_shared || !mapping.writes;
+            if mapping.inode == inode && follows_file {
+                mapping.stale.push(saturating_usize(bytes.start)..saturating_usize(bytes.end));
+            }
         }
     }
 
     /// Returns the mappings of a file.
-    pub(crate) fn of(&self, inode: InodeId) -> impl Iterator<Item = &Mapping> {
+    pub(crate) fn of_file(&self, inode: InodeId) -> impl Iterator<Item = &Mapping> {
         self.all.iter().filter(move |mapping| mapping.inode == inode)
     }
 
@@ -118,7 +135,7 @@ impl Mappings {
     /// Lets the tail of the mapping at the start of some addresses reach to their end. Returns its file and that tail.
     pub(crate) fn set_tail(&mut self, pid: u32, addresses: Range<usize>) -> Option<(InodeId, Range<usize>)> {
         let mapping = self.all.iter_mut().find(|one| one.pid == pid && one.addresses.start == addresses.start)?;
-        mapping.tail = mapping.bytes().end..mapping.offset + addresses.len();
+        mapping.tail = mapping.file_range().end..mapping.offset + addresses.len();
         Some((mapping.inode, mapping.tail.clone()))
     }
 
@@ -126,7 +143,7 @@ impl Mappings {
     pub(crate) fn stale_tails(&self, pid: u32) -> Vec<(InodeId, Range<usize>)> {
         let mut parts = Vec::new();
         for mapping in self.with_tails(pid) {
-            let in_tail = mapping.stale.iter().filter_map(|bytes| common(bytes, &mapping.tail));
+            let in_tail = mapping.stale.iter().filter_map(|bytes| intersection(bytes, &mapping.tail));
             parts.extend(in_tail.map(|bytes| (mapping.inode, bytes)));
         }
         parts
@@ -158,9 +175,9 @@ impl Mappings {
 
     /// Whether the periodic write-back is due. The next period then begins.
     pub(crate) fn take_due(&mut self, now: Nanos) -> bool {
-        let is_due = !self.all.is_empty() && now >= self.written + INTERVAL;
+        let is_due = !self.all.is_empty() && now >= self.written_back_at + WRITE_BACK_INTERVAL;
         if is_due {
-            self.written = now;
+            self.written_back_at = now;
         }
         is_due
     }
@@ -182,13 +199,20 @@ impl Files {
 
     /// Ends the mappings of a process at some addresses. Those that reach further keep the rest.
     pub(crate) fn unmap(&mut self, pid: u32, addresses: Range<usize>) {
-        let ended = MappedRange::Memory(addresses.start, addresses.end);
-        let around = [MappedRange::Memory(0, addresses.start), MappedRange::Memory(addresses.end, usize::MAX)];
-        let ends = |mapping: &mut Mapping| mapping.pid == pid && mapping.part(ended).is_some();
-        for mapping in Vec::from_iter(self.mappings.all.extract_if(.., ends)) {
-            around.into_iter().filter_map(|part| mapping.part(part)).for_each(|rest| self.map(rest));
+        let unmapped = MappedRange::Memory(addresses.start, addresses.end);
+        let before = MappedRange::Memory(0, addresses.start);
+        let after = MappedRange::Memory(addresses.end, usize::MAX);
+
+        let is_affected = |mapping: &mut Mapping| mapping.pid == pid && mapping.part(unmapped).is_some();
+        let affected: Vec<Mapping> = self.mappings.all.extract_if(.., is_affected).collect();
+        for mapping in affected {
+            for side in [before, after] {
+                if let Some(rest) = mapping.part(side) {
+                    self.map(rest);
+                }
+            }
             self.drop_reference(mapping.inode);
         }
-        assert!(self.mappings.select(pid, ended).is_empty(), "no file reaches memory that was unmapped");
+        assert!(self.mappings.select(pid, unmapped).is_empty(), "no file reaches memory that was unmapped");
     }
 }

@@ -1,7 +1,19 @@
-//! Names on a disk. Each change is a line at the end of one file, as in the journal of a file system.
+//! Stores the names of a server's files on its simulated disk, and restores them at the next boot.
 //!
-//! After a crash, the names are those of the first lines that are whole. A line has the number of its boot and its own number. So
-//! lines behind a lost one, which a later boot has not replaced yet, do not count.
+//! That disk has no folders, only numbered *disk files*. One of them is the [`Journal`]. `engine::storage` appends a
+//! line of JSON to it for each change of a name, and a boot replays those lines into [`Files`]:
+//!
+//! ```text
+//! [1,0,{"folder":"/data"}]                   boot 1, line 0
+//! [1,1,{"file":["/data/new",1]}]             its content is disk file 1
+//! [2,2,{"move":["/data/new","/data/log"]}]   boot 2 continues with line 2
+//! ```
+//!
+//! A crash can tear or lose any unsynced line. So the replay stops at the first line that is damaged or out of order,
+//! and the new boot writes on from there. Old lines can still follow its new ones. Their lower boot number shows that
+//! they do not count.
+//!
+//! The second half of this file finds the paths of inodes, which the lines need.
 
 use super::{Content, Files, FreedFile, InodeId, ROOT, ResolvedPath};
 use crate::clock::START;
@@ -23,11 +35,11 @@ pub(crate) enum DirectoryChange {
     Link(String, String),
     /// A new pipe.
     Pipe(String),
-    /// A file gets a second name.
+    /// A hard link: the old path of a file, and its second one.
     Name(String, String),
     /// A name is removed. The flag says whether it was that of a folder.
     Remove(String, bool),
-    /// A name is replaced.
+    /// A rename: the old path, and the new one.
     Move(String, String),
     /// A file or a folder gets other rights.
     Mode(String, u16),
@@ -52,11 +64,11 @@ impl DirectoryChange {
 /// A line of the file: the boot, the number of the line, and the change.
 type Line = (u32, u64, DirectoryChange);
 
-/// The file with all names.
+/// The state of the journal during one boot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Journal {
     boot: u32,
-    lines: u64,
+    line_count: u64,
     /// The length of the file.
     end: u64,
     /// The highest number of a file on the disk.
@@ -64,52 +76,67 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    /// Reads the journal after a boot, and applies it to the program's files. `rights` overrides the mode that a line sets, by line number.
+    /// Reads the journal at a boot, and applies it to the program's files.
     ///
-    /// The folders of a line existed when it was written, so they exist again, also if this boot lacks a mount that had them.
+    /// `mode_overrides` replaces the mode that a line leaves, by the number of that line. The folders of a line existed
+    /// when it was written. So they are created if they are missing, for example because this boot lacks a mount.
     pub(crate) fn read(
         boot: u32,
         bytes: &[u8],
-        rights: &BTreeMap<u64, u16>,
+        mode_overrides: &BTreeMap<u64, u16>,
         files: &mut Files,
         quirks: &Quirks,
     ) -> Self {
         files.ignores_rights = !quirks.boot_can_lose_files;
-        let (mut journal, mut replaced) = (Self { boot, ..Self::default() }, BTreeMap::new());
-        let (mut last, mut rest) = (0, bytes);
-        while let Some(end) = memchr::memchr(b'\n', rest) {
-            let Ok((written, number, change)) = serde_json::from_slice::<Line>(&rest[..end]) else { break };
-            if number != journal.lines || written < last {
+        let mut journal = Self { boot, ..Self::default() };
+        let mut override_by_inode = BTreeMap::new();
+        let mut previous_boot = 0;
+        let mut rest = bytes;
+
+        while let Some(len) = memchr::memchr(b'\n', rest) {
+            let Ok((line_boot, number, change)) = serde_json::from_slice::<Line>(&rest[..len]) else { break };
+            if number != journal.line_count || line_boot < previous_boot {
                 break;
             }
             if let DirectoryChange::File(_, file) = &change {
                 journal.last_file = journal.last_file.max(*file);
             }
+
             // A change fails only if its file has come from a mount that this boot lacks. The audit checks the result.
             if !quirks.boot_can_lose_files {
                 files.create_parents(&change);
             }
-            let _ = files.rename_again(&change, START);
+            let _ = files.replay_change(&change, START);
+
+            // A later `chmod` without an override cancels that of an earlier line.
+            let mode_override = mode_overrides.get(&number);
             if let DirectoryChange::Mode(path, _) | DirectoryChange::File(path, _) | DirectoryChange::Folder(path) =
                 &change
-                && (rights.contains_key(&number) || matches!(change, DirectoryChange::Mode(..)))
+                && (mode_override.is_some() || matches!(change, DirectoryChange::Mode(..)))
                 && let Ok(ResolvedPath { inode: Some(inode), .. }) = files.resolve_absolute(path)
             {
-                replaced.insert(inode, rights.get(&number));
+                override_by_inode.insert(inode, mode_override);
             }
-            (last, rest) = (written, &rest[end + 1..]);
-            journal.lines += 1;
-            journal.end += end as u64 + 1;
+
+            previous_boot = line_boot;
+            rest = &rest[len + 1..];
+            journal.line_count += 1;
+            journal.end += len as u64 + 1;
         }
-        // Apply `rights` only now, because replaying later lines may need the earlier rights of a folder.
-        replaced.into_iter().for_each(|(inode, mode)| mode.into_iter().for_each(|mode| files.set_mode(inode, *mode)));
+
+        // Apply the overrides only now, because later lines may need the earlier rights of a folder.
+        for (inode, mode_override) in override_by_inode {
+            if let Some(mode) = mode_override {
+                files.set_mode(inode, *mode);
+            }
+        }
         files.ignores_rights = false;
         journal
     }
 
     /// Returns the number of the next line.
     pub(crate) fn next_line(&self) -> u64 {
-        self.lines
+        self.line_count
     }
 
     /// Returns the offset after the last line.
@@ -117,15 +144,15 @@ impl Journal {
         self.end
     }
 
-    /// Returns the place and the bytes of the line for a change.
+    /// Adds the line for a change. Returns its offset in the journal, and the bytes that the caller must write there.
     pub(crate) fn line(&mut self, change: &DirectoryChange) -> (u64, Vec<u8>) {
         let mut line =
-            serde_json::to_vec(&(self.boot, self.lines, change)).expect("texts and numbers have a JSON form");
+            serde_json::to_vec(&(self.boot, self.line_count, change)).expect("texts and numbers have a JSON form");
         line.push(b'\n');
-        let at = self.end;
-        self.lines += 1;
+        let offset = self.end;
+        self.line_count += 1;
         self.end += line.len() as u64;
-        (at, line)
+        (offset, line)
     }
 
     /// Returns the highest number of a file.
@@ -147,21 +174,22 @@ impl Files {
         while folder != ROOT {
             let Content::Folder { parent, .. } = self.inodes[folder].content else { break };
             let Content::Folder { entries, .. } = &self.inodes[parent].content else { break };
-            let own = entries.iter().find(|(_, inode)| **inode == folder).map_or("", |(name, _)| name);
-            path = format!("/{own}{path}");
+            let folder_name = entries.iter().find(|(_, inode)| **inode == folder).map_or("", |(name, _)| name);
+            path = format!("/{folder_name}{path}");
             folder = parent;
         }
         path
     }
 
-    /// Returns the absolute path of a place.
-    pub(crate) fn path_of(&self, place: &ResolvedPath) -> String {
-        self.path(place.folder, &place.name)
+    /// Returns the absolute path of a resolved name.
+    pub(crate) fn path_of(&self, resolved: &ResolvedPath) -> String {
+        self.path(resolved.folder, &resolved.name)
     }
 
     /// Returns the absolute path of a folder.
     pub(crate) fn path_of_folder(&self, folder: InodeId) -> String {
         let mut path = self.path(folder, "");
+        // Remove the final slash, except from the root.
         path.truncate((path.len() - 1).max(1));
         path
     }
@@ -176,13 +204,14 @@ impl Files {
         })
     }
 
-    /// Returns the files at and below an inode with this path, each with its own path. It lists no folder of the machine.
+    /// Returns the files at and below an inode with this path, each with its own path. It loads no mounted folder.
     pub(crate) fn paths_below(&self, inode: InodeId, path: &str) -> Vec<(String, InodeId)> {
-        let (mut found, mut open) = (Vec::new(), vec![(path.to_owned(), inode)]);
-        while let Some((path, inode)) = open.pop() {
+        let mut found = Vec::new();
+        let mut unvisited = vec![(path.to_owned(), inode)];
+        while let Some((path, inode)) = unvisited.pop() {
             match &self.inodes[inode].content {
                 Content::Folder { entries, .. } => {
-                    open.extend(entries.iter().rev().map(|(name, inode)| (format!("{path}/{name}"), *inode)));
+                    unvisited.extend(entries.iter().rev().map(|(name, inode)| (format!("{path}/{name}"), *inode)));
                 }
                 Content::File { .. } => found.push((path, inode)),
                 Content::Link(_) | Content::Device(_) => {}
@@ -191,7 +220,7 @@ impl Files {
         found
     }
 
-    /// Returns the number of a file on the disk of the machine.
+    /// Returns the number of a file on the simulated disk.
     pub(crate) fn disk_file(&self, inode: InodeId) -> Option<u32> {
         self.inodes[inode].disk_file
     }
@@ -203,7 +232,7 @@ impl Files {
 
     /// Returns all files that are on the disk, each with its number there.
     pub(crate) fn on_disk(&self) -> Vec<(InodeId, u32)> {
-        self.inodes.iter().enumerate().filter_map(|(inode, about)| Some((inode, about.disk_file?))).collect()
+        self.inodes.iter().enumerate().filter_map(|(id, inode)| Some((id, inode.disk_file?))).collect()
     }
 
     /// Returns the files that were freed since the last call.
@@ -214,7 +243,8 @@ impl Files {
     /// Sets the content of a file after a boot.
     pub(crate) fn load(&mut self, inode: InodeId, content: Vec<u8>) {
         if let Content::File { bytes, source } = &mut self.inodes[inode].content {
-            (*bytes, *source) = (content, None);
+            *bytes = content;
+            *source = None;
         }
     }
 
@@ -239,45 +269,47 @@ impl Files {
         }
     }
 
-    /// Does a recorded change again.
-    fn rename_again(&mut self, change: &DirectoryChange, now: Nanos) -> SyscallResult {
-        let mut place = |path: &str| self.resolve_absolute(path);
+    /// Applies a line of the journal.
+    fn replay_change(&mut self, change: &DirectoryChange, now: Nanos) -> SyscallResult {
+        let mut resolve = |path: &str| self.resolve_absolute(path);
         match change {
             DirectoryChange::Folder(path) => {
-                let place = place(path)?;
-                self.create_folder(&place, now).map(drop)
+                let resolved = resolve(path)?;
+                self.create_folder(&resolved, now).map(drop)
             }
             DirectoryChange::File(path, file) => {
-                let place = place(path)?;
-                let inode = match place.inode {
+                let resolved = resolve(path)?;
+                let inode = match resolved.inode {
                     Some(inode) => inode,
-                    None => self.create_file(&place, now)?,
+                    None => self.create_file(&resolved, now)?,
                 };
                 self.set_disk_file(inode, *file);
                 Ok(())
             }
             DirectoryChange::Link(path, target) => {
-                let place = place(path)?;
-                self.create_symlink(&place, target, now).map(drop)
+                let resolved = resolve(path)?;
+                self.create_symlink(&resolved, target, now).map(drop)
             }
             DirectoryChange::Pipe(path) => {
-                let place = place(path)?;
-                self.create_pipe(&place, now).map(drop)
+                let resolved = resolve(path)?;
+                self.create_pipe(&resolved, now).map(drop)
             }
             DirectoryChange::Name(old, new) => {
-                let (old, new) = (place(old)?, place(new)?);
+                let old = resolve(old)?;
+                let new = resolve(new)?;
                 self.create_hard_link(&old, &new, now)
             }
             DirectoryChange::Remove(path, is_folder) => {
-                let place = place(path)?;
-                self.remove(&place, *is_folder, now)
+                let resolved = resolve(path)?;
+                self.remove(&resolved, *is_folder, now)
             }
             DirectoryChange::Move(old, new) => {
-                let (old, new) = (place(old)?, place(new)?);
+                let old = resolve(old)?;
+                let new = resolve(new)?;
                 if old.inode.is_none() { Err(Errno::NoEntry.into()) } else { self.rename(&old, &new, now) }
             }
             DirectoryChange::Mode(path, mode) => {
-                let inode = place(path)?.inode()?;
+                let inode = resolve(path)?.inode()?;
                 self.set_mode(inode, *mode);
                 Ok(())
             }
@@ -307,7 +339,7 @@ mod tests {
 
     fn names(files: &mut Files) -> Vec<String> {
         let all = ["/data", "/data/new", "/data/log", "/data/copy", "/last"];
-        let is_there = |path: &&str| files.resolve_absolute(path).is_ok_and(|place| place.inode.is_some());
+        let is_there = |path: &&str| files.resolve_absolute(path).is_ok_and(|resolved| resolved.inode.is_some());
         all.into_iter().filter(is_there).map(str::to_owned).collect()
     }
 
@@ -326,9 +358,9 @@ mod tests {
             let mut files = Files::new(Disk::default(), Nanos::ZERO);
             let journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, &Quirks::default());
             assert_eq!(names(&mut files), expected);
-            assert_eq!((journal.lines, journal.end), (count as u64, lines[..count].concat().len() as u64));
+            assert_eq!((journal.line_count, journal.end), (count as u64, lines[..count].concat().len() as u64));
             assert_eq!(files.on_disk().len(), usize::from(count > 1));
-            let copy = files.find(ROOT, "/data/copy", false).ok().and_then(|place| place.inode);
+            let copy = files.find(ROOT, "/data/copy", false).ok().and_then(|resolved| resolved.inode);
             assert_eq!(copy.map(|inode| files.inode(inode).mode), (count == 7).then_some(0o600));
         }
     }
@@ -343,8 +375,8 @@ mod tests {
         let mut journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, &Quirks::default());
         assert_eq!(names(&mut files), ["/data"]);
         // The new line fits exactly into the gap.
-        let (at, line) = journal.line(&DirectoryChange::File("/data/old".into(), 1));
-        assert_eq!((at, line.len()), (lost as u64, lines[1].len()));
+        let (offset, line) = journal.line(&DirectoryChange::File("/data/old".into(), 1));
+        assert_eq!((offset, line.len()), (lost as u64, lines[1].len()));
         bytes[lost..lost + line.len()].copy_from_slice(&line);
         let mut files = Files::new(Disk::default(), Nanos::ZERO);
         Journal::read(3, &bytes, &BTreeMap::new(), &mut files, &Quirks::default());

@@ -1,4 +1,8 @@
-//! Pipes, with or without a name.
+//! Pipes, with or without a name. A descriptor refers to a [`PipeEnd`], and all ends of a pipe share its buffer.
+//!
+//! No call here waits: it fails with `EAGAIN` instead. A named pipe can have any number of ends, which come and go. The
+//! *peers* of a read end are the write ends, and the other way round. As on Linux, an end reports a hang-up only after
+//! it has had a peer.
 
 use super::InodeId;
 use crate::errno::{Errno, SyscallResult};
@@ -7,16 +11,29 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 /// The bytes that fit into a pipe, as on Linux.
-const BYTES_MAX: usize = 1 << 16;
+const CAPACITY: usize = 1 << 16;
 /// The most bytes that are written in one piece or not at all, as on Linux.
-const PIECE_BYTES: usize = 1 << 12;
+const PIPE_BUF: usize = 1 << 12;
 
 #[derive(Debug, Default)]
 struct Pipe {
     bytes: VecDeque<u8>,
-    /// The ends that read, and those that write: how many are open, and how many were ever opened.
-    open: [u64; 2],
-    opened: [u64; 2],
+    readers: EndCount,
+    writers: EndCount,
+}
+
+/// Counts the read ends or the write ends of a pipe.
+#[derive(Clone, Copy, Debug, Default)]
+struct EndCount {
+    open: u64,
+    ever_opened: u64,
+}
+
+impl Pipe {
+    /// Returns the count of the write ends for an end that reads, and otherwise that of the read ends.
+    fn peers(&self, reads: bool) -> EndCount {
+        if reads { self.writers } else { self.readers }
+    }
 }
 
 /// One end of a pipe. The other end notices when it is dropped.
@@ -25,8 +42,8 @@ pub(crate) struct PipeEnd {
     pipe: Arc<Mutex<Pipe>>,
     pub(crate) reads: bool,
     pub(crate) writes: bool,
-    /// The ends of the other kind that were closed before this one was opened.
-    missed: u64,
+    /// The number of peers that were closed before this end was opened.
+    earlier_peers: u64,
     /// The file, if the pipe has a name.
     pub(crate) inode: Option<InodeId>,
     /// Whether the program has set blocking mode. The program then waits by itself: the host's calls never block.
@@ -49,20 +66,23 @@ impl NamedPipes {
 impl Drop for PipeEnd {
     fn drop(&mut self) {
         let mut pipe = self.lock();
-        pipe.open = [pipe.open[0] - u64::from(self.reads), pipe.open[1] - u64::from(self.writes)];
+        pipe.readers.open -= u64::from(self.reads);
+        pipe.writers.open -= u64::from(self.writes);
     }
 }
 
 impl PipeEnd {
     fn new(pipe: Arc<Mutex<Pipe>>, reads: bool, writes: bool, inode: Option<InodeId>) -> Self {
         let mut state = pipe.lock().unwrap_or_else(PoisonError::into_inner);
-        for (kind, is) in [reads, writes].into_iter().enumerate() {
-            state.open[kind] += u64::from(is);
-            state.opened[kind] += u64::from(is);
-        }
-        let missed = state.opened[usize::from(reads)] - state.open[usize::from(reads)];
+        state.readers.open += u64::from(reads);
+        state.readers.ever_opened += u64::from(reads);
+        state.writers.open += u64::from(writes);
+        state.writers.ever_opened += u64::from(writes);
+        let peers = state.peers(reads);
         drop(state);
-        Self { pipe, reads, writes, missed, inode, blocks: AtomicBool::new(false) }
+
+        let earlier_peers = peers.ever_opened - peers.open;
+        Self { pipe, reads, writes, earlier_peers, inode, blocks: AtomicBool::new(false) }
     }
 
     /// Creates a pipe: the end to read from, and the end to write to.
@@ -75,67 +95,68 @@ impl PipeEnd {
         self.pipe.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether an end of the other kind is open, or has been open at any time since this one was opened.
+    /// Whether a peer is open, or has been open at any time since this one was opened.
     pub(crate) fn has_met_peer(&self) -> bool {
-        self.lock().opened[usize::from(self.reads)] > self.missed
+        self.lock().peers(self.reads).ever_opened > self.earlier_peers
     }
 
-    /// Whether the other end has come and gone.
-    pub(crate) fn is_alone(&self) -> bool {
-        self.has_met_peer() && self.lock().open[usize::from(self.reads)] == 0
+    /// Whether it has had a peer, and now has none.
+    pub(crate) fn has_peer_closed(&self) -> bool {
+        self.has_met_peer() && self.lock().peers(self.reads).open == 0
     }
 
     /// Returns the number of bytes in the pipe.
-    pub(crate) fn count(&self) -> usize {
+    pub(crate) fn unread_len(&self) -> usize {
         self.lock().bytes.len()
     }
 
-    pub(crate) fn has_room(&self) -> bool {
-        self.count() + PIECE_BYTES <= BYTES_MAX
+    /// Whether a write of [`PIPE_BUF`] bytes fits.
+    pub(crate) fn has_space(&self) -> bool {
+        self.unread_len() + PIPE_BUF <= CAPACITY
     }
 
     /// Whether a read or a write returns at once.
     pub(crate) fn is_ready(&self, writes: bool) -> bool {
-        self.is_alone() || if writes { self.has_room() } else { self.count() > 0 }
+        self.has_peer_closed() || if writes { self.has_space() } else { self.unread_len() > 0 }
     }
 
-    /// Returns up to `most` bytes, and leaves them in the pipe.
-    pub(crate) fn peek(&self, most: usize) -> Vec<u8> {
-        self.lock().bytes.iter().take(most).copied().collect()
+    /// Returns up to `max_len` bytes, and leaves them in the pipe.
+    pub(crate) fn peek(&self, max_len: usize) -> Vec<u8> {
+        self.lock().bytes.iter().take(max_len).copied().collect()
     }
 
-    /// Takes up to `most` bytes out of the pipe. There are none after the last one if the other end is closed.
-    pub(crate) fn read(&self, most: usize) -> SyscallResult<Vec<u8>> {
+    /// Takes up to `max_len` bytes out of the pipe. An empty pipe without writers gives no bytes: the end of the stream.
+    pub(crate) fn read(&self, max_len: usize) -> SyscallResult<Vec<u8>> {
         let mut pipe = self.lock();
         match pipe.bytes.len() {
             _ if !self.reads => Err(Errno::BadDescriptor.into()),
-            0 if most > 0 && pipe.open[1] > 0 => Err(Errno::Again.into()),
-            len => Ok(pipe.bytes.drain(..len.min(most)).collect()),
+            0 if max_len > 0 && pipe.writers.open > 0 => Err(Errno::Again.into()),
+            len => Ok(pipe.bytes.drain(..len.min(max_len)).collect()),
         }
     }
 
-    /// Adds a record to a pipe that has room for `most` bytes. A full one ends with the record `lost` instead.
-    pub(super) fn enqueue(&self, record: &[u8], most: usize, lost: &[u8]) {
+    /// Adds an event of inotify, unless the pipe has `max_len` bytes. Then it ends with one `overflow_record` instead.
+    pub(super) fn enqueue(&self, record: &[u8], max_len: usize, overflow_record: &[u8]) {
         let bytes = &mut self.lock().bytes;
-        if bytes.len() < most {
+        if bytes.len() < max_len {
             bytes.extend(record);
-        } else if bytes.range(bytes.len() - lost.len()..).ne(lost) {
-            bytes.extend(lost);
+        } else if bytes.range(bytes.len() - overflow_record.len()..).ne(overflow_record) {
+            bytes.extend(overflow_record);
         }
     }
 
     /// Writes as much as fits, and returns the number of bytes.
     pub(crate) fn write(&self, new: &[u8]) -> SyscallResult<usize> {
         let mut pipe = self.lock();
-        let room = BYTES_MAX.saturating_sub(pipe.bytes.len());
+        let space = CAPACITY.saturating_sub(pipe.bytes.len());
         match new.len() {
             _ if !self.writes => Err(Errno::BadDescriptor.into()),
             0 => Ok(0),
-            _ if pipe.open[0] == 0 => Err(Errno::BrokenPipe.into()),
-            len if room == 0 || len <= PIECE_BYTES && len > room => Err(Errno::Again.into()),
+            _ if pipe.readers.open == 0 => Err(Errno::BrokenPipe.into()),
+            len if space == 0 || (len <= PIPE_BUF && len > space) => Err(Errno::Again.into()),
             len => {
-                pipe.bytes.extend(&new[..len.min(room)]);
-                Ok(len.min(room))
+                pipe.bytes.extend(&new[..len.min(space)]);
+                Ok(len.min(space))
             }
         }
     }
@@ -150,13 +171,13 @@ mod tests {
     fn a_pipe_is_full_empty_or_closed() {
         let [reader, writer] = PipeEnd::pair();
         assert_eq!(reader.read(1), Err(SyscallError::Failed(Errno::Again)));
-        assert_eq!(writer.write(&[7; 100_000]), Ok(BYTES_MAX));
+        assert_eq!(writer.write(&[7; 100_000]), Ok(CAPACITY));
         assert_eq!((writer.write(b"x"), writer.is_ready(true)), (Err(SyscallError::Failed(Errno::Again)), false));
         assert_eq!(reader.read(1_000).unwrap().len(), 1_000);
         assert_eq!(writer.write(&[7; 1_001]), Err(SyscallError::Failed(Errno::Again)), "small writes are never split");
         assert_eq!(writer.write(b"x"), Ok(1));
         drop(writer);
-        assert_eq!(reader.read(usize::MAX).unwrap().len(), BYTES_MAX - 999);
+        assert_eq!(reader.read(usize::MAX).unwrap().len(), CAPACITY - 999);
         assert_eq!((reader.read(1), reader.is_ready(false)), (Ok(Vec::new()), true));
         let [reader, writer] = PipeEnd::pair();
         drop(reader);
@@ -169,7 +190,7 @@ mod tests {
         let reader = pipes.open(1, true, false);
         assert_eq!((reader.read(1), reader.is_ready(false)), (Ok(Vec::new()), false));
         assert_eq!(pipes.open(1, false, true).write(b"ab"), Ok(2));
-        assert_eq!((reader.read(1), reader.is_alone()), (Ok(b"a".to_vec()), true));
+        assert_eq!((reader.read(1), reader.has_peer_closed()), (Ok(b"a".to_vec()), true));
         assert!(!pipes.open(1, true, false).has_met_peer());
         drop(reader);
         assert_eq!(pipes.open(1, true, true).read(1), Err(SyscallError::Failed(Errno::Again)));

@@ -1,11 +1,15 @@
-//! The files of `/proc` and `/sys` that libraries for metrics read. They describe one idle processor and 4 GiB, and never change.
+//! Creates the system files of Linux that libraries read, mostly for metrics: `/proc`, `/sys` and the usual folders.
+//!
+//! They are ordinary files in memory with fixed contents. They describe one idle processor and 4 GiB of memory. The
+//! order of their creation must stay, because it decides the inode numbers that a program sees.
 
 use super::{Device, Files};
 use crate::compat::Quirks;
 use crate::errno::SyscallResult;
 use crate::nanos::Nanos;
 
-const MACHINE: [(&str, &str); 20] = [
+/// The files that describe the machine, each with its path and its content.
+const MACHINE_FILES: [(&str, &str); 20] = [
     ("/proc/cpuinfo", "processor\t: 0\nmodel name\t: raftbox\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\n\n"),
     ("/proc/diskstats", "   8       0 sda 0 0 0 0 0 0 0 0 0 0 0\n"),
     ("/proc/filesystems", "nodev\tproc\n\text4\n"),
@@ -34,7 +38,9 @@ const MACHINE: [(&str, &str); 20] = [
     ("/sys/fs/cgroup/memory.max", "max\n"),
 ];
 const MOUNTS: &str = "/dev/sda / ext4 rw 0 0\nproc /proc proc rw 0 0\ncgroup2 /sys/fs/cgroup cgroup2 rw 0 0\n";
-const PROCESS: [(&str, &str); 7] = [
+
+/// The files in `/proc/PID` that are the same for each process.
+const PROCESS_FILES: [(&str, &str); 7] = [
     ("cgroup", "0::/\n"),
     ("io", "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n"),
     (
@@ -82,6 +88,8 @@ impl Files {
     pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], quirks: &Quirks, now: Nanos) -> SyscallResult {
         let program = String::from_utf8_lossy(args.first().map(Vec::as_slice).unwrap_or_default());
         let name = program.trim_end_matches('\0').rsplit('/').next().unwrap_or_default();
+
+        // The zeros stand for counters that nothing changes, such as page faults and CPU times.
         let stat = format!(
             "{pid} ({name}) R 2 {pid} {pid} 0 -1{} 20 0 1 0 10000 268435456 16384{}\n",
             " 0".repeat(9),
@@ -91,21 +99,28 @@ impl Files {
             "Name:\t{name}\nState:\tR (running)\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t2\nUid:\t1000\t1000\t1000\t1000\nGid:\t1000\t1000\t1000\t1000\n\
              VmSize:\t262144 kB\nVmRSS:\t65536 kB\nThreads:\t1\n"
         );
-        let own = [
+        let own_files = [
             ("stat", stat.into_bytes()),
             ("status", status.into()),
             ("comm", format!("{name}\n").into()),
             ("cmdline", args.concat()),
         ];
-        for (file, text) in PROCESS.map(|(file, text)| (file, Vec::from(text))).into_iter().chain(own) {
+        for (file, text) in PROCESS_FILES.map(|(file, text)| (file, Vec::from(text))).into_iter().chain(own_files) {
             self.provide(&format!("/proc/{pid}/{file}"), &text, now)?;
         }
-        MACHINE.iter().try_for_each(|(path, text)| self.provide(path, text.as_bytes(), now))?;
+
+        for (path, text) in MACHINE_FILES {
+            self.provide(path, text.as_bytes(), now)?;
+        }
         self.create_folders(&format!("/proc/{pid}/fd"), now)?;
+
+        // A saved run of an earlier release must see only the files of that release.
         if !quirks.fewer_system_files {
             self.provide_device("tty", Device::Terminal, now)?;
             self.provide("/proc/sys/fs/pipe-max-size", b"1048576\n", now)?;
-            ["/bin", "/usr/bin", "/var/tmp"].iter().try_for_each(|path| self.create_folders(path, now).map(drop))?;
+            for path in ["/bin", "/usr/bin", "/var/tmp"] {
+                self.create_folders(path, now)?;
+            }
         }
         if !quirks.fewer_system_folders {
             self.provide_usual_folders(now);

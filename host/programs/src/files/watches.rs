@@ -1,12 +1,24 @@
-//! inotify. A *watcher* is a pipe that gets the events of its watches. Writing to a mapping is no event.
+//! Implements inotify. [`Files`] reports each change here, and the program reads the events from a pipe.
+//!
+//! A *watcher* is an inotify instance, with that pipe. Each of its *watches* has an inode, and a mask of the wanted
+//! events. The watch of a folder also gets the events of its entries, with their names. As on Linux, a store to a file
+//! mapping is no event. An event in the pipe is a `struct inotify_event`:
+//!
+//! ```text
+//! watch id   mask     cookie   len   name, padded with zeros to a multiple of 16 bytes
+//! 1          CREATE   0        16    "log"
+//! ```
+//!
+//! The *cookie* is 0, except that it connects the two events of a rename.
 
 use super::{Content, Files, InodeId, ResolvedPath};
 use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use std::sync::{Arc, Weak};
 
-/// The bytes of an event without its name, and those of Linux's 16,384 queued events if their names are short.
-const HEAD_BYTES: usize = 16;
+/// The bytes of an event without its name.
+const EVENT_HEADER_BYTES: usize = 16;
+/// The bytes of Linux's 16,384 queued events, if their names are short.
 const QUEUE_BYTES: usize = 16_384 * 32;
 
 /// The bits of events, as on Linux.
@@ -31,7 +43,7 @@ pub(crate) mod event {
 
 #[derive(Clone, Debug)]
 struct Watch {
-    /// A watch that has ended has none.
+    /// `None` once the watch has ended.
     inode: Option<InodeId>,
     mask: u32,
 }
@@ -41,22 +53,22 @@ struct Watcher {
     reader: Weak<PipeEnd>,
     writer: PipeEnd,
     reports_overflow: bool,
-    /// The number of a watch is its place, from 1.
+    /// The id of a watch is its index plus 1.
     watches: Vec<Watch>,
 }
 
 impl Watcher {
     /// Sends an event. A full pipe loses it.
-    fn send(&self, number: u32, mask: u32, cookie: u32, name: &str) {
-        let len = if name.is_empty() { 0 } else { (name.len() + 1).next_multiple_of(16) };
-        let mut bytes = [number, mask, cookie, u32::try_from(len).unwrap_or_default()].map(u32::to_le_bytes).concat();
-        bytes.extend(name.bytes().chain(std::iter::repeat(0)).take(len));
+    fn send(&self, watch_id: u32, mask: u32, cookie: u32, name: &str) {
+        let name_len = if name.is_empty() { 0 } else { (name.len() + 1).next_multiple_of(16) };
+        let header = [watch_id, mask, cookie, u32::try_from(name_len).unwrap_or_default()];
+        let mut bytes = header.map(u32::to_le_bytes).concat();
+        bytes.extend(name.bytes());
+        bytes.resize(EVENT_HEADER_BYTES + name_len, 0);
+
         if self.reports_overflow {
-            self.writer.enqueue(
-                &bytes,
-                QUEUE_BYTES,
-                [u32::MAX, event::OVERFLOW, 0, 0].map(u32::to_le_bytes).as_flattened(),
-            );
+            let overflow_event = [u32::MAX, event::OVERFLOW, 0, 0].map(u32::to_le_bytes);
+            self.writer.enqueue(&bytes, QUEUE_BYTES, overflow_event.as_flattened());
         } else {
             drop(self.writer.write(&bytes));
         }
@@ -68,7 +80,7 @@ impl Watcher {
 pub(crate) struct Watches {
     watchers: Vec<Watcher>,
     /// The number of renames so far.
-    moves: u32,
+    rename_count: u32,
     /// Whether watches behave as on Linux. The quirk `basic_inotify` turns this off.
     pub(crate) are_like_linux: bool,
 }
@@ -88,55 +100,62 @@ impl Watches {
         reader
     }
 
-    fn place(&self, reader: &Arc<PipeEnd>) -> Option<usize> {
+    fn watcher_index(&self, reader: &Arc<PipeEnd>) -> Option<usize> {
         self.watchers.iter().position(|watcher| watcher.reader.as_ptr() == Arc::as_ptr(reader))
     }
 
     pub(crate) fn is_watcher(&self, reader: &Arc<PipeEnd>) -> bool {
-        self.place(reader).is_some()
+        self.watcher_index(reader).is_some()
     }
 
-    /// Reads up to `most` bytes from any pipe. A watcher returns only whole events.
-    pub(crate) fn read(&self, reader: &Arc<PipeEnd>, most: usize) -> SyscallResult<Vec<u8>> {
-        if !self.are_like_linux || !self.is_watcher(reader) || reader.count() <= most {
-            return reader.read(most);
+    /// Reads up to `max_len` bytes from any pipe. A watcher returns only whole events.
+    pub(crate) fn read(&self, reader: &Arc<PipeEnd>, max_len: usize) -> SyscallResult<Vec<u8>> {
+        if !self.are_like_linux || !self.is_watcher(reader) || reader.unread_len() <= max_len {
+            return reader.read(max_len);
         }
-        let (bytes, mut whole) = (reader.peek(most), 0);
-        while let Some(&[.., a, b, c, d]) = bytes.get(whole..whole + HEAD_BYTES) {
-            let end = whole + HEAD_BYTES + u32::from_le_bytes([a, b, c, d]) as usize;
-            if end > most {
+
+        let bytes = reader.peek(max_len);
+        let mut whole_len = 0;
+        while let Some(header) = bytes.get(whole_len..whole_len + EVENT_HEADER_BYTES) {
+            let name_len = u32::from_le_bytes(*header.last_chunk().expect("a header ends with that length"));
+            let end = whole_len + EVENT_HEADER_BYTES + name_len as usize;
+            if end > max_len {
                 break;
             }
-            whole = end;
+            whole_len = end;
         }
-        if whole == 0 { Err(Errno::Invalid.into()) } else { reader.read(whole) }
+        if whole_len == 0 { Err(Errno::Invalid.into()) } else { reader.read(whole_len) }
     }
 
-    /// Adds a watch, or changes that of the same inode. Returns its number.
+    /// Adds a watch, or changes that of the same inode. Returns its id.
     pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, inode: InodeId, mask: u32) -> SyscallResult<u32> {
-        let watcher = self.place(reader).ok_or(Errno::Invalid)?;
+        let watcher = self.watcher_index(reader).ok_or(Errno::Invalid)?;
         let mask = if self.are_like_linux { mask } else { mask & !(event::OPEN | event::ACCESS) };
+
         let watches = &mut self.watchers[watcher].watches;
-        let place = watches.iter().position(|watch| watch.inode == Some(inode)).unwrap_or(watches.len());
-        watches.resize(watches.len().max(place + 1), Watch { inode: Some(inode), mask: 0 });
-        watches[place].mask = if mask & event::MASK_ADD == 0 { mask } else { mask | watches[place].mask };
-        Ok(u32::try_from(place + 1).map_err(|_| Errno::NoSpace)?)
+        let index = watches.iter().position(|watch| watch.inode == Some(inode)).unwrap_or(watches.len());
+        if index == watches.len() {
+            watches.push(Watch { inode: Some(inode), mask: 0 });
+        }
+        watches[index].mask = if mask & event::MASK_ADD == 0 { mask } else { mask | watches[index].mask };
+        Ok(u32::try_from(index + 1).map_err(|_| Errno::NoSpace)?)
     }
 
-    pub(crate) fn remove(&mut self, reader: &Arc<PipeEnd>, number: u32) -> SyscallResult {
-        let watcher = self.place(reader).ok_or(Errno::Invalid)?;
+    pub(crate) fn remove(&mut self, reader: &Arc<PipeEnd>, watch_id: u32) -> SyscallResult {
+        let watcher = self.watcher_index(reader).ok_or(Errno::Invalid)?;
         let watcher = &mut self.watchers[watcher];
-        let watch = watcher.watches.get_mut((number as usize).wrapping_sub(1));
+        let watch = watcher.watches.get_mut((watch_id as usize).wrapping_sub(1));
         watch.and_then(|watch| watch.inode.take()).ok_or(Errno::Invalid)?;
-        watcher.send(number, event::IGNORED, 0, "");
+        watcher.send(watch_id, event::IGNORED, 0, "");
         Ok(())
     }
 
+    /// Sends an event to the watches of an inode that want it.
     fn send(&self, inode: InodeId, mask: u32, cookie: u32, name: &str) {
         for watcher in &self.watchers {
-            for (number, watch) in (1..).zip(&watcher.watches) {
+            for (watch_id, watch) in (1..).zip(&watcher.watches) {
                 if watch.inode == Some(inode) && watch.mask & mask & !event::IS_FOLDER != 0 {
-                    watcher.send(number, mask, cookie, name);
+                    watcher.send(watch_id, mask, cookie, name);
                 }
             }
         }
@@ -144,32 +163,38 @@ impl Watches {
 }
 
 impl Files {
-    fn mask(&self, inode: InodeId, event: u32) -> u32 {
+    /// Returns the mask with which an event of this inode is sent.
+    fn event_mask(&self, inode: InodeId, event: u32) -> u32 {
         if self.is_folder(inode) { event | event::IS_FOLDER } else { event }
     }
 
     /// Reports an event of an inode to its watches, and to those of the folders that have it.
     pub(crate) fn notify_watchers(&self, inode: InodeId, event: u32) {
-        let all = self.watches.watchers.iter().flat_map(|watcher| &watcher.watches);
-        let watched = all.filter(|watch| watch.mask & event != 0).filter_map(|watch| watch.inode);
+        let watches = self.watches.watchers.iter().flat_map(|watcher| &watcher.watches);
+        let watched = watches.filter(|watch| watch.mask & event != 0).filter_map(|watch| watch.inode);
         for folder in std::collections::BTreeSet::from_iter(watched) {
             let Content::Folder { entries, .. } = &self.inodes[folder].content else { continue };
             for (name, _) in entries.iter().filter(|(_, other)| **other == inode) {
-                self.watches.send(folder, self.mask(inode, event), 0, name);
+                self.watches.send(folder, self.event_mask(inode, event), 0, name);
             }
         }
-        self.watches.send(inode, self.mask(inode, event), 0, "");
+        self.watches.send(inode, self.event_mask(inode, event), 0, "");
     }
 
     /// Reports that a name has come or gone.
-    pub(super) fn notify_name_change(&self, place: &ResolvedPath, inode: InodeId, event: u32) {
-        self.watches.send(place.folder, self.mask(inode, event), 0, &place.name);
+    pub(super) fn notify_name_change(&self, resolved: &ResolvedPath, inode: InodeId, event: u32) {
+        self.watches.send(resolved.folder, self.event_mask(inode, event), 0, &resolved.name);
     }
 
     pub(super) fn notify_move(&mut self, old: &ResolvedPath, new: &ResolvedPath, inode: InodeId) {
-        self.watches.moves = self.watches.moves.wrapping_add(1);
-        for (place, event) in [(old, event::MOVED_FROM), (new, event::MOVED_TO)] {
-            self.watches.send(place.folder, self.mask(inode, event), self.watches.moves, &place.name);
+        self.watches.rename_count = self.watches.rename_count.wrapping_add(1);
+        for (resolved, event) in [(old, event::MOVED_FROM), (new, event::MOVED_TO)] {
+            self.watches.send(
+                resolved.folder,
+                self.event_mask(inode, event),
+                self.watches.rename_count,
+                &resolved.name,
+            );
         }
         self.watches.send(inode, event::MOVE_SELF, 0, "");
     }
@@ -184,15 +209,17 @@ impl Files {
 
     /// Ends the watches of an inode that has neither names nor descriptors.
     pub(super) fn end_watches_if_gone(&mut self, inode: InodeId) {
-        if self.inodes[inode].link_count == 0 && (self.inodes[inode].open_count == 0 || !self.watches.are_like_linux) {
-            self.watches.send(inode, event::DELETE_SELF, 0, "");
-            for watcher in &mut self.watches.watchers {
-                if let Some((number, watch)) =
-                    (1..).zip(&mut watcher.watches).find(|(_, watch)| watch.inode == Some(inode))
-                {
-                    watch.inode = None;
-                    watcher.send(number, event::IGNORED, 0, "");
-                }
+        let is_kept_open = self.inodes[inode].open_count > 0 && self.watches.are_like_linux;
+        if self.inodes[inode].link_count > 0 || is_kept_open {
+            return;
+        }
+
+        self.watches.send(inode, event::DELETE_SELF, 0, "");
+        for watcher in &mut self.watches.watchers {
+            let found = (1..).zip(&mut watcher.watches).find(|(_, watch)| watch.inode == Some(inode));
+            if let Some((watch_id, watch)) = found {
+                watch.inode = None;
+                watcher.send(watch_id, event::IGNORED, 0, "");
             }
         }
     }

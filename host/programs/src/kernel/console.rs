@@ -1,4 +1,7 @@
-//! The output of a machine: that of its programs, and the messages of the host.
+//! Collects the output of a machine: that of its programs, and the messages of raftbox itself, the *host*.
+//!
+//! A test takes the output at its end, and a node of a cluster whenever it waits. A [`HostLine`] has a mark, by which
+//! later readers tell it from the program's lines.
 
 use crate::ending::Ending;
 use crate::errno::{Errno, SyscallError, SyscallResult};
@@ -50,7 +53,9 @@ impl Console {
     fn append(&mut self, bytes: &[u8]) {
         self.output.extend_from_slice(bytes);
         // The listener may have gone, which changes no run.
-        self.listener.iter().for_each(|listener| drop(listener.send(bytes.to_vec())));
+        if let Some(listener) = &self.listener {
+            drop(listener.send(bytes.to_vec()));
+        }
     }
 
     /// Prints a line of the host, on a line of its own.
@@ -73,7 +78,7 @@ impl Console {
         }
     }
 
-    /// Reports a call that the host does not support. The call fails.
+    /// Prints a warning at the first use of an unsupported call, with the `test` that makes it. Returns `ENOSYS`.
     pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> SyscallResult {
         if self.unsupported.insert(name.to_owned()) {
             self.append_line(HostLine::Unsupported(UnsupportedCall { name, test }));

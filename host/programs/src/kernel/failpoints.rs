@@ -1,4 +1,7 @@
-//! The failpoints of gofail in a server. A goroutine pauses at one that fires, and the scheduler may then kill the program.
+//! Decides how long a goroutine pauses at a *failpoint*: a line that a Go server has marked for faults, with gofail.
+//!
+//! The simulator draws whether a failpoint fires. If so, the goroutine pauses there, and the simulator may kill the
+//! server during that pause. After each draw, a failpoint has a *cooldown* of random length, in which it cannot fire.
 
 use super::Kernel;
 use crate::errno::SyscallResult;
@@ -6,12 +9,12 @@ use crate::nanos::Nanos;
 use crate::random::{Purpose, RandomStream};
 use raftbox_event::units::seconds;
 
-/// The longest time between two draws of a failpoint. So one in a busy loop does not crowd out the rare ones.
-const COOLDOWN: Nanos = Nanos::from_secs(4);
-/// The longest time for which a goroutine stands still.
-const DELAY: Nanos = Nanos::from_millis(800);
+/// The longest cooldown. Without one, a failpoint in a busy loop would crowd out the rare ones.
+const COOLDOWN_MAX: Nanos = Nanos::from_secs(4);
+/// The longest pause.
+const DELAY_MAX: Nanos = Nanos::from_millis(800);
 
-/// The import of a module that has failpoints.
+/// The bytes of the import in a module with failpoints: two names, each behind its length.
 const IMPORT: &[u8] = b"\x07raftbox\x09failpoint";
 
 /// Whether a module has failpoints.
@@ -21,23 +24,25 @@ pub fn has_failpoints(module: &[u8]) -> bool {
 }
 
 impl Kernel {
-    /// A goroutine has reached a failpoint. Returns the time for which it stands still.
+    /// Returns the pause of a goroutine that has reached a failpoint, or zero if that does not fire.
     pub(crate) fn reach_failpoint(&mut self, pid: u32, name: &str, seed: u64) -> SyscallResult<Nanos> {
-        let (site, now) = ((raftbox_abi::hash(name.as_bytes()) >> 32) as u32, self.clock.now);
+        let site = (raftbox_abi::hash(name.as_bytes()) >> 32) as u32;
+        let now = self.clock.now;
         if self.failpoint_cooldowns.get(&site).is_some_and(|until| now < *until) {
             return Ok(Nanos::ZERO);
         }
+
         let mut rng = RandomStream::keyed(seed, Purpose::Failpoint, [site.into(), now.as_nanos(), 0]);
-        self.failpoint_cooldowns.insert(site, now + rng.duration_below(COOLDOWN));
+        self.failpoint_cooldowns.insert(site, now + rng.duration_below(COOLDOWN_MAX));
         if !self.machine.as_mut().is_some_and(|machine| machine.failpoint_fires(site)) {
             return Ok(Nanos::ZERO);
         }
-        let most = DELAY >> (2 * rng.below(4));
-        let delay = rng.duration_within((most / 4, most));
-        self.print(
-            pid,
-            format!("the failpoint {name} pauses a goroutine for {}\n", seconds(delay.as_micros())).as_bytes(),
-        )?;
+
+        // Four ranges have the same chance: 200 to 800 ms, 50 to 200 ms, and two more, each a quarter of the last.
+        let longest = DELAY_MAX >> (2 * rng.below(4));
+        let delay = rng.duration_within((longest / 4, longest));
+        let line = format!("the failpoint {name} pauses a goroutine for {}\n", seconds(delay.as_micros()));
+        self.print(pid, line.as_bytes())?;
         Ok(delay)
     }
 }

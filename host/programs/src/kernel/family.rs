@@ -1,4 +1,8 @@
-//! The process table of a test and the programs that it starts. In each *round*, every process runs once, until it waits.
+//! The process table of a machine: a test and the child processes that it starts, its *family*.
+//!
+//! The table has parents, process groups, pending signals and exit statuses, as in POSIX. The processes run one at a
+//! time, in *rounds*: `program::rounds` lets each one run until it waits. A [`Round`] collects what they did meanwhile.
+//! If all of them have only waited, the clock can jump to the earliest alarm.
 
 use crate::clock::NEVER;
 use crate::errno::{Errno, SyscallResult};
@@ -9,7 +13,7 @@ use crate::settings::Arguments;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The number of the first process.
+/// The pid of the test.
 pub(crate) const FIRST_PID: u32 = 3;
 /// The process that takes over the children of one that has ended.
 const INIT: u32 = 1;
@@ -21,14 +25,15 @@ pub(crate) const SIGCHLD: u8 = 17;
 /// A child that has not run yet.
 pub(crate) struct Spawn {
     pub(crate) pid: u32,
-    /// The number of its executable. The test's own executable has 0.
+    /// The index of its executable. The test's own executable has 0.
     pub(crate) program: usize,
     pub(crate) arguments: Arguments,
     pub(crate) descriptors: Descriptors,
 }
 
-struct Member {
+struct ProcessEntry {
     parent: u32,
+    /// Its process group.
     group: u32,
     /// The signal that it gets when its parent ends, or 0.
     orphan_signal: u8,
@@ -37,22 +42,35 @@ struct Member {
     exit_writer: Option<PipeEnd>,
     /// The signals that it has not seen yet.
     pending: Vec<u8>,
+    /// The last signal other than `SIGCHLD`. It counts as the cause of an exit with the matching code.
     last_signal: Option<u8>,
-    /// The status of `wait`.
+    /// The status for `wait`, once it has ended: the exit code times 256, or the signal that has killed it.
     status: Option<u32>,
 }
 
-impl Member {
+impl ProcessEntry {
     fn new(parent: u32, group: u32) -> Self {
         let [reader, writer] = PipeEnd::pair();
-        let (exit_reader, exit_writer, pending) = (reader.into(), Some(writer), Vec::new());
-        Self { parent, group, orphan_signal: 0, exit_reader, exit_writer, pending, last_signal: None, status: None }
+        Self {
+            parent,
+            group,
+            orphan_signal: 0,
+            exit_reader: reader.into(),
+            exit_writer: Some(writer),
+            pending: Vec::new(),
+            last_signal: None,
+            status: None,
+        }
     }
 
+    /// Queues a signal. The signal 0 does nothing.
     fn send(&mut self, signal: u8) {
-        if signal != 0 {
-            self.pending.push(signal);
-            self.last_signal = if signal == SIGCHLD { self.last_signal } else { Some(signal) };
+        if signal == 0 {
+            return;
+        }
+        self.pending.push(signal);
+        if signal != SIGCHLD {
+            self.last_signal = Some(signal);
         }
     }
 }
@@ -76,20 +94,21 @@ impl Round {
 
 /// The processes of a machine.
 pub(crate) struct Family {
-    members: BTreeMap<u32, Member>,
+    by_pid: BTreeMap<u32, ProcessEntry>,
     /// The number of children so far.
-    spawned: u32,
+    spawn_count: u32,
+    /// The number of children that have not ended.
     running: usize,
     round: Round,
-    /// The port of TCP that stands for each Unix socket.
-    pub(crate) unix: BTreeMap<String, u16>,
+    /// The TCP port that stands in for each Unix socket, by its path. Only the import `open_unix` uses these.
+    pub(crate) unix_socket_ports: BTreeMap<String, u16>,
 }
 
 impl Family {
     /// Creates a family of one process.
     pub(crate) fn new() -> Self {
-        let members = [(FIRST_PID, Member::new(FIRST_PID - 1, FIRST_PID))].into();
-        Self { members, spawned: 0, running: 0, round: Round::default(), unix: BTreeMap::new() }
+        let by_pid = [(FIRST_PID, ProcessEntry::new(FIRST_PID - 1, FIRST_PID))].into();
+        Self { by_pid, spawn_count: 0, running: 0, round: Round::default(), unix_socket_ports: BTreeMap::new() }
     }
 
     /// Returns the number of children that run.
@@ -99,115 +118,130 @@ impl Family {
 
     /// Whether a child was ever started.
     pub(crate) fn has_spawned(&self) -> bool {
-        self.spawned > 0
+        self.spawn_count > 0
     }
 
-    fn member(&mut self, pid: u32) -> SyscallResult<&mut Member> {
-        Ok(self.members.get_mut(&pid).ok_or(Errno::NoProcess)?)
+    fn entry(&mut self, pid: u32) -> SyscallResult<&mut ProcessEntry> {
+        Ok(self.by_pid.get_mut(&pid).ok_or(Errno::NoProcess)?)
     }
 
     /// Returns the parent and the group of a process.
     pub(crate) fn parent_and_group(&mut self, pid: u32) -> SyscallResult<[u32; 2]> {
-        self.member(pid).map(|member| [member.parent, member.group])
+        self.entry(pid).map(|entry| [entry.parent, entry.group])
     }
 
-    /// Moves a process to a group that exists, or to a new one with its own number.
+    /// Moves a process to a group that exists, or to a new one with its own pid.
     pub(crate) fn set_group(&mut self, pid: u32, group: u32) -> SyscallResult {
-        let exists = group == pid || self.members.values().any(|member| member.group == group);
-        self.member(pid)?.group = Some(group).filter(|_| exists).ok_or(Errno::NotPermitted)?;
+        let exists = group == pid || self.by_pid.values().any(|entry| entry.group == group);
+        if !exists {
+            return Err(Errno::NotPermitted.into());
+        }
+        self.entry(pid)?.group = group;
         Ok(())
     }
 
     /// Sets the signal that a process gets when its parent ends.
     pub(crate) fn set_orphan_signal(&mut self, pid: u32, signal: u8) -> SyscallResult {
-        self.member(pid).map(|member| member.orphan_signal = signal)
+        self.entry(pid).map(|entry| entry.orphan_signal = signal)
     }
 
-    /// Adds a child, which runs from the next round on. Returns its number.
+    /// Adds a child, which runs from the next round on. Returns its pid.
     pub(crate) fn spawn(&mut self, parent: u32, program: usize, arguments: Arguments, descriptors: Descriptors) -> u32 {
-        self.spawned += 1;
+        self.spawn_count += 1;
         self.running += 1;
-        let pid = FIRST_PID + self.spawned;
-        self.members.insert(pid, Member::new(parent, self.members[&parent].group));
+        let pid = FIRST_PID + self.spawn_count;
+        self.by_pid.insert(pid, ProcessEntry::new(parent, self.by_pid[&parent].group));
         self.round.spawns.push(Spawn { pid, program, arguments, descriptors });
         pid
     }
 
-    /// A child has ended with an exit code.
+    /// Records the exit of a child, and notifies its parent and its own children.
     pub(crate) fn exited(&mut self, pid: u32, code: u32) {
-        let child = self.members.get_mut(&pid).expect("a child is known until its parent has its status");
+        let child = self.by_pid.get_mut(&pid).expect("a child is known until its parent has its status");
         assert_eq!(child.status, None, "a child ends once");
-        let (fatal, parent) = (child.last_signal.map(u32::from).filter(|signal| code == 128 + signal), child.parent);
-        (child.status, child.exit_writer) = (Some(fatal.unwrap_or(code << 8)), None);
-        self.members.get_mut(&parent).into_iter().for_each(|parent| parent.send(SIGCHLD));
-        for orphan in self.members.values_mut().filter(|member| member.parent == pid) {
+
+        // A process that a signal kills exits with 128 plus the number of that signal.
+        let fatal_signal = child.last_signal.map(u32::from).filter(|signal| code == 128 + signal);
+        child.status = Some(fatal_signal.unwrap_or(code << 8));
+        child.exit_writer = None;
+
+        let parent_pid = child.parent;
+        if let Some(parent) = self.by_pid.get_mut(&parent_pid) {
+            parent.send(SIGCHLD);
+        }
+        for orphan in self.by_pid.values_mut().filter(|entry| entry.parent == pid) {
             orphan.parent = INIT;
             orphan.send(orphan.orphan_signal);
         }
-        self.members.retain(|_, member| member.parent != INIT || member.status.is_none());
+
+        // `init` reaps its children at once.
+        self.by_pid.retain(|_, entry| entry.parent != INIT || entry.status.is_none());
         self.running -= 1;
         self.note_progress();
     }
 
-    /// Returns the processes that a number names in a call of `own`: one, a group with a minus, its own group with 0, or all others
-    /// with -1.
-    fn named(&mut self, own: u32, number: i32) -> impl Iterator<Item = (u32, &mut Member)> {
-        let group = if number == 0 { self.members[&own].group } else { number.unsigned_abs() };
-        self.members.iter_mut().map(|(pid, member)| (*pid, member)).filter(move |(pid, member)| match number {
-            1.. => *pid == number.unsigned_abs(),
-            -1 => *pid != own,
-            _ => member.group == group,
+    /// Returns the processes that the argument `pid` of `kill` or `waitpid` selects.
+    ///
+    /// 7 selects process 7, and -7 the group 7. 0 selects the group of the caller, and -1 all other processes.
+    fn selected(&mut self, caller: u32, selector: i32) -> impl Iterator<Item = (u32, &mut ProcessEntry)> {
+        let group = if selector == 0 { self.by_pid[&caller].group } else { selector.unsigned_abs() };
+        self.by_pid.iter_mut().map(|(pid, entry)| (*pid, entry)).filter(move |(pid, entry)| match selector {
+            1.. => *pid == selector.unsigned_abs(),
+            -1 => *pid != caller,
+            _ => entry.group == group,
         })
     }
 
-    fn children(&mut self, own: u32, number: i32) -> impl Iterator<Item = (u32, &mut Member)> {
-        self.named(own, number).filter(move |(_, member)| member.parent == own)
+    fn children(&mut self, caller: u32, selector: i32) -> impl Iterator<Item = (u32, &mut ProcessEntry)> {
+        self.selected(caller, selector).filter(move |(_, entry)| entry.parent == caller)
     }
 
     /// Returns a pipe that is readable when a child has ended.
-    pub(crate) fn exit_pipe(&mut self, own: u32, number: i32) -> SyscallResult<Descriptor> {
-        let (_, child) = self.children(own, number).next().ok_or(Errno::NoChild)?;
+    pub(crate) fn exit_pipe(&mut self, caller: u32, selector: i32) -> SyscallResult<Descriptor> {
+        let (_, child) = self.children(caller, selector).next().ok_or(Errno::NoChild)?;
         Ok(Descriptor::Pipe(Arc::clone(&child.exit_reader)))
     }
 
-    /// Returns one of the named children that has ended.
-    pub(crate) fn ended(&mut self, own: u32, number: i32) -> SyscallResult<u32> {
-        let first = self.children(own, number).min_by_key(|(_, child)| child.status.is_none());
+    /// Returns the pid of a selected child that has ended. Fails with `EAGAIN` if all still run.
+    pub(crate) fn exited_child(&mut self, caller: u32, selector: i32) -> SyscallResult<u32> {
+        let first = self.children(caller, selector).min_by_key(|(_, child)| child.status.is_none());
         let (pid, child) = first.ok_or(Errno::NoChild)?;
         Ok(child.status.map(|_| pid).ok_or(Errno::Again)?)
     }
 
-    /// Returns the status of such a child, and forgets the child.
-    pub(crate) fn status(&mut self, own: u32, number: i32) -> SyscallResult<u32> {
-        let pid = self.ended(own, number)?;
-        Ok(self.members.remove(&pid).and_then(|child| child.status).expect("it has ended"))
+    /// Returns the status of such a child, and removes it from the table, as `waitpid` does.
+    pub(crate) fn reap(&mut self, caller: u32, selector: i32) -> SyscallResult<u32> {
+        let pid = self.exited_child(caller, selector)?;
+        Ok(self.by_pid.remove(&pid).and_then(|child| child.status).expect("it has ended"))
     }
 
-    /// Sends a signal to the named processes. The signal 0 only asks whether one exists. The sender handles its own signal.
-    pub(crate) fn signal(&mut self, own: u32, number: i32, signal: u8) -> SyscallResult {
-        let mut answer = Err(Errno::NoProcess.into());
-        for (pid, member) in self.named(own, number) {
-            if pid == own {
-                member.last_signal = Some(signal);
+    /// Sends a signal to the selected processes, as `kill` does. The signal 0 only asks whether one exists.
+    ///
+    /// If the caller selects itself, its own runtime handles the signal.
+    pub(crate) fn signal(&mut self, caller: u32, selector: i32, signal: u8) -> SyscallResult {
+        let mut result = Err(Errno::NoProcess.into());
+        for (pid, entry) in self.selected(caller, selector) {
+            if pid == caller {
+                entry.last_signal = Some(signal);
             } else {
-                member.send(signal);
+                entry.send(signal);
             }
-            answer = Ok(());
+            result = Ok(());
         }
-        answer
+        result
     }
 
     /// Takes the signals that a process has not seen yet.
     pub(crate) fn take_signals(&mut self, pid: u32) -> Vec<u8> {
-        self.members.get_mut(&pid).map_or(Vec::new(), |member| std::mem::take(&mut member.pending))
+        self.by_pid.get_mut(&pid).map_or(Vec::new(), |entry| std::mem::take(&mut entry.pending))
     }
 
-    /// A process has started, or has left its wait.
+    /// Notes that a process has started, or has left its wait.
     pub(crate) fn note_progress(&mut self) {
         self.round.has_progress = true;
     }
 
-    /// A process waits, until a time at most.
+    /// Notes that a process waits, at most until a time.
     pub(crate) fn note_wait(&mut self, until: Nanos) {
         self.round.until = self.round.until.min(until);
     }

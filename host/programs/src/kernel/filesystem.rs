@@ -1,4 +1,8 @@
-//! Changes of files. Each goes to the files in memory, and to the disk if the machine has one.
+//! The kernel's part of each call that changes a file. The system calls have resolved the paths and checked the rights.
+//!
+//! A change goes to `self.files`, the tree in memory. In a cluster it also goes to `self.machine`, which has the
+//! simulated disk; a test has no machine. The disk gets a change of contents first, because it can reject it. It gets a
+//! change of a name afterwards, as a [`DirectoryChange`].
 
 use super::Kernel;
 use super::machine::DiskSpace;
@@ -43,14 +47,21 @@ impl Kernel {
         }
     }
 
-    /// Writes to a file, and to the disk of the machine.
+    /// Marks a file as written, if the result of the test is to contain such files.
+    fn capture(&mut self, inode: InodeId) {
+        if let Some(captured_files) = &mut self.captured_files {
+            captured_files.note_write(inode);
+        }
+    }
+
+    /// Writes to a file. Returns the number of written bytes, which is lower than requested if the disk fills up.
     pub(crate) fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult<usize> {
         self.note_size_limit(inode, offset.saturating_add(bytes.len() as u64));
         let count = match &mut self.machine {
             Some(machine) => machine.write(&mut self.files, inode, offset, bytes, &mut self.clock)?,
             None => bytes.len(),
         };
-        self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
+        self.capture(inode);
         assert!(count <= bytes.len() && (count > 0 || bytes.is_empty()), "a write makes progress, or fails");
         self.files.notify_watchers(inode, event::MODIFY);
         self.files.write(inode, offset, &bytes[..count], self.date())?;
@@ -64,15 +75,17 @@ impl Kernel {
         if let Some(machine) = &mut self.machine {
             machine.write_page(&mut self.files, inode, offset, bytes)?;
         }
-        self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
+        self.capture(inode);
         self.files.write_page(inode, offset, bytes, self.date())?;
         self.set_mtime(inode, self.date());
         Ok(())
     }
 
-    /// The program may have stored to a part of a mapping, even if no byte has changed.
+    /// Notes that the program may have stored to a part of a mapping, even if no byte has changed.
     pub(crate) fn may_be_dirty(&mut self, part: &Mapping) {
-        self.machine.iter_mut().for_each(|machine| machine.may_be_dirty(&self.files, part));
+        if let Some(machine) = &mut self.machine {
+            machine.may_be_dirty(&self.files, part);
+        }
     }
 
     /// Returns the bytes of the machine's disk, and those that are free.
@@ -86,20 +99,20 @@ impl Kernel {
         if let Some(machine) = &mut self.machine {
             machine.resize(&mut self.files, inode, len)?;
         }
-        self.resized(inode, len)
+        self.resize_in_memory(inode, len)
     }
 
-    /// Takes room for some bytes of a file, which grows up to their end.
+    /// Allocates space for some bytes of a file, as `fallocate` does. The file grows up to their end.
     pub(crate) fn reserve(&mut self, inode: InodeId, bytes: Range<u64>) -> SyscallResult {
         self.note_size_limit(inode, bytes.end);
         if let Some(machine) = &mut self.machine {
             machine.reserve(&mut self.files, inode, bytes.clone())?;
         }
-        if bytes.end > self.files.size(inode) { self.resized(inode, bytes.end) } else { Ok(()) }
+        if bytes.end > self.files.size(inode) { self.resize_in_memory(inode, bytes.end) } else { Ok(()) }
     }
 
-    fn resized(&mut self, inode: InodeId, len: u64) -> SyscallResult {
-        self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
+    fn resize_in_memory(&mut self, inode: InodeId, len: u64) -> SyscallResult {
+        self.capture(inode);
         self.files.resize(inode, len, self.date())?;
         self.set_mtime(inode, self.date());
         Ok(())
@@ -108,10 +121,12 @@ impl Kernel {
     /// Sets the time of the last change, also on the disk of the machine.
     pub(crate) fn set_mtime(&mut self, inode: InodeId, time: Nanos) {
         self.files.set_mtime(inode, time);
-        self.machine.iter_mut().for_each(|machine| machine.record_mtime(&self.files, inode));
+        if let Some(machine) = &mut self.machine {
+            machine.record_mtime(&self.files, inode);
+        }
     }
 
-    /// The program asks to replace or to remove a name.
+    /// Announces a `rename` or an `unlink` to the machine. Only a saved run of release 0.1.1 needs that.
     pub(crate) fn before_rename_or_unlink(&mut self) -> SyscallResult {
         self.machine.as_mut().map_or(Ok(()), |machine| machine.before_rename_or_unlink(&mut self.clock))
     }
@@ -133,6 +148,7 @@ impl Kernel {
     pub(crate) fn create_file(&mut self, resolved: &ResolvedPath) -> SyscallResult<InodeId> {
         self.check_folder_exists(resolved)?;
         let inode = self.files.create_file(resolved, self.date())?;
+        // The disk replaces the 0 with the number that it gives the new file.
         self.record_directory_change(DirectoryChange::File(self.files.path_of(resolved), 0))?;
         Ok(inode)
     }
@@ -154,8 +170,14 @@ impl Kernel {
         if self.machine.is_none() {
             return Ok(());
         }
-        let path = resolved.map(|resolved| self.files.path_of(resolved)).or_else(|| self.files.path_to(inode));
-        path.map_or(Ok(()), |path| self.record_directory_change(DirectoryChange::Mode(path, mode)))
+
+        let path = match resolved {
+            Some(resolved) => Some(self.files.path_of(resolved)),
+            None => self.files.path_to(inode),
+        };
+        // A file that has lost its last name has no mode on the disk.
+        let Some(path) = path else { return Ok(()) };
+        self.record_directory_change(DirectoryChange::Mode(path, mode))
     }
 
     /// Creates a symbolic link.
@@ -182,7 +204,9 @@ impl Kernel {
 
     /// Removes a name. `is_folder` says whether it must be the name of a folder.
     pub(crate) fn remove(&mut self, resolved: &ResolvedPath, is_folder: bool) -> SyscallResult {
-        self.captured_files.iter_mut().for_each(|captured_files| captured_files.remove(&mut self.files, resolved));
+        if let Some(captured_files) = &mut self.captured_files {
+            captured_files.before_removal(&mut self.files, resolved);
+        }
         self.files.remove(resolved, is_folder, self.date())?;
         self.record_directory_change(DirectoryChange::Remove(self.files.path_of(resolved), is_folder))
     }
@@ -195,7 +219,7 @@ impl Kernel {
         self.record_directory_change(DirectoryChange::Move(old_path, self.files.path_of(new)))
     }
 
-    /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
+    /// Begins to make a file durable. Returns the id of the sync to wait for, or `None` if it is done.
     pub(crate) fn sync(&mut self, request: SyncRequest) -> SyscallResult<Option<u64>> {
         match &mut self.machine {
             Some(machine) => machine.sync(&mut self.files, request, &mut self.clock),
@@ -203,13 +227,13 @@ impl Kernel {
         }
     }
 
-    /// Whether the disk has answered the sync with this number.
-    pub(crate) fn is_synced(&self, number: u64) -> bool {
-        self.machine.as_ref().is_none_or(|machine| machine.is_synced(number))
+    /// Whether the disk has answered the sync with this id.
+    pub(crate) fn is_synced(&self, sync_id: u64) -> bool {
+        self.machine.as_ref().is_none_or(|machine| machine.is_synced(sync_id))
     }
 
-    /// Takes that answer, if it is there.
-    pub(crate) fn take_sync_result(&mut self, number: u64) -> Option<SyscallResult> {
-        self.machine.as_mut()?.take_sync_result(number)
+    /// Takes the result of a sync, if the disk has answered.
+    pub(crate) fn take_sync_result(&mut self, sync_id: u64) -> Option<SyscallResult> {
+        self.machine.as_mut()?.take_sync_result(sync_id)
     }
 }

@@ -1,4 +1,7 @@
-//! The interface by which a caller follows a test while it runs. The machine passes reports on as bytes, and never decodes them.
+//! The interface of a *monitor*: code of the host that follows a test while it runs, and can end it.
+//!
+//! For example, the Raft lab of a course reports each RPC, and its monitor checks the rules of Raft. The machine passes
+//! such reports on as bytes, and never decodes them. `Program::run_monitored` runs a test with a monitor.
 
 use raftbox_event::Micros;
 use std::any::Any;

@@ -1,4 +1,8 @@
-//! Copies of descriptors, by `dup`, in a child or in a message. A file or a socket is open until its last copy is closed.
+//! Copies and closes descriptors. A file or a socket stays open until its last copy is closed.
+//!
+//! A copy comes from `dup`, from a child that inherits a descriptor, or from a message on a Unix socket (`SCM_RIGHTS`).
+//! While such a message travels, the kernel holds its descriptors as a numbered *parcel*. All copies of a descriptor
+//! share its blocking mode, so that is here too.
 
 use super::Kernel;
 use crate::files::{Descriptor, Owner, event};
@@ -9,11 +13,11 @@ use std::sync::atomic::Ordering::Relaxed;
 
 /// The state that the descriptors of a socket share.
 #[derive(Default)]
-pub(super) struct Sockets {
+pub(super) struct SharedSockets {
     /// The number of descriptors besides the first one.
-    copies: BTreeMap<SocketId, u32>,
+    extra_copies: BTreeMap<SocketId, u32>,
     blocking: BTreeSet<SocketId>,
-    /// The *parcels*: the descriptors that travel in messages of Unix sockets (`SCM_RIGHTS`), by the number in the message.
+    /// The descriptors in each parcel, by its number.
     parcels: BTreeMap<u64, Vec<Descriptor>>,
 }
 
@@ -21,8 +25,8 @@ impl Kernel {
     /// Returns a copy of a descriptor.
     pub(crate) fn copy(&mut self, descriptor: &Descriptor) -> Descriptor {
         match descriptor {
-            Descriptor::File(open) => self.files.add_reference(open.inode),
-            Descriptor::Socket(socket) => *self.shared_sockets.copies.entry(*socket).or_default() += 1,
+            Descriptor::File(file) => self.files.add_reference(file.inode),
+            Descriptor::Socket(socket) => *self.shared_sockets.extra_copies.entry(*socket).or_default() += 1,
             Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
         }
         descriptor.clone()
@@ -31,19 +35,20 @@ impl Kernel {
     /// Closes a descriptor of a process. As in POSIX, that process loses its `F_SETLK` locks on the file.
     pub(crate) fn close(&mut self, pid: u32, descriptor: Descriptor) {
         match descriptor {
-            Descriptor::File(open) => {
-                self.files.locks.release(Owner::Process(pid), open.inode);
-                if open.is_last() {
-                    self.files.locks.release(Owner::Flock(open.open_id), open.inode);
-                    self.files.locks.release(Owner::Opening(open.open_id), open.inode);
-                    let event = if open.can_write { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE };
-                    self.files.notify_watchers(open.inode, event);
+            Descriptor::File(file) => {
+                self.files.locks.release(Owner::Process(pid), file.inode);
+                if file.is_last() {
+                    self.files.locks.release(Owner::Flock(file.open_id), file.inode);
+                    self.files.locks.release(Owner::OpenFile(file.open_id), file.inode);
+                    let event = if file.can_write { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE };
+                    self.files.notify_watchers(file.inode, event);
                 }
-                self.files.drop_reference(open.inode);
+                self.files.drop_reference(file.inode);
             }
-            Descriptor::Socket(socket) => match self.shared_sockets.copies.remove(&socket) {
-                Some(copies @ 2..) => _ = self.shared_sockets.copies.insert(socket, copies - 1),
+            Descriptor::Socket(socket) => match self.shared_sockets.extra_copies.remove(&socket) {
+                Some(count @ 2..) => _ = self.shared_sockets.extra_copies.insert(socket, count - 1),
                 Some(_) => {}
+                // This was the last descriptor.
                 None => {
                     self.shared_sockets.blocking.remove(&socket);
                     let (network, clock) = self.network();
@@ -56,32 +61,35 @@ impl Kernel {
     }
 
     /// Keeps copies of descriptors while a message has them, and returns the number of this parcel.
-    pub(crate) fn pack(&mut self, descriptors: &[Descriptor]) -> u64 {
+    pub(crate) fn create_parcel(&mut self, descriptors: &[Descriptor]) -> u64 {
         let number = self.shared_sockets.parcels.last_key_value().map_or(0, |(last, _)| last + 1);
         let copies = descriptors.iter().map(|descriptor| self.copy(descriptor)).collect();
         self.shared_sockets.parcels.insert(number, copies);
         number
     }
 
-    pub(crate) fn unpack(&mut self, parcel: u64) -> Vec<Descriptor> {
+    /// Takes the descriptors out of a parcel.
+    pub(crate) fn open_parcel(&mut self, parcel: u64) -> Vec<Descriptor> {
         self.shared_sockets.parcels.remove(&parcel).expect("a parcel arrives once")
     }
 
     /// Closes descriptors that no process has got.
     pub(crate) fn discard(&mut self, descriptors: Vec<Descriptor>) {
-        const NOBODY: u32 = 0;
-        descriptors.into_iter().for_each(|descriptor| self.close(NOBODY, descriptor));
+        const NO_PID: u32 = 0;
+        for descriptor in descriptors {
+            self.close(NO_PID, descriptor);
+        }
     }
 
     /// Closes the descriptors of messages that were dropped, or read without room for them.
     pub(crate) fn close_undelivered_descriptors(&mut self) {
         while let Some(parcel) = self.network().0.stack().ok().and_then(Stack::take_parcel) {
-            let descriptors = self.unpack(parcel);
+            let descriptors = self.open_parcel(parcel);
             self.discard(descriptors);
         }
     }
 
-    /// Whether the program wants the calls on a stream to wait. It then waits by itself, because the calls of the host never do.
+    /// Whether a descriptor is in blocking mode. The program's library then waits by itself, because the host never does.
     pub(crate) fn blocks(&self, descriptor: &Descriptor) -> bool {
         match descriptor {
             Descriptor::Pipe(end) => end.blocks.load(Relaxed),

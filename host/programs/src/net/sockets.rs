@@ -287,7 +287,7 @@ impl Stack {
     }
 
     /// Ends one direction, or both. Fails with `NotSupported` for UDP and for listeners of TCP.
-    pub(crate) fn stop(&mut self, id: SocketId, reading: bool, writing: bool, now: Nanos) -> SyscallResult {
+    pub(crate) fn shut_down_socket(&mut self, id: SocketId, reading: bool, writing: bool, now: Nanos) -> SyscallResult {
         match self.socket(id)?.state {
             State::New | State::Bound(_) => Err(Errno::NotConnected.into()),
             State::Listening(_) | State::Udp(_) => Err(Errno::NotSupported.into()),

@@ -15,7 +15,7 @@ pub(crate) enum Kind {
     Stream = 1,
     Datagram = 2,
     /// A connection that keeps the borders of messages.
-    Packets = 5,
+    SeqPacket = 5,
 }
 
 /// The address of a Unix socket.
@@ -196,7 +196,7 @@ impl Unix {
             return match end.failure.take() {
                 Some(failure) => Err(failure.into()),
                 None if end.peer.is_none() && is_stream => Err(Errno::Invalid.into()),
-                None if end.peer.is_none() && end.kind == Kind::Packets => Err(Errno::NotConnected.into()),
+                None if end.peer.is_none() && end.kind == Kind::SeqPacket => Err(Errno::NotConnected.into()),
                 None if end.has_stopped_reading => Ok(Default::default()),
                 None => Err(Errno::Again.into()),
             };

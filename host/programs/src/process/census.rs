@@ -1,4 +1,8 @@
-//! Collects the [census](raftbox_observe::census) of a server: its tasks and its descriptors, with the lines that created them.
+//! Remembers which source line has created each descriptor and task of a server.
+//!
+//! At the end of a run, a [census](raftbox_observe::census) counts the server's memory, tasks (threads or goroutines)
+//! and descriptors, to find leaks. It also names the line that has created most of them. `calls::census` takes it, and
+//! keeps its state in a [`CensusTaker`].
 
 use raftbox_observe::census::Origin;
 use raftbox_observe::source::Frame;
@@ -11,10 +15,11 @@ const DESCRIPTORS_WITH_LINE: u32 = 32;
 
 /// The state of a server's census.
 pub(crate) struct CensusTaker {
+    /// Turns the program's stack into source lines.
     pub(crate) unwinder: Unwinder,
     /// Whether the program takes part, as Go's runtime does. Only it knows its goroutines and its live memory.
     pub(crate) is_answered_by_program: bool,
-    /// Whether the run has asked, and the program does not know that yet.
+    /// Whether the simulator has asked for a census, and the program does not know that yet.
     pub(crate) is_due: bool,
     /// The line that has created each descriptor and each thread. An entry stays until its number is used again.
     pub(crate) descriptor_lines: BTreeMap<u32, Option<String>>,

@@ -1,4 +1,7 @@
-//! A started process as a future, which is polled once for each turn.
+//! A started process as a future. Each poll is one *turn*: the process runs until it must wait for others.
+//!
+//! There is no executor, and no waker. The simulator or the test's loop decides who runs next, and calls [`run_turn`].
+//! A system call that must wait awaits [`EndOfTurn`].
 
 use super::lease::Lease;
 use crate::ending::{Ending, ProgramError};
@@ -29,7 +32,7 @@ pub(crate) fn run_turn(execution: &mut Execution) -> Poll<Result<Ended, ProgramE
     execution.as_mut().poll(&mut Context::from_waker(Waker::noop()))
 }
 
-/// Ends a turn. The process continues with the next one.
+/// A future that is pending exactly once. So it ends a turn, and the process continues in the next one.
 #[derive(Default)]
 pub(crate) struct EndOfTurn {
     is_over: bool,

@@ -1,4 +1,7 @@
-//! Passes the kernel between the processes of a test. The running one owns it, so a call needs no lock.
+//! Passes the kernel between the processes of a machine. The running one owns it, so a system call needs no lock.
+//!
+//! Each process has a [`Lease`], which dereferences to the kernel. Before a process lets others run, it calls `release`
+//! to put the kernel into a slot that all leases share. The next one calls `acquire` to take it out.
 
 use crate::kernel::Kernel;
 use std::ops::{Deref, DerefMut};

@@ -1,4 +1,8 @@
-//! The descriptors that goroutines wait for, as with `epoll`. A poll costs time only for the connections that have changed.
+//! Finds the ready descriptors among those that goroutines wait for, as `epoll` does. `calls::poller` has the calls.
+//!
+//! An [`Interest`] is a descriptor with a direction: reading or writing. It is *armed* while a goroutine waits for it,
+//! and is reported once. A server can have thousands of idle connections, so a poll checks only the *candidates*: the
+//! interests that were just armed, and those whose TCP socket has changed since the last poll.
 
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{Descriptor, Descriptors, Interest};
@@ -36,7 +40,10 @@ impl Poller {
     pub(crate) fn add(&mut self, descriptors: &mut Descriptors, fd: u32) -> SyscallResult {
         match descriptors.get(fd)? {
             Descriptor::File(_) | Descriptor::Input => Err(Errno::NotPermitted.into()),
-            _ => Ok(self.added.insert(fd).then_some(()).ok_or(Errno::Exists)?),
+            _ => {
+                let is_new = self.added.insert(fd);
+                if is_new { Ok(()) } else { Err(Errno::Exists.into()) }
+            }
         }
     }
 
@@ -46,7 +53,9 @@ impl Poller {
     }
 
     pub(crate) fn arm(&mut self, descriptors: &mut Descriptors, interest: Interest, token: u32) {
-        self.sockets.extend(tcp_socket(descriptors, interest.fd).map(|socket| (socket, interest.fd)));
+        if let Some(socket) = tcp_socket(descriptors, interest.fd) {
+            self.sockets.insert((socket, interest.fd));
+        }
         self.armed.insert(interest, token);
         self.candidates.insert(interest);
     }
@@ -72,20 +81,33 @@ impl Poller {
         self.candidates.extend(self.armed.keys());
     }
 
-    /// Returns up to `most` interests that are ready.
-    pub(crate) fn poll(&mut self, kernel: &mut Kernel, descriptors: &mut Descriptors, most: usize) -> Vec<Interest> {
+    /// Returns up to `max_count` interests that are ready.
+    pub(crate) fn poll(
+        &mut self,
+        kernel: &mut Kernel,
+        descriptors: &mut Descriptors,
+        max_count: usize,
+    ) -> Vec<Interest> {
         for socket in kernel.network().0.take_changed() {
-            let own = self.sockets.range((socket, 0)..=(socket, u32::MAX));
-            self.candidates.extend(own.flat_map(|(_, fd)| both_directions(*fd)));
+            let fds = self.sockets.range((socket, 0)..=(socket, u32::MAX));
+            self.candidates.extend(fds.flat_map(|(_, fd)| both_directions(*fd)));
         }
+
         let mut ready = Vec::new();
         self.candidates.retain(|interest| {
-            if ready.len() == most || !self.armed.contains_key(interest) {
-                return ready.len() == most;
+            // The unchecked candidates stay for the next poll.
+            if ready.len() == max_count {
+                return true;
             }
-            let is_ready = kernel.is_ready(descriptors, *interest);
-            ready.extend(is_ready.then_some(*interest));
-            is_ready || kernel.family.has_spawned() || tcp_socket(descriptors, interest.fd).is_none()
+            if !self.armed.contains_key(interest) {
+                return false;
+            }
+            if kernel.is_ready(descriptors, *interest) {
+                ready.push(*interest);
+                return true;
+            }
+            // Only TCP reports its changes, and a child process can take that report away.
+            kernel.family.has_spawned() || tcp_socket(descriptors, interest.fd).is_none()
         });
         ready
     }

@@ -1,4 +1,7 @@
-//! The settings by which the runtime of Go or Rust changes the results of its system calls, such as the numbering of errors.
+//! The settings by which the runtime of Go or Rust changes the results of its system calls. Each process has its own.
+//!
+//! A read of the virtual clock usually moves it a little, so that code seems to take time. Two settings make a read
+//! *free*: it then leaves the clock as it is.
 
 use crate::clock::WALL;
 use crate::errno::Errno;
@@ -9,16 +12,16 @@ use crate::nanos::Nanos;
 pub(crate) struct Runtime {
     /// Whether it gets Linux's numbers of errors instead of those of WASI.
     pub(crate) has_linux_errors: bool,
-    /// Whether reads of the date do not move the clock. Loggers in Rust read it, and timers do not.
+    /// Whether reads of the date are free. Loggers in Rust read it and timers do not, so logging changes no run.
     pub(crate) has_free_date: bool,
-    /// Whether the next read of the clock is due to an interruption, and so takes no time.
+    /// Whether the next read is free, because Go's scheduler makes it only for a switch that raftbox has forced.
     pub(crate) is_switching: bool,
     /// The rights of the next file or folder that it creates, if it says so.
     pub(crate) create_mode: Option<u16>,
 }
 
 impl Runtime {
-    /// Returns its number for an error.
+    /// Returns the number by which this program knows an error.
     pub(crate) fn number(&self, errno: Errno) -> u32 {
         if self.has_linux_errors { errno.linux_number() } else { errno as u32 }
     }

@@ -1,4 +1,7 @@
-//! The reactions of a process to signals.
+//! Delivers signals to a process, by the dispositions that it has set, as in `signal(7)`.
+//!
+//! WebAssembly cannot interrupt a program to run a handler. So a program that handles a signal names a pipe, which gets
+//! the signal's number as one byte. A process receives its signals when it continues after a wait.
 
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::{Descriptor, Descriptors};
@@ -6,13 +9,18 @@ use crate::kernel::family::SIGCHLD;
 use raftbox_event::Signal;
 use std::collections::BTreeSet;
 
+const SIGHUP: u8 = 1;
+const SIGINT: u8 = 2;
 const SIGKILL: u8 = 9;
 const SIGTERM: u8 = 15;
 const SIGCONT: u8 = 18;
 const SIGSTOP: u8 = 19;
-/// The signals that end, crash and stop a Go program without a handler. It ignores the others. `Kill` in `syscall.go` has the same lists.
-const ENDING: [u8; 4] = [1, 2, SIGKILL, SIGTERM];
+
+// A Go program without a handler ignores all signals but these. `Kill` in `syscall.go` has the same lists.
+const ENDING: [u8; 4] = [SIGHUP, SIGINT, SIGKILL, SIGTERM];
+/// `SIGQUIT`, `SIGILL`, `SIGTRAP`, `SIGABRT`, `SIGBUS`, `SIGFPE`, `SIGSEGV`, `SIGSTKFLT` and `SIGSYS`.
 const CRASHING: [u8; 9] = [3, 4, 5, 6, 7, 8, 11, 16, 31];
+/// The others are `SIGTSTP`, `SIGTTIN` and `SIGTTOU`.
 const STOPPING: [u8; 4] = [SIGSTOP, 20, 21, 22];
 
 /// Returns the number that Linux has for a signal of the simulator.
@@ -45,23 +53,34 @@ pub(crate) struct Signals {
 }
 
 impl Signals {
+    /// Sets whether the program ignores a signal. It makes this call also when it asks for one.
     pub(crate) fn ignore(&mut self, signal: u8, ignores: bool) {
         self.has_child_handler |= signal == SIGCHLD;
-        _ = if ignores { self.ignored.insert(signal) } else { self.ignored.remove(&signal) };
+        if ignores {
+            self.ignored.insert(signal);
+        } else {
+            self.ignored.remove(&signal);
+        }
     }
 
     pub(super) fn is_stopped(&self) -> bool {
         self.held.is_some()
     }
 
+    /// Delivers a signal. The error ends the program, or fails the call in which it waits.
     pub(super) fn deliver(&mut self, signal: u8, descriptors: &mut Descriptors) -> SyscallResult {
         if signal == SIGCONT {
-            self.held.take().into_iter().flatten().try_for_each(|held| self.deliver(held, descriptors))?;
+            for held_signal in self.held.take().unwrap_or_default() {
+                self.deliver(held_signal, descriptors)?;
+            }
         }
+
         let disposition = match (signal, &mut self.held) {
             (SIGKILL, _) | (SIGSTOP, None) => Disposition::Default,
             (_, Some(held)) => {
-                held.extend((!STOPPING.contains(&signal)).then_some(signal));
+                if !STOPPING.contains(&signal) {
+                    held.push(signal);
+                }
                 return Ok(());
             }
             (SIGTERM, _) => self.on_sigterm,
@@ -69,6 +88,7 @@ impl Signals {
             _ if self.ignored.contains(&signal) => Disposition::Ignore,
             _ => self.on_others,
         };
+
         match disposition {
             Disposition::Default if ENDING.contains(&signal) => {
                 return Err(SyscallError::Exit(128 + u32::from(signal)));

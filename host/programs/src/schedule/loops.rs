@@ -114,7 +114,7 @@ impl Loops {
     }
 
     /// Takes a call on that stack, and returns whether its caller is wanted too. Returns `None` if no stack is wanted.
-    pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> Option<bool> {
+    pub(crate) fn add_frame(&mut self, function: &str, file: &str, line: u32) -> Option<bool> {
         let calls = self.calls.as_mut()?;
         if !is_standard(function) && file.ends_with(".go") {
             calls.push(format!("{}:{line}", file.rsplit('/').next().unwrap_or(file)));
@@ -174,7 +174,7 @@ mod tests {
         let named = |function| {
             let mut loops = Loops::default();
             loops.expect_frames();
-            loops.frame(function, "any.go", 1);
+            loops.add_frame(function, "any.go", 1);
             loops.take_location()
         };
         assert_eq!(named("testing.tRunner"), None);

@@ -141,7 +141,7 @@ impl Stack {
     }
 
     /// Sets an option. Fails with `NotSupported` if it asks for something that the machine lacks.
-    pub(crate) fn set(&mut self, id: SocketId, key: Key, value: &[u8]) -> SyscallResult {
+    pub(crate) fn setsockopt(&mut self, id: SocketId, key: Key, value: &[u8]) -> SyscallResult {
         let (socket, number) = (self.socket(id)?, word(value, 0));
         let value = match key {
             (level, _) if !socket.has_level(level) && socket.is_unix() => return Err(Errno::WrongOperation.into()),
@@ -163,7 +163,7 @@ impl Stack {
     }
 
     /// Returns the value of an option.
-    pub(crate) fn get(&mut self, id: SocketId, key: Key, now: Nanos) -> SyscallResult<Vec<u8>> {
+    pub(crate) fn getsockopt(&mut self, id: SocketId, key: Key, now: Nanos) -> SyscallResult<Vec<u8>> {
         let socket = self.socket(id)?;
         match (key, socket.state) {
             ((level, _), _) if !socket.has_level(level) => Err(Errno::WrongOperation.into()),

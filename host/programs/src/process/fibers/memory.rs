@@ -1,7 +1,10 @@
-//! One memory for the instances of all threads of a process.
+//! Lets the instances of a Rust program's threads share one linear memory. `fibers` gives each thread its own instance.
 //!
-//! wasmtime's own shared memories need atomic instructions, which Winch lacks on some processors. So an ordinary memory, in a store
-//! that runs nothing, owns the bytes. Each instance gets a view of them.
+//! wasmtime's own shared memories need atomic instructions, which its compiler Winch lacks on some processors. So an
+//! ordinary memory owns the bytes, in a store that runs nothing. Each instance gets a [`View`] of them.
+//!
+//! wasmtime asks [`ViewCreator`] for the memory of each new instance, but does not say which process that is for. So
+//! the caller first puts its memory into a thread-local variable, with [`SharedMemory::offer`].
 
 #![allow(unsafe_code, reason = "wasmtime trusts the memories that a host makes")]
 
@@ -9,28 +12,29 @@ use std::cell::Cell;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use wasmtime::{Config, Engine, Error, LinearMemory, Memory, MemoryCreator, MemoryType, Result, Store};
 
-const PAGE: usize = 1 << 16;
+const WASM_PAGE_BYTES: usize = 1 << 16;
 /// The bytes of address space for a memory, and those after it that fault.
-const RESERVED: u64 = 1 << 32;
-const GUARD: u64 = 32 << 20;
+const RESERVED_BYTES: u64 = 1 << 32;
+const GUARD_BYTES: u64 = 32 << 20;
 
 fn reserve(config: &mut Config) -> &mut Config {
-    config.memory_reservation(RESERVED).memory_guard_size(GUARD).memory_may_move(false)
+    config.memory_reservation(RESERVED_BYTES).memory_guard_size(GUARD_BYTES).memory_may_move(false)
 }
 
-/// Lets the instances of an engine use the memory that is [offered](Shared::offer) to them.
+/// Lets the instances of an engine use the memory that is [offered](SharedMemory::offer) to them.
 pub(crate) fn share(config: &mut Config) {
-    reserve(config).memory_init_cow(false).with_host_memory(Arc::new(Creator));
+    reserve(config).memory_init_cow(false).with_host_memory(Arc::new(ViewCreator));
 }
 
 thread_local! {
-    static OFFERED: Cell<Option<Shared>> = const { Cell::new(None) };
+    static OFFERED: Cell<Option<SharedMemory>> = const { Cell::new(None) };
 }
 
+/// The memory of a process, with the store that owns it.
 #[derive(Clone)]
-pub(super) struct Shared(Arc<Mutex<(Store<()>, Memory)>>);
+pub(super) struct SharedMemory(Arc<Mutex<(Store<()>, Memory)>>);
 
-impl Shared {
+impl SharedMemory {
     pub(super) fn new() -> Result<Self> {
         static OWNER: LazyLock<Result<Engine>> = LazyLock::new(|| Engine::new(reserve(&mut Config::new())));
         let mut store = Store::new(OWNER.as_ref().map_err(|error| Error::msg(error.to_string()))?, ());
@@ -50,7 +54,7 @@ impl Shared {
 
 /// The memory as one instance knows it. Its size lags behind while another one runs.
 struct View {
-    shared: Shared,
+    shared: SharedMemory,
     base: usize,
     size: usize,
 }
@@ -63,7 +67,7 @@ unsafe impl LinearMemory for View {
     }
 
     fn byte_capacity(&self) -> usize {
-        usize::try_from(RESERVED).unwrap_or(usize::MAX)
+        usize::try_from(RESERVED_BYTES).unwrap_or(usize::MAX)
     }
 
     fn as_ptr(&self) -> *mut u8 {
@@ -72,19 +76,20 @@ unsafe impl LinearMemory for View {
 
     fn grow_to(&mut self, size: usize) -> Result<()> {
         let (store, memory) = &mut *self.shared.lock();
-        let missing = size.saturating_sub(memory.data_size(&*store));
-        if missing > 0 {
-            memory.grow(&mut *store, missing.div_ceil(PAGE) as u64)?;
+        let missing_bytes = size.saturating_sub(memory.data_size(&*store));
+        if missing_bytes > 0 {
+            memory.grow(&mut *store, missing_bytes.div_ceil(WASM_PAGE_BYTES) as u64)?;
         }
-        (self.base, self.size) = (memory.data_ptr(&*store).expose_provenance(), size);
+        self.base = memory.data_ptr(&*store).expose_provenance();
+        self.size = size;
         Ok(())
     }
 }
 
-struct Creator;
+struct ViewCreator;
 
 // SAFETY: See `View`. The bytes are zero for the first instance, and the later ones must see what it wrote.
-unsafe impl MemoryCreator for Creator {
+unsafe impl MemoryCreator for ViewCreator {
     fn new_memory(
         &self,
         _: MemoryType,

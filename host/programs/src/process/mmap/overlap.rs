@@ -1,11 +1,19 @@
-//! Mappings that share their addresses, because they do not fit into 4 GiB side by side.
+//! Lets huge file mappings share their addresses, because they do not fit into WebAssembly's 4 GiB side by side.
 //!
-//! Each has memory only for its start. The rest, its *tail*, lies over memory that stays zero, and over the starts of the others.
-//! The program ends at a limit if the file has data in a tail, or if it stores something in the memory that must stay zero.
-//! A program that fills its files from the start does one of these before it reaches the start of another mapping.
+//! A database often maps 2 GiB for each file, and uses only the first few MiB. So each such mapping gets memory only
+//! for its start. The rest, its *tail*, lies over a gap that stays zero, and over the starts of the other mappings:
+//!
+//! ```text
+//! memory      | start of A | gap | start of B | gap ................ |
+//! mapping A   | start      | tail ..................... |
+//! mapping B                      | start      | tail ............... |
+//! ```
+//!
+//! A program that fills its files from the start reaches a gap before the start of another mapping. It then ends with a
+//! limit of raftbox: when its file has data in a tail, or when it has stored something in a gap.
 //! `toolchain/go/calls_window.go` chooses the addresses.
 
-use super::touched::{PAGE, pages};
+use super::touched::{PAGE, touched_pages};
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::files::InodeId;
@@ -16,8 +24,8 @@ use raftbox_observe::host_line::MachineLimit;
 use std::ops::Range;
 
 /// Returns the pieces of a buffer, each of at most a page, that are not zero.
-fn used_pages(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
-    pages(bytes).into_iter().filter(|page| bytes[page.clone()] != [0; PAGE][..page.len()])
+fn nonzero_pages(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
+    touched_pages(bytes).into_iter().filter(|page| bytes[page.clone()] != [0; PAGE][..page.len()])
 }
 
 impl Process {
@@ -34,7 +42,7 @@ impl Process {
     pub(super) fn check_file_in_tail(&mut self, inode: InodeId, bytes: Range<usize>) {
         let file = self.kernel.files.bytes(inode).expect("only files are mapped");
         let in_tail = file.get(bytes.start..bytes.end.min(file.len())).unwrap_or_default();
-        if used_pages(in_tail).next().is_some() {
+        if nonzero_pages(in_tail).next().is_some() {
             self.kernel.files.mappings.mark_outgrown(self.pid, inode);
             self.kernel.note_limit(MachineLimit::Memory);
         }
@@ -44,6 +52,8 @@ impl Process {
     pub(super) fn check_tails(&mut self, memory: &Memory<'_>, part: MappedRange) -> SyscallResult {
         let overlapping: Vec<&Mapping> = self.kernel.files.mappings.with_tails(self.pid).collect();
         let Some(first) = overlapping.first() else { return Ok(()) };
+
+        // The window spans all these mappings, with their tails.
         let window = overlapping.iter().fold(first.addresses.clone(), |window, mapping| {
             window.start.min(mapping.addresses.start)..window.end.max(mapping.end_of_tail())
         });
@@ -55,20 +65,21 @@ impl Process {
         };
         let can_store = overlapping.iter().any(|mapping| mapping.writes);
         let is_outgrown = overlapping.iter().any(|mapping| mapping.is_outgrown);
-        if !(is_outgrown || is_concerned && can_store && self.has_unmapped_data(memory, window)) {
+        let uses_tail = is_outgrown || (is_concerned && can_store && self.has_unmapped_data(memory, window));
+        if !uses_tail {
             return Ok(());
         }
 
-        let room = first.addresses.len() >> 20;
+        let mib = first.addresses.len() >> 20;
         self.kernel.note_limit(MachineLimit::Memory);
-        let text = format!("a limit of raftbox: several mappings of about 2 GiB can use only their first {room} MiB");
+        let text = format!("a limit of raftbox: several mappings of about 2 GiB can use only their first {mib} MiB");
         Err(SyscallError::Ended(Ending::Trap(text)))
     }
 
     /// Whether some memory is not zero outside of all mappings.
     fn has_unmapped_data(&self, memory: &Memory<'_>, addresses: Range<usize>) -> bool {
-        let mappings = self.mapped(MappedRange::Memory(addresses.start, addresses.end));
+        let mappings = self.mappings_in(MappedRange::Memory(addresses.start, addresses.end));
         let is_mapped = |address: usize| mappings.iter().any(|mapping| mapping.addresses.contains(&address));
-        used_pages(&memory.0[addresses.clone()]).any(|page| !is_mapped(addresses.start + page.start))
+        nonzero_pages(&memory.0[addresses.clone()]).any(|page| !is_mapped(addresses.start + page.start))
     }
 }
