@@ -13,8 +13,14 @@ pub use self::{
 
 /// Makes a module of each page, from its path in `docs` and the anchors that other pages link to.
 ///
-/// The pages use these paths as the labels of their links. The first definition of a link counts, so each module begins
-/// with its own definitions.
+/// A page links to another one by a label such as `[ci.md]`, which it defines as a relative path. In rustdoc, that path
+/// leads nowhere. The first definition of a label counts, so each module begins with better ones. The line
+/// `concepts "concepts.md" ["glossary"]` below adds these to every page:
+///
+/// ```text
+/// [concepts.md]: crate::manual::concepts
+/// [concepts.md#glossary]: crate::manual::concepts#glossary
+/// ```
 macro_rules! pages {
     ($($name:ident $path:literal [$($anchor:literal)*])*) => {
         pages! {

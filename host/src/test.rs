@@ -1,6 +1,6 @@
 //! Runs tests in Go and Rust, and other WASI commands, on one simulated machine: without a cluster's network or faults.
 //!
-//! The library's `Test` and the commands `raftbox go test`, `raftbox cargo test` and `raftbox test` all take one way:
+//! The library's `Test` and the commands `raftbox go test`, `raftbox cargo test` and `raftbox test` work alike:
 //!
 //! ```text
 //! package ──Go or cargo──▶ Binary (WebAssembly) ──compile──▶ Runner (machine code) ──seed──▶ Outcome

@@ -1,6 +1,9 @@
-//! Judges a run by its events. *Kept for compatibility.*
+//! *For compatibility.* Checks the properties of Raft and linearizability, by the events of a run.
 //!
-//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
+//! Earlier releases exported these names. They keep compiling, and none is added. New code starts with `Cluster` or
+//! `Test` in the [crate] root.
+//!
+//! A *note* is a Raft node's report of its own state, such as its role. A *program* is an ordinary server or client.
 //!
 //! Details: [`raftbox_check`].
 

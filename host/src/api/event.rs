@@ -1,7 +1,10 @@
-//! The events of a run: causes and effects, their binary form, digests, times and random numbers. *Kept for
-//! compatibility.*
+//! *For compatibility.* The events of a run, their binary form, and its times and random numbers.
 //!
-//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
+//! Earlier releases exported these names. They keep compiling, and none is added. New code starts with `Cluster` or
+//! `Test` in the [crate] root.
+//!
+//! An event is a *cause*, an input of a node, or an *effect*, its response. A *turn* is one call into a node. A
+//! *digest* is the hash of all events of a run.
 //!
 //! Details: [`raftbox_event`].
 
@@ -35,7 +38,7 @@ pub mod crash_point {
     pub use raftbox_event::crash_point::CrashPoint;
 }
 
-/// Datagrams of programs, for people.
+/// Describes the datagrams of programs as text.
 pub mod datagram {
     pub use raftbox_event::datagram::{Packet, describe};
 
@@ -45,7 +48,7 @@ pub mod datagram {
     }
 }
 
-/// Keyed draws: every random number of a run but a node's own stream.
+/// The random numbers of a run, except those that a node draws itself. Each is derived from the seed and a key.
 ///
 /// Details: [`raftbox_event::draw`].
 pub mod draw {

@@ -1,7 +1,10 @@
-//! Describes a run to people: as lines, as a story, and as views of the cluster after any event. *Kept for
-//! compatibility.*
+//! *For compatibility.* Describes a run to people: as lines, as a story, and as views of the cluster after any event.
 //!
-//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
+//! Earlier releases exported these names. They keep compiling, and none is added. New code starts with `Cluster` or
+//! `Test` in the [crate] root.
+//!
+//! The *page* is raftbox's web application. A *program* is an ordinary server or client. A *note* is a Raft node's
+//! report of its own state.
 //!
 //! Details: [`raftbox_explain`].
 

@@ -1,6 +1,9 @@
-//! The state of nodes, links and disks, derived from events. *Kept for compatibility.*
+//! *For compatibility.* The state of nodes, links and disks, derived from the events of a run.
 //!
-//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
+//! Earlier releases exported these names. They keep compiling, and none is added. New code starts with `Cluster` or
+//! `Test` in the [crate] root.
+//!
+//! A *note* is a Raft node's report of its own state. A *program* is an ordinary server or client, which writes none.
 
 pub use raftbox_observe::Observed;
 

@@ -1,7 +1,10 @@
-//! The inputs of a run: scenarios as TOML files, plans, and the mix of faults of a seed. Also facts, lessons and
-//! earlier releases. *Kept for compatibility.*
+//! *For compatibility.* The inputs of a run: scenarios as TOML files, their steps, and the faults that a seed draws.
 //!
-//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
+//! Earlier releases exported these names. They keep compiling, and none is added. New code starts with `Cluster` or
+//! `Test` in the [crate] root.
+//!
+//! A *plan* is a scenario with a seed, and with *interventions*, the steps that a user adds. A *guest* is a Raft node
+//! written for raftbox, and a *broken node* is one with a planted bug. A *program* is an ordinary server or client.
 //!
 //! Details: [`raftbox_scenario`].
 
@@ -101,7 +104,7 @@ pub mod seed {
     pub use raftbox_scenario::seed::put;
 }
 
-/// The parts of a world: its nodes with their guests, and its clients.
+/// The parts of a simulated cluster: its nodes with their guests, and its clients.
 pub mod setup {
     pub use raftbox_scenario::setup::{Boots, Setup};
 }

@@ -1,6 +1,10 @@
-//! Runs a cluster: schedules its events, applies them, and records them. *Kept for compatibility.*
+//! *For compatibility.* Runs a cluster: schedules its events, applies them, and records them.
 //!
-//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
+//! Earlier releases exported these names. They keep compiling, and none is added. New code starts with `Cluster` or
+//! `Test` in the [crate] root.
+//!
+//! A *guest* is a Raft node written for raftbox, and a *program* is an ordinary server or client. A *cause* is an input
+//! of a node, a *turn* is the call that handles it, and an *effect* is its response.
 
 #[doc(no_inline)]
 pub use crate::event::draw;

@@ -1,7 +1,10 @@
-//! Tools for whole runs. They test a node under many seeds and scenarios, shrink failures, and save, share and branch
-//! runs. *Kept for compatibility.*
+//! *For compatibility.* Tests a node under many seeds, shrinks failures, and saves and shares runs.
 //!
-//! These names keep compiling, and none is added. New code starts with `Cluster` or `Test` in the [crate] root.
+//! Earlier releases exported these names. They keep compiling, and none is added. New code starts with `Cluster` or
+//! `Test` in the [crate] root.
+//!
+//! A *guest* is a Raft node written for raftbox. A *plan* is a scenario with a seed, and with *interventions*, the
+//! steps that a user adds.
 
 /// Branches: variants of one run with different interventions.
 ///

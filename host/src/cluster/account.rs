@@ -84,9 +84,10 @@ impl Nodes {
         let mut account = FailureAccount::new(&evidence, breach);
         account.add_earlier_library_bug(failures);
         if header.plan.scenario.client_count() > 0 {
-            // The sequel has the later violations, and the harm that clients saw.
+            // This adds the later violations, and the harm that clients saw.
             account.add_sequel(failures);
         }
+        // The lanes are the timelines of the nodes in its picture.
         account.add_lanes(&header.plan.scenario, events(), describe);
         account.versions.extend(self.versions());
         self.add_stacks(&mut account, header, events, environment)?;

@@ -200,7 +200,8 @@ impl Recipe {
         if self.scenario.has_programs()
             && let Some(flag) = guest_flag.or(old_flag).or(arena_flag)
         {
-            let instead = "its tables [program] and [[program.other]] say what the machines run, and their memory grows by itself";
+            let instead = "its tables [program] and [[program.other]] say what the machines run, \
+                           and their memory grows by itself";
             return Err(wrong(format!(
                 "{flag} is for Raft guests, and {name} describes a cluster of programs: {instead}"
             )));

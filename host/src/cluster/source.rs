@@ -32,6 +32,9 @@ const SCHEDULE_FLAG: &str = "--schedule=";
 /// The first schedule whose library can run in a cluster.
 const FIRST_SCHEDULE: u8 = 3;
 
+/// Whether cargo builds the tests of a package. A cluster runs only its programs.
+const FOR_TESTS: bool = false;
+
 // The defaults of the built-in client.
 const ETCD_PORT: u16 = 2379;
 const REDIS_PORT: u16 = 6379;
@@ -119,8 +122,8 @@ pub(crate) fn build_for_debugger(
     // The usual build has printed the warnings.
     let no_warnings = &mut std::io::sink();
     let build = if kind == Source::Rust {
-        let cargo = find_cargo_workspace(path, source.flags.clone(), false, environment, no_warnings)?;
-        cargo.build_for_debugger(false, variant, &|target, _| target == name)
+        let cargo = find_cargo_workspace(path, source.flags.clone(), FOR_TESTS, environment, no_warnings)?;
+        cargo.build_for_debugger(FOR_TESTS, variant, &|target, _| target == name)
     } else {
         let is_test = kind == Source::GoTest;
         let flags = go_flags(path, source, is_test)?;
@@ -216,7 +219,7 @@ fn build_rust_adapter(
     warnings: &mut dyn Write,
 ) -> Result<Compiled, Error> {
     let _progress = environment.log_progress(&format!("compiling {}", path.display()));
-    let cargo = find_cargo_workspace(path, flags.to_vec(), false, environment, warnings)?;
+    let cargo = find_cargo_workspace(path, flags.to_vec(), FOR_TESTS, environment, warnings)?;
     let adapter = cargo.build_adapter(environment.progress).map_err(|failure| {
         Error::Build(format!("{} does not build as an adapter\n{failure}", path.join("Cargo.toml").display()))
     })?;
@@ -235,9 +238,9 @@ fn build_rust(
     warnings: &mut dyn Write,
 ) -> Result<Compiled, Error> {
     let _progress = environment.log_progress(&format!("compiling {}", path.display()));
-    let cargo = find_cargo_workspace(path, flags.to_vec(), false, environment, warnings)?;
+    let cargo = find_cargo_workspace(path, flags.to_vec(), FOR_TESTS, environment, warnings)?;
     let mut programs = cargo
-        .build(false, environment.progress)
+        .build(FOR_TESTS, environment.progress)
         .map_err(|failure| Error::Build(format!("{} does not build\n{failure}", path.join("Cargo.toml").display())))?;
 
     // Like `cargo run`, prefer the program that the manifest names.
@@ -307,7 +310,10 @@ fn go_flags(path: &Path, source: &scenario::Program, is_test: bool) -> Result<Fl
 }
 
 fn print_warnings(texts: &[String], out: &mut dyn Write) -> std::io::Result<()> {
-    texts.iter().try_for_each(|warning| writeln!(out, "warning: {warning}"))
+    for warning in texts {
+        writeln!(out, "warning: {warning}")?;
+    }
+    Ok(())
 }
 
 /// Builds the Go package in `path`, or its tests. Warnings are printed also if the build fails.

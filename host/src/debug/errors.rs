@@ -11,7 +11,8 @@ pub(crate) fn convert(error: raftbox_debug::Error) -> Error {
         raftbox_debug::Error::Question(text) => wrong(text),
         raftbox_debug::Error::Unable(text) => Error::File(text),
         raftbox_debug::Error::OtherRun(reason) => Error::File(format!(
-            "the replay gives another run: {reason}. If a file that the programs read has changed, run `raftbox cache --clear`"
+            "the replay gives another run: {reason}. If a file that the programs read has changed, \
+             run `raftbox cache --clear`"
         )),
     }
 }
