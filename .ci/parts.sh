@@ -80,7 +80,7 @@ costly=(
   # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.
   guides::adapters
   # Many cases of a feature of which .ci/run has at least one.
-  go::clusters::go_programs_speak go::stores:: go::replicas::each_bug data::reports:: captions::each_caption
+  go::clusters::go_programs_speak go::stores:: go::replicas::each_bug verdicts:: captions::each_caption
   go::course::each_ go::course::a_standstill go::course::a_lab_without go::moves::each_move go::edits::each_edit
   go::tests::interruptions_find go::looking::a_failure_stays go::looking::tests_overlap adapters::a_rejection mutants::every_broken_node
   workshop::each_correct_style workshop::large_messages
@@ -175,7 +175,7 @@ program_lints() {
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
   for name in around mappings reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed \
-    debugger/go debugger/cluster resources covered/go; do
+    debugger/go debugger/cluster resources covered/go verdicts/{probes,servers,storage,storage/antithesis}; do
     go vet -C "tests/programs/$name" ./...
   done
   go vet host/toolchain/go/toolexec.go

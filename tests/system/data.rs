@@ -2,7 +2,6 @@
 
 mod etcd;
 mod histories;
-mod reports;
 
 use std::path::PathBuf;
 

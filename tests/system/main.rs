@@ -36,4 +36,5 @@ mod situations;
 mod steady;
 mod tokio;
 mod tools;
+mod verdicts;
 mod workshop;
