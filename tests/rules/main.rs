@@ -15,3 +15,4 @@ mod schema;
 mod source;
 mod tables;
 mod tidy;
+mod unit_tests;
