@@ -126,7 +126,8 @@ format_and_licences() {
   rustfmt --check --edition 2024 host/toolchain/rust/{adapter,libc,roots,unix}.rs host/toolchain/rust/*/*.rs host/servers/*/src/main.rs \
     tests/programs/{newest,tokio}/{src,tests}/*.rs tests/programs/{c,rust-assertions,races,debugger/rust,covered/rust}/src/lib.rs tests/programs/c/build.rs \
     tests/programs/tokio/*adapter/src/lib.rs tests/programs/grpc/rust/build.rs \
-    tests/programs/{engines/rust,debugger/threads}/src/main.rs tests/programs/openraft-tls/*.rs tests/programs/taps/*/src/*.rs benches/bare/src/*.rs
+    tests/programs/{engines/rust,debugger/threads}/src/main.rs tests/programs/openraft-tls/*.rs tests/programs/taps/*/src/*.rs benches/bare/src/*.rs \
+    tests/fuzz/src/{,bin/}*.rs
   gofmt -l host/toolchain/go host/servers tests/findings tests/programs tests/released | (! grep .)
   cargo deny --config .deny.toml check bans licenses sources
 }

@@ -10,6 +10,7 @@ use crate::gzip;
 use crate::plan::Header;
 use crate::{Library, Mistake, Scenario};
 use serde::{Deserialize, Serialize};
+use std::sync::LazyLock;
 
 /// A release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +80,20 @@ impl Release {
     /// # Panics
     /// Never: a test reads all of them.
     #[must_use]
+    #[allow(unexpected_cfgs, reason = "`cargo fuzz` sets `fuzzing`")]
     pub fn texts(&self) -> Texts {
+        // A fuzzer of links would spend nearly all its time on unpacking the same texts.
+        if cfg!(fuzzing) {
+            static ALL: LazyLock<Vec<Texts>> = LazyLock::new(|| RELEASES.iter().map(Release::unpack_texts).collect());
+            if let Some(index) = RELEASES.iter().position(|release| release == self) {
+                let Texts { scenarios, profiles, guests } = &ALL[index];
+                return Texts { scenarios: scenarios.clone(), profiles: profiles.clone(), guests: guests.clone() };
+            }
+        }
+        self.unpack_texts()
+    }
+
+    fn unpack_texts(&self) -> Texts {
         let json = gzip::unpack(packed_texts(self.version), TEXTS_MAX).expect("the texts of a release are whole");
         serde_json::from_slice(&json).expect("the texts of a release can be read")
     }
