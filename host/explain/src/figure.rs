@@ -63,7 +63,7 @@ impl Figure {
         let before = Scene::new(recording, parts, moment.before, None);
         let ids = Vec::from_iter(now.view.shown().map(|(id, _)| id));
         let shown = Vec::from_iter(ids.iter().copied().filter(|id| now.shows(*id)));
-        let mut decision = decision::of(&now, moment.events.start);
+        let mut decision = decision::explain(&now, moment.events.start);
         decision.arrows.retain(|arrow| shown.contains(&arrow.from) && shown.contains(&arrow.to));
         decision.counted.retain(|id| shown.contains(id));
         let columns = columns::of(&now, &before, &shown, decision.compared.values().map(|(index, _)| *index));

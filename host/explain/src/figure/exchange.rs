@@ -76,7 +76,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns the note of its sender, if a message asks for a vote or answers that.
-    pub(super) fn ballot(&self, message: &Message) -> Option<Rpc> {
+    pub(super) fn vote_rpc(&self, message: &Message) -> Option<Rpc> {
         self.recording.tables().messages.ballot(message)
     }
 

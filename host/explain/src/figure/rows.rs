@@ -83,7 +83,7 @@ impl Scene<'_> {
         let node = self.node(id);
         let is_grant = |message: &&Message| {
             let vote = Rpc::Vote { term: node.noted.term, is_granted: true, is_pre_vote: false };
-            (message.name.from, self.ballot(message)) == (Endpoint::Node(id), Some(vote))
+            (message.name.from, self.vote_rpc(message)) == (Endpoint::Node(id), Some(vote))
                 && message.sent.event < self.events
         };
         let sent = self.recording.tables().messages.sent_between(node.changed.role.0, self.at.saturating_add(1));

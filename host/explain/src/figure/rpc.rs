@@ -1,14 +1,20 @@
-//! The names of messages and of their arguments, as in figures 2 and 13 of the Raft paper.
+//! Labels the arrows of a figure with the names that figures 2 and 13 of the Raft paper use.
+//!
+//! A node describes each of its messages with short fields, which this file translates:
+//!
+//! ```text
+//! an append with term 3, prev 4@2 and commit 4
+//! AppendEntries: prevLogIndex 4, prevLogTerm 2, leaderCommit 4, term 3
+//! ```
 
 use super::exchange::Exchange;
 use super::model::RpcLabel;
 use crate::view::message::{GuestKind, Shape};
-
 use std::fmt;
 
 impl RpcLabel {
     /// Returns the label of a message, if the paper or the thesis has a name for it.
-    pub(super) fn of(exchange: &Exchange<'_>) -> Option<Self> {
+    pub(super) fn describe(exchange: &Exchange<'_>) -> Option<Self> {
         let number = |name: &str, field| Some(format!("{name} {}", exchange.message.number(field)?));
         let entry = |name: &str, field| {
             let (index, term) = exchange.message.position(field)?;
@@ -36,7 +42,7 @@ impl RpcLabel {
     /// Returns the part that is also true of another message.
     pub(super) fn shared_with(mut self, other: &Self) -> Option<Self> {
         self.arguments.retain(|argument| other.arguments.contains(argument));
-        (self.name == other.name).then_some(self)
+        if self.name == other.name { Some(self) } else { None }
     }
 }
 

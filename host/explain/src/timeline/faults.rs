@@ -6,6 +6,7 @@
 use super::sentence::{Details, OutlineRole, Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{clock, names, node_names, node_range, printable};
+use crate::situations::Partition;
 use crate::turning_point::{Stop, TurningPoint};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
@@ -347,9 +348,9 @@ impl Faults {
             };
             return story.add_at(*moment, mark, tone, text).explain("all links work");
         }
-        if let (Some(words), Some(sides)) = (self.cuts.sides(), self.cuts.groups()) {
+        if let Some(Partition { sides, label }) = Partition::find(&self.cuts) {
             let how = if cut.is_empty() { "some links heal, the network stays split" } else { "the network splits" };
-            let sentence = story.add_at(*moment, mark, tone, how).explain(&words);
+            let sentence = story.add_at(*moment, mark, tone, how).explain(&label);
             sentence.details = Details::Sides(sides);
             return sentence;
         }

@@ -1,8 +1,11 @@
-//! Bands: the spans of time in which something is broken, such as "S2 is down from 1.2 s to 3 s".
+//! Finds the bands of a run: the spans of time in which something is broken, such as "S2 is down from 1.2 s to 3 s".
 //!
-//! The page draws them along its timelines, and the film has a caption for their starts and ends.
-//! A partition cuts many links, each in an event of its own. Links that are cut together have one band if they split the
-//! cluster into sides, and one band each otherwise.
+//! The page draws them along its timelines, and the film has a caption for their starts and ends. Most bands begin with
+//! one event, such as a crash, and end with another. Two kinds are known only later:
+//!
+//! - A partition cuts many links, each in an event of its own. Links that are cut together have one band if they split
+//!   the cluster into sides, and one band each otherwise. The first other cause completes such a group.
+//! - A slow disk or link shows only in a long wait for a sync or a message. `wait` finds those.
 
 mod fault;
 mod wait;
@@ -10,6 +13,7 @@ mod wait;
 pub use fault::{Band, Fault};
 
 use super::{EventRef, Seen, View};
+use crate::situations::Partition;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::links::Cuts;
@@ -19,12 +23,12 @@ use wait::Waits;
 #[derive(Clone, Debug, Default)]
 pub struct Bands {
     all: Vec<Band>,
-    /// The places in `all` of the spans that have not ended.
+    /// The indexes in `all` of the spans that have not ended.
     open: Map<Fault, usize>,
     /// The first event of the current group of link changes. More of them may follow.
     link_changes: Option<EventRef>,
     waits: Waits,
-    /// For each slow disk or link: the place in `all` of its last span.
+    /// For each slow disk or link: the index in `all` of its last span.
     last_waits: Map<Fault, usize>,
     /// Spans that may still change: those of the last link changes, and long waits that have not ended.
     pending: Vec<Band>,
@@ -47,21 +51,27 @@ impl Bands {
 
     /// The spans that contain the time after an event.
     pub fn at(&self, event: u64) -> impl Iterator<Item = &Band> {
-        let begun = self.all.partition_point(|band| band.from.event <= event);
+        let begun_count = self.all.partition_point(|band| band.from.event <= event);
         let pending = self.pending.iter().filter(move |band| band.from.event <= event);
-        self.all[..begun].iter().chain(pending).filter(move |band| band.until.is_none_or(|until| until.event > event))
+        self.all[..begun_count]
+            .iter()
+            .chain(pending)
+            .filter(move |band| band.until.is_none_or(|until| until.event > event))
     }
 
     /// The spans that overlap the time between two times.
     pub fn between(&self, from: Micros, to: Micros) -> impl Iterator<Item = &Band> {
-        let begun = self.all.partition_point(|band| band.from.at <= to);
+        let begun_count = self.all.partition_point(|band| band.from.at <= to);
         let pending = self.pending.iter().filter(move |band| band.from.at <= to);
-        self.all[..begun].iter().chain(pending).filter(move |band| band.until.is_none_or(|until| until.at >= from))
+        self.all[..begun_count]
+            .iter()
+            .chain(pending)
+            .filter(move |band| band.until.is_none_or(|until| until.at >= from))
     }
 
     /// Whether a node is down after an event, and its disk was erased since it went down.
     pub(crate) fn is_wiped(&self, node: NodeId, event: u64) -> bool {
-        let wipe = self.wipes.iter().rfind(|(wiped, of)| *of == node && *wiped <= event);
+        let wipe = self.wipes.iter().rfind(|(wiped, whose)| *whose == node && *wiped <= event);
         let Some((wiped, _)) = wipe else { return false };
         self.at(event).any(|band| band.fault == Fault::Down(node) && band.from.event < *wiped)
     }
@@ -73,11 +83,14 @@ impl Bands {
 
     /// Returns one split for these cuts and remembers its sides, or else a fault for each cut link.
     fn link_faults(&mut self, cuts: &Cuts) -> Vec<Fault> {
-        let (Some(split), Some(sides)) = (cuts.sides().map(Fault::Split), cuts.groups()) else {
+        let Some(Partition { sides, label }) = Partition::find(cuts) else {
             return cuts.iter().map(Fault::Cut).collect();
         };
-        let node = |end: &Endpoint| if let Endpoint::Node(node) = end { Some(*node) } else { None };
-        self.sides.insert(split.clone(), sides.iter().map(|side| side.iter().filter_map(node).collect()).collect());
+        let as_node = |end: &Endpoint| if let Endpoint::Node(node) = end { Some(*node) } else { None };
+        let nodes_by_side = sides.iter().map(|side| side.iter().filter_map(as_node).collect()).collect();
+
+        let split = Fault::Split(label);
+        self.sides.insert(split.clone(), nodes_by_side);
         vec![split]
     }
 
@@ -88,10 +101,11 @@ impl Bands {
         }
     }
 
-    fn end(&mut self, moment: EventRef, which: impl Fn(&Fault) -> bool) {
-        let over: Vec<Fault> = self.open.keys().filter(|fault| which(fault)).cloned().collect();
-        for fault in over {
-            if let Some(band) = self.open.remove(&fault).and_then(|place| self.all.get_mut(place)) {
+    /// Ends the open spans whose faults meet a condition.
+    fn end(&mut self, moment: EventRef, is_over: impl Fn(&Fault) -> bool) {
+        let ended: Vec<Fault> = self.open.keys().filter(|fault| is_over(fault)).cloned().collect();
+        for fault in ended {
+            if let Some(band) = self.open.remove(&fault).and_then(|position| self.all.get_mut(position)) {
                 band.until = Some(moment);
             }
         }
@@ -112,18 +126,19 @@ impl Bands {
             }
             Event::Cause(cause) => {
                 self.finish_link_changes(&before.cuts);
+                // A moot cause is one that the simulator has ignored, such as the crash of a node that is down.
                 if seen.moot.is_none() {
-                    self.cause(cause, moment);
+                    self.on_cause(cause, moment);
                 }
             }
-            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.down(*node, moment),
+            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.go_down(*node, moment),
             Event::Effect(_) => {}
         }
     }
 
-    fn cause(&mut self, cause: &Cause, moment: EventRef) {
+    fn on_cause(&mut self, cause: &Cause, moment: EventRef) {
         match *cause {
-            Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. } => self.down(node, moment),
+            Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. } => self.go_down(node, moment),
             Cause::Boot { node, .. } => self.end(moment, |fault| *fault == Fault::Down(node)),
             Cause::Disk { node, fault: DiskFault::Lies { lies: true } } => self.begin(Fault::Lies(node), moment),
             Cause::Disk { node, fault: DiskFault::Lies { lies: false } } => {
@@ -145,24 +160,26 @@ impl Bands {
 
     /// Inserts the span of a long wait, which is known only at its end. It merges overlapping spans of one fault.
     fn add_wait(&mut self, band: Band) {
-        if let Some(place) = self.last_waits.get(&band.fault)
-            && let Some(until) = &mut self.all[*place].until
+        if let Some(position) = self.last_waits.get(&band.fault)
+            && let Some(until) = &mut self.all[*position].until
             && until.event >= band.from.event
         {
             *until = band.until.unwrap_or(*until).max(*until);
             return;
         }
-        let place = self.all.partition_point(|other| other.from.event <= band.from.event);
-        // The later spans move by one place.
-        for after in self.open.values_mut().chain(self.last_waits.values_mut()).filter(|after| **after >= place) {
-            *after += 1;
+        let position = self.all.partition_point(|other| other.from.event <= band.from.event);
+        // The later spans move by one.
+        for other in self.open.values_mut().chain(self.last_waits.values_mut()) {
+            if *other >= position {
+                *other += 1;
+            }
         }
-        self.last_waits.insert(band.fault.clone(), place);
-        self.all.insert(place, band);
+        self.last_waits.insert(band.fault.clone(), position);
+        self.all.insert(position, band);
     }
 
     /// A node goes down, which also ends its pause.
-    fn down(&mut self, node: NodeId, moment: EventRef) {
+    fn go_down(&mut self, node: NodeId, moment: EventRef) {
         self.end(moment, |fault| *fault == Fault::Paused(node));
         self.begin(Fault::Down(node), moment);
     }
@@ -171,9 +188,11 @@ impl Bands {
     fn finish_link_changes(&mut self, cuts: &Cuts) {
         let Some(moment) = self.link_changes.take() else { return };
         let faults = self.link_faults(cuts);
-        let of_links = |fault: &Fault| matches!(fault, Fault::Split(_) | Fault::Cut(_));
-        self.end(moment, |fault| of_links(fault) && !faults.contains(fault));
-        faults.into_iter().for_each(|fault| self.begin(fault, moment));
+        let is_link_fault = |fault: &Fault| matches!(fault, Fault::Split(_) | Fault::Cut(_));
+        self.end(moment, |fault| is_link_fault(fault) && !faults.contains(fault));
+        for fault in faults {
+            self.begin(fault, moment);
+        }
     }
 
     /// Computes the spans that may still change, after the last event so far.
@@ -185,7 +204,7 @@ impl Bands {
         }
         // Of several waits for one disk or link, the oldest counts.
         let mut waiting: Map<Fault, Band> = Map::default();
-        for band in self.waits.at(now.at()) {
+        for band in self.waits.unfinished(now.at()) {
             if waiting.get(&band.fault).is_none_or(|other| band.from < other.from) {
                 waiting.insert(band.fault.clone(), band);
             }

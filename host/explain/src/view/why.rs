@@ -1,7 +1,21 @@
-//! The rule behind an event, with the values that were compared.
+//! Answers the page's question "Why?" for one event: with the rule behind it, and the values that were compared.
 //!
-//! A [`Why`] explains a rejected message, a new role or an entry that is not committed. It has a headline, the compared
-//! values and the rule. The rule is one of Raft, or one of raftbox where the network or a disk decided.
+//! The answer is a [`Why`]. Its rule is one of Raft, or one of raftbox where the network or a disk has decided:
+//!
+//! ```text
+//! headline  S2 denies S3's vote request: it already voted for S1 in term 4 (paper, 5.2)
+//! rows      term: 4; own vote in it: S1
+//! rule      Grant the vote only if votedFor is null or the candidate: ...
+//! ```
+//!
+//! An event is a cause, which is an input such as a crash, or an effect of a node. A cause is *moot* if the simulator
+//! has ignored it, such as the crash of a node that is down. A [`Scene`] has the event and the state before it.
+//!
+//! | file | content |
+//! |---|---|
+//! | `note`, `refusal` | the steps of Raft that a node reports |
+//! | [`commit`] | why an entry is committed, or is not |
+//! | [`rule`], `explanation` | the texts of the rules, and the type of the answer |
 
 pub mod commit;
 mod explanation;
@@ -21,30 +35,30 @@ use raftbox_event::{Cause, ClientId, Decision, Effect, Endpoint, Event, MessageN
 /// Explains an event; `None` if no rule decided it.
 #[must_use]
 pub fn of(scene: &Scene<'_>) -> Option<Why> {
-    let why = rule_of(scene)?;
+    let why = find_rule(scene)?;
     Some(Why { headline: scene.sentence().text, ..why })
 }
 
 /// The rule behind an event and its values, without a headline.
-fn rule_of(scene: &Scene<'_>) -> Option<Why> {
+fn find_rule(scene: &Scene<'_>) -> Option<Why> {
     let event = scene.seen.observed.event;
     if let (Event::Cause(_), Some(moot)) = (event, scene.seen.moot) {
         return Some(Why::by(rule::MOOT).row("reason", moot.words()));
     }
     if let Event::Cause(Cause::Lose { message, .. }) = event {
-        return Some(of_loss(scene, *message));
+        return Some(explain_loss(scene, *message));
     }
-    // The other rules are about guests.
+    // The other rules need nodes that report their steps of Raft. Ordinary programs do not.
     if scene.tables.programs.is_some() {
         return None;
     }
     match event {
-        Event::Cause(cause) => of_cause(scene, cause),
-        Event::Effect(Effect::Note { node, .. }) => note::of(scene, *node, scene.seen.body()?),
+        Event::Cause(cause) => explain_cause(scene, cause),
+        Event::Effect(Effect::Note { node, .. }) => note::explain(scene, *node, scene.seen.body()?),
         Event::Effect(Effect::Sent { message: MessageName { to: Endpoint::Client(client), .. }, operation, bytes }) => {
-            Some(of_reply(*client, *operation, bytes))
+            Some(explain_reply(*client, *operation, bytes))
         }
-        Event::Effect(Effect::Received { client, operation, body }) => Some(of_reply(*client, *operation, body)),
+        Event::Effect(Effect::Received { client, operation, body }) => Some(explain_reply(*client, *operation, body)),
         Event::Effect(Effect::Halted { code, .. }) => Some(Why::by(rule::HALT).row("code of the guest", code)),
         Event::Effect(Effect::Trapped { .. }) => Some(Why::by(rule::TRAP)),
         Event::Effect(Effect::Moot { reason }) => Some(Why::by(rule::MOOT).row("reason", reason.words())),
@@ -52,11 +66,11 @@ fn rule_of(scene: &Scene<'_>) -> Option<Why> {
     }
 }
 
-fn of_cause(scene: &Scene<'_>, cause: &Cause) -> Option<Why> {
+fn explain_cause(scene: &Scene<'_>, cause: &Cause) -> Option<Why> {
     Some(match cause {
         Cause::Boot { node, .. } => {
-            let in_doubt = scene.before.node(*node).map_or(0, |node| node.unsynced.bytes());
-            Why::by(rule::BOOT).row("bytes not synced before the crash", in_doubt)
+            let unsynced_bytes = scene.before.node(*node).map_or(0, |node| node.unsynced.bytes());
+            Why::by(rule::BOOT).row("bytes not synced before the crash", unsynced_bytes)
         }
         Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. } => {
             let before = scene.before.node(*node)?;
@@ -65,7 +79,7 @@ fn of_cause(scene: &Scene<'_>, cause: &Cause) -> Option<Why> {
                 .row("log on disk up to", before.noted.durable)
                 .row("unsynced bytes", before.unsynced.bytes())
         }
-        Cause::Wake { node, .. } => of_alarm(scene, *node),
+        Cause::Wake { node, .. } => explain_alarm(scene, *node),
         Cause::Synced { status, .. } if *status != 0 => Why::by(rule::SYNC_FAILED).row("status", status),
         Cause::Disk { fault, .. } => {
             Why::by(rule::DISK).row("the node", "gets no message about it").row("its disk", fault.words())
@@ -86,7 +100,7 @@ fn of_cause(scene: &Scene<'_>, cause: &Cause) -> Option<Why> {
     })
 }
 
-fn of_loss(scene: &Scene<'_>, name: MessageName) -> Why {
+fn explain_loss(scene: &Scene<'_>, name: MessageName) -> Why {
     let is_cut = scene.before.cuts.is_cut(name.from, name.to);
     let (rule, link) = if is_cut { (rule::CUT, "is cut") } else { (rule::LOSS, "works") };
     let why = Why::by(rule).row(format!("link {}→{}", name.from, name.to), link);
@@ -94,7 +108,7 @@ fn of_loss(scene: &Scene<'_>, name: MessageName) -> Why {
     why.row("sent", seconds(message.sent.at))
 }
 
-fn of_alarm(scene: &Scene<'_>, node: NodeId) -> Why {
+fn explain_alarm(scene: &Scene<'_>, node: NodeId) -> Why {
     let mut why = Why::by(rule::ALARM);
     let Some(before) = scene.before.node(node) else { return why };
     if let Some(alarm) = before.alarm {
@@ -105,7 +119,7 @@ fn of_alarm(scene: &Scene<'_>, node: NodeId) -> Why {
 }
 
 /// Explains the answer to a client.
-fn of_reply(client: ClientId, operation: u64, body: &[u8]) -> Why {
+fn explain_reply(client: ClientId, operation: u64, body: &[u8]) -> Why {
     let reply = Reply::decode(body);
     let rule = match reply {
         Some(Reply::Redirect(_)) => rule::REDIRECT,

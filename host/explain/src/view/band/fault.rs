@@ -1,4 +1,5 @@
-//! The faults that last for a time, and their names.
+//! The faults that last for a time, such as "S2 is down", and their names. The page draws each as a band along its
+//! timeline.
 
 use crate::phrases::clock;
 use raftbox_event::{Endpoint, NodeId};
@@ -6,7 +7,7 @@ use raftbox_observe::EventRef;
 use raftbox_observe::links::Link;
 
 /// A clock that is wrong by fewer parts per million is not worth a note.
-const CLOCK_PPM: i32 = 10_000;
+const NOTABLE_DRIFT_PPM: i32 = 10_000;
 
 /// A fault.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,7 +20,7 @@ pub enum Fault {
     Clock(NodeId, i32),
     /// A node's disk reports syncs as done, and saves nothing.
     Lies(NodeId),
-    /// The network is split into these sides.
+    /// The network is split into these sides, such as `S1 | S2 S3`.
     Split(String),
     /// A link is cut in one direction.
     Cut(Link),
@@ -38,7 +39,7 @@ impl Fault {
         format!("{}{possessive} {}", Endpoint::of_node(node), self.label())
     }
 
-    /// Its name without its node, for the lane of that node.
+    /// Its name without its node, for a drawing that has a line for each node.
     #[doc(hidden)]
     #[must_use]
     pub fn label(&self) -> String {
@@ -54,12 +55,12 @@ impl Fault {
         }
     }
 
-    /// The note in the row of a node, if this is a fault of its disk or its clock.
+    /// The remark beside a node in a figure, if this is a fault of its disk or its clock.
     pub(crate) fn row_note(&self, id: NodeId) -> Option<&'static str> {
         match *self {
             Self::Stalled(node) if node == id => Some("disk hangs"),
             Self::Lies(node) if node == id => Some("disk lies"),
-            Self::Clock(node, ppm) if node == id && ppm.abs() >= CLOCK_PPM => {
+            Self::Clock(node, ppm) if node == id && ppm.abs() >= NOTABLE_DRIFT_PPM => {
                 Some(if ppm > 0 { "fast clock" } else { "slow clock" })
             }
             _ => None,

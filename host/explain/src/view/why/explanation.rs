@@ -1,15 +1,15 @@
-//! The type of an explanation, and the methods that build one.
+//! The page's answer to the question "Why?" about an event or a log entry, and the methods that build it.
 
 use super::rule::Rule;
 
-/// An explanation.
+/// An explanation: what has happened, the rule behind it, and the values that the rule compares.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Why {
     /// The explained event, as a sentence.
     pub headline: String,
     /// The compared values, each with its name.
     pub rows: Vec<(String, String)>,
-    /// The rule.
+    /// The rule of Raft, or of the simulator.
     pub rule: Rule,
 }
 

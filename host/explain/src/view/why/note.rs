@@ -1,6 +1,9 @@
-//! The rules behind the notes in which a node reports its state, such as a new role or a commit.
+//! Explains the notes of a node: the reports in which it announces a step of Raft, such as a new role or a commit.
+//!
+//! For each kind of note, this file chooses the rule of Raft, and adds the values that the rule compares as rows. They
+//! come from the node's state before the note. `7@2` means the entry with index 7 and term 2.
 
-use super::commit::{copies, majority};
+use super::commit::{describe_majority, with_copies};
 use super::explanation::Why;
 use super::rule;
 use crate::view::message::Shape;
@@ -13,16 +16,16 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_observe::nodes;
 
 /// The rule behind a note, with the compared values.
-pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body) -> Option<Why> {
+pub(super) fn explain(scene: &Scene<'_>, node: NodeId, body: &Body) -> Option<Why> {
     let before = &scene.before.node(node)?.noted;
     Some(match body {
-        Body::Refused { refusal, .. } => super::refusal::of(refusal),
-        Body::Role { role, term, leader } => of_role(scene, node, *role, *term, *leader, before),
+        Body::Refused { refusal, .. } => super::refusal::explain(refusal),
+        Body::Role { role, term, leader } => explain_role(scene, node, *role, *term, *leader, before),
         Body::HardState { term, vote } => {
             Why::by(rule::PERSISTENT).row("currentTerm", term).row("votedFor", name_or(*vote, "nobody"))
         }
-        Body::Recovered { last, .. } => {
-            Why::by(rule::PERSISTENT).row("last entry on disk", last.0).row("last entry before", before.log.last())
+        Body::Recovered { last: (last_index, _), .. } => {
+            Why::by(rule::PERSISTENT).row("last entry on disk", last_index).row("last entry before", before.log.last())
         }
         Body::Durable { last } => {
             Why::by(rule::PERSISTENT).row("on disk up to", last).row("in memory up to", before.log.last())
@@ -38,8 +41,8 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body) -> Option<Why> {
         }
         Body::Truncate { from } => {
             let mut why = Why::by(rule::APPEND_CONFLICT).row("own entry", format!("{from}@{}", before.log.term(*from)));
-            let theirs = scene.before.node(before.leader).map(|leader| leader.noted.log.term(*from));
-            if let Some(term) = theirs.filter(|term| *term > 0) {
+            let leader_term = scene.before.node(before.leader).map(|leader| leader.noted.log.term(*from));
+            if let Some(term) = leader_term.filter(|term| *term > 0) {
                 why = why.row("leader's entry", format!("{from}@{term}"));
             }
             why.row("leader", name_or(before.leader, "unknown")).row("own commitIndex", before.commit)
@@ -49,7 +52,7 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body) -> Option<Why> {
                 .row("currentTerm", before.term)
                 .row("term of the entry", before.log.term(*index))
                 .row("commitIndex before", before.commit);
-            copies(why, scene.before, node, *index, before.log.term(*index))
+            with_copies(why, scene.before, node, *index, before.log.term(*index))
         }
         Body::Commit { index } => Why::by(rule::COMMIT_FOLLOWER)
             .row("commitIndex before", before.commit)
@@ -63,8 +66,8 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body) -> Option<Why> {
             Why::by(rule::SNAPSHOT).row("covers the log up to", index).row("own last index before", before.log.last())
         }
         Body::Read { mode, index, .. } => {
-            let safe = if *mode == ReadMode::Local { "nothing: it may miss a write" } else { mode.word() };
-            Why::by(rule::READ).row("made safe by", safe).row("lastApplied", index)
+            let protection = if *mode == ReadMode::Local { "nothing: it may miss a write" } else { mode.word() };
+            Why::by(rule::READ).row("made safe by", protection).row("lastApplied", index)
         }
         Body::Lease { until } => Why::by(rule::LEASE).row("end on the node's own clock, µs", until),
         Body::Property { kind, value, .. } => Why::by(rule::PROPERTY).row("claim", kind.word()).row("value", value),
@@ -72,18 +75,19 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body) -> Option<Why> {
 }
 
 /// The rule behind a new role.
-fn of_role(scene: &Scene<'_>, node: NodeId, role: Role, term: u64, leader: NodeId, before: &nodes::Node) -> Why {
+fn explain_role(scene: &Scene<'_>, node: NodeId, role: Role, term: u64, leader: NodeId, before: &nodes::Node) -> Why {
+    // The milestone of this event has the details that the note lacks, such as the start of the campaign.
     let milestone = scene.tables.beats.of(scene.seen.observed.index).map(|milestone| &milestone.what);
-    let terms = |why: Why| why.row("currentTerm before", before.term).row("term now", term);
+    let with_terms = |why: Why| why.row("currentTerm before", before.term).row("term now", term);
     match role {
         Role::PreCandidate => {
             Why::by(rule::PRE_VOTE).row("currentTerm", term).row("known leader", name_or(before.leader, "none"))
         }
         Role::Candidate => match milestone {
             Some(What::Asks { told_by: Some(leader), .. }) => {
-                terms(Why::by(rule::TRANSFER)).row("old leader", format!("S{leader}"))
+                with_terms(Why::by(rule::TRANSFER)).row("old leader", format!("S{leader}"))
             }
-            _ => terms(Why::by(rule::ELECTION_TIMEOUT)),
+            _ => with_terms(Why::by(rule::ELECTION_TIMEOUT)),
         },
         Role::Leader => {
             // Only the votes that had arrived, because a leader waits for no others.
@@ -96,10 +100,10 @@ fn of_role(scene: &Scene<'_>, node: NodeId, role: Role, term: u64, leader: NodeI
             Why::by(rule::MAJORITY)
                 .row("term", term)
                 .row("votes so far", votes.join(", "))
-                .row("votes needed", majority(scene.before, node))
+                .row("votes needed", describe_majority(scene.before, node))
         }
         Role::Follower | Role::Learner if before.role.is_none() => Why::by(rule::FOLLOW).row("term", term),
-        Role::Follower | Role::Learner if term > before.term => terms(Why::by(rule::HIGHER_TERM)),
+        Role::Follower | Role::Learner if term > before.term => with_terms(Why::by(rule::HIGHER_TERM)),
         Role::Follower | Role::Learner if before.role == Some(Role::Leader) => {
             let rule = match milestone {
                 Some(What::StepsDown(Reason::Disk)) => rule::DISK_STALL,
@@ -109,8 +113,8 @@ fn of_role(scene: &Scene<'_>, node: NodeId, role: Role, term: u64, leader: NodeI
             Why::by(rule).row("term", term)
         }
         Role::Follower | Role::Learner => {
-            let asked = matches!(before.role, Some(Role::Candidate | Role::PreCandidate));
-            let why = Why::by(if asked { rule::OTHER_LEADER } else { rule::FOLLOW }).row("term", term);
+            let was_candidate = matches!(before.role, Some(Role::Candidate | Role::PreCandidate));
+            let why = Why::by(if was_candidate { rule::OTHER_LEADER } else { rule::FOLLOW }).row("term", term);
             if leader == 0 { why } else { why.row("leader", format!("S{leader}")) }
         }
     }

@@ -1,27 +1,37 @@
-//! The rules behind the refusals of a node.
+//! Explains why a node denies a vote, rejects an append or a request, or steps down.
+//!
+//! The node reports such a step as a [`Refusal`], with the values that it has compared. This file names the rule, and
+//! makes a row of each value. `7@2` means the entry with index 7 and term 2.
 
 use super::explanation::Why;
 use super::rule;
 use crate::phrases::milliseconds;
+use crate::situations::{LastEntry, LogOrder};
 use crate::view::node::name_or;
 use raftbox_abi::note::Refusal;
 
 /// The values that a node compared, and its rule.
-pub(super) fn of(refusal: &Refusal) -> Why {
+pub(super) fn explain(refusal: &Refusal) -> Why {
     let entry = |(index, term): (u64, u64)| format!("{index}@{term}");
-    let terms = |why: Why, mine: u64, theirs: u64, whose: &str| {
+    let with_terms = |why: Why, mine: u64, theirs: u64, whose: &str| {
         why.row(format!("term of the {whose}"), theirs).row("own term", mine)
     };
     match *refusal {
-        Refusal::VoteStaleTerm { mine, theirs } => terms(Why::by(rule::VOTE_TERM), mine, theirs, "candidate"),
-        Refusal::AppendStaleTerm { mine, theirs } => terms(Why::by(rule::APPEND_TERM), mine, theirs, "sender"),
+        Refusal::VoteStaleTerm { mine, theirs } => with_terms(Why::by(rule::VOTE_TERM), mine, theirs, "candidate"),
+        Refusal::AppendStaleTerm { mine, theirs } => with_terms(Why::by(rule::APPEND_TERM), mine, theirs, "sender"),
         Refusal::VoteTaken { term, by } => {
             Why::by(rule::VOTE_ONCE).row("term", term).row("own vote in it", format!("S{by}"))
         }
-        Refusal::VoteOlderLog { mine, theirs } => Why::by(rule::VOTE_LOG)
-            .row("candidate's last entry", entry(theirs))
-            .row("own last entry", entry(mine))
-            .row("decided by", if mine.1 == theirs.1 { "the index" } else { "the term" }),
+        Refusal::VoteOlderLog { mine, theirs } => {
+            let decisive = match LogOrder::compare(LastEntry::from_pair(theirs), LastEntry::from_pair(mine)) {
+                LogOrder::SameTerm(_) => "the index",
+                LogOrder::LaterTerm | LogOrder::EarlierTerm => "the term",
+            };
+            Why::by(rule::VOTE_LOG)
+                .row("candidate's last entry", entry(theirs))
+                .row("own last entry", entry(mine))
+                .row("decided by", decisive)
+        }
         Refusal::VoteLeaderAlive { leader, heard, minimum } => Why::by(rule::VOTE_ALIVE)
             .row("leader", format!("S{leader}"))
             .row("heard", format!("{} ago", milliseconds(heard)))

@@ -1,0 +1,98 @@
+//! The comparisons behind Raft's decisions: which log is more up to date, which servers have an entry, and whether a
+//! leader may commit it.
+
+use raftbox_observe::nodes::Node;
+use std::cmp::Ordering;
+
+/// The last entry of a log. Both numbers are 0 in an empty log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct LastEntry {
+    pub(crate) index: u64,
+    pub(crate) term: u64,
+}
+
+impl LastEntry {
+    /// Converts the pair that notes and messages have.
+    pub(crate) fn from_pair((index, term): (u64, u64)) -> Self {
+        Self { index, term }
+    }
+}
+
+/// A candidate's log, compared with that of a voter (paper, 5.4.1).
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LogOrder {
+    LaterTerm,
+    EarlierTerm,
+    /// Both logs end in the same term, so their last indexes decide.
+    SameTerm(Ordering),
+}
+
+impl LogOrder {
+    pub(crate) fn compare(candidate: LastEntry, voter: LastEntry) -> Self {
+        match candidate.term.cmp(&voter.term) {
+            Ordering::Greater => Self::LaterTerm,
+            Ordering::Less => Self::EarlierTerm,
+            Ordering::Equal => Self::SameTerm(candidate.index.cmp(&voter.index)),
+        }
+    }
+
+    /// Whether the candidate's log is less up to date, so that the voter must deny its vote.
+    pub(crate) fn is_behind(self) -> bool {
+        matches!(self, Self::EarlierTerm | Self::SameTerm(Ordering::Less))
+    }
+}
+
+/// A server's copy of an entry.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EntryCopy {
+    OnDisk,
+    InMemory,
+    /// The log is too short, or has an entry of another term at that index.
+    Absent,
+}
+
+impl EntryCopy {
+    pub(crate) fn find(server: &Node, index: u64, term: u64) -> Self {
+        if server.log.term(index) != term {
+            Self::Absent
+        } else if index <= server.durable {
+            Self::OnDisk
+        } else {
+            Self::InMemory
+        }
+    }
+}
+
+/// The result of the leader's rule for commits (paper, 5.4.2), for one entry.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CommitRule {
+    /// A majority has the entry, and it is of the leader's term.
+    Allows,
+    /// A majority has the entry, but it is of an earlier term. It is committed only together with a later entry.
+    EarlierTerm,
+    NoMajority,
+}
+
+impl CommitRule {
+    pub(crate) fn apply(leader: &Node, index: u64, is_on_majority: bool) -> Self {
+        if !is_on_majority {
+            Self::NoMajority
+        } else if leader.log.term(index) == leader.term {
+            Self::Allows
+        } else {
+            Self::EarlierTerm
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_term_counts_before_the_length() {
+        let voter = LastEntry { index: 5, term: 2 };
+        let is_behind = |candidate| LogOrder::compare(LastEntry::from_pair(candidate), voter).is_behind();
+        assert_eq!([(9, 1), (4, 2), (5, 2), (1, 3)].map(is_behind), [true, true, false, false]);
+    }
+}
