@@ -1,7 +1,17 @@
-//! The figure: a row for each server with its role, term, vote and log, as in the Raft paper. The page draws it, and the command prints it.
+//! Makes figures: pictures of a cluster as in the Raft paper, with a row for each server's role, term, vote and log.
 //!
-//! A figure marks the changes since an earlier moment. It also explains one *decision*, such as a vote, with the messages that led to
-//! it and the values that the server compared.
+//! Lessons and the explanations of failures have a figure for each step. The page draws it, and the command prints it:
+//!
+//! ```text
+//! C1: write x=9 to S1 → waiting…  on 2 of 3 servers
+//!               term  vote  1        2
+//! S1  leader    1     S1    [1 x=1]  (1 x=9)
+//! S2  follower  1     S1    [1 x=1]  (1 x=9)*  ← S1: previous entry matches ✓
+//! S3  crashed   1     –     [1 x=1]
+//! ```
+//!
+//! A figure marks the changes since an earlier moment, here with `*`. It also explains one *decision*, such as a vote
+//! or the check of an append, with the messages that led to it and the values that the server compared.
 //!
 //! | file | concept |
 //! |---|---|
@@ -11,13 +21,13 @@
 //! | `content` | the labels of entries |
 //! | `rows` | the state of the servers and of the network |
 //! | `clients` | the requests of clients, and their answers |
-//! | `exchange` | the messages of a span, with their fates and replies |
+//! | `exchange` | the messages between servers, with their arrivals and replies |
 //! | `decision` | the reasons of a decision |
 //! | `judge` | the decisions that break a rule |
 //! | `rpc` | the paper's name of a message |
-//! | `live` | the rows of a run that plays |
+//! | `live` | the figure of a run that plays |
 //! | `text` | the figure as a table, and in sentences |
-//! | `failure` | a figure for each line of an account |
+//! | `failure` | a figure for each step that has led to a failure |
 
 mod clients;
 mod columns;
@@ -50,7 +60,10 @@ use scene::Scene;
 const ROWS_MAX: usize = 7;
 
 impl Figure {
-    /// Returns the figure of a moment, in a run with these [`objections`]. With `has_reader`, C1 is called "You".
+    /// Returns the figure of a moment.
+    ///
+    /// `breaches` has the steps that break a rule, from [`objections`]. `parts` says what the figure should show. With
+    /// `has_reader`, C1 stands for the person who follows a lesson, and is called "You".
     #[must_use]
     pub fn new(
         recording: &Recording,
@@ -61,24 +74,30 @@ impl Figure {
     ) -> Self {
         let now = Scene { breaches, ..Scene::new(recording, parts, moment.events.end, Some(moment.at)) };
         let before = Scene::new(recording, parts, moment.before, None);
-        let ids = Vec::from_iter(now.view.shown().map(|(id, _)| id));
-        let shown = Vec::from_iter(ids.iter().copied().filter(|id| now.shows(*id)));
+        let servers = Vec::from_iter(now.view.shown().map(|(id, _)| id));
+        let shown = Vec::from_iter(servers.iter().copied().filter(|id| now.shows(*id)));
+
+        // The decision comes first, because the entries that it compares need columns.
         let mut decision = decision::explain(&now, moment.events.start);
         decision.arrows.retain(|arrow| shown.contains(&arrow.from) && shown.contains(&arrow.to));
         decision.counted.retain(|id| shown.contains(id));
-        let columns = columns::of(&now, &before, &shown, decision.compared.values().map(|(index, _)| *index));
-        let mut rows = rows::of(&now, &before, &shown, &columns);
+        let columns = columns::choose(&now, &before, &shown, decision.compared.values().map(|(index, _)| *index));
+
+        let mut rows = rows::build(&now, &before, &shown, &columns);
         for row in &mut rows {
-            if let Some((index, is_good)) = decision.compared.get(&row.ids.0) {
+            let id = row.first_server();
+            if let Some((index, is_good)) = decision.compared.get(&id) {
                 let column = columns.iter().position(|column| (column.first..=column.last).contains(index));
                 row.compared = column.map(|column| (column, *is_good));
             }
-            row.note.splice(..0, decision.notes.remove(&row.ids.0).unwrap_or_default());
+            // The note of the decision goes before that about deleted entries.
+            row.note.splice(..0, decision.notes.remove(&id).unwrap_or_default());
         }
+
         let mut figure = Self {
-            requests: clients::of(&now, &before, has_reader),
+            requests: clients::describe_requests(&now, &before, has_reader),
             healed: rows::has_healed(&now, &before),
-            hidden: ids.len() - shown.len(),
+            hidden: servers.len() - shown.len(),
             columns,
             rows,
             rpc: if decision.arrows.is_empty() { None } else { decision.rpc },
@@ -91,24 +110,29 @@ impl Figure {
         figure
     }
 
-    /// Folds equal neighbours into one row, if there are many rows.
+    /// Folds equal neighbours into one row, such as "S4–S7", if there are many rows.
     fn fold_rows(&mut self) {
         if self.rows.len() <= ROWS_MAX {
             return;
         }
-        let (arrows, counted) = (&self.arrows, &self.counted);
-        let senders =
-            |id: NodeId| Vec::from_iter(arrows.iter().filter(|one| one.to == id).map(|one| (one.from, one.lost)));
-        // An arrow must start at a row of its own.
-        let sends = |id: NodeId| arrows.iter().any(|one| one.from == id);
-        self.rows.dedup_by(|row, above| {
-            let (id, other) = (row.ids.0, above.ids.0);
-            let is_neighbour = id == above.ids.1 + 1 && !above.split.is;
+        let Self { rows, arrows, counted, .. } = self;
+        let incoming = |id: NodeId| {
+            Vec::from_iter(arrows.iter().filter(|arrow| arrow.to == id).map(|arrow| (arrow.from, arrow.lost)))
+        };
+        let sends = |id: NodeId| arrows.iter().any(|arrow| arrow.from == id);
+
+        rows.dedup_by(|row, above| {
+            let id = row.first_server();
+            let other = above.first_server();
+            let is_neighbour = id == above.last_server() + 1 && !above.split.is;
             let has_same_state = *row == Row { ids: row.ids, split: row.split.clone(), ..above.clone() };
-            let has_same_part = senders(id) == senders(other) && counted.contains(&id) == counted.contains(&other);
+            let has_same_part = incoming(id) == incoming(other) && counted.contains(&id) == counted.contains(&other);
+
+            // An arrow must start at a row of its own.
             let folds = is_neighbour && has_same_state && has_same_part && !sends(id) && !sends(other);
             if folds {
-                (above.ids.1, above.split) = (row.ids.1, row.split.clone());
+                above.ids = (other, row.last_server());
+                above.split = row.split.clone();
             }
             folds
         });
@@ -116,18 +140,22 @@ impl Figure {
 
     /// Flags the rows that differ from those of another figure. Returns whether anything differs.
     pub fn flag_differences(&mut self, other: &Self) -> bool {
-        // A row that differs only by a lost message has decided nothing.
-        let decided = |row: &Row, arrows: &[Arrow]| {
-            let is_lost = arrows.iter().any(|arrow| arrow.to == row.ids.0 && arrow.lost);
-            Row { flag: None, compared: None, note: if is_lost { Vec::new() } else { row.note.clone() }, ..row.clone() }
-        };
         let mut differs = self.requests != other.requests;
         for row in &mut self.rows {
             let theirs = other.rows.iter().find(|theirs| theirs.ids == row.ids);
-            if theirs.is_none_or(|theirs| decided(row, &self.arrows) != decided(theirs, &other.arrows)) {
-                (row.flag, differs) = (Some(Flag::Differs), true);
+            if theirs.is_none_or(|theirs| comparable(row, &self.arrows) != comparable(theirs, &other.arrows)) {
+                row.flag = Some(Flag::Differs);
+                differs = true;
             }
         }
         differs
     }
+}
+
+/// Returns a row without the parts that are no difference between two runs.
+fn comparable(row: &Row, arrows: &[Arrow]) -> Row {
+    // A server whose message is lost has decided nothing, so its note does not count.
+    let is_message_lost = arrows.iter().any(|arrow| arrow.to == row.first_server() && arrow.lost);
+    let note = if is_message_lost { Vec::new() } else { row.note.clone() };
+    Row { flag: None, compared: None, note, ..row.clone() }
 }

@@ -4,8 +4,8 @@
 //!
 //! | file | situation | described by |
 //! |---|---|---|
-//! | `partition` | cut links divide the cluster into sides | the story (`timeline`), and the film through `view::band` |
-//! | `transit` | a message has been on its way for some time | the same |
+//! | `partition` | cut links divide the cluster into sides | `timeline` and `view::band` |
+//! | `transit` | a message has been on its way for some time | `timeline` and `view::band` |
 //! | `logs` | how logs compare, and whether an entry can be committed | `view::why` and `figure::decision` |
 //!
 //! `turning_point` does the same for crashes and changes of roles, and `stalls` for disks that do not answer.

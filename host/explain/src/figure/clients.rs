@@ -1,9 +1,17 @@
-//! The requests in a figure: the last operation of each client, its answer, and the fate of a write.
+//! The lines above the rows of a figure: the last request of each client, its answer, and what has become of a write.
+//!
+//! ```text
+//! C1: write x=9 to S1 → ✓ “ok”  on 2 of 3 servers
+//! C2: read from S3 → “1”  ✗ an old value
+//! ```
+//!
+//! A [`Scene`] is the state of the run that the figure shows. An [`Operation`] is the record of a client's request,
+//! with its attempts and its outcome. Its [`Command`] is the content, such as a put.
 
 use super::model::{Request, Token};
 use super::scene::Scene;
 use crate::phrases::{QUOTED_MAX, node_names};
-use crate::view::client::{Operation, Outcome};
+use crate::view::client::{Attempt, Operation, Outcome};
 use crate::view::label;
 use raftbox_abi::client::{self, Operation as Command, Reply};
 use raftbox_abi::note::ReadMode;
@@ -11,31 +19,88 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{ClientId, Effect, Event, NodeId};
 
 /// The number of last entries of a log in which a write is looked for.
-const SEARCHED: u64 = 1000;
+const SEARCHED_MAX: u64 = 1000;
 
-/// Returns the label of an entry with this command.
-pub(super) fn label(command: &Command<'_>) -> String {
+/// Returns the lines of the clients that the figure shows, with the changes since the state `before`.
+///
+/// With `has_reader`, C1 stands for the person who follows the lesson, and is called "You".
+pub(super) fn describe_requests(now: &Scene<'_>, before: &Scene<'_>, has_reader: bool) -> Vec<Request> {
+    let mut requests = Vec::new();
+    for operation in choose_operations(now) {
+        let name = if has_reader && operation.client == 1 { "You".into() } else { format!("C{}", operation.client) };
+        let Some(mut request) = now.describe_request(operation, &name) else { continue };
+        match before.describe_request(operation, &name) {
+            Some(old) => {
+                request.asks.compare(&old.asks);
+                request.answer.compare(&old.answer);
+                request.fate.compare(&old.fate);
+            }
+            None => request.asks.new = true,
+        }
+        requests.push(request);
+    }
+    requests
+}
+
+/// Returns the last operation of each client, in the order of their starts. Beside a read stays the last write.
+fn choose_operations<'a>(scene: &Scene<'a>) -> Vec<&'a Operation> {
+    let mut chosen = Vec::new();
+    for (client, newest_first) in scene.operations() {
+        if !scene.parts.all_clients && !scene.parts.clients.contains(&client) {
+            continue;
+        }
+        let mut earlier = newest_first.peekable();
+        let Some(last) = earlier.next() else { continue };
+        if earlier.peek().is_none() && scene.only_opens_session(last) {
+            continue;
+        }
+        if scene.is_read(last) {
+            chosen.extend(earlier.find(|operation| !scene.is_read(operation)));
+        }
+        chosen.push(last);
+    }
+    chosen.shared_sort_by_key(|operation| operation.asked.event);
+    chosen
+}
+
+/// Returns the label of a log entry with this command, such as `x=9`.
+pub(super) fn entry_label(command: &Command<'_>) -> String {
     match command {
         Command::Get(_) | Command::Read(..) => "read".into(),
         _ => label::label(command),
     }
 }
 
-fn describe(command: &Command<'_>, to: NodeId) -> String {
+fn describe_command(command: &Command<'_>, server: NodeId) -> String {
     let names = |ids: &[u8]| node_names(&Vec::from_iter(ids.iter().map(|id| NodeId::from(*id))));
     match command {
-        Command::Read(mode @ (ReadMode::Local | ReadMode::Lease), _) => format!("{} read from S{to}", mode.word()),
-        Command::Get(_) | Command::Read(..) => format!("read from S{to}"),
+        Command::Read(mode @ (ReadMode::Local | ReadMode::Lease), _) => format!("{} read from S{server}", mode.word()),
+        Command::Get(_) | Command::Read(..) => format!("read from S{server}"),
         Command::Members { voters, learners, gone } => {
-            let parts = [("add", voters), ("add learner", learners), ("remove", gone)];
-            let parts =
-                parts.iter().filter(|(_, ids)| !ids.is_empty()).map(|(verb, ids)| format!("{verb} {}", names(ids)));
-            Vec::from_iter(parts).join(", ")
+            let mut changes = Vec::new();
+            for (verb, ids) in [("add", voters), ("add learner", learners), ("remove", gone)] {
+                if !ids.is_empty() {
+                    changes.push(format!("{verb} {}", names(ids)));
+                }
+            }
+            changes.join(", ")
         }
         Command::Transfer(node) => format!("let S{node} lead"),
-        Command::Compact => format!("snapshot on S{to}"),
-        _ => format!("write {} to S{to}", label(command)),
+        Command::Compact => format!("snapshot on S{server}"),
+        _ => format!("write {} to S{server}", entry_label(command)),
     }
+}
+
+/// Whether an operation has succeeded up to an event.
+fn has_succeeded(operation: &Operation, event: u64) -> bool {
+    matches!(operation.outcome(event), Some((_, Outcome::Done(_))))
+}
+
+/// An operation that changes a key.
+struct KeyWrite<'a> {
+    operation: &'a Operation,
+    /// The value of a put. Any other write counts as a possible source of each value.
+    value: Option<&'a [u8]>,
 }
 
 impl<'a> Scene<'a> {
@@ -47,38 +112,70 @@ impl<'a> Scene<'a> {
         matches!(self.command(operation), Some(Command::Get(_) | Command::Read(..)))
     }
 
-    /// Returns the operations that the clients have begun, each client's last one first.
+    /// Returns each client with the operations that it has begun, the newest first. Registrations are left out.
     pub(super) fn operations(&self) -> impl Iterator<Item = (ClientId, impl Iterator<Item = &'a Operation>)> {
-        self.recording.tables().operations.clients().map(move |(id, all)| {
-            let begun = all[..all.partition_point(|one| one.asked.event < self.events)].iter().rev();
-            (id, begun.filter(move |one| self.command(one).is_some_and(|command| command != Command::Register)))
+        let is_shown =
+            move |operation: &&Operation| self.command(operation).is_some_and(|command| command != Command::Register);
+        self.recording.tables().operations.clients().map(move |(client, all)| {
+            let begun = all.partition_point(|operation| operation.asked.event < self.events);
+            (client, all[..begun].iter().rev().filter(is_shown))
         })
     }
 
-    /// Whether it is a local read that has returned no old value. Scenarios open the session of a client with such a first request.
+    /// Whether it is a local read with a correct answer. Scenarios send such a first request only to open a session.
     fn only_opens_session(&self, operation: &Operation) -> bool {
-        let answered = operation.outcome(self.events.saturating_sub(1)).map(|(moment, _)| moment.event);
+        let Some((answered, _)) = operation.outcome(self.events.saturating_sub(1)) else { return false };
         matches!(self.command(operation), Some(Command::Read(ReadMode::Local, _)))
-            && answered.is_some_and(|event| !self.is_stale(operation, event))
+            && !self.is_stale_read(operation, answered.event)
     }
 
-    /// Whether the log or the snapshot of a server has the entry of a write.
-    fn has_write(&self, id: NodeId, operation: &Operation) -> bool {
-        let (entries, log) = (&self.recording.tables().entries, self.log(id));
-        let is_it = |index: u64| {
-            // The term 0 means unknown: of a leader's snapshot, a server knows only the last term. Then the newest entry up to that term
-            // counts.
-            let term = match log.term(index) {
-                0 => entries.newest(index, log.term(log.first() - 1)),
-                term => Some(term),
-            };
-            let request = term.and_then(|term| self.request_at(id, index, term));
-            request.is_some_and(|request| (request.client, request.number) == (operation.client, operation.number))
-                && !self.is_unsaved(id, index)
+    /// Returns the line of an operation; `None` if it has not been sent in this state.
+    fn describe_request(&self, operation: &Operation, name: &str) -> Option<Request> {
+        let command = self.command(operation)?;
+        let last_event = self.events.checked_sub(1)?;
+        let attempt = operation.attempts(last_event).last()?;
+
+        let succeeded_in = match operation.outcome(last_event) {
+            Some((moment, Outcome::Done(_))) => Some(moment.event),
+            _ => None,
         };
-        let newest = entries.request_of(operation.client, operation.number).and_then(|request| Some(request.entry?.0));
-        let last = log.last().saturating_sub(SEARCHED).max(1)..=log.last();
-        !self.is_wiped(id) && newest.into_iter().filter(|index| *index <= log.last()).chain(last).any(is_it)
+        let fate = match command {
+            Command::Get(_) | Command::Read(..) => {
+                let is_stale = succeeded_in.is_some_and(|event| self.is_stale_read(operation, event));
+                if is_stale { Some(Token::Bad("an old value".into())) } else { None }
+            }
+            Command::Members { .. } | Command::Transfer(_) | Command::Compact => None,
+            _ => Some(self.describe_copies(operation, succeeded_in.is_some())),
+        };
+        Some(Request {
+            name: name.into(),
+            asks: describe_command(&command, attempt.to).into(),
+            answer: self.describe_answer(operation, attempt, last_event).into(),
+            fate: fate.into(),
+        })
+    }
+
+    /// Returns the answer to the last attempt of an operation, or the words for its absence.
+    fn describe_answer(&self, operation: &Operation, attempt: &Attempt, last_event: u64) -> Token {
+        match operation.outcome(last_event) {
+            Some((moment, Outcome::Done(words))) => {
+                let answer = match self.client_reply(moment.event) {
+                    Some(Reply::Ok(client::Outcome::Value(Some(value)))) if value.len() <= QUOTED_MAX => {
+                        format!("“{}”", value.escape_ascii())
+                    }
+                    _ => format!("“{words}”"),
+                };
+                // The value of a read is no success in itself.
+                if self.is_read(operation) { Token::Text(answer) } else { Token::Good(answer) }
+            }
+            // Only one answer leaves the outcome unknown.
+            Some((moment, Outcome::Unknown)) if attempt.answers.iter().any(|answer| answer.moment == *moment) => {
+                Token::Bad("session expired".into())
+            }
+            _ if attempt.answers.iter().any(|answer| answer.moment.event <= last_event) => Token::Bad("refused".into()),
+            Some(_) => Token::Text("no answer".into()),
+            None => Token::Text("waiting…".into()),
+        }
     }
 
     /// Returns the reply that a client receives in an event.
@@ -88,42 +185,50 @@ impl<'a> Scene<'a> {
     }
 
     /// Whether a read has returned a value that a completed write had replaced before the read began.
-    fn is_stale(&self, read: &Operation, answered: u64) -> bool {
+    fn is_stale_read(&self, read: &Operation, answer_event: u64) -> bool {
         let Some(Command::Get(key) | Command::Read(_, key)) = self.command(read) else { return false };
-        let Some(Reply::Ok(client::Outcome::Value(value))) = self.client_reply(answered) else { return false };
-        // The writes of this key, each with its value if that is known.
-        let puts = self.operations().flat_map(|(_, all)| all).filter_map(|one| match self.command(one)? {
-            Command::Put(own, value) if own == key => Some((one, Some(value))),
-            Command::Delete(own)
-            | Command::Append(own, _)
-            | Command::Increment(own, _)
-            | Command::CompareAndSet(own, ..)
-                if own == key =>
-            {
-                Some((one, None))
+        let Some(Reply::Ok(client::Outcome::Value(value))) = self.client_reply(answer_event) else { return false };
+
+        let writes = self.writes_of(key);
+        let completed = writes.iter().filter(|write| has_succeeded(write.operation, read.asked.event));
+        let Some(newest_start) = completed.map(|write| write.operation.asked.event).max() else { return false };
+
+        // The value is stale if each write that can have made it was done before the newest completed one began.
+        let mut sources = writes.iter().filter(|write| write.value.is_none() || write.value == value);
+        sources.all(|write| has_succeeded(write.operation, newest_start))
+    }
+
+    fn writes_of(&self, key: &[u8]) -> Vec<KeyWrite<'a>> {
+        let mut writes = Vec::new();
+        for operation in self.operations().flat_map(|(_, operations)| operations) {
+            let (written_key, value) = match self.command(operation) {
+                Some(Command::Put(key, value)) => (key, Some(value)),
+                Some(
+                    Command::Delete(key)
+                    | Command::Append(key, _)
+                    | Command::Increment(key, _)
+                    | Command::CompareAndSet(key, ..),
+                ) => (key, None),
+                _ => continue,
+            };
+            if written_key == key {
+                writes.push(KeyWrite { operation, value });
             }
-            _ => None,
-        });
-        let puts = Vec::from_iter(puts);
-        let is_done = |one: &Operation, event| matches!(one.outcome(event), Some((_, Outcome::Done(_))));
-        let newest =
-            puts.iter().filter(|(one, _)| is_done(one, read.asked.event)).map(|(one, _)| one.asked.event).max();
-        let Some(newest) = newest else { return false };
-        // Each write that can have made the value was done before the newest one began.
-        let mut sources = puts.iter().filter(|(_, own)| own.is_none() || *own == value);
-        sources.all(|(one, _)| is_done(one, newest))
+        }
+        writes
     }
 
     /// Says how many servers have a write.
-    fn copies(&self, write: &Operation, is_acknowledged: bool) -> Token {
+    fn describe_copies(&self, write: &Operation, is_acknowledged: bool) -> Token {
         let copies = self.view.shown().filter(|(id, _)| self.has_write(*id, write)).count();
-        if copies == 0 {
-            return if is_acknowledged {
-                Token::Bad("lost: on no server".into())
-            } else {
-                Token::Text("stored nowhere".into())
-            };
+        if copies == 0 && is_acknowledged {
+            return Token::Bad("lost: on no server".into());
         }
+        if copies == 0 {
+            return Token::Text("stored nowhere".into());
+        }
+
+        // A server outside the cluster counts only if it has a copy.
         let members = self.view.newest_members();
         let is_member = |id| {
             members.is_none_or(|all| [&all.voters, &all.outgoing, &all.learners].iter().any(|ids| ids.contains(&id)))
@@ -132,73 +237,33 @@ impl<'a> Scene<'a> {
         Token::Text(format!("on {copies} of {servers} servers"))
     }
 
-    fn request(&self, operation: &Operation, name: &str) -> Option<Request> {
-        let (command, event) = (self.command(operation)?, self.events.checked_sub(1)?);
-        let attempt = operation.attempts(event).last()?;
-        let refused = attempt.answers.iter().any(|answer| answer.moment.event <= event);
-        let (answer, done) = match operation.outcome(event) {
-            Some((moment, Outcome::Done(words))) => {
-                let answer = match self.client_reply(moment.event) {
-                    Some(Reply::Ok(client::Outcome::Value(Some(value)))) if value.len() <= QUOTED_MAX => {
-                        format!("“{}”", value.escape_ascii())
-                    }
-                    _ => format!("“{words}”"),
-                };
-                // The value of a read is no success in itself.
-                let token = if self.is_read(operation) { Token::Text } else { Token::Good };
-                (token(answer), Some(moment.event))
-            }
-            Some((moment, Outcome::Unknown)) if attempt.answers.iter().any(|answer| answer.moment == *moment) => {
-                (Token::Bad("session expired".into()), None)
-            }
-            _ if refused => (Token::Bad("refused".into()), None),
-            Some(_) => (Token::Text("no answer".into()), None),
-            None => (Token::Text("waiting…".into()), None),
-        };
-        let fate = match command {
-            Command::Get(_) | Command::Read(..) => {
-                done.filter(|event| self.is_stale(operation, *event)).map(|_| Token::Bad("an old value".into()))
-            }
-            Command::Members { .. } | Command::Transfer(_) | Command::Compact => None,
-            _ => Some(self.copies(operation, done.is_some())),
-        };
-        Some(Request {
-            name: name.into(),
-            asks: describe(&command, attempt.to).into(),
-            answer: answer.into(),
-            fate: fate.into(),
-        })
-    }
-}
+    /// Whether the log or the snapshot of a server has the entry of a write.
+    fn has_write(&self, id: NodeId, write: &Operation) -> bool {
+        if self.is_wiped(id) {
+            return false;
+        }
 
-/// Returns the last request of each client that the figure shows. The last write of a client stays beside its later read. With
-/// `has_reader`, C1 stands for the person who follows the lesson, and is called "You".
-pub(super) fn of(now: &Scene<'_>, before: &Scene<'_>, has_reader: bool) -> Vec<Request> {
-    let mut shown = Vec::new();
-    for (_, all) in now.operations().filter(|(id, _)| now.parts.all_clients || now.parts.clients.contains(id)) {
-        let mut all = all.peekable();
-        let Some(last) = all.next() else { continue };
-        if all.peek().is_none() && now.only_opens_session(last) {
-            continue;
+        // A retried write can be in several entries, and the tables know only the newest. So search the end of the log
+        // too.
+        let last = self.log(id).last();
+        if let Some(request) = self.recording.tables().entries.request_of(write.client, write.number)
+            && let Some((index, _)) = request.entry
+            && index <= last
+            && self.has_write_at(id, write, index)
+        {
+            return true;
         }
-        if now.is_read(last) {
-            shown.extend(all.find(|one| !now.is_read(one)));
-        }
-        shown.push(last);
+        (last.saturating_sub(SEARCHED_MAX).max(1)..=last).any(|index| self.has_write_at(id, write, index))
     }
-    shown.shared_sort_by_key(|operation| operation.asked.event);
-    let request = |operation: &Operation| {
-        let name = if has_reader && operation.client == 1 { "You".into() } else { format!("C{}", operation.client) };
-        let mut request = now.request(operation, &name)?;
-        match before.request(operation, &name) {
-            Some(old) => {
-                request.asks.compare(&old.asks);
-                request.answer.compare(&old.answer);
-                request.fate.compare(&old.fate);
-            }
-            None => request.asks.new = true,
-        }
-        Some(request)
-    };
-    shown.into_iter().filter_map(request).collect()
+
+    fn has_write_at(&self, id: NodeId, write: &Operation, index: u64) -> bool {
+        let log = self.log(id);
+        let term = match log.term(index) {
+            // Of a leader's snapshot, a server knows only the last term. Then the newest entry up to that term counts.
+            0 => self.recording.tables().entries.newest(index, log.term(log.first() - 1)),
+            term => Some(term),
+        };
+        let Some(request) = term.and_then(|term| self.request_at(id, index, term)) else { return false };
+        request.client == write.client && request.number == write.number && !self.is_unsaved(id, index)
+    }
 }

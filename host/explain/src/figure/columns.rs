@@ -1,4 +1,12 @@
-//! Chooses the columns of a figure. Each index has one, but sessions at the start of the logs and the unimportant parts of long logs are folded.
+//! Chooses the columns for the logs in a figure, which has one row for each server.
+//!
+//! In short logs, each index has a column. In long logs, only the important indexes do, and each gap between them is
+//! *folded* into one column. The entries at the start that only register the sessions of clients are always folded.
+//!
+//! ```text
+//! 40 entries; the logs differ from 31 on, and one of them ends at 35
+//! 1–30  31  32–34  35  36–38  39  40
+//! ```
 
 use super::model::{Column, EntryState};
 use super::scene::Scene;
@@ -9,77 +17,65 @@ use raftbox_scenario::teaching::Detail;
 use std::collections::BTreeSet;
 
 /// The most indexes that all get a column.
-const ALL: u64 = 12;
+const SHORT_LOG_MAX: u64 = 12;
 /// The number of indexes of longer logs that get one.
-const CHOSEN: usize = 6;
-/// The most indexes that are searched for a difference.
-const SEARCHED: u64 = 10_000;
+const CHOSEN_MAX: usize = 6;
+/// The most indexes that are searched for a conflict.
+const SEARCHED_MAX: u64 = 10_000;
 
-impl Scene<'_> {
-    /// Returns the last index of the committed sessions at the start of some servers' logs. Empty entries can stand between them.
-    pub(super) fn sessions(&self, ids: &[NodeId]) -> u64 {
-        let (entries, mut last) = (&self.recording.tables().entries, 0);
-        let holders = Vec::from_iter(ids.iter().copied().filter(|id| self.log(*id).last() > 0));
-        let shortest = holders.iter().map(|id| self.log(*id).last()).min().unwrap_or(0);
-        for index in 1..=shortest.min(self.view.commit) {
-            let term = entries.newest(index, u64::MAX).unwrap_or(0);
-            if holders.iter().any(|id| self.log(*id).first() <= index && self.log(*id).term(index) != term) {
-                break;
-            } else if self.entry(holders[0], index, term).state == EntryState::Folded {
-                last = index;
-            } else if entries.get(index, term).is_none_or(|entry| entry.kind != EntryKind::Noop) {
-                break;
-            }
-        }
-        last
-    }
-}
-
-/// Returns the first index at which two logs have entries of different terms.
-fn conflict(one: &Log, other: &Log) -> Option<u64> {
-    let last = one.last().min(other.last());
-    let first = one.first().max(other.first()).max(last.saturating_sub(SEARCHED));
-    (first..=last).find(|index| one.term(*index) != other.term(*index))
-}
-
-/// Returns the columns for the logs of some servers. `compared` has the indexes that a decision compares.
-pub(super) fn of(
+/// Returns the columns for the logs of some servers. `compared` has the indexes that the figure's decision compares.
+///
+/// The columns also have room for the entries that were deleted since the state `before`.
+pub(super) fn choose(
     now: &Scene<'_>,
     before: &Scene<'_>,
-    ids: &[NodeId],
+    servers: &[NodeId],
     compared: impl Iterator<Item = u64>,
 ) -> Vec<Column> {
-    let logs = Vec::from_iter(ids.iter().map(|id| now.log(*id)));
-    let last = ids.iter().map(|id| now.log(*id).last().max(before.log(*id).last())).max().unwrap_or(0);
-    let differs = logs.iter().flat_map(|one| logs.iter().filter_map(|other| conflict(one, other))).min();
+    let logs = Vec::from_iter(servers.iter().map(|id| now.log(*id)));
+    let last = servers.iter().map(|id| now.log(*id).last().max(before.log(*id).last())).max().unwrap_or(0);
+    let conflict = logs.iter().flat_map(|one| logs.iter().filter_map(|other| first_conflict(one, other))).min();
+
+    // A lesson can name the index to mark, and the first index to show.
     let marked = match now.parts.entry {
-        None if now.parts.has(Detail::Conflict) => differs,
+        None if now.parts.has(Detail::Conflict) => conflict,
         named => named,
     };
-    let folded = now.parts.from.map_or_else(|| now.sessions(ids), |from| from - 1).min(last);
-    let mut single = BTreeSet::new();
-    if last - folded <= ALL {
-        single.extend(folded + 1..=last);
-    } else {
-        let replaced = ids.iter().filter_map(|id| conflict(now.log(*id), before.log(*id)));
-        let ends = logs.iter().map(|log| log.last());
-        let snapshots = logs.iter().map(|log| log.first() - 1);
-        // The most important indexes come first.
-        let wanted = marked.into_iter().chain(compared).chain([last]).chain(replaced).chain(differs);
-        let near = marked.unwrap_or(last);
-        for index in wanted.chain(ends).chain(snapshots).chain([near.saturating_sub(1), near.saturating_add(1)]) {
-            if single.len() < CHOSEN && (folded + 1..=last).contains(&index) {
-                single.insert(index);
-            }
+    let last_folded = match now.parts.from {
+        Some(first_shown) => first_shown - 1,
+        None => last_session_index(now, servers),
+    };
+    let last_folded = last_folded.min(last);
+    let unfolded = last_folded + 1..=last;
+    if last - last_folded <= SHORT_LOG_MAX {
+        return with_gaps(&Vec::from_iter(unfolded), last, marked);
+    }
+
+    // List the indexes from the most important to the least.
+    let mut wanted = Vec::from_iter(marked);
+    wanted.extend(compared);
+    wanted.push(last);
+    wanted.extend(servers.iter().filter_map(|id| first_conflict(now.log(*id), before.log(*id))));
+    wanted.extend(conflict);
+    wanted.extend(logs.iter().map(|log| log.last()));
+    wanted.extend(logs.iter().map(|log| log.first() - 1));
+    let focus = marked.unwrap_or(last);
+    wanted.extend([focus.saturating_sub(1), focus.saturating_add(1)]);
+
+    let mut chosen = BTreeSet::new();
+    for index in wanted {
+        if chosen.len() < CHOSEN_MAX && unfolded.contains(&index) {
+            chosen.insert(index);
         }
     }
-    around(&Vec::from_iter(single), last, marked)
+    with_gaps(&Vec::from_iter(chosen), last, marked)
 }
 
-/// Returns a column for each of these rising indexes, and one for each gap between them up to the last index.
-pub(super) fn around(single: &[u64], last: u64, marked: Option<u64>) -> Vec<Column> {
-    let (mut columns, mut next) = (Vec::new(), 1);
-    for &index in single {
+/// Returns a column for each of these ascending indexes, and one for each gap between them up to the last index.
+pub(super) fn with_gaps(indexes: &[u64], last: u64, marked: Option<u64>) -> Vec<Column> {
+    let mut columns = Vec::new();
+    let mut next = 1;
+    for &index in indexes {
         if next < index {
             columns.push(Column { first: next, last: index - 1, marked: false });
         }
@@ -90,4 +86,36 @@ pub(super) fn around(single: &[u64], last: u64, marked: Option<u64>) -> Vec<Colu
         columns.push(Column { first: next, last, marked: false });
     }
     columns
+}
+
+/// Returns the last of the committed entries at the start of these servers' logs that only register sessions; 0 if
+/// there is none. No-op entries can stand between them.
+pub(super) fn last_session_index(scene: &Scene<'_>, servers: &[NodeId]) -> u64 {
+    let entries = &scene.recording.tables().entries;
+    let with_entries = Vec::from_iter(servers.iter().copied().filter(|id| scene.log(*id).last() > 0));
+    let shortest = with_entries.iter().map(|id| scene.log(*id).last()).min().unwrap_or(0);
+
+    let mut last_session = 0;
+    for index in 1..=shortest.min(scene.view.commit) {
+        let term = entries.newest(index, u64::MAX).unwrap_or(0);
+        let has_other_entry = |id: &NodeId| scene.log(*id).first() <= index && scene.log(*id).term(index) != term;
+        if with_entries.iter().any(has_other_entry) {
+            break;
+        }
+
+        let is_session = scene.entry(with_entries[0], index, term).state == EntryState::Folded;
+        if is_session {
+            last_session = index;
+        } else if entries.get(index, term).is_none_or(|entry| entry.kind != EntryKind::Noop) {
+            break;
+        }
+    }
+    last_session
+}
+
+/// Returns the first index at which two logs have entries of different terms.
+fn first_conflict(one: &Log, other: &Log) -> Option<u64> {
+    let last = one.last().min(other.last());
+    let first = one.first().max(other.first()).max(last.saturating_sub(SEARCHED_MAX));
+    (first..=last).find(|index| one.term(*index) != other.term(*index))
 }

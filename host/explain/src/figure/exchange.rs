@@ -1,4 +1,11 @@
-//! The messages between servers as a figure knows them: with their fates and replies up to its moment.
+//! Finds the messages between servers for a figure: whether they have arrived or are lost, and which reply they have
+//! got.
+//!
+//! A figure shows one state of a run, its [`Scene`]. The recording also has later events, and these methods ignore
+//! them.
+//!
+//! A *step* is one cause, such as the arrival of a message, with all effects that follow from it. A *note* is an effect
+//! in which a server reports its state, for example why it has rejected a request.
 
 use super::scene::Scene;
 use crate::view::message::{Message, Shape, What};
@@ -9,7 +16,7 @@ use raftbox_event::{Cause, Effect, Endpoint, Event, Moot, NodeId};
 use std::ops::Range;
 
 /// The most messages that are searched for a reply or an election.
-const SEARCHED: usize = 5000;
+const SEARCHED_MAX: usize = 5000;
 
 /// A message between two servers.
 #[derive(Clone, Copy)]
@@ -33,18 +40,20 @@ impl Exchange<'_> {
     }
 }
 
-/// Whether an event begins a turn, or another step of the run.
+/// Whether an event begins a step. `Decide` injects a fault in the middle of one.
 pub(crate) fn begins_step(event: &Event<'_>) -> bool {
     matches!(event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. }))
 }
 
 impl<'a> Scene<'a> {
-    /// Returns a message with its fate so far, if both of its ends are servers.
+    /// Returns a message with what has become of it so far, if both of its ends are servers.
     fn exchange(&self, message: &'a Message) -> Option<Exchange<'a>> {
         let (Endpoint::Node(from), Endpoint::Node(to)) = (message.name.from, message.name.to) else { return None };
         if self.view.node(from).is_none() || self.view.node(to).is_none() {
             return None;
         }
+
+        // A message can have several fates, because the network duplicates it. With `keep`, a copy stays on its way.
         let mut fates = message.fates.iter().filter(|fate| fate.moment.event < self.events);
         let arrived =
             fates.clone().rfind(|fate| matches!(fate.what, What::Arrives { .. })).map(|fate| fate.moment.event);
@@ -60,7 +69,7 @@ impl<'a> Scene<'a> {
 
     /// Returns the last messages between servers, the newest first.
     pub(super) fn last_sent(&self) -> impl Iterator<Item = Exchange<'a>> {
-        self.sent().iter().rev().take(SEARCHED).filter_map(|message| self.exchange(message))
+        self.sent().iter().rev().take(SEARCHED_MAX).filter_map(|message| self.exchange(message))
     }
 
     /// Returns the messages that leave, arrive or get lost from an event on, once for each of these events.
@@ -75,17 +84,19 @@ impl<'a> Scene<'a> {
         })
     }
 
-    /// Returns the note of its sender, if a message asks for a vote or answers that.
+    /// Returns the content of a message as its sender has noted it, if it asks for a vote or answers such a request.
     pub(super) fn vote_rpc(&self, message: &Message) -> Option<Rpc> {
         self.recording.tables().messages.ballot(message)
     }
 
     /// Returns the first fitting message that the receiver has sent back since the request arrived.
     pub(super) fn reply(&self, request: &Exchange<'_>, fits: &dyn Fn(&Message) -> bool) -> Option<Exchange<'a>> {
-        let (sent, arrived, name) = (self.sent(), request.arrived?, request.message.name);
-        let mut later = sent[sent.partition_point(|message| message.sent.event < arrived)..].iter().take(SEARCHED);
+        let arrived = request.arrived?;
+        let name = request.message.name;
+        let sent = self.sent();
+        let mut later = sent[sent.partition_point(|message| message.sent.event < arrived)..].iter().take(SEARCHED_MAX);
         let is_reply =
-            |message: &&Message| (message.name.from, message.name.to) == (name.to, name.from) && fits(message);
+            |message: &&Message| message.name.from == name.to && message.name.to == name.from && fits(message);
         self.exchange(later.find(is_reply)?)
     }
 

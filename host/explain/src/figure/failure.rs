@@ -1,4 +1,8 @@
-//! The figures of a failure: one for each line of its account.
+//! Illustrates a failure: makes a figure, a picture of the cluster, for each line of its account.
+//!
+//! The *account* is the short list of events that has led to a violation. Each line is about one event. Its figure
+//! shows the state after the whole *step* of that event, which is one cause with all its effects. The line that the
+//! account blames gets a flag in the row of its server.
 
 use super::exchange::begins_step;
 use super::judge::objections;
@@ -6,14 +10,14 @@ use super::model::{Figure, Flag, Moment, Token};
 use crate::failure::{FailureAccount, Line};
 use crate::view::{Recording, View, lane};
 use raftbox_check::Breach;
-use raftbox_event::{Cause, Endpoint, Event};
+use raftbox_event::{Cause, Endpoint, Event, NodeId};
 use raftbox_scenario::teaching::{Decision, Detail, FigureParts};
 use serde::Serialize;
 
 /// The most clients of a figure.
-const CLIENTS: usize = 2;
-/// The most events of a turn that are searched for its start.
-const SEARCHED: u64 = 10_000;
+const CLIENTS_MAX: usize = 2;
+/// The most events of a step that are searched for its start.
+const SEARCHED_MAX: u64 = 10_000;
 
 /// A line of an account with its figure.
 #[derive(Clone, Debug, Serialize)]
@@ -21,13 +25,13 @@ pub struct LineWithFigure {
     /// The line.
     #[serde(flatten)]
     pub line: Line,
-    /// The state after its turn.
+    /// The state after its step.
     pub figure: Figure,
 }
 
 /// Returns the first event of the step that has this event.
 fn step_start(recording: &Recording, event: u64) -> u64 {
-    let before = recording.iter(event.saturating_sub(SEARCHED)).take_while(|(moment, _)| moment.event <= event);
+    let before = recording.iter(event.saturating_sub(SEARCHED_MAX)).take_while(|(moment, _)| moment.event <= event);
     before.filter(|(_, event)| begins_step(event)).last().map_or(event, |(moment, _)| moment.event)
 }
 
@@ -37,17 +41,20 @@ fn actor(recording: &Recording, line: &Line) -> Option<Endpoint> {
 }
 
 /// Returns the parts of the figure that an account needs.
-fn parts(recording: &Recording, account: &FailureAccount) -> FigureParts {
-    let has_changed = |view: View| view.nodes().any(|(_, node)| node.members.as_ref().is_some_and(|all| all.index > 0));
-    let changes_members = account.chain.iter().any(|line| has_changed(recording.view(line.event)));
+fn choose_parts(recording: &Recording, account: &FailureAccount) -> FigureParts {
+    let has_new_members =
+        |view: View| view.nodes().any(|(_, node)| node.members.as_ref().is_some_and(|all| all.index > 0));
+    let changes_members = account.chain.iter().any(|line| has_new_members(recording.view(line.event)));
     let mut details = vec![Detail::Conflict];
-    // A lab notes no disks.
+    // The Raft lab of a course does not report what is on its disks.
     if account.lab.is_none() {
         details.push(Detail::Disks);
     }
     if changes_members {
         details.push(Detail::Members);
     }
+
+    // Show the clients that act last.
     let mut clients = Vec::new();
     for line in account.chain.iter().rev() {
         if let Some(Endpoint::Client(client)) = actor(recording, line)
@@ -56,55 +63,72 @@ fn parts(recording: &Recording, account: &FailureAccount) -> FigureParts {
             clients.push(client);
         }
     }
-    clients.truncate(CLIENTS);
+    clients.truncate(CLIENTS_MAX);
+
     let entry = account.breach.entry.filter(|index| *index > 0);
     FigureParts { entry, clients, details, ..FigureParts::default() }
 }
 
-/// Returns a line of an account with the state after its turn.
-fn of_line(recording: &Recording, breaches: &[Breach], parts: &FigureParts, line: &Line, rule: &str) -> LineWithFigure {
+/// Returns a line of an account with the state after its step.
+fn illustrate_line(
+    recording: &Recording,
+    breaches: &[Breach],
+    parts: &FigureParts,
+    line: &Line,
+    rule: &str,
+) -> LineWithFigure {
     let events = step_start(recording, line.event)..recording.step_end(line.event);
     let moment = Moment { before: events.start, at: line.at, events };
-    let mut figure = Figure::new(recording, breaches, &moment, parts, false);
-    // Without a decision, the message of the turn is its reason.
+    let has_reader = false;
+    let mut figure = Figure::new(recording, breaches, &moment, parts, has_reader);
+
+    // Without a decision, the message of the step is its reason.
     if figure.arrows.is_empty()
         && figure.counted.is_empty()
         && let Some((_, Event::Cause(Cause::Deliver { message, .. }))) = recording.event(moment.before)
         && let (Endpoint::Node(from), Endpoint::Node(to)) = (message.from, message.to)
     {
         let parts = FigureParts { decision: Some(Decision::Message(from, to)), ..parts.clone() };
-        figure = Figure::new(recording, breaches, &moment, &parts, false);
+        figure = Figure::new(recording, breaches, &moment, &parts, has_reader);
     }
+
     if line.is_wrong()
         && let Some(Endpoint::Node(id)) = actor(recording, line)
     {
-        let own = figure.rows.iter_mut().filter(|row| (row.ids.0..=row.ids.1).contains(&id));
-        for row in own {
-            row.flag = Some(Flag::Wrong);
-            // The account can blame a step that breaks no rule by itself.
-            for token in &mut row.note {
-                if let Token::Good(words) = token
-                    && !words.is_empty()
-                {
-                    // A count that looks right would contradict the mark.
-                    let has_count = !figure.counted.is_empty();
-                    *token = Token::Bad(if has_count { format!("breaks {rule}") } else { std::mem::take(words) });
-                }
+        blame_server(&mut figure, id, rule);
+    }
+    LineWithFigure { line: line.clone(), figure }
+}
+
+/// Flags the row of a server, and turns the good results in its note into bad ones. The account can blame a step that
+/// breaks no rule by itself.
+fn blame_server(figure: &mut Figure, id: NodeId, rule: &str) {
+    // A count of copies that looks right would contradict the flag, so the violated rule replaces it.
+    let has_count = !figure.counted.is_empty();
+    for row in &mut figure.rows {
+        if !(row.first_server()..=row.last_server()).contains(&id) {
+            continue;
+        }
+        row.flag = Some(Flag::Wrong);
+        for token in &mut row.note {
+            if let Token::Good(words) = token
+                && !words.is_empty()
+            {
+                *token = Token::Bad(if has_count { format!("breaks {rule}") } else { std::mem::take(words) });
             }
         }
     }
-    LineWithFigure { line: line.clone(), figure }
 }
 
 /// Returns each line of an account with its figure.
 #[must_use]
 pub fn of_failure(recording: &Recording, account: &FailureAccount) -> Vec<LineWithFigure> {
-    let parts = parts(recording, account);
+    let parts = choose_parts(recording, account);
     let mut breaches = vec![account.breach.clone()];
-    // Labs and servers have their own sources of notes, so only their account knows the judge's result.
+    // The checkers can read the run again only if its nodes report their steps themselves. Labs and programs do not.
     if account.lab.is_none() && recording.tables().programs.is_none() {
         let end = account.steps().map(|line| recording.step_end(line.event)).max();
         breaches.extend(objections(recording, end.unwrap_or(0)));
     }
-    account.steps().map(|line| of_line(recording, &breaches, &parts, line, &account.property)).collect()
+    account.steps().map(|line| illustrate_line(recording, &breaches, &parts, line, &account.property)).collect()
 }

@@ -1,8 +1,12 @@
-//! Makes the figure of a run while it plays. Its columns are the newest entries, and each place where a log ends or leaves the committed one.
+//! Makes the figure that the page shows while a run plays: a row for each server, with its role, term, vote and log.
+//!
+//! Each frame needs a new one, so it marks no changes and explains no decision. Long logs do not fit. Only the
+//! important indexes get a column of their own: the newest entries, and each index where a log ends or leaves the
+//! committed one.
 
-use super::columns;
 use super::model::{Column, Figure, Row, Token};
 use super::scene::Scene;
+use super::{columns, rows};
 use crate::view::label::writes_word;
 use crate::view::picture::sides;
 use crate::view::{Recording, View};
@@ -10,95 +14,110 @@ use raftbox_event::NodeId;
 use raftbox_scenario::teaching::{Detail, FigureParts};
 use std::borrow::Cow;
 
-/// The most columns.
-const COLUMNS: usize = 8;
+const COLUMNS_MAX: usize = 8;
 /// The number of entries before the commit index that get a column, if there is room.
-const RECENT: u64 = 3;
-/// A word that a reader has written keeps its column until its client has asked for this number of other operations.
-const PINNED: usize = 30;
-
-impl Scene<'_> {
-    /// Returns the first index from which a server's log conflicts with the committed entries.
-    fn first_conflict(&self, id: NodeId) -> Option<u64> {
-        let (_, furthest) = self.view.nodes().max_by_key(|(_, node)| node.noted.commit)?;
-        let (log, committed) = (self.log(id), &furthest.noted);
-        let last = log.last().min(committed.commit);
-        let differs = |index: &u64| ![0, log.term(*index)].contains(&committed.log.term(*index));
-        (log.first()..=last).rev().take_while(differs).last()
-    }
-
-    /// Returns the indexes of the words that people have written lately, each client's newest first.
-    fn words_written(&self) -> Vec<u64> {
-        let (tables, mut indexes) = (self.recording.tables(), Vec::new());
-        for (client, operations) in tables.operations.clients() {
-            let asked = operations.partition_point(|operation| operation.asked.event < self.events);
-            for number in operations[..asked].iter().rev().take(PINNED).map(|operation| operation.number) {
-                if tables.entries.command(client, number).as_ref().is_some_and(writes_word) {
-                    indexes
-                        .extend(tables.entries.request_of(client, number).and_then(|request| Some(request.entry?.0)));
-                }
-            }
-        }
-        indexes
-    }
-
-    /// Returns the columns of the most important indexes.
-    fn live_columns(&self, ids: &[NodeId]) -> Vec<Column> {
-        let last = ids.iter().map(|id| self.log(*id).last()).max().unwrap_or(0);
-        let (commit, first) = (self.view.commit.min(last), self.sessions(ids) + 1);
-        let mut wanted = vec![last, commit, commit + 1, commit + 2];
-        wanted.extend(ids.iter().filter_map(|id| self.first_conflict(*id)));
-        wanted.extend(self.words_written());
-        wanted.extend(ids.iter().map(|id| self.log(*id).last()));
-        wanted.extend((commit.saturating_sub(RECENT)..commit).rev());
-        let mut single = Vec::new();
-        for index in wanted {
-            if (first..=last).contains(&index)
-                && let Err(place) = single.binary_search(&index)
-            {
-                single.insert(place, index);
-                if columns::around(&single, last, None).len() > COLUMNS {
-                    single.remove(place);
-                }
-            }
-        }
-        columns::around(&single, last, None)
-    }
-
-    /// Compares a log with the committed one. One missing entry is usual, because a leader does not wait for all followers.
-    fn lag(&self, id: NodeId) -> Option<Token> {
-        let last = self.log(id).last();
-        match (self.first_conflict(id), self.view.commit.saturating_sub(last)) {
-            _ if self.is_wiped(id) => None,
-            (Some(_), _) if self.recording.tables().has_bugs => Some(Token::Fault("conflicts with a commit".into())),
-            (Some(first), _) => Some(Token::Fault(format!("{} to be replaced", last + 1 - first))),
-            (None, lacks @ 2..) => Some(Token::Text(format!("lacks {lacks} entries"))),
-            (None, _) => None,
-        }
-    }
-}
+const RECENT_ENTRIES: u64 = 3;
+/// A write that the user has typed keeps its column while it is among this many last operations of its client.
+const RECENT_OPERATIONS: usize = 30;
 
 impl Figure {
-    /// Returns the rows of a state, without evidence. The servers of each side of a split stand together.
+    /// Returns the figure of one state of a run. The servers of each side of a split stand together.
     #[must_use]
     pub fn live(recording: &Recording, view: &View) -> Self {
-        // A lab notes no disks.
+        // The Raft lab of a course does not report what is on its disks.
         let has_disks = recording.last().nodes().any(|(_, node)| node.noted.durable > 0);
-        let parts =
-            FigureParts { details: if has_disks { vec![Detail::Disks] } else { Vec::new() }, ..FigureParts::default() };
+        let details = if has_disks { vec![Detail::Disks] } else { Vec::new() };
+        let parts = FigureParts { details, ..FigureParts::default() };
         let scene = Scene { is_live: true, ..Scene::of_view(recording, &parts, Cow::Borrowed(view)) };
-        let ids = Vec::from_iter(view.shown().map(|(id, _)| id));
-        let mut figure = Self { columns: scene.live_columns(&ids), ..Self::default() };
-        for side in sides(view).unwrap_or_else(|| vec![ids]) {
+
+        let servers = Vec::from_iter(view.shown().map(|(id, _)| id));
+        let mut figure = Self { columns: choose_columns(&scene, &servers), ..Self::default() };
+        for side in sides(view).unwrap_or_else(|| vec![servers]) {
             if let Some(above) = figure.rows.last_mut() {
                 above.split.is = true;
             }
             for id in side {
-                let row = scene.plain_row(id, &figure.columns);
-                figure.rows.push(Row { note: Vec::from_iter(scene.lag(id)), ..row });
+                let row = rows::basic_row(&scene, id, &figure.columns);
+                figure.rows.push(Row { note: Vec::from_iter(describe_lag(&scene, id)), ..row });
             }
         }
         figure.spoken = figure.sentences();
         figure
+    }
+}
+
+fn choose_columns(scene: &Scene<'_>, servers: &[NodeId]) -> Vec<Column> {
+    let first = columns::last_session_index(scene, servers) + 1;
+    let last = servers.iter().map(|id| scene.log(*id).last()).max().unwrap_or(0);
+    let commit = scene.view.commit.min(last);
+
+    // List the indexes from the most important to the least.
+    let mut wanted = vec![last, commit, commit + 1, commit + 2];
+    wanted.extend(servers.iter().filter_map(|id| first_conflict_with_commits(scene, *id)));
+    wanted.extend(typed_writes(scene));
+    wanted.extend(servers.iter().map(|id| scene.log(*id).last()));
+    wanted.extend((commit.saturating_sub(RECENT_ENTRIES)..commit).rev());
+
+    // An index can add two columns, because it cuts a gap in two. So try it, and take it back if they do not fit.
+    let mut chosen = Vec::new();
+    for index in wanted {
+        if (first..=last).contains(&index)
+            && let Err(position) = chosen.binary_search(&index)
+        {
+            chosen.insert(position, index);
+            if columns::with_gaps(&chosen, last, None).len() > COLUMNS_MAX {
+                chosen.remove(position);
+            }
+        }
+    }
+    columns::with_gaps(&chosen, last, None)
+}
+
+/// Returns the first index from which a server's log conflicts with the committed entries.
+fn first_conflict_with_commits(scene: &Scene<'_>, id: NodeId) -> Option<u64> {
+    let (_, best_informed) = scene.view.nodes().max_by_key(|(_, node)| node.noted.commit)?;
+    let log = scene.log(id);
+    let conflicts = |index: &u64| {
+        let committed_term = best_informed.noted.log.term(*index);
+        committed_term != 0 && committed_term != log.term(*index)
+    };
+    let last = log.last().min(best_informed.noted.commit);
+    (log.first()..=last).rev().take_while(conflicts).last()
+}
+
+/// Returns the indexes of the recent writes that the user has typed, each client's newest first. Only people write
+/// words.
+fn typed_writes(scene: &Scene<'_>) -> Vec<u64> {
+    let tables = scene.recording.tables();
+    let mut indexes = Vec::new();
+    for (client, operations) in tables.operations.clients() {
+        let begun = operations.partition_point(|operation| operation.asked.event < scene.events);
+        for operation in operations[..begun].iter().rev().take(RECENT_OPERATIONS) {
+            if tables.entries.command(client, operation.number).as_ref().is_some_and(writes_word)
+                && let Some(request) = tables.entries.request_of(client, operation.number)
+                && let Some((index, _)) = request.entry
+            {
+                indexes.push(index);
+            }
+        }
+    }
+    indexes
+}
+
+/// Compares a server's log with the committed entries.
+fn describe_lag(scene: &Scene<'_>, id: NodeId) -> Option<Token> {
+    if scene.is_wiped(id) {
+        return None;
+    }
+    let last = scene.log(id).last();
+    match first_conflict_with_commits(scene, id) {
+        // With a bug, the conflicting entries may never be replaced.
+        Some(_) if scene.recording.tables().has_bugs => Some(Token::Fault("conflicts with a commit".into())),
+        Some(first) => Some(Token::Fault(format!("{} to be replaced", last + 1 - first))),
+        None => {
+            // One missing entry is usual, because a leader does not wait for all followers.
+            let missing = scene.view.commit.saturating_sub(last);
+            if missing > 1 { Some(Token::Text(format!("lacks {missing} entries"))) } else { None }
+        }
     }
 }

@@ -1,4 +1,9 @@
-//! A figure as data. The page gets it as JSON, so `web/static/figure-layout.js` repeats these types.
+//! A figure as data: the picture of a cluster that lessons and the explanations of failures show.
+//!
+//! A figure has a row for each server, with its role, term, vote and log. It marks what has changed since an earlier
+//! moment. It can also explain one *decision*, such as a vote, with arrows for the messages and a note beside each row.
+//!
+//! The page gets a figure as JSON, so `web/static/figure-layout.js` repeats these types.
 
 use raftbox_event::{Micros, NodeId};
 use serde::Serialize;
@@ -61,9 +66,16 @@ pub struct Column {
     pub first: u64,
     /// The last index.
     pub last: u64,
-    /// Whether the beat is about it.
+    /// Whether this step of the lesson is about it.
     #[serde(skip_serializing_if = "Not::not")]
     pub marked: bool,
+}
+
+impl Column {
+    /// Whether it has only one index.
+    pub(super) fn is_single(self) -> bool {
+        self.first == self.last
+    }
 }
 
 /// A server, or neighbours with equal states.
@@ -86,7 +98,7 @@ pub struct Row {
     pub cells: Vec<Marked<Option<Entry>>>,
     /// The column that a decision compares, and whether the result is good.
     pub compared: Option<(usize, bool)>,
-    /// More of its state.
+    /// More of its state, such as its timer or a fault of its disk.
     pub details: Vec<Marked<Vec<Token>>>,
     /// Its part in the decision.
     pub note: Vec<Token>,
@@ -96,13 +108,23 @@ pub struct Row {
     pub flag: Option<Flag>,
 }
 
+impl Row {
+    pub(super) fn first_server(&self) -> NodeId {
+        self.ids.0
+    }
+
+    pub(super) fn last_server(&self) -> NodeId {
+        self.ids.1
+    }
+}
+
 /// The reason why a row stands out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Flag {
-    /// It takes the step that an account marks.
+    /// It takes the step that the explanation of a failure blames.
     Wrong,
-    /// It is the first difference from the run without a rule.
+    /// It is the first difference between two runs that a lesson compares: with and without a rule of Raft.
     Differs,
 }
 
@@ -149,11 +171,11 @@ pub enum EntryState {
     Unsaved,
     /// The server has just deleted it.
     Deleted,
-    /// It is a committed session, or the last of several entries in one column.
+    /// It does not matter: it only registers a session, or is the last of several entries in one column.
     Folded,
 }
 
-/// A part of a note.
+/// A part of a note or a detail: some words, or a small drawing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Token {

@@ -1,4 +1,14 @@
-//! A figure as text: a table for the terminal, and sentences for a screen reader.
+//! Writes a figure, the picture of a cluster, as text: as sentences for a screen reader, and as a table for the
+//! terminal.
+//!
+//! The methods called `words` and `sentences` make the first form, and the implementations of `Display` the second:
+//!
+//! ```text
+//! S1: leader, term 2, voted for S1; entry 1 x=9 from term 2, committed.
+//!
+//!              term  vote   1
+//! S1  leader*  2     S1    [2 x=9]
+//! ```
 
 use super::model::{Column, Entry, EntryState, Figure, Flag, Marked, NO_VOTE, Request, Row, Snapshot, Token};
 use crate::phrases::node_names;
@@ -11,57 +21,115 @@ impl Figure {
 
     /// Returns the senders of the messages to a row.
     fn senders(&self, row: &Row) -> Option<String> {
-        let senders = Vec::from_iter(self.arrows.iter().filter(|arrow| arrow.to == row.ids.0).map(|arrow| arrow.from));
-        (!senders.is_empty()).then(|| node_names(&senders))
+        let incoming = self.arrows.iter().filter(|arrow| arrow.to == row.first_server());
+        let senders = Vec::from_iter(incoming.map(|arrow| arrow.from));
+        if senders.is_empty() { None } else { Some(node_names(&senders)) }
     }
 
     /// Describes the figure in sentences.
     pub(super) fn sentences(&self) -> String {
-        let mut all = Vec::from_iter(self.requests.iter().map(|request| {
-            let fate = request.fate.is.iter().map(|fate| format!(", {}", fate.words()));
-            format!("{}: {}, {}{}.", request.name, request.asks.is, request.answer.is.words(), String::from_iter(fate))
-        }));
+        let mut sentences = Vec::new();
+        for Request { name, asks, answer, fate } in &self.requests {
+            let fate = fate.is.as_ref().map(|fate| format!(", {}", fate.words())).unwrap_or_default();
+            sentences.push(format!("{name}: {}, {}{fate}.", asks.is, answer.is.words()));
+        }
         for row in &self.rows {
-            let vote = if row.vote.is == NO_VOTE { "no vote".into() } else { format!("voted for {}", row.vote.is) };
-            let mut parts = vec![format!("{}: {}, term {}, {vote}", row.name(), row.role.is, row.term.is)];
-            parts.extend(row.snapshot.is.map(|snapshot| snapshot.to_string()));
-            for (Column { first, last, .. }, cell) in self.columns.iter().zip(&row.cells) {
-                let Some(entry) = &cell.is else { continue };
-                parts.push(if first < last {
-                    format!("entries {first} to {last}")
-                } else {
-                    format!("entry {first} {}", entry.words())
-                });
+            sentences.push(self.row_sentence(row));
+            if row.split.is {
+                sentences.push("The network is split here.".into());
             }
-            parts.extend(row.details.iter().map(|detail| words(&detail.is)));
-            parts.extend(self.senders(row).map(|senders| format!("message from {senders}")));
-            if !row.note.is_empty() {
-                parts.push(words(&row.note));
-            }
-            all.push(format!("{}.{}", parts.join("; "), if row.split.is { " The network is split here." } else { "" }));
         }
-        all.extend(self.rpc.as_ref().map(|rpc| format!("The message is {rpc}.")));
+        if let Some(rpc) = &self.rpc {
+            sentences.push(format!("The message is {rpc}."));
+        }
         if self.healed {
-            all.push("The network has healed.".into());
+            sentences.push("The network has healed.".into());
         }
-        all.join(" ")
+        sentences.join(" ")
     }
 
-    fn cells(&self, row: &Row) -> Vec<String> {
-        let flag = row.flag.map_or("", |flag| if flag == Flag::Wrong { " !" } else { " ◆" });
+    fn row_sentence(&self, row: &Row) -> String {
+        let vote = if row.vote.is == NO_VOTE { "no vote".into() } else { format!("voted for {}", row.vote.is) };
+        let mut clauses = vec![format!("{}: {}, term {}, {vote}", row.name(), row.role.is, row.term.is)];
+
+        if let Some(snapshot) = row.snapshot.is {
+            clauses.push(snapshot.to_string());
+        }
+        for (Column { first, last, .. }, cell) in self.columns.iter().zip(&row.cells) {
+            match &cell.is {
+                Some(_) if first < last => clauses.push(format!("entries {first} to {last}")),
+                Some(entry) => clauses.push(format!("entry {first} {}", entry.words())),
+                None => {}
+            }
+        }
+
+        for detail in &row.details {
+            clauses.push(join_words(&detail.is));
+        }
+        if let Some(senders) = self.senders(row) {
+            clauses.push(format!("message from {senders}"));
+        }
+        if !row.note.is_empty() {
+            clauses.push(join_words(&row.note));
+        }
+        format!("{}.", clauses.join("; "))
+    }
+
+    /// Returns the cells of a row in the table.
+    fn table_cells(&self, row: &Row) -> Vec<String> {
+        let flag = match row.flag {
+            Some(Flag::Wrong) => " !",
+            Some(Flag::Differs) => " ◆",
+            None => "",
+        };
         let mut cells = vec![row.name() + flag, row.role.to_string(), row.term.to_string(), row.vote.to_string()];
-        let covered = row.snapshot.is.map_or(0, |snapshot| snapshot.columns);
-        cells.extend(row.cells.iter().enumerate().map(|(place, cell)| match &cell.is {
-            _ if place < covered => "▒▒▒".into(),
-            Some(entry) => Marked { is: entry, new: cell.new }.to_string(),
-            None => String::new(),
-        }));
-        let snapshot = row.snapshot.is.map(|snapshot| Marked { is: snapshot, new: row.snapshot.new }.to_string());
-        let details = row.details.iter().map(|detail| Marked { is: symbols(&detail.is), new: detail.new }.to_string());
-        let senders = self.senders(row).map(|senders| format!("← {senders}: "));
-        let note = senders.unwrap_or_default() + &symbols(&row.note);
-        cells.push(Vec::from_iter(snapshot.into_iter().chain(details).chain([note])).join("  "));
+
+        let snapshot_columns = row.snapshot.is.map_or(0, |snapshot| snapshot.columns);
+        for (column, cell) in row.cells.iter().enumerate() {
+            cells.push(match &cell.is {
+                _ if column < snapshot_columns => "▒▒▒".into(),
+                Some(entry) => Marked { is: entry, new: cell.new }.to_string(),
+                None => String::new(),
+            });
+        }
+
+        // Everything after the log shares the last cell.
+        let mut remarks = Vec::new();
+        if let Some(snapshot) = row.snapshot.is {
+            remarks.push(Marked { is: snapshot, new: row.snapshot.new }.to_string());
+        }
+        for detail in &row.details {
+            remarks.push(Marked { is: join_symbols(&detail.is), new: detail.new }.to_string());
+        }
+        let senders = self.senders(row).map(|senders| format!("← {senders}: ")).unwrap_or_default();
+        remarks.push(senders + &join_symbols(&row.note));
+        cells.push(remarks.join("  "));
         cells
+    }
+
+    /// Writes the heading and the rows, with each column as wide as its widest cell.
+    fn write_table(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut heading = Vec::from(["", "", "term", "vote"].map(str::to_owned));
+        heading.extend(self.columns.iter().map(Column::to_string));
+        let lines = Vec::from_iter(self.rows.iter().map(|row| self.table_cells(row)));
+
+        let width = |column: usize| {
+            let cells = lines.iter().chain([&heading]).filter_map(|line| line.get(column));
+            cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+        };
+        let align = |line: &[String]| {
+            let padded = line.iter().enumerate().map(|(column, cell)| format!("{cell:0$}", width(column)));
+            Vec::from_iter(padded).join("  ")
+        };
+
+        writeln!(f, "{}", align(&heading).trim_end())?;
+        for (line, row) in lines.iter().zip(&self.rows) {
+            writeln!(f, "{}", align(line).trim_end())?;
+            if row.split.is {
+                writeln!(f, "╌╌╌ {} ╌╌╌", Marked { is: "network split", new: row.split.new })?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -100,11 +168,11 @@ impl Token {
     }
 }
 
-fn words(tokens: &[Token]) -> String {
+fn join_words(tokens: &[Token]) -> String {
     Vec::from_iter(tokens.iter().map(Token::words)).join(" ").trim().into()
 }
 
-fn symbols(tokens: &[Token]) -> String {
+fn join_symbols(tokens: &[Token]) -> String {
     Vec::from_iter(tokens.iter().map(Token::to_string)).join(" ").trim().into()
 }
 
@@ -161,25 +229,24 @@ impl<T: fmt::Display> fmt::Display for Marked<T> {
 impl fmt::Display for Figure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for Request { name, asks, answer, fate } in &self.requests {
-            let fate = fate.is.iter().map(|is| format!("  {}", Marked { is, new: fate.new }));
-            writeln!(f, "{name}: {asks} → {answer}{}", String::from_iter(fate))?;
-        }
-        let head =
-            ["", "", "term", "vote"].map(str::to_owned).into_iter().chain(self.columns.iter().map(Column::to_string));
-        let lines = Vec::from_iter([head.collect()].into_iter().chain(self.rows.iter().map(|row| self.cells(row))));
-        let width =
-            |column: usize| lines.iter().filter_map(|line: &Vec<String>| Some(line.get(column)?.chars().count())).max();
-        for (line, row) in lines.iter().zip([None].into_iter().chain(self.rows.iter().map(Some))) {
-            let padded = line.iter().enumerate().map(|(column, text)| format!("{text:0$}", width(column).unwrap_or(0)));
-            writeln!(f, "{}", Vec::from_iter(padded).join("  ").trim_end())?;
-            if let Some(split) = row.map(|row| &row.split).filter(|split| split.is) {
-                writeln!(f, "╌╌╌ {} ╌╌╌", Marked { is: "network split", new: split.new })?;
+            write!(f, "{name}: {asks} → {answer}")?;
+            if let Some(token) = &fate.is {
+                write!(f, "  {}", Marked { is: token, new: fate.new })?;
             }
+            writeln!(f)?;
         }
-        self.rpc.iter().try_for_each(|rpc| writeln!(f, "← {rpc}"))?;
+
+        self.write_table(f)?;
+
+        if let Some(rpc) = &self.rpc {
+            writeln!(f, "← {rpc}")?;
+        }
         if self.hidden > 0 {
             writeln!(f, "not shown: {} more", self.hidden)?;
         }
-        if self.healed { writeln!(f, "network healed*") } else { Ok(()) }
+        if self.healed {
+            writeln!(f, "network healed*")?;
+        }
+        Ok(())
     }
 }

@@ -21,8 +21,10 @@ impl LastEntry {
 /// A candidate's log, compared with that of a voter (paper, 5.4.1).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LogOrder {
-    LaterTerm,
-    EarlierTerm,
+    /// It ends in a later term.
+    Newer,
+    /// It ends in an earlier term.
+    Older,
     /// Both logs end in the same term, so their last indexes decide.
     SameTerm(Ordering),
 }
@@ -30,15 +32,15 @@ pub(crate) enum LogOrder {
 impl LogOrder {
     pub(crate) fn compare(candidate: LastEntry, voter: LastEntry) -> Self {
         match candidate.term.cmp(&voter.term) {
-            Ordering::Greater => Self::LaterTerm,
-            Ordering::Less => Self::EarlierTerm,
+            Ordering::Greater => Self::Newer,
+            Ordering::Less => Self::Older,
             Ordering::Equal => Self::SameTerm(candidate.index.cmp(&voter.index)),
         }
     }
 
     /// Whether the candidate's log is less up to date, so that the voter must deny its vote.
     pub(crate) fn is_behind(self) -> bool {
-        matches!(self, Self::EarlierTerm | Self::SameTerm(Ordering::Less))
+        matches!(self, Self::Older | Self::SameTerm(Ordering::Less))
     }
 }
 

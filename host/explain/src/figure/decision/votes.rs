@@ -138,8 +138,8 @@ fn compare_logs(scene: &Scene<'_>, request: &Exchange<'_>, candidate: LastEntry,
     }
 
     let verb = match LogOrder::compare(candidate, voter) {
-        LogOrder::LaterTerm => "beats",
-        LogOrder::EarlierTerm => "loses to",
+        LogOrder::Newer => "beats",
+        LogOrder::Older => "loses to",
         LogOrder::SameTerm(Ordering::Equal) => return vec![text("same last entry")],
         LogOrder::SameTerm(order) => {
             let length = if order == Ordering::Less { "shorter" } else { "longer" };

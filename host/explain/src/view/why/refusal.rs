@@ -25,7 +25,7 @@ pub(super) fn explain(refusal: &Refusal) -> Why {
         Refusal::VoteOlderLog { mine, theirs } => {
             let decisive = match LogOrder::compare(LastEntry::from_pair(theirs), LastEntry::from_pair(mine)) {
                 LogOrder::SameTerm(_) => "the index",
-                LogOrder::LaterTerm | LogOrder::EarlierTerm => "the term",
+                LogOrder::Newer | LogOrder::Older => "the term",
             };
             Why::by(rule::VOTE_LOG)
                 .row("candidate's last entry", entry(theirs))
