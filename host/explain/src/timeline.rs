@@ -204,7 +204,7 @@ impl Timeline {
     pub fn finish(&mut self) {
         self.faults.flush(None, self.story.at, &mut self.story);
         self.clients.finish();
-        if let Some(refusals) = self.elections.refusals() {
+        if let Some(refusals) = self.elections.describe_refusal_totals() {
             self.story.add('·', Tone::Faint, refusals);
         }
 

@@ -1,4 +1,6 @@
-//! Stalled disks in the story.
+//! Writes the story's sentences about stalled disks: one when a sync has taken too long, and one when the disk answers.
+//!
+//! [`DiskStalls`] finds the stalls. No event begins one, so the timeline also reports the passing of time.
 
 use super::sentence::{OutlineRole, Story};
 use crate::marks::Tone;
@@ -8,21 +10,23 @@ use raftbox_event::{Cause, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::{EventRef, Observed};
 
 #[derive(Clone, Debug)]
-pub(super) struct Disks(DiskStalls);
+pub(super) struct Disks {
+    stalls: DiskStalls,
+}
 
 impl Disks {
     pub(super) fn new(disk: &raftbox_scenario::Disk) -> Self {
-        Self(DiskStalls::new(disk))
+        Self { stalls: DiskStalls::new(disk) }
     }
 
     pub(super) fn is_stalled(&self, node: NodeId) -> bool {
-        self.0.current().any(|stall| stall.node == node)
+        self.stalls.current().any(|stall| stall.node == node)
     }
 
     /// Time passes until `at`. Adds a sentence for each disk that has stalled by then.
     pub(super) fn advance(&mut self, at: Micros, story: &mut Story) {
-        let limit = self.0.limit();
-        for Stall { node, since } in self.0.advance(at) {
+        let limit = self.stalls.limit();
+        for Stall { node, since } in self.stalls.advance(at) {
             let text = format!("{}'s disk stalls", Endpoint::of_node(node));
             let details = format!("it has not answered a sync for {}", seconds(limit));
             story
@@ -33,7 +37,8 @@ impl Disks {
     }
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story) {
-        if let Some(Stall { node, since }) = self.0.observe(observed)
+        // A crash ends a stall too, and has its own sentence.
+        if let Some(Stall { node, since }) = self.stalls.observe(observed)
             && matches!(observed.event, Event::Cause(Cause::Synced { .. }))
         {
             let name = Endpoint::of_node(node);

@@ -1,30 +1,31 @@
-//! Elections in the story: vote requests, new leaders with their votes, leaders that step down, and overwritten
-//! entries.
+//! Writes the story's sentences about Raft itself: elections, leaders that step down, deleted entries and snapshots.
 //!
-//! A vote counts when a message arrives at the candidate that the voter sent after its vote was durable. A node hears
-//! its leader when a message arrives intact that the other node sent as leader.
+//! ```text
+//! S2 has not heard from leader S1 for 0.312 s and starts a pre-vote for term 3
+//! S2 leads term 3, elected by S2 and S3 in 0.004 s
+//! ```
+//!
+//! The timeline passes each event to [`Elections::observe`]. If the event is a [`TurningPoint`], a major change of one
+//! node, it also calls [`Elections::add_turning_point`]. In both calls, `nodes` has the state before the event.
+//!
+//! The film describes the same turning points, with details from `view::milestone`. Those follow other rules: there, a
+//! campaign begins with its pre-vote, and it is a leadership transfer if no timer has started it.
+
+mod messages;
+mod refusals;
 
 use super::sentence::{OutlineRole, Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{describe_members, installs, node_names, steps_down};
-use crate::refusals::{Family, family, refusal};
 use crate::turning_point::TurningPoint;
-use raftbox_abi::note::{Body, Refusal, Role};
+use messages::{Message, Messages};
+use raftbox_abi::note::{Body, Role};
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId};
 use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_observe::{EventRef, Observed};
-use std::collections::VecDeque;
-
-/// A durable vote for another node.
-#[derive(Clone, Copy, Debug)]
-struct Vote {
-    term: u64,
-    candidate: NodeId,
-    /// The number of the next message from voter to candidate when the vote became durable.
-    from: u64,
-}
+use refusals::Refusals;
 
 /// The current campaign of a candidate.
 #[derive(Clone, Debug, Default)]
@@ -34,7 +35,7 @@ struct Campaign {
     votes: Set<NodeId>,
 }
 
-/// A snapshot that a node installed.
+/// A snapshot that a node has installed.
 #[derive(Clone, Copy, Debug)]
 struct Installed {
     node: NodeId,
@@ -44,123 +45,82 @@ struct Installed {
     moment: EventRef,
 }
 
-/// The messages on a link from number `first` on. Their sender led this term; 0 if it did not lead.
-#[derive(Clone, Copy, Debug)]
-struct Tenure {
-    first: u64,
-    term: u64,
-}
-
-/// The number of leader changes that are kept for a link. An older message does not count as one of a leader.
-const CHANGES: usize = 8;
-
 #[derive(Clone, Debug, Default)]
 pub(super) struct Elections {
-    /// The time when a node last heard a leader: (receiver, leader).
-    heard: Map<(NodeId, NodeId), Micros>,
-    /// For a link, the last tenures of its sender.
-    tenures: Map<(NodeId, NodeId), VecDeque<Tenure>>,
-    /// The snapshots that nodes installed in this turn.
-    installed: Vec<Installed>,
-    /// The receiver and the sender of the message in this turn.
-    delivery: Option<(NodeId, NodeId)>,
-    /// The number of the next message on a link.
-    next: Map<(NodeId, NodeId), u64>,
-    votes: Map<NodeId, Vote>,
+    messages: Messages,
+    refusals: Refusals,
     campaigns: Map<NodeId, Campaign>,
     /// The number of pre-votes of a node since it lost its leader.
     pre_votes: Map<NodeId, u32>,
-    /// The rejections in the story since the last election: the rejected node, and the kind.
-    mentioned: Set<(NodeId, u8)>,
-    /// Whether the story has a sentence about a snapshot, and the leases that it mentions.
-    snapshot: bool,
-    leases: Set<(NodeId, u64)>,
-    denied_votes: u64,
-    rejected_appends: u64,
-    rejected_requests: u64,
+
+    /// The message that has begun the current *turn*: one input of a node, with all its reactions.
+    turn_message: Option<Message>,
+    /// The snapshots of the current turn. They get their sentences if the node survives the turn.
+    installed: Vec<Installed>,
+
+    has_mentioned_snapshot: bool,
+    /// The leaders whose lease is in the story, each with its term.
+    mentioned_leases: Set<(NodeId, u64)>,
 }
 
 impl Elections {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
         if let Event::Cause(cause) = observed.event {
-            self.delivery = None;
+            self.turn_message = None;
+            // `Decide` injects a fault in the middle of a turn. Each other cause ends the turn.
             if !matches!(cause, Cause::Decide { .. }) {
                 self.add_installed(story);
             }
         }
+
         match observed.event {
-            Event::Effect(Effect::Sent {
-                message: MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n },
-                ..
-            }) => {
-                self.next.insert((*from, *to), n.saturating_add(1));
-                let leader = nodes.get(*from).filter(|node| node.role == Some(Role::Leader));
-                self.leaves(*from, *to, *n, leader.map_or(0, |node| node.term));
+            Event::Effect(Effect::Sent { message, .. }) if let Some(message) = between_nodes(*message) => {
+                let leader = nodes.get(message.from).filter(|node| node.role == Some(Role::Leader));
+                self.messages.on_sent(message, leader.map_or(0, |node| node.term));
             }
-            Event::Cause(Cause::Deliver {
-                message: MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n },
-                alterations,
-                ..
-            }) if alterations.is_empty() => {
-                if let Some(hearer) = nodes.get(*to).filter(|node| node.state.is_up()) {
-                    self.arrives(*from, *to, *n, hearer.term, observed.at);
+            Event::Cause(Cause::Deliver { message, alterations, .. }) if alterations.is_empty() => {
+                if let Some(message) = between_nodes(*message)
+                    && let Some(receiver) = nodes.get(message.to)
+                    && receiver.state.is_up()
+                {
+                    self.on_arrival(message, receiver.term, observed.at);
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
                 if let (Some(note), Some(before)) = (observed.note, nodes.get(*node)) {
-                    self.note(*node, &note.body, before, story);
+                    self.on_note(*node, &note.body, before, story);
                 }
             }
             _ => {}
         }
     }
 
-    /// A node sends a message. `term` is the term that it leads, or 0.
-    fn leaves(&mut self, from: NodeId, to: NodeId, n: u64, term: u64) {
-        let tenures = self.tenures.or_default((from, to));
-        if tenures.back().is_none_or(|last| last.term != term) {
-            tenures.push_back(Tenure { first: n, term });
-            if tenures.len() > CHANGES {
-                tenures.pop_front();
-            }
-        }
-    }
-
-    /// A message arrives intact at a node in this term.
-    fn arrives(&mut self, from: NodeId, to: NodeId, n: u64, term: u64, at: Micros) {
-        let sent_as =
-            self.tenures.get(&(from, to)).and_then(|tenures| tenures.iter().rev().find(|tenure| tenure.first <= n));
-        if sent_as.is_some_and(|tenure| tenure.term > 0 && tenure.term >= term) {
-            self.heard.insert((to, from), at);
-        }
-        self.delivery = Some((to, from));
-        if let (Some(vote), Some(campaign)) = (self.votes.get(&from), self.campaigns.get_mut(&to))
-            && vote.candidate == to
-            && vote.term == campaign.term
-            && n >= vote.from
+    fn on_arrival(&mut self, message: Message, receiver_term: u64, now: Micros) {
+        self.messages.on_arrival(message, receiver_term, now);
+        self.turn_message = Some(message);
+        if let Some(campaign) = self.campaigns.get_mut(&message.to)
+            && self.messages.brings_vote(message, campaign.term)
         {
-            campaign.votes.insert(from);
+            campaign.votes.insert(message.from);
         }
     }
 
-    fn note(&mut self, node: NodeId, body: &Body, before: &Node, story: &mut Story) {
+    /// Processes a step that a node reports, and that is no turning point.
+    fn on_note(&mut self, node: NodeId, body: &Body, before: &Node, story: &mut Story) {
         match *body {
+            // A candidate's own vote counts as soon as it is on disk.
             Body::HardState { term, vote } if vote == node => {
                 if let Some(campaign) = self.campaigns.get_mut(&node).filter(|campaign| campaign.term == term) {
                     campaign.votes.insert(node);
                 }
             }
-            Body::HardState { term, vote } if vote != 0 => {
-                let from = self.next.get(&(node, vote)).copied().unwrap_or(0);
-                self.votes.insert(node, Vote { term, candidate: vote, from });
-            }
-            // The story mentions only the first snapshot.
-            Body::Snapshot { index, term, .. } if !self.snapshot => {
-                self.snapshot = true;
+            Body::HardState { term, vote } if vote != 0 => self.messages.on_vote_saved(node, vote, term),
+            Body::Snapshot { index, term, .. } if !self.has_mentioned_snapshot => {
+                self.has_mentioned_snapshot = true;
                 let text = format!("S{node} takes the first snapshot, which replaces its log up to {index}@{term}");
                 story.add('·', Tone::Plain, text).about(node, Topic::State);
             }
-            Body::Lease { until } if until > 0 && self.leases.insert((node, before.term)) => {
+            Body::Lease { until } if until > 0 && self.mentioned_leases.insert((node, before.term)) => {
                 let text = format!("S{node} has a lease as leader of term {}: it answers reads by itself", before.term);
                 add_leadership(story, node, before.term, text);
             }
@@ -186,42 +146,31 @@ impl Elections {
             }
             TurningPoint::Asks { term, is_pre_vote } => self.add_attempt(node, term, is_pre_vote, before, story),
             TurningPoint::Stands { term } => self.begin_campaign(node, term, story.at),
-            TurningPoint::Leads { term } => {
-                let campaign = self.campaigns.remove(&node).unwrap_or_default();
-                let mut text = point.clause(format_args!("S{node}"));
-                if !campaign.votes.is_empty() {
-                    text += &format!(", elected by {}", node_names(campaign.votes.iter()));
-                }
-                let outline = text.clone();
-                if !campaign.votes.is_empty() {
-                    text += &format!(" in {}", seconds(story.at - campaign.since));
-                }
-                add_leadership(story, node, term, text).outlined(OutlineRole::Reaction, outline);
-                self.pre_votes.clear();
-                self.mentioned.clear();
-            }
+            TurningPoint::Leads { term } => self.add_victory(node, term, story),
             TurningPoint::StepsDown { role, term, leader } => {
-                let text = match (before.term == term, role, leader) {
-                    (true, Role::Learner, _) => steps_down(node, term, "is no longer a member", 0),
-                    // The rejection that it noted before is in the story already.
-                    (true, _, 0) => return,
-                    _ => steps_down(node, before.term, &format!("discovers term {term}"), leader),
+                let text = if term == before.term && role == Role::Learner {
+                    steps_down(node, term, "is no longer a member", 0)
+                } else if term == before.term && leader == 0 {
+                    // The node has just reported its reason as a refusal, which has a sentence.
+                    return;
+                } else {
+                    steps_down(node, before.term, &format!("discovers term {term}"), leader)
                 };
                 add_leadership(story, node, term, text).outlined(OutlineRole::Reaction, format!("S{node} steps down"));
             }
             TurningPoint::Follows { term, leader } => {
-                let failed = if leader == 0 { None } else { self.pre_votes.remove(&node) };
+                let failed = if leader == 0 { 0 } else { self.pre_votes.remove(&node).unwrap_or(0) };
                 if before.role == Some(Role::Candidate) {
                     self.add_defeat(node, story);
-                } else if let Some(failed @ 2..) = failed {
+                } else if failed > 1 {
                     let text = format!("S{node} follows S{leader} in term {term}, after {failed} failed pre-votes");
                     add_leadership(story, node, term, text);
                 }
             }
-            TurningPoint::Refuses { peer, refusal } => self.add_refusal(node, peer, refusal, nodes, story),
+            TurningPoint::Refuses { peer, refusal } => self.refusals.add(node, peer, refusal, nodes, story),
             TurningPoint::Drops { first, last } => {
                 let text = dropped(node, first, before).unwrap_or_default();
-                let outline = format!("S{node} deletes {} from its log", entries(first, last));
+                let outline = format!("S{node} deletes {} from its log", name_entries(first, last));
                 story
                     .add('✗', Tone::Term(before.term), text)
                     .about(node, Topic::State)
@@ -231,8 +180,8 @@ impl Elections {
                 self.installed.push(Installed { node, index, term, moment: story.now() });
             }
             TurningPoint::Members { index, voters, outgoing, learners } => {
-                let now = describe_members(voters, outgoing, learners);
-                let text = format!("S{node} changes the members in entry {index}: {now}");
+                let members = describe_members(voters, outgoing, learners);
+                let text = format!("S{node} changes the members in entry {index}: {members}");
                 story
                     .add('◆', Tone::Term(before.term), text)
                     .about(node, Topic::Leadership { term: None })
@@ -247,18 +196,14 @@ impl Elections {
         if before.role == Some(Role::Candidate) {
             self.add_defeat(node, story);
         }
-        // The story does not repeat a candidate whose pre-vote it has.
+
+        // A node that is cut off tries again and again. The story has only its first pre-vote.
         if !self.pre_votes.contains_key(&node) && before.role != Some(Role::PreCandidate) {
-            let how = if is_pre_vote { "starts a pre-vote for" } else { "asks for votes in" };
-            // A campaign right after a message of the leader is a leadership transfer (thesis, 3.10).
-            let why = match before.leader {
-                leader if leader != 0 && self.delivery == Some((node, leader)) => {
-                    format!("gets a leadership transfer from S{leader}")
-                }
-                leader => self.why(node, leader, story.at),
-            };
-            add_leadership(story, node, term, format!("S{node} {why} and {how} term {term}"));
+            let reason = self.describe_campaign_reason(node, before.leader, story.at);
+            let action = if is_pre_vote { "starts a pre-vote for" } else { "asks for votes in" };
+            add_leadership(story, node, term, format!("S{node} {reason} and {action} term {term}"));
         }
+
         if is_pre_vote {
             *self.pre_votes.or_default(node) += 1;
         } else {
@@ -278,13 +223,33 @@ impl Elections {
         }
     }
 
-    /// The reason why a node asks for votes.
-    fn why(&self, node: NodeId, leader: NodeId, at: Micros) -> String {
-        match self.heard.get(&(node, leader)) {
-            _ if leader == 0 => "knows no leader".into(),
-            Some(heard) if *heard <= at => format!("has not heard from leader S{leader} for {}", seconds(at - heard)),
+    /// Says why a node asks for votes. `leader` is the one that it has known, or 0.
+    fn describe_campaign_reason(&self, node: NodeId, leader: NodeId, now: Micros) -> String {
+        if leader == 0 {
+            return "knows no leader".into();
+        }
+        // A campaign right after a message of the leader is a leadership transfer (thesis, 3.10).
+        if self.turn_message.is_some_and(|message| message.from == leader && message.to == node) {
+            return format!("gets a leadership transfer from S{leader}");
+        }
+        match self.messages.last_heard(node, leader) {
+            Some(heard) if heard <= now => format!("has not heard from leader S{leader} for {}", seconds(now - heard)),
             _ => format!("does not hear from leader S{leader}"),
         }
+    }
+
+    fn add_victory(&mut self, node: NodeId, term: u64, story: &mut Story) {
+        let campaign = self.campaigns.remove(&node).unwrap_or_default();
+        let mut outline = TurningPoint::Leads { term }.clause(format_args!("S{node}"));
+        let mut duration = String::new();
+        if !campaign.votes.is_empty() {
+            outline += &format!(", elected by {}", node_names(campaign.votes.iter()));
+            duration = format!(" in {}", seconds(story.at - campaign.since));
+        }
+        add_leadership(story, node, term, format!("{outline}{duration}")).outlined(OutlineRole::Reaction, outline);
+
+        self.pre_votes.clear();
+        self.refusals.on_new_leader();
     }
 
     /// A candidate lost its election.
@@ -295,40 +260,16 @@ impl Elections {
         }
     }
 
-    fn add_refusal(&mut self, node: NodeId, peer: NodeId, why: &Refusal, nodes: &Nodes, story: &mut Story) {
-        let (family, kind) = family(why);
-        let role = nodes.get(peer).and_then(|peer| peer.role);
-        // A peer that has changed its role since has sent a late duplicate, which is not worth a sentence.
-        let (count, is_current) = match family {
-            Family::Vote => (&mut self.denied_votes, matches!(role, Some(Role::PreCandidate | Role::Candidate))),
-            Family::Append => (&mut self.rejected_appends, role == Some(Role::Leader)),
-            Family::Request => (&mut self.rejected_requests, true),
-            // The reason why a leader steps down always has a sentence.
-            Family::Leadership => {
-                let sentence = story.add('✗', Tone::Plain, refusal(node, peer, why));
-                sentence.about(node, Topic::State).outlined(OutlineRole::Reaction, format!("S{node} steps down"));
-                return;
-            }
-        };
-        *count += 1;
-        if is_current
-            && let Some(kind) = kind
-            && self.mentioned.insert((peer, kind))
-        {
-            story.add('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
-        }
+    /// Returns a sentence with the total numbers of denied votes and rejected messages, if there were any.
+    pub(super) fn describe_refusal_totals(&self) -> Option<String> {
+        self.refusals.describe_totals()
     }
+}
 
-    /// Returns a sentence with the total numbers of rejections, if there were any.
-    pub(super) fn refusals(&self) -> Option<String> {
-        let Self { denied_votes: votes, rejected_appends: appends, rejected_requests: requests, .. } = *self;
-        if votes + appends + requests == 0 {
-            return None;
-        }
-        Some(format!(
-            "in all, nodes denied {votes} votes or pre-votes, and rejected {appends} appends and {requests} requests"
-        ))
-    }
+/// Returns `None` for a message from or to a client.
+fn between_nodes(name: MessageName) -> Option<Message> {
+    let (Endpoint::Node(from), Endpoint::Node(to)) = (name.from, name.to) else { return None };
+    Some(Message { from, to, number: name.n })
 }
 
 /// Adds a sentence about the leadership of a term.
@@ -336,8 +277,7 @@ fn add_leadership(story: &mut Story, node: NodeId, term: u64, text: String) -> &
     story.add('◆', Tone::Term(term), text).about(node, Topic::Leadership { term: Some(term) })
 }
 
-/// Names a range of entries.
-fn entries(first: u64, last: u64) -> String {
+fn name_entries(first: u64, last: u64) -> String {
     if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") }
 }
 
@@ -348,9 +288,14 @@ pub fn dropped(node: NodeId, from: u64, before: &Node) -> Option<String> {
     if from > last {
         return None;
     }
-    let entries = entries(from, last);
-    let (first, newest) = (before.log.term(from), before.log.term(last));
-    let terms = if first == newest { format!("term {first}") } else { format!("terms {first} to {newest}") };
+    let entries = name_entries(from, last);
+    let first_term = before.log.term(from);
+    let last_term = before.log.term(last);
+    let terms = if first_term == last_term {
+        format!("term {first_term}")
+    } else {
+        format!("terms {first_term} to {last_term}")
+    };
     let deletes = format!("S{node} deletes {entries} of {terms}");
     // A candidate has no leader. Only a broken one deletes entries.
     if before.role == Some(Role::Candidate) {

@@ -1,7 +1,10 @@
-//! The levers and moves of programs in the story.
+//! Writes the story's sentences about two kinds of faults that raftbox injects into a cluster of ordinary servers.
 //!
-//! A *lever* is an action that raftbox asks of a server's Raft library. The story has it when the library performs it,
-//! because many levers find nothing to do. A *move* is a sequence of faults with one aim.
+//! - A *lever* is an action that raftbox asks of a server's Raft library, such as a snapshot. The story has it when the
+//!   library performs it, because many levers find nothing to do.
+//! - A *move* is a named sequence of faults with one aim. The story has its beginning and its end.
+//!
+//! The run records raftbox's own actions as [`Operation`]s. `members.rs` describes those that change the cluster.
 
 use super::sentence::{OutlineRole, Story, Topic};
 use crate::marks::Tone;
@@ -20,6 +23,7 @@ pub(super) fn observe(event: &Event<'_>, story: &mut Story) {
     let Some((node, operation)) = Operation::of(event) else { return };
     let words = printable(&operation.words(node)).into_owned();
     match operation {
+        // Minor steps, such as a request at a chosen server.
         Operation::Pulls(Lever::Resume(_), _)
         | Operation::Orders(_)
         | Operation::HoldsClients(_)

@@ -1,4 +1,15 @@
-//! The operator of programs in the story: changes of the members, new servers, and the version that each server starts with.
+//! Writes the story's sentences about the operator: the simulated person who changes a cluster of ordinary programs.
+//!
+//! The operator adds and removes members, installs new servers, and upgrades them. It sends its requests from a machine
+//! of its own. Each of its actions is an [`Operation`] in the run. A change of the members has several:
+//!
+//! ```text
+//! Requests   the operator starts the change
+//! Refuses    a server does not confirm it, so the operator asks again; only the first refusal gets a sentence
+//! Confirms   the change is done; the sentence names all members, and the number of requests
+//! ```
+//!
+//! [`Members`] also corrects the sentences that the other parts of the story write without knowing of the operator.
 
 use super::sentence::{Entry, Sentence, Story, Topic};
 use crate::marks::Tone;
@@ -9,21 +20,30 @@ use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::{Operator, Scenario};
 
+/// The programs that the servers can run, if there are several.
+#[derive(Clone, Debug)]
+struct Versions {
+    /// Says which of them a server runs in each of its boots.
+    scenario: Box<Scenario>,
+    names: Vec<String>,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Members {
+    /// The voters and the learners, as the operator knows them.
     roster: Roster,
+    /// The machines of the Raft group that the operator changes.
     group: NodeSet,
-    /// The operator's machine.
-    machine: Option<NodeId>,
-    /// The scenario and the names of its programs, if the servers can run different versions.
-    versions: Option<(Box<Scenario>, Vec<String>)>,
-    boots: Map<NodeId, u32>,
+    operator_machine: Option<NodeId>,
+    versions: Option<Versions>,
+    boot_counts: Map<NodeId, u32>,
     /// The machines whose new server has not started yet.
-    fresh: NodeSet,
+    newly_installed: NodeSet,
     /// Whether new servers join without a request of the operator.
     join_by_themselves: bool,
-    /// The current change until its first refusal, the number of its refusals, and the last one.
-    change: Option<(NodeId, Change)>,
+    /// The current change and its server, until its first refusal.
+    unrefused_change: Option<(NodeId, Change)>,
+    /// The number of refusals of the current change.
     refusals: u32,
     last_refusal: Option<String>,
 }
@@ -33,114 +53,148 @@ impl Members {
         if !scenario.has_programs() {
             return Self::default();
         }
-        let versions = Some(scenario.version_names()).filter(|names| !names.is_empty());
-        let versions = versions.map(|names| (Box::new(scenario.clone()), names));
-        let join_by_themselves = scenario.operator.as_ref().is_some_and(Operator::joins_by_itself);
-        let (group, machine) = (scenario.main_group(), scenario.operator_machine());
-        Self { group, machine, versions, join_by_themselves, ..Self::default() }
+        let names = scenario.version_names();
+        Self {
+            group: scenario.main_group(),
+            operator_machine: scenario.operator_machine(),
+            versions: if names.is_empty() {
+                None
+            } else {
+                Some(Versions { scenario: Box::new(scenario.clone()), names })
+            },
+            join_by_themselves: scenario.operator.as_ref().is_some_and(Operator::joins_by_itself),
+            ..Self::default()
+        }
     }
 
-    /// Processes an event. It also edits the sentences from the place `first` on, which the other parts of the story made of this event.
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story, first: usize) {
+    /// Processes an event. The sentences from the index `first_new` on are those that others have written about it.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story, first_new: usize) {
         if let Event::Cause(Cause::Boot { node, .. }) = observed.event {
-            *self.boots.or_default(*node) += 1;
+            *self.boot_counts.or_default(*node) += 1;
         }
-        let new = story.sentences.split_off(first);
-        story.sentences.extend(new.into_iter().filter_map(|sentence| self.edit(sentence, observed.event.node())));
+
+        for mut sentence in story.sentences.split_off(first_new) {
+            if !self.is_hidden(&sentence, observed.event.node()) {
+                self.complete_start(&mut sentence);
+                story.sentences.push(sentence);
+            }
+        }
+
         if let Some((node, operation)) = Operation::of(observed.event) {
             self.roster.apply(observed.at, node, operation);
             self.add_operation(node, operation, story);
         }
     }
 
-    /// Drops a sentence about the operator's own machine, or about the crash and the wipe of a machine that it has shut down.
-    /// Adds the version to the start of a server.
-    fn edit(&mut self, mut sentence: Sentence, of_event: Option<NodeId>) -> Option<Sentence> {
+    /// Whether a sentence is about the operator's own machine, or about the crash or the wipe of one that it shuts
+    /// down.
+    fn is_hidden(&self, sentence: &Sentence, event_node: Option<NodeId>) -> bool {
         // A printed line has no node of its own, so its event decides.
-        if self.machine.is_some() && sentence.node.or(of_event) == self.machine {
-            return None;
+        if self.operator_machine.is_some() && sentence.node.or(event_node) == self.operator_machine {
+            return true;
         }
-        let Some(node) = sentence.node.filter(|node| self.group.has(*node)) else { return Some(sentence) };
-        match sentence.topic {
-            Topic::Stops(_) | Topic::Disk if self.roster.server(node).is_off => return None,
-            Topic::Starts | Topic::Restarts { .. } => {}
-            _ => return Some(sentence),
+        let Some(node) = sentence.node else { return false };
+        self.group.has(node)
+            && matches!(sentence.topic, Topic::Stops(_) | Topic::Disk)
+            && self.roster.server(node).is_off
+    }
+
+    /// Adds the version to a sentence about the start of a server. Other sentences stay as they are.
+    fn complete_start(&mut self, sentence: &mut Sentence) {
+        let Some(node) = sentence.node else { return };
+        if !self.group.has(node) || !matches!(sentence.topic, Topic::Starts | Topic::Restarts { .. }) {
+            return;
         }
+
         // A new server on an old machine starts, and does not restart.
-        if self.fresh.has(node) {
-            self.fresh = self.fresh - NodeSet::only(node);
-            sentence = Entry { text: format!("S{node} starts"), ..sentence.entry }.into();
+        if self.newly_installed.has(node) {
+            self.newly_installed = self.newly_installed - NodeSet::only(node);
+            *sentence = Entry { text: format!("S{node} starts"), ..sentence.entry }.into();
             sentence.about(node, Topic::Starts);
         }
         if let Some(version) = self.version(node) {
             sentence.add_clause(&format!("it runs {}", printable(version)));
         }
-        Some(sentence)
     }
 
-    /// Returns the version of a server's last start.
+    /// Returns the version that the operator has chosen for a server, or else that of its last boot.
     fn version(&self, node: NodeId) -> Option<&str> {
-        let (scenario, names) = self.versions.as_ref()?;
-        let own = || scenario.program_index_in_boot(node, self.boots.get(&node).copied().unwrap_or(1));
-        names.get(self.roster.server(node).program.map_or_else(own, usize::from)).map(String::as_str)
+        let Versions { scenario, names } = self.versions.as_ref()?;
+        let index = match self.roster.server(node).program {
+            Some(chosen) => usize::from(chosen),
+            None => scenario.program_index_in_boot(node, self.boot_counts.get(&node).copied().unwrap_or(1)),
+        };
+        names.get(index).map(String::as_str)
     }
 
+    /// Adds the sentence about an operation at a server, if it gets one.
     fn add_operation(&mut self, node: NodeId, operation: Operation<'_>, story: &mut Story) {
         let mut words = printable(&operation.words(node)).into_owned();
-        let (mut tone, mut explanation, mut clause) = (Tone::Plain, None, None);
         match operation {
-            Operation::Reserves | Operation::Stands(..) if story.at == 0 => {
-                story.add('·', Tone::Faint, words);
-                return;
-            }
-            Operation::Stands(..) => words += ", as the logs say",
-            Operation::Confirms(_) => {
-                self.change = None;
-                explanation = Some(self.roster.words(self.group));
-                if self.refusals > 0 {
-                    clause = Some(format!("that took {} requests", self.refusals + 1));
-                }
-            }
-            Operation::Installs { joins_as, .. } => {
-                self.fresh = self.fresh | NodeSet::only(node);
-                if joins_as.is_none() {
-                    clause = Some("it has its founding flags".into());
-                }
-            }
-            Operation::ChangesAddress => {
-                explanation = Some(self.roster.server(node).address().map(|part| part.to_string()).join("."));
-            }
-            Operation::Upgrades(_) => words.extend(self.version(node).map(|name| format!(" to {}", printable(name)))),
+            // These two describe the first members.
+            Operation::Reserves | Operation::Stands(..) if story.at == 0 => _ = story.add('·', Tone::Faint, words),
+            Operation::Stands(..) => _ = add_change(story, node, Tone::Plain, words + ", as the logs say"),
+
             Operation::Requests(change) => {
-                (self.change, self.refusals) = (Some((node, change)), 0);
+                self.unrefused_change = Some((node, change));
+                self.refusals = 0;
                 if self.join_by_themselves && change == Change::Add {
                     words = format!("the operator waits for S{node} to join");
                 }
+                add_change(story, node, Tone::Plain, words);
             }
-            Operation::GivesUp(_) => clause = self.last_refusal.take(),
-            Operation::ShutsDown | Operation::Answers(true, _) => {}
-            Operation::Answers(false, _) => tone = Tone::Faint,
-            Operation::Refuses(why) => {
-                self.refusals += 1;
-                self.last_refusal = Some(format!("last request at S{node}: {}", printable(why)));
-                // Only the first refusal gets a sentence. It explains why the request comes again.
-                let Some((of, change)) = self.change.take() else { return };
-                words = format!("S{node} does not confirm the request to {}", change.words(&format!("S{of}")));
-                (tone, explanation) = (Tone::Faint, Some(printable(why).into_owned()));
+            Operation::Answers(true, _) => _ = add_change(story, node, Tone::Plain, words),
+            Operation::Answers(false, _) => _ = add_change(story, node, Tone::Faint, words),
+            Operation::Refuses(reason) => self.add_refusal(node, &printable(reason), story),
+            Operation::Confirms(_) => {
+                self.unrefused_change = None;
+                let sentence = story.add('◇', Tone::Plain, words).about(node, Topic::Members { names_all: true });
+                sentence.explain(&self.roster.words(self.group));
+                if self.refusals > 0 {
+                    sentence.add_clause(&format!("that took {} requests", self.refusals + 1));
+                }
             }
-            _ => return,
-        }
-        let topic = match operation {
-            Operation::ShutsDown => Topic::ShutDown,
-            Operation::ChangesAddress => Topic::NewAddress,
-            _ => Topic::Members { names_all: matches!(operation, Operation::Confirms(_)) },
-        };
-        let sentence = story.add('◇', tone, words).about(node, topic);
-        if let Some(explanation) = explanation {
-            sentence.explain(&explanation);
-        }
-        if let Some(clause) = clause {
-            sentence.add_clause(&clause);
+            Operation::GivesUp(_) => {
+                let sentence = add_change(story, node, Tone::Plain, words);
+                if let Some(refusal) = self.last_refusal.take() {
+                    sentence.add_clause(&refusal);
+                }
+            }
+
+            Operation::Installs { joins_as, .. } => {
+                self.newly_installed = self.newly_installed | NodeSet::only(node);
+                let sentence = add_change(story, node, Tone::Plain, words);
+                if joins_as.is_none() {
+                    sentence.add_clause("it has its founding flags");
+                }
+            }
+            Operation::Upgrades(_) => {
+                if let Some(version) = self.version(node) {
+                    words += &format!(" to {}", printable(version));
+                }
+                add_change(story, node, Tone::Plain, words);
+            }
+            Operation::ChangesAddress => {
+                let address = self.roster.server(node).address().map(|part| part.to_string()).join(".");
+                story.add('◇', Tone::Plain, words).about(node, Topic::NewAddress).explain(&address);
+            }
+            Operation::ShutsDown => _ = story.add('◇', Tone::Plain, words).about(node, Topic::ShutDown),
+            _ => {}
         }
     }
+
+    /// Only the first refusal of a change gets a sentence. It explains why the request comes again.
+    fn add_refusal(&mut self, node: NodeId, reason: &str, story: &mut Story) {
+        self.refusals += 1;
+        self.last_refusal = Some(format!("last request at S{node}: {reason}"));
+        if let Some((subject, change)) = self.unrefused_change.take() {
+            let words = format!("S{node} does not confirm the request to {}", change.words(&format!("S{subject}")));
+            add_change(story, node, Tone::Faint, words).explain(reason);
+        }
+    }
+}
+
+/// Adds a sentence about one step in a change of the cluster.
+fn add_change(story: &mut Story, node: NodeId, tone: Tone, words: String) -> &mut Sentence {
+    story.add('◇', tone, words).about(node, Topic::Members { names_all: false })
 }

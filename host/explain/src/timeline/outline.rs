@@ -1,6 +1,14 @@
-//! The outline of a story: its faults, their ends, and the changes of leaders and members, each in a few words.
+//! Shortens the story of a run to its outline: the faults, their ends, and the changes of leaders and members.
 //!
-//! The whole story marks each loss and each rejection with `✗`. The outline keeps that mark for a node that fails by itself.
+//! Each sentence of the story has a topic, and a *headline*, which is its main clause. The topic decides whether the
+//! sentence is in the outline, and in which words. The writer of a sentence can override that.
+//!
+//! ```text
+//! story     ‖ S2 pauses: it does nothing, and keeps its memory
+//! outline   ↯ S2 pauses
+//! ```
+//!
+//! The story marks each loss and each rejection with `✗`. The outline keeps that mark for a node that fails by itself.
 
 use super::sentence::{Entry, OutlineRole, Sentence, Topic};
 use crate::marks::Tone;
@@ -35,16 +43,18 @@ impl Sentence {
     }
 
     fn outline_by_topic(&self) -> Option<(OutlineRole, &str)> {
+        // A fault and its end can have the same topic. Then the tone tells them apart.
         let is_bad = self.entry.tone == Tone::Bad;
-        let whole = self.entry.text.as_str();
+        let full_text = self.entry.text.as_str();
         Some(match self.topic {
             Topic::Stops(Stop::Trap) => (OutlineRole::Failure, self.headline()),
-            // A correct node halts or exits after a fault of its disk. Only the checkers know whether that is a failure.
-            Topic::Stops(Stop::Halt) | Topic::Exits => (OutlineRole::Reaction, whole),
+            // A correct node halts or exits after a fault of its disk. Only the checkers know whether that is a
+            // failure.
+            Topic::Stops(Stop::Halt) | Topic::Exits => (OutlineRole::Reaction, full_text),
             Topic::Stops(_) | Topic::Signal(_) | Topic::Pauses | Topic::Clock => (OutlineRole::Fault, self.headline()),
-            Topic::Network { .. } if is_bad => (OutlineRole::Fault, whole),
+            Topic::Network { .. } if is_bad => (OutlineRole::Fault, full_text),
             Topic::Disk if is_bad => (OutlineRole::Fault, self.headline()),
-            Topic::Network { is_whole: false } => (OutlineRole::Recovery, whole),
+            Topic::Network { is_whole: false } => (OutlineRole::Recovery, full_text),
             Topic::Network { .. } | Topic::Disk | Topic::Starts | Topic::Restarts { .. } | Topic::Resumes => {
                 (OutlineRole::Recovery, self.headline())
             }
