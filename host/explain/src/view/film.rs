@@ -1,7 +1,13 @@
-//! A run as a film: its speed on the screen, and its captions.
+//! Turns a run into a film: the replay in the browser, with slow motion and captions.
 //!
-//! Both depend only on the recorded events. So the page, an embedded figure and an exported film show the same run in
-//! the same way. The script has a line for each important event. This file chooses the lines that there is time to read.
+//! A film depends only on the recorded events. So the page, an embedded figure and an exported film show the same run
+//! in the same way. There are two clocks: the time of the run, and the time on the screen. [`Film::new`] has three
+//! steps:
+//!
+//! 1. The [`Storyboard`] writes a *line*, the text for a caption, about each important event. It also claims time on
+//!    the screen for the event.
+//! 2. The [`Pace`] maps the time of the run to that on the screen, so that each claim is met.
+//! 3. This file chooses the lines that there is time to read, and fills the quiet times with explanations.
 //!
 //! | file | content |
 //! |---|---|
@@ -36,77 +42,89 @@ pub enum Speed {
     Fixed(Micros),
 }
 
-/// A line of the script on the screen.
+/// A line on the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Caption {
     /// The time on the screen at which it appears.
     pub from: Micros,
-    /// Its place in the script.
+    /// The index of its line in [`Film::script`].
     pub told: usize,
 }
 
 /// A film of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Film {
-    /// Its pace.
+    /// The map between the time of the run and the time on the screen.
     pub pace: Pace,
-    /// All lines, in order.
+    /// All lines, in the order of their events.
     pub script: Vec<FilmLine>,
     /// The lines that are shown, one at a time.
     pub captions: Vec<Caption>,
 }
 
-/// The time to start reading a line, and to read each of its words.
+/// The time to start reading a line.
 const READ_START: Micros = 700_000;
+/// The time to read one word.
 const READ_WORD: Micros = 190_000;
 /// The maximum delay of an important line, of an optional one, and of one about a write.
-const LATE_IMPORTANT: Micros = 4_000_000;
-const LATE_OPTIONAL: Micros = 1_200_000;
-const LATE_WRITE: Micros = 3_000_000;
+const IMPORTANT_DELAY_MAX: Micros = 4_000_000;
+const OPTIONAL_DELAY_MAX: Micros = 1_200_000;
+const WRITE_DELAY_MAX: Micros = 3_000_000;
 /// The minimum time of a line on the screen.
-const SHORT: Micros = 300_000;
+const SHOWN_MIN: Micros = 300_000;
+/// A line of [`Weight::Once`] is left out if one of this many last captions has its kind.
+const REPEAT_DISTANCE: usize = 5;
+/// The detail at which a film shows every event.
+const FULL_DETAIL: u64 = 100;
 
 impl Film {
-    /// The film of a recording so far. In quiet times it shows `ideas` first, each after its own time, and explanations of the picture.
+    /// Returns the film of a recording so far.
+    ///
+    /// `ideas` suggest what the viewer could try. Each is shown in a quiet time after its own time. The other quiet
+    /// times get explanations of the picture.
     #[must_use]
     pub fn new(recording: &Recording, speed: Speed, ideas: Vec<FilmLine>) -> Self {
-        let detail = if let Speed::Detail(detail) = speed { detail.min(100) } else { 0 };
-        let Storyboard { told: mut script, claims, calm } = Storyboard::with_ideas(recording, detail, ideas);
+        let detail = if let Speed::Detail(detail) = speed { detail.min(FULL_DETAIL) } else { 0 };
+        let Storyboard { told: mut lines, claims, calm: fillers } = Storyboard::with_ideas(recording, detail, ideas);
         let pace = match speed {
             Speed::Detail(_) => Pace::new(claims, recording.at()),
-            Speed::Fixed(thousand) => Pace::fixed(thousand, recording.at()),
+            Speed::Fixed(per_thousand) => Pace::fixed(per_thousand, recording.at()),
         };
-        let mut captions = choose_captions(&script, &pace);
-        fill_quiet_times(&mut script, &mut captions, &pace, calm);
-        Self { script: ordered(script, &mut captions), pace, captions }
+
+        let mut captions = choose_captions(&lines, &pace);
+        fill_quiet_times(&mut lines, &mut captions, &pace, fillers);
+        Self { script: sort_by_event(lines, &mut captions), pace, captions }
     }
 
-    /// The line at a time on the screen.
+    /// Returns the line that is planned for a time on the screen.
     #[must_use]
-    pub fn caption(&self, film: Micros) -> Option<&FilmLine> {
-        let begun = self.captions.partition_point(|caption| caption.from <= film);
+    pub fn caption(&self, screen_time: Micros) -> Option<&FilmLine> {
+        let begun = self.captions.partition_point(|caption| caption.from <= screen_time);
         self.script.get(self.captions[..begun].last()?.told)
     }
 
-    /// The line to show at a time on the screen, corrected for the state of the run at that time. `stands` says that the film is
-    /// paused. The line is then about the last write, unless something has happened since.
+    /// Returns the line to show at a time on the screen, corrected for `view`, the state of the run at that time.
+    ///
+    /// While the film is paused, the line is about the last write, unless something has happened since.
     #[must_use]
-    pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<FilmLine> {
-        let mut planned = self.caption(film);
-        let last_write = if stands { storyboard::writes::last(recording, view) } else { None };
+    pub fn said(&self, screen_time: Micros, recording: &Recording, view: &View, is_paused: bool) -> Option<FilmLine> {
+        let mut planned = self.caption(screen_time);
+        let last_write = if is_paused { storyboard::writes::last_write_line(recording, view) } else { None };
         if let Some(write) = &last_write
             && planned.is_none_or(|caption| caption.moment.event < write.moment.event)
         {
             planned = Some(write);
         }
         let mut line = self.true_line(planned?, recording, view);
+
         // A line about a write counts its copies now. A brief one does so only when the numbers no longer change.
         if line.weight == Weight::Calm
             && let Some(write) = &line.subject
-            && (stands || line.kind != kind::BRIEF || write.has_ended(recording.tables(), view))
+            && (is_paused || line.kind != kind::BRIEF || write.has_ended(recording.tables(), view))
             && let Some((text, more)) = write.sentence(recording.tables(), view)
         {
-            (line.text, line.more) = (text, more);
+            line.text = text;
+            line.more = more;
         }
         Some(line)
     }
@@ -122,7 +140,7 @@ impl Film {
         {
             return line;
         }
-        validity::state(recording, view)
+        validity::describe_state(recording, view)
     }
 
     /// A good time of the run to start: the cluster works, and nothing is wrong.
@@ -138,73 +156,90 @@ fn reading_time(line: &FilmLine) -> Micros {
     READ_START + READ_WORD * words as Micros
 }
 
-/// Chooses the lines to show, one at a time, each for as long as it takes to read. A line that would be too late is left out.
-fn choose_captions(script: &[FilmLine], pace: &Pace) -> Vec<Caption> {
-    let mut shown: Vec<Caption> = Vec::new();
-    for (place, line) in script.iter().enumerate() {
-        let at = pace.film(line.moment.at);
-        let mut from = at;
+/// Chooses the lines to show, one at a time, each for as long as it takes to read.
+///
+/// A line waits until the one before it is read. If that would make it too late, it is left out.
+fn choose_captions(lines: &[FilmLine], pace: &Pace) -> Vec<Caption> {
+    let mut captions: Vec<Caption> = Vec::new();
+    for (index, line) in lines.iter().enumerate() {
+        let due = pace.film(line.moment.at);
+        let is_important = line.weight >= Weight::Must;
+
+        let mut from = due;
         if line.weight == Weight::Now {
             // An urgent line does not wait. It replaces those that have just appeared, except at the start of the film.
-            while shown.pop_if(|last| last.from + SHORT > at && last.from > 0).is_some() {}
-        } else if let Some(last) = shown.last() {
-            // An important line cuts the time of an optional one in half.
-            let before = &script[last.told];
-            let hurries = line.weight >= Weight::Must && before.weight < Weight::Must;
-            from = at.max(last.from + reading_time(before) / if hurries { 2 } else { 1 });
+            while captions.pop_if(|last| last.from + SHOWN_MIN > due && last.from > 0).is_some() {}
+        } else if let Some(last) = captions.last() {
+            let previous = &lines[last.told];
+            let mut wait = reading_time(previous);
+            if is_important && previous.weight < Weight::Must {
+                wait /= 2;
+            }
+            from = due.max(last.from + wait);
         }
-        let most_late = if line.weight >= Weight::Must { LATE_IMPORTANT } else { LATE_OPTIONAL };
+
+        let delay_max = if is_important { IMPORTANT_DELAY_MAX } else { OPTIONAL_DELAY_MAX };
         let is_repeated = line.weight == Weight::Once
-            && shown.iter().rev().take(5).any(|caption| script[caption.told].kind == line.kind);
-        if from - at <= most_late && !is_repeated {
-            shown.push(Caption { from, told: place });
+            && captions.iter().rev().take(REPEAT_DISTANCE).any(|caption| lines[caption.told].kind == line.kind);
+        if from - due <= delay_max && !is_repeated {
+            captions.push(Caption { from, told: index });
         }
     }
-    shown
+    captions
 }
 
-/// Adds the calm lines that fit between the captions. Alternatives for the same time are used in turn.
-fn fill_quiet_times(script: &mut Vec<FilmLine>, captions: &mut Vec<Caption>, pace: &Pace, calm: Vec<Vec<FilmLine>>) {
+/// Adds the fillers that fit between the captions. Each item has the alternatives for one time, which are used in turn.
+fn fill_quiet_times(lines: &mut Vec<FilmLine>, captions: &mut Vec<Caption>, pace: &Pace, fillers: Vec<Vec<FilmLine>>) {
     let mut added = 0;
-    for mut alternatives in calm.into_iter().filter(|alternatives| !alternatives.is_empty()) {
+    for mut alternatives in fillers {
+        if alternatives.is_empty() {
+            continue;
+        }
         let line = alternatives.swap_remove(added % alternatives.len());
         let is_write = line.subject.is_some();
         let mut from = pace.film(line.moment.at);
-        let place = captions.partition_point(|caption| caption.from <= from);
-        let free_from = captions[..place].last().map_or(0, |caption| {
-            let before = &script[caption.told];
-            let needs = match before.weight {
-                // A write that begins takes the place of an explanation.
-                Weight::Calm if is_write => 2 * SHORT,
-                Weight::Calm => reading_time(before) * 9 / 10,
-                _ => reading_time(before),
-            };
-            caption.from + needs
-        });
-        let free_until = captions.get(place).map_or(Micros::MAX, |caption| caption.from);
+
+        // Find the time in which the screen is free.
+        let position = captions.partition_point(|caption| caption.from <= from);
+        let free_from = match captions[..position].last() {
+            Some(previous) => previous.from + time_before_filler(&lines[previous.told], is_write),
+            None => 0,
+        };
+        let free_until = captions.get(position).map_or(Micros::MAX, |next| next.from);
+
         // A line about a write is true until the write ends, so it can be late.
-        if is_write && free_from <= from + LATE_WRITE {
+        if is_write && free_from <= from + WRITE_DELAY_MAX {
             from = from.max(free_from);
         }
         if from >= free_from && free_until >= from + reading_time(&line) {
-            captions.insert(place, Caption { from, told: script.len() });
-            script.push(line);
+            captions.insert(position, Caption { from, told: lines.len() });
+            lines.push(line);
             added += 1;
         }
     }
 }
 
-/// Sorts the script by its events, and updates the places in the captions.
-fn ordered(script: Vec<FilmLine>, captions: &mut [Caption]) -> Vec<FilmLine> {
-    let ordered = in_order(script.into_iter().enumerate().collect(), |(_, line)| line.moment.event);
-    let mut places = vec![0; ordered.len()];
-    for (now, (before, _)) in ordered.iter().enumerate() {
-        places[*before] = now;
+/// Returns how long a line stays on the screen before a filler may replace it.
+fn time_before_filler(line: &FilmLine, filler_is_write: bool) -> Micros {
+    match line.weight {
+        // A write that begins takes the place of an explanation.
+        Weight::Calm if filler_is_write => 2 * SHOWN_MIN,
+        Weight::Calm => reading_time(line) * 9 / 10,
+        _ => reading_time(line),
+    }
+}
+
+/// Sorts the lines by their events, and updates their indexes in the captions.
+fn sort_by_event(lines: Vec<FilmLine>, captions: &mut [Caption]) -> Vec<FilmLine> {
+    let sorted = in_order(lines.into_iter().enumerate().collect(), |(_, line)| line.moment.event);
+    let mut new_indexes = vec![0; sorted.len()];
+    for (new_index, (old_index, _)) in sorted.iter().enumerate() {
+        new_indexes[*old_index] = new_index;
     }
     for caption in captions {
-        caption.told = places[caption.told];
+        caption.told = new_indexes[caption.told];
     }
-    ordered.into_iter().map(|(_, line)| line).collect()
+    sorted.into_iter().map(|(_, line)| line).collect()
 }
 
 #[cfg(test)]
@@ -217,8 +252,9 @@ mod tests {
         let line =
             |at, text| FilmLine { moment: EventRef { event: 0, at }, ..FilmLine::new(Weight::Calm, text, "", "") };
         let calm = [10, 20, 30].map(|second| ["one", "two"].map(|text| line(second * 1_000_000, text)).to_vec());
-        let (mut script, mut captions) = (Vec::new(), Vec::new());
-        fill_quiet_times(&mut script, &mut captions, &Pace::fixed(1_000, 60_000_000), calm.to_vec());
-        assert_eq!(script.iter().map(|line| &*line.text).collect::<Vec<_>>(), ["one", "two", "one"]);
+        let mut lines = Vec::new();
+        let mut captions = Vec::new();
+        fill_quiet_times(&mut lines, &mut captions, &Pace::fixed(1_000, 60_000_000), calm.to_vec());
+        assert_eq!(lines.iter().map(|line| &*line.text).collect::<Vec<_>>(), ["one", "two", "one"]);
     }
 }

@@ -1,7 +1,8 @@
-//! The write that a film follows, from the client's request to its answer.
+//! The write that a film, the replay of a run in the browser, follows from the client's request to its answer.
 //!
 //! The page shows its entry in full colour, and the caption says how many voters have it: "x=9 is on 2 of 3 servers."
-//! Both are computed from the state of the cluster, so they agree at every moment.
+//! Both are computed from the same [`View`], the state of the cluster after one event, so they agree at every moment.
+//! The [`Tables`] cover the whole run, and say which entry belongs to which operation.
 
 use crate::view::client::{Operation, Outcome};
 use crate::view::entry::{Entries, Request};
@@ -29,15 +30,16 @@ pub struct FollowedWrite {
 impl FollowedWrite {
     /// The write of an operation.
     pub(super) fn of(entries: &Entries, operation: &Operation) -> Self {
-        let (client, number) = (operation.client, operation.number);
+        let Operation { client, number, .. } = *operation;
         let request = entries.request_of(client, number);
         let (index, term) = request.and_then(|request| request.entry).unwrap_or_default();
         let label = request.map(Request::label).unwrap_or_default();
         Self { label, index, term, operation: (client, number) }
     }
 
-    /// Whether a node has the entry in its log or in its snapshot, up to an index.
+    /// Whether a node has the entry in its log up to the index `last`, or in its snapshot.
     fn is_in(&self, noted: &nodes::Node, last: u64, entries: &Entries) -> bool {
+        // A snapshot does not list its entries, so it counts unless another entry has replaced this one.
         if self.index < noted.log.first() {
             return self.index > 0 && !entries.is_replaced(self.index, self.term);
         }
@@ -58,8 +60,9 @@ impl FollowedWrite {
 
     /// Whether its client has an answer, or has given up.
     pub(super) fn has_ended(&self, tables: &Tables, view: &View) -> bool {
-        let operation = tables.operations.get(self.operation.0, self.operation.1);
-        operation.zip(view.after).is_some_and(|(operation, now)| operation.outcome(now.event).is_some())
+        let (client, number) = self.operation;
+        let Some(operation) = tables.operations.get(client, number) else { return false };
+        view.after.is_some_and(|now| operation.outcome(now.event).is_some())
     }
 
     /// The two sentences of the caption about the write, in a state of the cluster.
@@ -68,8 +71,11 @@ impl FollowedWrite {
         let operation = tables.operations.get(client, number)?;
         let event = view.after?.event;
         let outcome = operation.outcome(event).map(|(_, outcome)| outcome);
-        let (have, label) = (self.tally(tables, view), &self.label);
-        if outcome.is_none() && have.nodes.is_empty() {
+        let holders = self.tally(tables, view);
+        let label = &self.label;
+
+        // No disk has it yet.
+        if outcome.is_none() && holders.nodes.is_empty() {
             let node = operation.attempts(event).last().map_or(0, |attempt| attempt.to);
             let more = if view.leader() == Some(node) {
                 format!("S{node} copies it to the others.")
@@ -78,12 +84,13 @@ impl FollowedWrite {
             };
             return Some((format!("C{client} writes {label}."), more));
         }
-        let more = match (have.is_quorum(), outcome) {
+
+        let more = match (holders.is_quorum(), outcome) {
             (false, Some(Outcome::Done(_))) => format!("C{client} was told that it is saved."),
             (true, Some(Outcome::Done(_))) => format!("C{client} knows that it is saved."),
             (false, Some(Outcome::Unknown)) => format!("C{client} got no answer."),
             (_, Some(Outcome::Failed)) => format!("C{client} was told that it failed."),
-            (false, _) if have.is_joint() => "It needs a majority of each.".into(),
+            (false, _) if holders.is_joint() => "It needs a majority of each.".into(),
             (false, _) => "That isn't a majority.".into(),
             _ if self.is_committed(tables, view) => "It is committed.".into(),
             // Copies alone do not commit the entry of an earlier term (figure 8).
@@ -92,20 +99,22 @@ impl FollowedWrite {
             }
             _ => "That is a majority.".into(),
         };
-        let all_vote = !have.is_joint() && view.shown().all(|(node, _)| have.members.voters.has(node));
+
+        let all_vote = !holders.is_joint() && view.shown().all(|(node, _)| holders.members.voters.has(node));
         let noun = if all_vote { "server" } else { "voter" };
-        let text = if have.nodes.is_empty() {
+        let text = if holders.nodes.is_empty() {
             format!("{label} is on no {noun}.")
         } else {
-            format!("{label} is on {} {noun}s.", have.count())
+            format!("{label} is on {} {noun}s.", holders.count())
         };
         Some((text, more))
     }
 
     /// Whether a majority or a later leader lacks it.
     pub(super) fn is_lost(&self, tables: &Tables, view: &View) -> bool {
-        let Tally { members, nodes } = self.tally(tables, view);
-        let is_overruled = view.leading_term() > self.term && view.leader().is_some_and(|leader| !nodes.has(leader));
-        self.index > 0 && (members.is_quorum(members.voting() - nodes) || is_overruled)
+        let Tally { members, nodes: holders } = self.tally(tables, view);
+        let later_leader_lacks_it =
+            view.leading_term() > self.term && view.leader().is_some_and(|leader| !holders.has(leader));
+        self.index > 0 && (members.is_quorum(members.voting() - holders) || later_leader_lacks_it)
     }
 }

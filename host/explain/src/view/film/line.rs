@@ -1,4 +1,6 @@
-//! A line of a film's script: the text of a caption, such as "S1 crashes. A majority is still up."
+//! A line of a film: the text of one caption, such as "S1 crashes. A majority is still up."
+//!
+//! A film is the replay of a run in the browser. It has more lines than there is time to read, so each has a weight.
 
 use super::followed_write::FollowedWrite;
 use raftbox_observe::EventRef;
@@ -18,7 +20,7 @@ pub enum Weight {
     Now,
 }
 
-/// A line of the script.
+/// The text of a caption, with the facts that decide when it is shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilmLine {
     /// Its event.
@@ -31,9 +33,9 @@ pub struct FilmLine {
     pub because: String,
     /// Its text on the timeline, if it has a mark there.
     pub mark: Option<String>,
-    /// Its weight.
+    /// How urgently it must be shown.
     pub weight: Weight,
-    /// Its topic. It says which fact the line needs, and prevents repeated lines of [`Weight::Once`].
+    /// Its topic. It decides how long the line stays true, and prevents repeated lines of [`Weight::Once`].
     pub kind: &'static str,
     /// The write that it is about, if it is about one.
     pub subject: Option<FollowedWrite>,
@@ -43,8 +45,16 @@ impl FilmLine {
     /// A line with more details and a reason.
     #[must_use]
     pub fn new(weight: Weight, text: impl Into<String>, more: impl Into<String>, because: impl Into<String>) -> Self {
-        let (text, more, because) = (text.into(), more.into(), because.into());
-        Self { moment: EventRef::default(), text, more, because, mark: None, weight, kind: kind::NONE, subject: None }
+        Self {
+            moment: EventRef::default(),
+            text: text.into(),
+            more: more.into(),
+            because: because.into(),
+            mark: None,
+            weight,
+            kind: kind::NONE,
+            subject: None,
+        }
     }
 
     /// Whether it reports a violation.
@@ -58,16 +68,17 @@ impl FilmLine {
         Self { moment, ..self }
     }
 
-    pub(super) fn mark(self, mark: impl Into<String>) -> Self {
+    pub(super) fn with_mark(self, mark: impl Into<String>) -> Self {
         Self { mark: Some(mark.into()), ..self }
     }
 
-    pub(super) fn of(self, kind: &'static str) -> Self {
+    pub(super) fn with_kind(self, kind: &'static str) -> Self {
         Self { kind, ..self }
     }
 }
 
-/// The topics of lines. `validity.rs` decides for each how long its lines are true. They are texts, because the field is released.
+/// The topics of lines. `validity.rs` decides for each how long its lines are true. They are texts, because the field
+/// is released.
 pub(super) mod kind {
     /// The line reports an event, and stays true.
     pub(crate) const NONE: &str = "";
@@ -91,7 +102,7 @@ pub(super) mod kind {
 }
 
 /// A small number as a word.
-pub(super) fn count(number: usize) -> String {
+pub(super) fn spell_number(number: usize) -> String {
     const WORDS: [&str; 10] = ["none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
     WORDS.get(number).map_or_else(|| number.to_string(), |word| (*word).to_owned())
 }
@@ -100,5 +111,6 @@ pub(super) fn count(number: usize) -> String {
 #[must_use]
 pub fn upper(text: &str) -> String {
     let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| format!("{}{}", first.to_ascii_uppercase(), letters.as_str()))
+    let Some(first) = letters.next() else { return String::new() };
+    format!("{}{}", first.to_ascii_uppercase(), letters.as_str())
 }

@@ -1,7 +1,15 @@
-//! Turns the story of a cluster of programs into lines of its film.
+//! Turns the story of a cluster of ordinary programs into the captions of its film.
 //!
-//! The page's main wasm module leaves out the code that writes stories. Its second module writes the narration as text, as
-//! a part of a judged run, and the main module reads it.
+//! The story has a sentence for each important event of a run, and the command prints it. The film is the replay in the
+//! browser. Its captions are shorter, and have a reason that the page shows on request.
+//!
+//! To stay small, the page's main wasm module leaves out the code that writes stories. A second module writes the
+//! narration as text, among other results, and the main module reads it. Each line has seven fields, with tabs between:
+//!
+//! ```text
+//! weight  event  time     text        more                                    reason           mark on the timeline
+//! now     812    1500000  S1 pauses.  It does nothing, and keeps its memory.  The others ...   S1 pauses
+//! ```
 
 use super::line::{FilmLine, Weight, upper};
 use crate::marks::Tone;
@@ -12,7 +20,7 @@ use raftbox_event::{Endpoint, names, printable};
 use raftbox_observe::EventRef;
 use std::collections::BTreeSet;
 
-/// The first field of a line, for each weight. The other lines of a judged run have none of them.
+/// The first field of a line, for each weight. The other results in the same text begin with other words.
 const TAGS: [(&str, Weight); 3] = [("may", Weight::May), ("must", Weight::Must), ("now", Weight::Now)];
 
 /// The sentences of a film of programs, in order.
@@ -36,29 +44,28 @@ impl Narration {
     /// Writes a line for each sentence, with tabs between the fields.
     #[must_use]
     pub fn write(&self) -> String {
-        let line = |FilmLine { moment, text, more, because, mark, weight, .. }: &FilmLine| {
+        let mut output = String::new();
+        for FilmLine { moment, text, more, because, mark, weight, .. } in &self.0 {
             let (tag, _) = TAGS.iter().find(|(_, other)| other == weight).expect("a narration has only these weights");
             let texts = [text, more, because, mark.as_deref().unwrap_or("")].map(printable).join("\t");
-            format!("{tag}\t{}\t{}\t{texts}\n", moment.event, moment.at)
-        };
-        self.0.iter().map(line).collect()
+            output += &format!("{tag}\t{}\t{}\t{texts}\n", moment.event, moment.at);
+        }
+        output
     }
 
     /// Reads those lines, and skips all others.
     #[must_use]
     pub fn read(lines: &str) -> Self {
-        let parse = |line: &str| {
-            let [tag, event, at, text, more, because, mark] = Vec::from_iter(line.split('\t'))[..] else { return None };
-            let (_, weight) = TAGS.iter().find(|(other, _)| *other == tag)?;
-            let moment = EventRef { event: event.parse().ok()?, at: at.parse().ok()? };
-            Some(FilmLine {
-                moment,
-                mark: if mark.is_empty() { None } else { Some(mark.into()) },
-                ..FilmLine::new(*weight, text, more, because)
-            })
-        };
-        Self(lines.lines().filter_map(parse).collect())
+        Self(lines.lines().filter_map(parse_line).collect())
     }
+}
+
+fn parse_line(line: &str) -> Option<FilmLine> {
+    let [tag, event, at, text, more, because, mark] = Vec::from_iter(line.split('\t'))[..] else { return None };
+    let (_, weight) = TAGS.iter().find(|(other, _)| *other == tag)?;
+    let moment = EventRef { event: event.parse().ok()?, at: at.parse().ok()? };
+    let mark = if mark.is_empty() { None } else { Some(mark.into()) };
+    Some(FilmLine { moment, mark, ..FilmLine::new(*weight, text, more, because) })
 }
 
 fn narrate(sentence: &Sentence) -> FilmLine {
@@ -68,20 +75,22 @@ fn narrate(sentence: &Sentence) -> FilmLine {
         // This sign marks output, which stays as the program prints it.
         return FilmLine { moment, ..FilmLine::new(Weight::May, upper(text), "", "") };
     }
+
     // The picture shows faults and repairs at once, so their sentences must not wait.
     let weight = if matches!(tone, Tone::Bad | Tone::Good) { Weight::Now } else { Weight::Must };
     let reason = reason(sentence);
+
     // The events that have a reason are the important ones, so they get a mark on the timeline.
     let mark = reason.map(|_| match (sentence.topic, sentence.node) {
         (Topic::Stops(_), Some(node)) => TurningPoint::Stops(Stop::Crash).clause(Endpoint::of_node(node)),
         _ => sentence.headline().to_owned(),
     });
     let text = format!("{}.", upper(sentence.headline()));
-    FilmLine { moment, mark, ..FilmLine::new(weight, text, more(&sentence.details), reason.unwrap_or("")) }
+    FilmLine { moment, mark, ..FilmLine::new(weight, text, describe_details(&sentence.details), reason.unwrap_or("")) }
 }
 
 /// Returns the details as a sentence of their own.
-fn more(details: &Details) -> String {
+fn describe_details(details: &Details) -> String {
     let list = |side: &BTreeSet<Endpoint>, gap| Vec::from_iter(side.iter().map(ToString::to_string)).join(gap);
     match details {
         Details::None => String::new(),
@@ -93,7 +102,7 @@ fn more(details: &Details) -> String {
     }
 }
 
-/// Explains this simulator to people who run programs in it.
+/// Returns the reason behind an important event. It explains the simulator to people who run programs in it.
 fn reason(Sentence { topic, details, entry, .. }: &Sentence) -> Option<&'static str> {
     Some(match (topic, details) {
         (Topic::Leadership { .. }, _) => {

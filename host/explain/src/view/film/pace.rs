@@ -1,4 +1,4 @@
-//! The pace of a film.
+//! The pace of a film, the replay of a run in the browser: it maps the time of the run to the time on the screen.
 //!
 //! Nodes need milliseconds, and viewers need seconds. So the film slows down where something happens:
 //!
@@ -6,6 +6,14 @@
 //! 2. The largest claim sets the pace. Claims do not add up.
 //! 3. Without a claim, a second of the run takes a third of a second.
 //! 4. A claim for a single moment, such as a crash, stops the run there.
+//!
+//! The result is a piecewise linear function. Its corners are called *knots*:
+//!
+//! ```text
+//! claims   2 s for the part from 3 s to 3.01 s, and 1 s for the moment 6.01 s
+//! run      0 s   3 s   3.01 s   6.01 s   6.01 s
+//! screen   0 s   1 s   3 s      4 s      5 s
+//! ```
 
 use raftbox_event::Micros;
 use raftbox_event::sorted::SharedSort as _;
@@ -22,16 +30,20 @@ pub struct Claim {
     pub lasts: Micros,
 }
 
-/// Microseconds on the screen for a microsecond of the run, as a binary fraction with this many bits.
-const BITS: u32 = 20;
-/// The pace without a claim: a third.
-const QUIET: u64 = (1 << BITS) / 3;
+/// A *slowdown* is the time on the screen for one unit of the run, as a fixed-point number with this many fraction
+/// bits.
+const FRACTION_BITS: u32 = 20;
+/// The slowdown without a claim: a third.
+const QUIET_SLOWDOWN: u64 = (1 << FRACTION_BITS) / 3;
+
+/// A time of the run, and its time on the screen.
+type Knot = (Micros, Micros);
 
 /// The map between the time of a run and the time on the screen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pace {
-    /// Pairs of both times. Both pass evenly between two pairs. Two pairs with the same time of the run are a stop.
-    knots: Vec<(Micros, Micros)>,
+    /// Both times pass evenly between two knots. Two knots with the same time of the run are a stop.
+    knots: Vec<Knot>,
 }
 
 impl Default for Pace {
@@ -46,49 +58,55 @@ impl Pace {
     pub fn new(mut claims: Vec<Claim>, end: Micros) -> Self {
         claims.retain(|claim| claim.lasts > 0 && claim.from <= end);
         claims.shared_sort_by_key(|claim| (claim.from, claim.until, claim.lasts));
+
         // The pace can change only where a claim begins or ends.
         let mut times: Vec<Micros> = claims.iter().flat_map(|claim| [claim.from, claim.until.min(end)]).collect();
         times.extend([0, end]);
         times.shared_sort();
         times.dedup();
-        let mut knots: Vec<(Micros, Micros)> = vec![(0, 0)];
-        // The current claims, largest first: the pace, and the end.
-        let mut active: BinaryHeap<(u64, Micros)> = BinaryHeap::new();
+
+        let mut knots: Vec<Knot> = vec![(0, 0)];
         let mut waiting = claims.iter().peekable();
-        let (mut film, mut pace) = (0_u64, None);
-        for (place, time) in times.iter().enumerate() {
-            let mut stop = 0;
-            while let Some(claim) = waiting.next_if(|claim| claim.from <= *time) {
+        // The claims that have begun, each as its slowdown and its end. The largest slowdown is on top.
+        let mut active: BinaryHeap<(u64, Micros)> = BinaryHeap::new();
+        let mut screen_time = 0;
+        let mut previous_slowdown = None;
+        for (index, &time) in times.iter().enumerate() {
+            // Find the claims that hold from this time on.
+            let mut stop_length = 0;
+            while let Some(claim) = waiting.next_if(|claim| claim.from <= time) {
                 match claim.until.saturating_sub(claim.from) {
-                    0 => stop = stop.max(claim.lasts),
-                    length => active.push(((claim.lasts << BITS) / length, claim.until)),
+                    0 => stop_length = stop_length.max(claim.lasts),
+                    length => active.push(((claim.lasts << FRACTION_BITS) / length, claim.until)),
                 }
             }
-            while active.peek().is_some_and(|(_, until)| until <= time) {
+            while active.peek().is_some_and(|(_, until)| *until <= time) {
                 active.pop();
             }
-            let now = active.peek().map_or(QUIET, |(claimed, _)| QUIET.max(*claimed));
-            // If the pace does not change, no pair is needed.
-            if stop > 0 || pace != Some(now) {
-                knots.push((*time, film));
+            let slowdown = active.peek().map_or(QUIET_SLOWDOWN, |(claimed, _)| QUIET_SLOWDOWN.max(*claimed));
+
+            // A new slowdown needs one knot, and a stop needs two.
+            if stop_length > 0 || previous_slowdown != Some(slowdown) {
+                knots.push((time, screen_time));
             }
-            if stop > 0 {
-                film += stop;
-                knots.push((*time, film));
+            if stop_length > 0 {
+                screen_time += stop_length;
+                knots.push((time, screen_time));
             }
-            pace = Some(now);
-            let length = times.get(place + 1).map_or(0, |next| next - time);
-            film += length.saturating_mul(now) >> BITS;
+            previous_slowdown = Some(slowdown);
+
+            let time_to_next = times.get(index + 1).map_or(0, |next| next - time);
+            screen_time += time_to_next.saturating_mul(slowdown) >> FRACTION_BITS;
         }
-        knots.push((end, film));
+        knots.push((end, screen_time));
         knots.dedup();
         Self { knots }
     }
 
-    /// A constant pace: `thousand` microseconds on the screen for a thousand of the run.
+    /// A constant pace: `per_thousand` microseconds on the screen for a thousand of the run.
     #[must_use]
-    pub fn fixed(thousand: Micros, end: Micros) -> Self {
-        Self { knots: vec![(0, 0), (end.max(1), end.max(1).saturating_mul(thousand) / 1000)] }
+    pub fn fixed(per_thousand: Micros, end: Micros) -> Self {
+        Self { knots: vec![(0, 0), (end.max(1), end.max(1).saturating_mul(per_thousand) / 1000)] }
     }
 
     /// Pairs of a time of the run and a time on the screen, in order. Both pass evenly between two pairs.
@@ -116,16 +134,16 @@ impl Pace {
     }
 }
 
-type Knot = (Micros, Micros);
-
 /// Converts one of the two times to the other, by linear interpolation between the knots.
 fn interpolate(knots: &[Knot], value: Micros, from: fn(&Knot) -> Micros, to: fn(&Knot) -> Micros) -> Micros {
-    let place = knots.partition_point(|knot| from(knot) < value);
-    let Some(after) = knots.get(place) else { return knots.last().map_or(0, to) };
-    let Some(before) = place.checked_sub(1).and_then(|place| knots.get(place)) else { return to(after) };
-    let (passed, whole) = (value - from(before), from(after) - from(before));
-    let part = u128::from(to(after) - to(before)) * u128::from(passed) / u128::from(whole.max(1));
-    to(before) + u64::try_from(part).unwrap_or(0)
+    let index = knots.partition_point(|knot| from(knot) < value);
+    let Some(after) = knots.get(index) else { return knots.last().map_or(0, to) };
+    let Some(before) = knots[..index].last() else { return to(after) };
+
+    let passed = u128::from(value - from(before));
+    let source_length = u128::from((from(after) - from(before)).max(1));
+    let target_length = u128::from(to(after) - to(before));
+    to(before) + u64::try_from(target_length * passed / source_length).unwrap_or(0)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The script of a film: a line for each important event, and the time on the screen that the event claims.
+//! The storyboard of a film: a line for each important event, and the time on the screen that the event claims.
 //!
 //! A *film* is the replay of a run in the browser, with captions. Its *lines* are the candidates for those captions. An
 //! election takes only milliseconds, so an event also makes a *claim*: it asks for time on the screen, as slow motion
@@ -26,7 +26,7 @@ mod traffic;
 mod writer;
 pub(super) mod writes;
 
-use super::line::{FilmLine, Weight, count, kind, upper};
+use super::line::{FilmLine, Weight, kind, spell_number, upper};
 use super::pace::Claim;
 use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
@@ -76,7 +76,7 @@ enum Happening<'a> {
 }
 
 impl Storyboard {
-    /// Writes the script of a recording. `detail` goes from 0, only the important events, to 100, every event.
+    /// Writes the storyboard of a recording. `detail` goes from 0, only the important events, to 100, every event.
     #[must_use]
     pub fn new(recording: &Recording, detail: u64) -> Self {
         Self::with_ideas(recording, detail, Vec::new())
@@ -89,7 +89,7 @@ impl Storyboard {
         if recording.tables().programs.is_some() {
             writer.narrate_programs(detail);
         } else {
-            writer.lines.push(opening_line(writer.nodes));
+            writer.lines.push(opening_line(writer.server_count));
 
             // The order matters: the writer remembers what it has said, such as who leads.
             for (moment, happening) in collect_happenings(recording) {
@@ -105,10 +105,10 @@ impl Storyboard {
 }
 
 fn opening_line(servers: usize) -> FilmLine {
-    let text = format!("{} servers start.", upper(&count(servers)));
+    let text = format!("{} servers start.", upper(&spell_number(servers)));
     let because =
         "Each of them waits for a leader. The first one whose timer runs out asks the others for their votes.";
-    FilmLine::new(Weight::Must, text, "They have no leader yet.", because).of(kind::START)
+    FilmLine::new(Weight::Must, text, "They have no leader yet.", because).with_kind(kind::START)
 }
 
 /// Returns all important events of a run of guests, in order.

@@ -1,8 +1,11 @@
-//! Decides whether a line of a film is still true.
+//! Decides whether a caption of a film, the replay of a run in the browser, is still true.
 //!
 //! A caption stays while people read it, and the run goes on meanwhile. "S2 hears no leader" becomes false when S2 is
-//! elected. So the [`kind`](FilmLine::kind) of a line and its event name a fact, such as a milestone or a fault, and the
-//! line is shown only while that fact holds.
+//! elected. So the [`kind`](FilmLine::kind) of a caption's line and its event name a fact, and the line is shown only
+//! while that fact holds. A line has two sentences, `text` and `more`, and the second can end before the first.
+//!
+//! The facts come from the tables of the [`Recording`]. `bands` has each fault with its period. `beats` has the
+//! *milestones*, such as elections. A [`Tally`] counts voters, for example those that are up.
 
 use super::followed_write::FollowedWrite;
 use super::line::{FilmLine, Weight, kind};
@@ -13,7 +16,7 @@ use crate::view::milestone::What;
 use crate::view::tally::Tally;
 use crate::view::{Recording, View};
 use raftbox_abi::note::Role;
-use raftbox_event::NodeId;
+use raftbox_event::{Micros, NodeId};
 
 /// Which of the two sentences of a line are true. Without `text`, the whole line is hidden.
 struct Valid {
@@ -21,12 +24,16 @@ struct Valid {
     more: bool,
 }
 
+impl Valid {
+    const BOTH: Self = Self { text: true, more: true };
+}
+
 /// The role of a node that is up.
 fn role(view: &View, node: NodeId) -> Option<Role> {
     view.node(node).filter(|node| node.noted.state.is_up())?.noted.role
 }
 
-fn is_asking(view: &View, node: NodeId) -> bool {
+fn is_campaigning(view: &View, node: NodeId) -> bool {
     matches!(role(view, node), Some(Role::Candidate | Role::PreCandidate))
 }
 
@@ -57,11 +64,12 @@ impl Interval<'_> {
 
     /// Whether the attempt of the line is the last one of its operation, and has no outcome yet.
     fn is_retrying(&self) -> bool {
-        let waits = |one: &Operation| {
-            one.outcome(self.now).is_none()
-                && one.attempts(self.now).last().is_some_and(|last| last.asked.event == self.since)
+        let waits_for_it = |operation: &Operation| {
+            operation.outcome(self.now).is_none()
+                && operation.attempts(self.now).last().is_some_and(|last| last.asked.event == self.since)
         };
-        self.recording.tables().operations.started(self.now).filter_map(<[_]>::last).any(waits)
+        let operations_by_client = self.recording.tables().operations.started(self.now);
+        operations_by_client.filter_map(<[_]>::last).any(waits_for_it)
     }
 
     /// Whether the node that appended a write still leads, reaches no majority, and has not committed it.
@@ -74,7 +82,7 @@ impl Interval<'_> {
     }
 
     /// Whether the voters that the line counts, if any, are still the same.
-    fn still_counts(&self, now: Tally) -> bool {
+    fn has_same_tally(&self, now: Tally) -> bool {
         self.recording.tables().beats.tally(self.since).is_none_or(|then| then == now)
     }
 
@@ -87,27 +95,30 @@ impl Interval<'_> {
             .any(|milestone| matches!(milestone.what, What::Leads { .. }))
     }
 
-    /// Whether a node or a link has failed or come back since the line. The links of one step change at one time.
-    fn has_other_faults(&self, at: u64) -> bool {
+    /// Whether a node or a link has failed or come back since the line. Changes at the time of the line belong to its
+    /// own fault.
+    fn has_other_faults(&self, line_time: Micros) -> bool {
         self.outages()
             .flat_map(|band| band.until.into_iter().chain([band.from]))
-            .any(|change| change.at > at && self.contains(change.event))
+            .any(|change| change.at > line_time && self.contains(change.event))
     }
 
     fn judge_milestone(&self) -> Valid {
         let Some(milestone) = self.recording.tables().beats.of(self.since) else {
-            return Valid { text: true, more: true };
+            return Valid::BOTH;
         };
-        let (view, node) = (self.view, milestone.node);
+        let view = self.view;
+        let node = milestone.node;
         match milestone.what {
             What::Asks { .. } => Valid {
-                text: is_asking(view, node),
-                more: !self.has_election() && self.still_counts(Tally::reached(node, view)),
+                text: is_campaigning(view, node),
+                more: !self.has_election() && self.has_same_tally(Tally::reached(node, view)),
             },
             What::Denies { candidate, .. } => {
-                Valid { text: is_asking(view, candidate) && view.is_up(node), more: !self.has_election() }
+                Valid { text: is_campaigning(view, candidate) && view.is_up(node), more: !self.has_election() }
             }
             What::Leads { rival, .. } => {
+                // The second sentence says that the old leader, the rival, does not know yet.
                 let is_unaware = |rival| role(view, rival) == Some(Role::Leader);
                 Valid { text: view.leader() == Some(node), more: rival.is_none_or(is_unaware) }
             }
@@ -117,38 +128,47 @@ impl Interval<'_> {
         }
     }
 
+    /// Whether there has been no election and no other fault since the line.
+    fn is_quiet(&self, line: &FilmLine) -> bool {
+        !self.has_election() && !self.has_other_faults(line.moment.at)
+    }
+
+    /// The line about the start of a fault is true while that fault lasts.
+    fn judge_fault(&self, line: &FilmLine) -> Valid {
+        let lasts =
+            |band: &Band| band.from.event == self.since && band.until.is_none_or(|until| until.event > self.now);
+        Valid { text: self.bands().any(lasts), more: self.is_quiet(line) && self.has_same_tally(Tally::up(self.view)) }
+    }
+
+    /// The line about the end of a fault is true until the same node, or the network, fails again.
+    fn judge_fault_end(&self, line: &FilmLine) -> Valid {
+        let ended = self.bands().find(|band| band.until.is_some_and(|until| until.event == self.since));
+        let node = ended.and_then(|band| band.fault.node());
+        let fails_again = |band: &Band| band.fault.node() == node && self.contains(band.from.event);
+
+        let says_that_it_leads = line.kind == kind::LEADS_ON;
+        let leads = node.is_some_and(|node| role(self.view, node) == Some(Role::Leader));
+        Valid { text: !self.outages().any(fails_again), more: self.is_quiet(line) && (leads || !says_that_it_leads) }
+    }
+
     fn judge(&self, line: &FilmLine) -> Valid {
-        let is_quiet = || !self.has_election() && !self.has_other_faults(line.moment.at);
         match line.kind {
             kind::START => Valid { text: !self.has_election(), more: true },
             kind::MILESTONE | kind::ASKS_AGAIN => self.judge_milestone(),
-            kind::FAULT | kind::DISK | kind::CLOCK | kind::LATE => {
-                let lasts = |band: &Band| {
-                    band.from.event == self.since && band.until.is_none_or(|until| until.event > self.now)
-                };
-                Valid { text: self.bands().any(lasts), more: is_quiet() && self.still_counts(Tally::up(self.view)) }
-            }
-            kind::FAULT_ENDS | kind::LEADS_ON => {
-                let ended = self.bands().find(|band| band.until.is_some_and(|until| until.event == self.since));
-                let node = ended.and_then(|band| band.fault.node());
-                let is_again = |band: &Band| band.fault.node() == node && self.contains(band.from.event);
-                let leads = node.is_some_and(|node| role(self.view, node) == Some(Role::Leader));
-                Valid {
-                    text: !self.outages().any(is_again),
-                    more: is_quiet() && (leads || line.kind == kind::FAULT_ENDS),
-                }
-            }
+            kind::FAULT | kind::DISK | kind::CLOCK | kind::LATE => self.judge_fault(line),
+            kind::FAULT_ENDS | kind::LEADS_ON => self.judge_fault_end(line),
             kind::RETRY => Valid { text: self.is_retrying(), more: true },
             kind::STUCK => Valid { text: line.subject.as_ref().is_some_and(|write| self.is_stuck(write)), more: true },
             kind::LEADER => Valid { text: true, more: !self.has_election() && self.view.leader().is_some() },
-            _ => Valid { text: true, more: true },
+            _ => Valid::BOTH,
         }
     }
 }
 
 /// Returns the part of a line that is true in a state of the run.
 pub(super) fn true_part(line: &FilmLine, recording: &Recording, view: &View) -> Option<FilmLine> {
-    let (since, now) = (line.moment.event, view.last_event());
+    let since = line.moment.event;
+    let now = view.last_event();
     if since > now {
         return None;
     }
@@ -164,7 +184,7 @@ pub(super) fn true_part(line: &FilmLine, recording: &Recording, view: &View) -> 
 }
 
 /// Returns a line about the state itself, for the time in which no other one is true.
-pub(super) fn state(recording: &Recording, view: &View) -> FilmLine {
+pub(super) fn describe_state(recording: &Recording, view: &View) -> FilmLine {
     let text = if recording.tables().programs.is_some() {
         String::new()
     } else if let Some(leader) = view.leader() {

@@ -1,6 +1,17 @@
-//! The lines about milestones: elections, leaders that step down, deleted entries, snapshots and new members.
+//! Writes a film's lines about Raft itself: elections, leaders that step down, deleted entries, snapshots and members.
+//!
+//! A film is the replay of a run in the browser. A line is a candidate for one of its captions, and has three texts:
+//!
+//! ```text
+//! text      S2 hears no leader.
+//! more      It asks for votes, and needs 2.
+//! because   S2's timer ran out first. ...      the page shows this one on request
+//! ```
+//!
+//! The recording has found the events already, each as a [`Milestone`]. The [`Writer`] also slows the film down for
+//! them. A [`Tally`] counts voters, here those that a candidate can reachable.
 
-use super::writer::{Writer, lasts};
+use super::writer::{Writer, screen_time};
 use crate::phrases::{self, INSTALLS, names, node_names};
 use crate::refusals;
 use crate::turning_point::TurningPoint;
@@ -14,60 +25,67 @@ use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
 
 /// The number of failed campaigns of a node that are shown in slow motion. A cut-off node never stops trying.
-const SHOWN_TRIES: u32 = 2;
+const SHOWN_ATTEMPTS: u32 = 2;
 /// The minimum time between two failed campaigns that are shown in slow motion.
-const DENIAL_EVERY: Micros = 2_000_000;
+const FAILED_CAMPAIGN_GAP: Micros = 2_000_000;
 
 impl Writer<'_> {
     /// Claims the time for a milestone, and returns its line if it gets one.
     pub(super) fn milestone(&mut self, Milestone { moment, node, what }: &Milestone) -> Option<FilmLine> {
-        let (node, at) = (*node, moment.at);
+        let node = *node;
+        let at = moment.at;
         match *what {
-            What::Asks { since, tries, forced, told_by, first, .. } => {
-                let reach = self.recording.tables().beats.tally(moment.event)?;
-                self.claim(since, at, lasts::SILENCE / Micros::from(tries));
-                if tries == 1 && !reach.is_quorum() && at >= self.next_failed_campaign {
-                    self.next_failed_campaign = at + DENIAL_EVERY;
-                    self.stop(at, 3 * lasts::STOP);
+            What::Asks { since, tries, forced, told_by: transferred_by, first: is_pre_vote, .. } => {
+                let reachable = self.recording.tables().beats.tally(moment.event)?;
+
+                // Show the timer run out, faster with each attempt. Freeze if the candidate has no chance.
+                self.slow_down(since, at, screen_time::SILENCE / Micros::from(tries));
+                if tries == 1 && !reachable.is_quorum() && at >= self.next_failed_campaign {
+                    self.next_failed_campaign = at + FAILED_CAMPAIGN_GAP;
+                    self.freeze(at, 3 * screen_time::FREEZE);
                 }
-                if let Some(leader) = told_by {
+
+                if let Some(leader) = transferred_by {
                     return Some(transfers(leader, node));
                 }
                 match tries {
-                    _ if forced => Some(forced_to_ask(node, reach)),
-                    1 => Some(asks(node, first, reach)),
-                    2 => Some(asks_again(node, reach)),
+                    _ if forced => Some(forced_to_ask(node, reachable)),
+                    1 => Some(asks(node, is_pre_vote, reachable)),
+                    2 => Some(asks_again(node, reachable)),
                     _ => None,
                 }
             }
-            What::Leads { since, rival, after, .. } => {
-                self.claim(since, at, lasts::VOTES);
-                self.stop(at, lasts::STOP);
+            What::Leads { since, rival, after: time_without_leader, .. } => {
+                self.slow_down(since, at, screen_time::VOTES);
+                self.freeze(at, screen_time::FREEZE);
                 self.leader = Some(node);
-                let more = match (rival, after) {
+
+                // A rival is an older leader that has not stepped down.
+                let more = match (rival, time_without_leader) {
                     (Some(rival), _) => format!("S{rival} doesn't know it yet."),
-                    (None, Some(after)) => format!("The change took {}.", seconds(after)),
+                    (None, Some(time)) => format!("The change took {}.", seconds(time)),
                     (None, None) => self.deciding_votes(node, since, moment.event)?,
                 };
                 Some(leads(node, more))
             }
             What::Denies { candidate, since, tries, ref refusal } => {
                 // A denied vote does not matter if the candidate wins anyway.
-                if tries > SHOWN_TRIES
+                if tries > SHOWN_ATTEMPTS
                     || since < self.next_failed_campaign
                     || self.winners.contains(&(candidate, since))
                 {
                     return None;
                 }
-                self.next_failed_campaign = at + DENIAL_EVERY;
-                self.claim(since, at, lasts::DENIAL);
-                self.stop(at, 2 * lasts::STOP);
+                self.next_failed_campaign = at + FAILED_CAMPAIGN_GAP;
+                self.slow_down(since, at, screen_time::DENIAL);
+                self.freeze(at, 2 * screen_time::FREEZE);
+
                 let (more, because) = refusals::caption(node, candidate, refusal)?;
                 let weight = if tries == 1 { Weight::Must } else { Weight::May };
                 Some(FilmLine::new(weight, format!("S{node} denies S{candidate} its vote."), more, because))
             }
             What::StepsDown(reason) => {
-                self.stop(at, lasts::STOP / 2);
+                self.freeze(at, screen_time::FREEZE / 2);
                 if self.leader == Some(node) {
                     self.leader = None;
                 }
@@ -81,9 +99,9 @@ impl Writer<'_> {
 
     /// Names the votes that had arrived when a node won in this event. More may be on their way.
     fn deciding_votes(&self, node: NodeId, since: Micros, event: u64) -> Option<String> {
-        let reach = self.recording.tables().beats.tally(event)?;
+        let reachable = self.recording.tables().beats.tally(event)?;
         let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
-        voted.retain(|voter| reach.members.voting().has(*voter));
+        voted.retain(|voter| reachable.members.voting().has(*voter));
         voted.shared_sort();
         Some(match &voted[..] {
             [] => String::new(),
@@ -92,22 +110,29 @@ impl Writer<'_> {
         })
     }
 
-    /// A node deletes `dropped` entries, of which `entries` are the first.
-    fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> FilmLine {
-        let known = &self.recording.tables().entries;
-        let is_noop = |index, term| known.get(index, term).is_some_and(|entry| entry.kind == EntryKind::Noop);
-        let named = entries.iter().filter(|(index, term)| !is_noop(*index, *term));
-        let labels: Vec<String> = named.map(|(index, term)| known.label(*index, *term)).collect();
-        let what = match labels.len() as u64 {
-            0 => "an entry".into(),
-            named if dropped > entries.len() as u64 => format!("{} and {} more", labels.join(", "), dropped - named),
-            _ => names(labels),
+    /// A node deletes `count` entries. `first_entries` has the index and the term of the first few.
+    fn drops(&self, node: NodeId, first_entries: &[(u64, u64)], count: u64, committed: bool) -> FilmLine {
+        // No-op entries mean nothing to the viewer, so only the others get their names.
+        let entries = &self.recording.tables().entries;
+        let mut labels = Vec::new();
+        for &(index, term) in first_entries {
+            if entries.get(index, term).is_none_or(|entry| entry.kind != EntryKind::Noop) {
+                labels.push(entries.label(index, term));
+            }
+        }
+        let what = if labels.is_empty() {
+            "an entry".into()
+        } else if count > first_entries.len() as u64 {
+            format!("{} and {} more", labels.join(", "), count - labels.len() as u64)
+        } else {
+            names(labels)
         };
+
         let text = format!("S{node} deletes {what}.");
         if committed {
             let because = "A committed entry is on a majority of the servers, and each later leader must have it. Here \
                            one did not.";
-            return FilmLine::new(Weight::Must, text, "But it was committed!", because).mark("deleted");
+            return FilmLine::new(Weight::Must, text, "But it was committed!", because).with_mark("deleted");
         }
         let because = format!(
             "The leader's log decides. S{node} replaces each entry that differs from the leader's. Only entries that \
@@ -118,17 +143,17 @@ impl Writer<'_> {
 }
 
 /// The votes that a candidate needs, and the voters that it reaches if they are too few.
-fn needs(node: NodeId, reach: Tally) -> String {
-    if reach.is_quorum() {
-        return format!("It asks for votes, and needs {}.", reach.needed());
+fn describe_needed_votes(node: NodeId, reachable: Tally) -> String {
+    if reachable.is_quorum() {
+        return format!("It asks for votes, and needs {}.", reachable.needed());
     }
-    if reach.nodes.len() == 1 && reach.nodes.has(node) {
+    if reachable.nodes.len() == 1 && reachable.nodes.has(node) {
         return "It reaches no other voter.".into();
     }
-    format!("It reaches only {} voters, and needs {}.", reach.count(), reach.needed())
+    format!("It reaches only {} voters, and needs {}.", reachable.count(), reachable.needed())
 }
 
-fn asks(node: NodeId, is_pre_vote: bool, reach: Tally) -> FilmLine {
+fn asks(node: NodeId, is_pre_vote: bool, reachable: Tally) -> FilmLine {
     let how = if is_pre_vote {
         "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
     } else {
@@ -136,31 +161,38 @@ fn asks(node: NodeId, is_pre_vote: bool, reach: Tally) -> FilmLine {
     };
     let because =
         format!("S{node}'s timer ran out first. Each server waits for a random time, so usually only one asks. {how}");
-    FilmLine::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
+    FilmLine::new(Weight::Must, format!("S{node} hears no leader."), describe_needed_votes(node, reachable), because)
 }
 
-fn asks_again(node: NodeId, reach: Tally) -> FilmLine {
-    let (weight, more) = if reach.is_quorum() {
+fn asks_again(node: NodeId, reachable: Tally) -> FilmLine {
+    let (weight, more) = if reachable.is_quorum() {
         (Weight::Must, "Nobody got enough votes.".into())
     } else {
-        (Weight::Once, needs(node, reach))
+        (Weight::Once, describe_needed_votes(node, reachable))
     };
     let because =
         "Each attempt is for a new term. Timeouts are random, so two servers rarely keep asking at the same time.";
-    FilmLine::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
+    FilmLine::new(weight, format!("S{node} asks again."), more, because).with_kind(kind::ASKS_AGAIN)
 }
 
-fn forced_to_ask(node: NodeId, reach: Tally) -> FilmLine {
+/// A node that has a leader campaigns, because its clock has been set ahead.
+fn forced_to_ask(node: NodeId, reachable: Tally) -> FilmLine {
     let because = "Any server may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
-    FilmLine::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
+    FilmLine::new(
+        Weight::Now,
+        format!("S{node}'s timer runs out early."),
+        describe_needed_votes(node, reachable),
+        because,
+    )
 }
 
 fn leads(node: NodeId, more: String) -> FilmLine {
     let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
                    one leader (paper, 5.2).";
+    // With the term 0, the clause names no term.
     let text = TurningPoint::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
-    FilmLine::new(Weight::Must, text, more, because).mark(format!("S{node} leads"))
+    FilmLine::new(Weight::Must, text, more, because).with_mark(format!("S{node} leads"))
 }
 
 fn installs(node: NodeId, index: u64) -> FilmLine {
@@ -169,7 +201,7 @@ fn installs(node: NodeId, index: u64) -> FilmLine {
          that is too far behind gets the snapshot, here up to entry {index} (paper, 7)."
     );
     let more = "The log entries that it missed are gone.";
-    FilmLine::new(Weight::May, format!("S{node} {INSTALLS}."), more, because).mark("snapshot")
+    FilmLine::new(Weight::May, format!("S{node} {INSTALLS}."), more, because).with_mark("snapshot")
 }
 
 fn transfers(leader: NodeId, node: NodeId) -> FilmLine {
@@ -214,5 +246,5 @@ fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) ->
     let members = phrases::describe_members(voters, &[], learners);
     let more =
         if joint { "Old and new voters both count now.".into() } else { format!("The cluster now has {members}.") };
-    FilmLine::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
+    FilmLine::new(Weight::Must, format!("S{node} changes the members."), more, because).with_mark("members")
 }

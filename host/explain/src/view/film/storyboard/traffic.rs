@@ -1,8 +1,11 @@
-//! The time on the screen for messages, and the lines about clients that retry.
+//! Slows a film down so that the viewer can see messages fly, and writes the lines about clients that retry.
+//!
+//! A film is the replay of a run in the browser, and a line is a candidate for one of its captions.
 
-use super::writer::{Writer, lasts};
+use super::writer::{Writer, screen_time};
 use crate::view::band::Fault;
 use crate::view::client::{Attempt, Operation};
+use crate::view::film::FULL_DETAIL;
 use crate::view::film::line::{FilmLine, Weight};
 use crate::view::message::{Message, Shape};
 use raftbox_event::{Micros, NodeId};
@@ -14,32 +17,38 @@ impl Writer<'_> {
         for (won, since) in tables.beats.elections() {
             for message in tables.messages.sent_between(since, won.moment.at + 1) {
                 if matches!(message.shape(), Shape::PreVote | Shape::PreVoteReply | Shape::Vote | Shape::VoteReply) {
-                    self.claim_flight(message, lasts::MESSAGE);
+                    self.claim_flight(message, screen_time::MESSAGE);
                 }
             }
         }
-        // The cube keeps ordinary messages fast until the detail is near its maximum of 100.
-        let any = lasts::ANY_MESSAGE * detail.pow(3) / 1_000_000;
-        if any > 0 {
-            tables.messages.all().iter().for_each(|message| self.claim_flight(message, any));
+
+        // The cube keeps ordinary messages fast until the detail is almost full.
+        let flight_time = screen_time::ANY_MESSAGE * detail.pow(3) / FULL_DETAIL.pow(3);
+        if flight_time > 0 {
+            for message in tables.messages.all() {
+                self.claim_flight(message, flight_time);
+            }
         }
     }
 
+    /// Slows the film down from the departure of a message to its first arrival or loss.
     fn claim_flight(&mut self, message: &Message, lasts: Micros) {
         if let Some(fate) = message.fates.first() {
-            self.claim(message.sent.at, fate.moment.at.max(message.sent.at + 1), lasts);
+            self.slow_down(message.sent.at, fate.moment.at.max(message.sent.at + 1), lasts);
         }
     }
 
-    /// A client tries another node, because it got no answer.
-    pub(super) fn retry(&self, operation: &Operation, attempt: &Attempt, until: Micros, to: NodeId) -> FilmLine {
-        let (client, from) = (operation.client, attempt.to);
-        let mut bands = self.recording.tables().bands.between(attempt.asked.at, until);
-        let why = if bands.any(|band| band.fault == Fault::Down(from)) {
+    /// Returns the line about an attempt without an answer, after which its client tries the node `to`.
+    pub(super) fn retry(&self, operation: &Operation, attempt: &Attempt, retry_at: Micros, to: NodeId) -> FilmLine {
+        let client = operation.client;
+        let from = attempt.to;
+        let mut faults = self.recording.tables().bands.between(attempt.asked.at, retry_at);
+        let why = if faults.any(|band| band.fault == Fault::Down(from)) {
             format!("S{from} was down. It may have stored the request before.")
         } else {
             format!("The request or the answer got lost, or S{from} can't reach a majority.")
         };
+
         let because = format!("{why} C{client} can't tell, so it sends the same request again. It counts only once.");
         let text = format!("C{client} gets no answer from S{from}.");
         FilmLine::new(Weight::Once, text, format!("It tries S{to}."), because)

@@ -1,13 +1,18 @@
-//! The state of a script while it is written, and the times on the screen that its events claim.
+//! The state of a film's storyboard while it is written, and the times on the screen that its events get.
+//!
+//! A film is the replay of a run in the browser. Its storyboard has *lines*, the candidates for captions, and *claims*,
+//! which slow the replay down or freeze it. The files beside this one add the methods that write these for each
+//! subject.
 
 use crate::view::Recording;
+use crate::view::film::FULL_DETAIL;
 use crate::view::film::line::FilmLine;
 use crate::view::film::pace::Claim;
 use raftbox_event::sorted::Set;
 use raftbox_event::{Micros, NodeId};
 
-/// Time on the screen, in microseconds.
-pub(super) mod lasts {
+/// The time on the screen that each kind of event gets, in microseconds.
+pub(super) mod screen_time {
     use raftbox_event::Micros;
 
     /// A timer runs out because a node hears no leader.
@@ -18,7 +23,7 @@ pub(super) mod lasts {
     pub(crate) const DENIAL: Micros = 1_600_000;
     /// From a client's request to its answer.
     pub(crate) const WRITE: Micros = 2_800_000;
-    /// A stop when another node has the entry, and when a majority has it.
+    /// A freeze when another node has the entry, and when a majority has it.
     pub(crate) const COPY: Micros = 400_000;
     pub(crate) const MAJORITY: Micros = 1_200_000;
     /// An explanation in a quiet time.
@@ -29,24 +34,28 @@ pub(super) mod lasts {
     pub(crate) const MESSAGE: Micros = 400_000;
     /// The flight of any message, if the film shows every event.
     pub(crate) const ANY_MESSAGE: Micros = 700_000;
-    /// A short stop for a crash, a split or a new leader.
-    pub(crate) const STOP: Micros = 700_000;
+    /// A short freeze for a crash, a split or a new leader.
+    pub(crate) const FREEZE: Micros = 700_000;
 }
 
 /// The number of writes, or of exchanges between programs, that are shown in slow motion before they become rarer.
 pub(super) const FIRST_FEW: u32 = 3;
+/// The gap between two of them doubles at most this many times.
+const DOUBLINGS_MAX: u32 = 3;
 
-/// The time of the run until the next slow motion, after this number of them. It starts at `first`, and later doubles up to
-/// three times. More `detail` shortens it.
-pub(super) fn slow_motion_gap(first: Micros, shown: u32, detail: u64) -> Micros {
-    (first << shown.saturating_sub(FIRST_FEW).min(3)) * (100 - detail) / 100
+/// Returns the time of the run until the next slow motion, after `shown` of them. More `detail` shortens it.
+///
+/// With a first gap of 1 s and no detail, the gaps are 1, 1, 1, 2, 4, 8, 8, ... s. At full detail, there are none.
+pub(super) fn slow_motion_gap(first_gap: Micros, shown: u32, detail: u64) -> Micros {
+    let doublings = shown.saturating_sub(FIRST_FEW).min(DOUBLINGS_MAX);
+    (first_gap << doublings) * (FULL_DETAIL - detail) / FULL_DETAIL
 }
 
-/// Writes a script. `lines`, `claims` and `calm` become its fields.
+/// Writes a storyboard. `lines`, `claims` and `calm` become its fields.
 pub(super) struct Writer<'a> {
     pub(super) recording: &'a Recording,
     /// The number of machines at the start. Not all of them need to be voters.
-    pub(super) nodes: usize,
+    pub(super) server_count: usize,
     /// The leader, as far as the lines so far have reported.
     pub(super) leader: Option<NodeId>,
     /// The winners of elections, with the starts of their campaigns.
@@ -55,24 +64,31 @@ pub(super) struct Writer<'a> {
     pub(super) next_failed_campaign: Micros,
     pub(super) lines: Vec<FilmLine>,
     pub(super) claims: Vec<Claim>,
+    /// The lines for quiet times. Each item has the alternatives for one time.
     pub(super) calm: Vec<Vec<FilmLine>>,
 }
 
 impl<'a> Writer<'a> {
     pub(super) fn new(recording: &'a Recording) -> Self {
-        let nodes = recording.start().shown().count();
-        let winners = recording.tables().beats.elections().map(|(won, since)| (won.node, since)).collect();
-        let (lines, claims, calm) = (Vec::new(), Vec::new(), Vec::new());
-        Self { recording, nodes, leader: None, winners, next_failed_campaign: 0, lines, claims, calm }
+        Self {
+            recording,
+            server_count: recording.start().shown().count(),
+            leader: None,
+            winners: recording.tables().beats.elections().map(|(won, since)| (won.node, since)).collect(),
+            next_failed_campaign: 0,
+            lines: Vec::new(),
+            claims: Vec::new(),
+            calm: Vec::new(),
+        }
     }
 
     /// Shows a part of the run for at least this long on the screen.
-    pub(super) fn claim(&mut self, from: Micros, until: Micros, lasts: Micros) {
+    pub(super) fn slow_down(&mut self, from: Micros, until: Micros, lasts: Micros) {
         self.claims.push(Claim { from, until, lasts });
     }
 
     /// Stops the film at a time of the run, for this long on the screen.
-    pub(super) fn stop(&mut self, at: Micros, lasts: Micros) {
-        self.claim(at, at, lasts);
+    pub(super) fn freeze(&mut self, at: Micros, lasts: Micros) {
+        self.slow_down(at, at, lasts);
     }
 }

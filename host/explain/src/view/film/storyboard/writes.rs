@@ -1,28 +1,32 @@
-//! Chooses the writes that a film shows in slow motion, and writes their lines.
+//! Chooses the writes of clients that a film shows in slow motion, and writes their lines.
 //!
-//! A busy run has too many writes to show. So the film shows the first ones, one after each election, those to a new key, and
-//! fewer and fewer others. In the pause before such a write, a caption suggests what to try, or explains the picture.
+//! A film is the replay of a run in the browser, and a line is a candidate for one of its captions. A busy run has too
+//! many writes to show. So the film shows the first ones, one after each election, those to a new key, and fewer and
+//! fewer others. In the pause before such a write, an *aside* suggests what the viewer could try, or explains the
+//! picture.
 
-use super::writer::{FIRST_FEW, Writer, lasts, slow_motion_gap};
+use super::writer::{FIRST_FEW, Writer, screen_time, slow_motion_gap};
 use crate::view::client::{Operation, Outcome};
 use crate::view::film::followed_write::FollowedWrite;
-use crate::view::film::line::{FilmLine, Weight, count, kind, upper};
+use crate::view::film::line::{FilmLine, Weight, kind, spell_number, upper};
 use crate::view::message::Shape;
 use crate::view::{EventRef, Recording, View, in_order, label};
 use raftbox_event::Micros;
 use raftbox_event::sorted::Set;
 use raftbox_observe::members::NodeSet;
+use std::iter::Peekable;
+use std::vec::IntoIter;
 
-/// The first time between two writes that are shown. It grows later.
-const WRITE_EVERY: Micros = 1_200_000;
-/// A write to a new key is shown if there was none for this time.
-const NEW_KEY_AFTER: Micros = 800_000;
+/// The time of the run between the first writes that are shown. It grows later.
+const FIRST_WRITE_GAP: Micros = 1_200_000;
+/// A write to a new key is shown if there was no new key for this time.
+const NEW_KEY_GAP: Micros = 800_000;
 /// If a run has at most this number of requests, each one is shown.
-const FEW: usize = 12;
+const FEW_REQUESTS: usize = 12;
 /// A write that takes longer waits for something else, which the film shows instead.
-const WRITE_WITHIN: Micros = 60_000;
-/// The time before a write in which an explanation is shown. The leader sends heartbeats meanwhile.
-const QUIET: Micros = 60_000;
+const WRITE_TIME_MAX: Micros = 60_000;
+/// The time before a write in which an aside is shown. The leader sends heartbeats meanwhile.
+const ASIDE_TIME: Micros = 60_000;
 
 /// The state that decides whether the next write is shown.
 #[derive(Default)]
@@ -34,76 +38,89 @@ struct Spacing {
     /// The number of elections before the last write.
     elections: usize,
     keys: Set<Option<String>>,
-    last_new_key: Micros,
+    last_new_key_at: Micros,
 }
 
 impl Spacing {
-    /// Returns whether a write is the first since an election. It is then due at once, and the gaps become shorter again.
-    fn follows_election(&mut self, elections: usize, asked: Micros) -> bool {
+    /// Returns whether a write is the first since an election. It is then due at once, and the gaps become shorter
+    /// again.
+    fn follows_election(&mut self, elections: usize, start: Micros) -> bool {
         if elections == self.elections {
             return false;
         }
-        (self.elections, self.shown, self.due) = (elections, self.shown / 2, self.due.min(asked));
+        self.elections = elections;
+        self.shown /= 2;
+        self.due = self.due.min(start);
         true
     }
 
-    /// Returns whether a write has a new key, which the user has probably just typed. The first keys come quickly, and do not count.
-    fn has_users_key(&mut self, key: Option<String>, asked: Micros) -> bool {
+    /// Returns whether a write has a new key, which the viewer has probably just typed. The first keys of the simulated
+    /// clients come quickly, and do not count.
+    fn has_typed_key(&mut self, key: Option<String>, start: Micros) -> bool {
         if !self.keys.insert(key) {
             return false;
         }
-        asked > std::mem::replace(&mut self.last_new_key, asked) + NEW_KEY_AFTER
+        let previous = std::mem::replace(&mut self.last_new_key_at, start);
+        start > previous + NEW_KEY_GAP
     }
 }
 
+/// The asides that have not been shown.
+struct Asides {
+    ideas: Peekable<IntoIter<FilmLine>>,
+    /// The number of explanations so far.
+    explanations: u32,
+}
+
 impl Writer<'_> {
-    /// Reserves playback time for the writes that are shown, and adds the captions of the pauses between them.
+    /// Slows the film down for the writes that are shown, and adds their lines and the asides between them.
     pub(super) fn narrate_writes(&mut self, detail: u64, ideas: Vec<FilmLine>) {
         let tables = self.recording.tables();
-        let elections = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
+        let election_times = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
         let operations = in_order(tables.operations.all().collect(), |operation| operation.asked.event);
-        let shows_all = operations.len() <= FEW;
-        let (mut spacing, mut ideas) = (Spacing::default(), ideas.into_iter().peekable());
-        let (mut busy_until, mut shown, mut explanations) = (0, 0, 0);
+        let shows_all = operations.len() <= FEW_REQUESTS;
+
+        let mut spacing = Spacing::default();
+        let mut asides = Asides { ideas: ideas.into_iter().peekable(), explanations: 0 };
+        let mut busy_until = 0;
+        let mut shown = 0;
         for operation in operations {
-            let asked = operation.asked.at;
-            let ended = operation.ended.as_ref().map_or(Micros::MAX, |(ended, _)| ended.at);
-            let quiet_from = asked.saturating_sub(QUIET).max(busy_until).min(asked);
-            busy_until = busy_until.max(ended.min(asked + WRITE_WITHIN));
+            let start = operation.asked.at;
+            let end = operation.ended.as_ref().map_or(Micros::MAX, |(ended, _)| ended.at);
+            let quiet_from = start.saturating_sub(ASIDE_TIME).max(busy_until).min(start);
+            busy_until = busy_until.max(end.min(start + WRITE_TIME_MAX));
             if shows_all {
-                self.claim(asked, ended.clamp(asked + 1, asked + WRITE_WITHIN), lasts::WRITE);
+                self.slow_down(start, end.clamp(start + 1, start + WRITE_TIME_MAX), screen_time::WRITE);
             }
+
+            // Only a write that succeeds at once is a good example.
             let is_smooth = matches!(operation.ended, Some((_, Outcome::Done(_))))
-                && ended - asked < WRITE_WITHIN
+                && end - start < WRITE_TIME_MAX
                 && operation.attempts.len() == 1;
             if !is_smooth || !tables.entries.is_write(operation) {
                 continue;
             }
-            let follows_election = spacing.follows_election(elections.partition_point(|at| *at <= asked), asked);
+
+            let follows_election = spacing.follows_election(election_times.partition_point(|at| *at <= start), start);
             let key = tables.entries.command(operation.client, operation.number).as_ref().map(label::key);
-            let has_users_key = spacing.has_users_key(key, asked);
-            if asked < spacing.due && !has_users_key && !shows_all {
+            let has_typed_key = spacing.has_typed_key(key, start);
+            if start < spacing.due && !has_typed_key && !shows_all {
                 continue;
             }
             spacing.shown += 1;
-            spacing.due = asked + slow_motion_gap(WRITE_EVERY, spacing.shown, detail);
+            spacing.due = start + slow_motion_gap(FIRST_WRITE_GAP, spacing.shown, detail);
+
             // After an election, its own caption is still on the screen.
-            if asked - quiet_from >= QUIET / 2 && !shows_all && !follows_election {
-                let mut aside = ideas.next_if(|idea| idea.moment.at <= quiet_from);
-                if aside.is_none() {
-                    explanations += 1;
-                    aside = self.explanation(explanations, operation);
-                }
-                if let (Some(aside), Some(event)) = (aside, self.recording.event_at(quiet_from)) {
-                    self.claim(quiet_from, asked, lasts::ASIDE);
-                    self.calm.push(vec![aside.at(EventRef { event, at: quiet_from })]);
-                }
+            if start - quiet_from >= ASIDE_TIME / 2 && !shows_all && !follows_election {
+                self.add_aside(&mut asides, quiet_from, operation);
             }
-            self.claim(asked, ended, lasts::WRITE);
+
+            // The first writes and those of the viewer are shown step by step.
+            self.slow_down(start, end, screen_time::WRITE);
             shown += 1;
-            let mut line = line_of(self.recording, operation);
-            if shown <= FIRST_FEW || has_users_key {
-                self.stop_at_copies(operation, ended);
+            let mut line = write_line(self.recording, operation);
+            if shown <= FIRST_FEW || has_typed_key {
+                self.freeze_at_copies(operation, end);
             } else if !shows_all {
                 line.kind = kind::BRIEF;
             }
@@ -111,20 +128,37 @@ impl Writer<'_> {
         }
     }
 
+    /// Fills the quiet time before a write with an idea that is due, or else with the next explanation.
+    fn add_aside(&mut self, asides: &mut Asides, quiet_from: Micros, write: &Operation) {
+        let mut aside = asides.ideas.next_if(|idea| idea.moment.at <= quiet_from);
+        if aside.is_none() {
+            asides.explanations += 1;
+            aside = self.explanation(asides.explanations, write);
+        }
+        if let (Some(aside), Some(event)) = (aside, self.recording.event_at(quiet_from)) {
+            self.slow_down(quiet_from, write.asked.at, screen_time::ASIDE);
+            self.calm.push(vec![aside.at(EventRef { event, at: quiet_from })]);
+        }
+    }
+
     /// Stops the film each time another voter confirms the entry of a write, up to a majority.
-    fn stop_at_copies(&mut self, operation: &Operation, ended: Micros) {
+    fn freeze_at_copies(&mut self, operation: &Operation, ended: Micros) {
         let tables = self.recording.tables();
         let Some((index, entry)) = tables.entries.entry_of(operation) else { return };
         let (leader, appended) = entry.first;
         let members = self.recording.view(appended.event).members_of(leader);
-        let mut have = NodeSet::only(leader);
+
+        let mut holders = NodeSet::only(leader);
         for message in tables.messages.sent_between(operation.asked.at, ended) {
             let confirms = message.shape() == Shape::AppendReply
                 && message.number("match").is_some_and(|matched| matched >= index);
-            let with_sender = have | (NodeSet::only(message.name.from.program()) & members.voting());
-            if confirms && with_sender != have && !members.is_quorum(have) {
-                have = with_sender;
-                self.stop(message.sent.at, if members.is_quorum(have) { lasts::MAJORITY } else { lasts::COPY });
+            let with_sender = holders | (NodeSet::only(message.name.from.program()) & members.voting());
+            if confirms && with_sender != holders && !members.is_quorum(holders) {
+                holders = with_sender;
+                self.freeze(
+                    message.sent.at,
+                    if members.is_quorum(holders) { screen_time::MAJORITY } else { screen_time::COPY },
+                );
             }
         }
     }
@@ -133,11 +167,11 @@ impl Writer<'_> {
     fn explanation(&self, number: u32, operation: &Operation) -> Option<FilmLine> {
         let members = || self.recording.view(operation.asked.event).members().all().len() as usize;
         let calm = |text: String, more: String, because: &str| {
-            Some(FilmLine::new(Weight::Calm, text, more, because).of(kind::LEADER))
+            Some(FilmLine::new(Weight::Calm, text, more, because).with_kind(kind::LEADER))
         };
         match number {
             1 => calm(
-                format!("{} servers keep the same data.", upper(&count(members()))),
+                format!("{} servers keep the same data.", upper(&spell_number(members()))),
                 format!("S{} leads them.", operation.first_node()),
                 "If one server fails, the others still have each committed write. The hard part is to agree on the order of \
                  the writes, so one of them leads. The rules for that are called Raft.",
@@ -160,9 +194,10 @@ impl Writer<'_> {
 }
 
 /// The line about a write.
-fn line_of(recording: &Recording, operation: &Operation) -> FilmLine {
+fn write_line(recording: &Recording, operation: &Operation) -> FilmLine {
     let subject = FollowedWrite::of(&recording.tables().entries, operation);
-    let (client, node) = (operation.client, operation.first_node());
+    let client = operation.client;
+    let node = operation.first_node();
     let because = "The leader commits an entry of its own term when a majority has it. A new leader needs the votes of a majority, too. \
                    A server votes only for a log that is at least as up to date as its own. So each later leader has every committed entry \
                    (paper, 5.4).";
@@ -172,13 +207,13 @@ fn line_of(recording: &Recording, operation: &Operation) -> FilmLine {
 }
 
 /// The line about the last write that was requested up to a state, if there was one.
-pub(in crate::view::film) fn last(recording: &Recording, view: &View) -> Option<FilmLine> {
+pub(in crate::view::film) fn last_write_line(recording: &Recording, view: &View) -> Option<FilmLine> {
     let tables = recording.tables();
-    // Nobody knows where programs keep their values.
+    // raftbox cannot find a write in the log of an ordinary program.
     if tables.programs.is_some() {
         return None;
     }
     let started = tables.operations.started(view.after?.event);
     let last_writes = started.filter_map(|own| own.iter().rfind(|operation| tables.entries.is_write(operation)));
-    Some(line_of(recording, last_writes.max_by_key(|operation| operation.asked.event)?))
+    Some(write_line(recording, last_writes.max_by_key(|operation| operation.asked.event)?))
 }
