@@ -7,7 +7,7 @@
 //! mistake and exits with 0. The run then has no result.
 
 use crate::operation::{Operation, Reply};
-use crate::{ClientConfig, Config, POLL_INTERVAL, report};
+use crate::{Config, POLL_INTERVAL, RunInfo, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_programs::Ending;
 use raftbox_programs::native::{
@@ -31,7 +31,7 @@ const START_TIMEOUT: Nanos = Nanos::from_secs(1);
 /// The most characters of the reason why an adapter has ended.
 const REASON_CHARS_MAX: usize = 400;
 
-/// The client of a machine whose companion is an adapter.
+/// The client of a machine that also runs an adapter, as its second process or *companion*.
 pub(crate) struct WithAdapter(pub(crate) Config);
 
 impl NativeProgram for WithAdapter {
@@ -81,7 +81,7 @@ fn give_up(process: &mut NativeProcess, mistake: String) -> SyscallError {
 ///
 /// A call is *overdue* if it has not returned [`GRACE`] after its deadline. Some SDKs are that late now and then, and
 /// the operation just has an unknown result. The client gives up only if that function has not succeeded for half of
-/// `settle` either. That is sooner than any checker demands a success.
+/// `settle`, the time after the faults, either. That is sooner than any checker demands a success.
 pub(crate) struct Watchdog {
     started_at: Nanos,
     last_success_by_function: BTreeMap<&'static str, Nanos>,
@@ -92,14 +92,14 @@ impl Watchdog {
         Self { started_at: now, last_success_by_function: BTreeMap::new() }
     }
 
-    /// Takes the result of a worker's attempt to read its reply. The worker waits until the time `until`.
+    /// Checks the result of a worker's attempt to read its reply, for which it waits until `deadline`.
     pub(crate) fn observe(
         &mut self,
         process: &mut NativeProcess,
-        plan: &ClientConfig,
+        run_info: &RunInfo,
         operation: Operation,
         result: &SyscallResult<(Reply, String)>,
-        until: Nanos,
+        deadline: Nanos,
     ) -> SyscallResult {
         let now = process.now();
         let function = operation.name();
@@ -107,7 +107,9 @@ impl Watchdog {
 
         match result {
             Ok((Reply::Value(_) | Reply::Done | Reply::Mismatch, _)) => *last_success = now,
-            Err(SyscallError::Failed(Errno::Again)) if now >= until && now - *last_success >= plan.settle / 2 => {
+            Err(SyscallError::Failed(Errno::Again))
+                if now >= deadline && now - *last_success >= run_info.settle / 2 =>
+            {
                 let advice = "each call must return by its deadline, even if no server answers";
                 return Err(give_up(process, format!("the adapter hangs in a {function}; {advice}")));
             }

@@ -1,13 +1,14 @@
-//! The requests that the client sends beside its workload. They are not in the history of operations.
+//! The requests that the built-in client sends beside its workload. They are not in the history of operations.
 //!
-//! The user's cluster file can ask for two kinds:
+//! A run has a phase with faults. The cluster then *heals*, and has the time `settle` to recover. The user's cluster
+//! file can ask for two kinds of requests:
 //!
 //! - Each request of `admin`, such as a compaction, is sent at random times during the random faults. It goes to a
 //!   random server. After a failure it goes to the next one, until each active server has had one attempt.
 //! - The request `state` polls each server. The client prints each new reply for the checker, and keeps running until
 //!   the servers have converged. The optional rule `applied` finds the applied index in such a reply.
 //!
-//! There is one [`Job`] for each request of `admin`, and one for each polled server. The client's loop calls
+//! There is one [`Job`] for each request of `admin`, and one for each polled server. The client's event loop calls
 //! [`BackgroundRequests::advance`] in each turn. The client is *idle* once its workload has ended.
 //!
 //! The *operator* is the simulated administrator who changes the members, and the *roster* has the result. Each of the
@@ -15,7 +16,7 @@
 
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
-use crate::{ClientConfig, Config, POLL_INTERVAL, report};
+use crate::{Config, POLL_INTERVAL, RunInfo, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
@@ -45,7 +46,7 @@ enum JobKind {
 /// A request that is sent repeatedly, one call at a time.
 struct Job {
     kind: JobKind,
-    /// An index into `ClientConfig::servers`. A job of `admin` chooses it for each call.
+    /// An index into `RunInfo::servers`. A job of `admin` chooses it for each call.
     server_index: usize,
     next_call_at: Nanos,
     call: Option<Rpc>,
@@ -72,7 +73,7 @@ impl Job {
 struct Turn<'a> {
     process: &'a mut NativeProcess,
     config: &'a Config,
-    plan: &'a ClientConfig,
+    run_info: &'a RunInfo,
     is_idle: bool,
     etcd_revision: u64,
 }
@@ -90,7 +91,7 @@ pub(crate) struct BackgroundRequests {
 }
 
 impl BackgroundRequests {
-    pub(crate) fn new(config: &Config, plan: &ClientConfig, seed: u64, now: Nanos) -> Self {
+    pub(crate) fn new(config: &Config, run_info: &RunInfo, seed: u64, now: Nanos) -> Self {
         let mut rng = RandomStream::new(seed, Purpose::Member);
         let mut jobs = Vec::new();
         for (admin_index, (_, mean_interval)) in config.admin.iter().enumerate() {
@@ -98,14 +99,14 @@ impl BackgroundRequests {
             jobs.push(Job::new(JobKind::Admin(admin_index), first_call_at));
         }
         if config.state.is_some() {
-            for server_index in 0..plan.servers.len() {
+            for server_index in 0..run_info.servers.len() {
                 jobs.push(Job { server_index, ..Job::new(JobKind::State, now) });
             }
         }
 
         let rules = config.applied.iter().map(|rule| (APPLIED, rule.clone())).collect();
         let has_built_in_rules = false;
-        let servers = plan.servers.iter().map(|server| server.node).collect();
+        let servers = run_info.servers.iter().map(|server| server.node).collect();
         let progress = Progress::new(rules, has_built_in_rules, servers);
 
         Self { jobs, rng, progress, polled_when_idle: BTreeSet::new(), fixed_goal: None, last_state_error: None }
@@ -115,10 +116,10 @@ impl BackgroundRequests {
         self.rng = RandomStream::new(seed, Purpose::Member);
     }
 
-    /// Forgets the state of each server that the operator has replaced since the plan got its roster.
-    pub(crate) fn forget_replaced_servers(&mut self, plan: &ClientConfig, new_roster: &Roster) {
-        for host in &plan.servers {
-            if new_roster.server(host.node).installs != plan.roster.server(host.node).installs {
+    /// Forgets the state of each server that the operator has replaced since `run_info` got its roster.
+    pub(crate) fn forget_replaced_servers(&mut self, run_info: &RunInfo, new_roster: &Roster) {
+        for host in &run_info.servers {
+            if new_roster.server(host.node).installs != run_info.roster.server(host.node).installs {
                 self.progress.forget(host.node);
                 self.polled_when_idle.remove(&host.node);
             }
@@ -135,11 +136,11 @@ impl BackgroundRequests {
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
-        plan: &ClientConfig,
+        run_info: &RunInfo,
         is_idle: bool,
         etcd_revision: u64,
     ) -> SyscallResult {
-        let mut turn = Turn { process, config, plan, is_idle, etcd_revision };
+        let mut turn = Turn { process, config, run_info, is_idle, etcd_revision };
 
         // Take the jobs out, so that a job and the rest of `self` can change together.
         let mut jobs = std::mem::take(&mut self.jobs);
@@ -155,7 +156,7 @@ impl BackgroundRequests {
 
     /// Starts the call of a job that is due, or gives the job a later time.
     fn start_or_postpone(&mut self, job: &mut Job, turn: &mut Turn<'_>) -> SyscallResult {
-        let Turn { config, plan, .. } = *turn;
+        let Turn { config, run_info, .. } = *turn;
         if let Some(later) = self.postponed_until(job, turn) {
             job.next_call_at = later;
             return Ok(());
@@ -165,20 +166,20 @@ impl BackgroundRequests {
             JobKind::Admin(admin_index) => self.prepare_admin_request(job, admin_index, turn)?,
             JobKind::State => config.state.clone().unwrap_or_default(),
         };
-        job.call = Some(Rpc::start(turn.process, config, plan.servers[job.server_index], &request)?);
+        job.call = Some(Rpc::start(turn.process, config, run_info.servers[job.server_index], &request)?);
         job.began_when_idle = turn.is_idle;
         Ok(())
     }
 
     /// Returns the next time for a job, if it must not run in this turn.
     fn postponed_until(&mut self, job: &Job, turn: &Turn<'_>) -> Option<Nanos> {
-        let Turn { config, plan, .. } = *turn;
+        let Turn { config, run_info, .. } = *turn;
         let now = turn.process.now();
 
         match job.kind {
-            JobKind::Admin(admin_index) => match admin_window(config, plan) {
+            JobKind::Admin(admin_index) => match admin_window(config, run_info) {
                 // The random faults have not begun. After the healing, they never will.
-                None if now >= START + plan.heals_after => Some(NEVER),
+                None if now >= START + run_info.heals_after => Some(NEVER),
                 None => Some(now + POLL_INTERVAL),
                 Some(window) if now >= window.end => Some(NEVER),
                 Some(window) if now < window.start => {
@@ -190,7 +191,7 @@ impl BackgroundRequests {
             JobKind::State => {
                 // Replies without an index can be compared only when nothing changes any more.
                 let is_comparable = turn.is_idle || config.applied.is_some();
-                if is_comparable && plan.active_server_indexes().contains(&job.server_index) {
+                if is_comparable && run_info.active_server_indexes().contains(&job.server_index) {
                     None
                 } else {
                     Some(now + STATE_INTERVAL)
@@ -206,17 +207,17 @@ impl BackgroundRequests {
         admin_index: usize,
         turn: &mut Turn<'_>,
     ) -> SyscallResult<String> {
-        let Turn { config, plan, .. } = *turn;
+        let Turn { config, run_info, .. } = *turn;
         job.server_index = if job.failed_attempts == 0 {
-            plan.random_server_index(&mut self.rng)
+            run_info.random_server_index(&mut self.rng)
         } else {
-            plan.next_server_index(job.server_index)
+            run_info.next_server_index(job.server_index)
         };
 
         // `{node}` names a random server, which need not be the one that gets the request.
         let (template, _) = &config.admin[admin_index];
-        let named_host = plan.random_server(&mut self.rng);
-        let node = plan.roster.server(named_host.node).number;
+        let named_host = run_info.random_server(&mut self.rng);
+        let node = run_info.roster.server(named_host.node).number;
         let request = if config.dialect.quirks.basic_placeholders {
             template.replace("{node}", &node.to_string())
         } else {
@@ -226,8 +227,8 @@ impl BackgroundRequests {
         let request = request.replace("{revision}", &revision.to_string());
 
         // When a failing run is shrunk, this line becomes a scripted step, in which the operator sends the request.
-        if plan.has_operator && !request.contains('\n') {
-            let server = plan.servers[job.server_index].node;
+        if run_info.has_operator && !request.contains('\n') {
+            let server = run_info.servers[job.server_index].node;
             report(turn.process, &ClientLine::Sends { server, request: request.clone() })?;
         }
         Ok(request)
@@ -255,11 +256,11 @@ impl BackgroundRequests {
         succeeds: bool,
         text: &str,
     ) -> SyscallResult {
-        let Turn { config, plan, .. } = *turn;
+        let Turn { config, run_info, .. } = *turn;
         let now = turn.process.now();
 
         // Another server may accept the request. Only the result of the last attempt is printed.
-        if !succeeds && job.failed_attempts + 1 < plan.active_server_indexes().len() {
+        if !succeeds && job.failed_attempts + 1 < run_info.active_server_indexes().len() {
             job.failed_attempts += 1;
             job.next_call_at = now + RETRY_DELAY;
             return Ok(());
@@ -272,12 +273,12 @@ impl BackgroundRequests {
         // The printed name must distinguish the request from similar ones.
         let siblings = if config.dialect.quirks.ambiguous_admin_names { &[] } else { config.admin.as_slice() };
         let name = Admin::name(template, siblings.iter().map(|(request, _)| request.as_str()));
-        let server = plan.servers[job.server_index].node;
+        let server = run_info.servers[job.server_index].node;
         report(turn.process, &ClientLine::Request { name, succeeds, server, reply: excerpt(text) })
     }
 
     fn handle_state_reply(&mut self, job: &mut Job, turn: &mut Turn<'_>, succeeds: bool, text: &str) -> SyscallResult {
-        let server = turn.plan.servers[job.server_index].node;
+        let server = turn.run_info.servers[job.server_index].node;
         job.next_call_at = turn.process.now() + STATE_INTERVAL;
         if !succeeds {
             self.last_state_error = Some(format!("s{server}: {}", excerpt(text)));
@@ -303,21 +304,21 @@ impl BackgroundRequests {
     /// Whether the members have converged since the last operation, or the client does not poll them.
     ///
     /// With the rule `applied`, all must have reached the highest applied index. Otherwise their states must be equal.
-    pub(crate) fn is_done(&mut self, config: &Config, plan: &ClientConfig, now: Nanos) -> bool {
+    pub(crate) fn is_done(&mut self, config: &Config, run_info: &RunInfo, now: Nanos) -> bool {
         if config.state.is_none() {
             return true;
         }
 
-        let is_member = |node: u32| plan.roster.server(node).is_member();
+        let is_member = |node: u32| run_info.roster.server(node).is_member();
         let members = self.progress.members().iter().filter(|node| is_member(**node));
-        if plan.roster.is_busy || members.clone().any(|node| !self.polled_when_idle.contains(node)) {
+        if run_info.roster.is_busy || members.clone().any(|node| !self.polled_when_idle.contains(node)) {
             return false;
         }
 
         // The checker fixes the index when the clients end, or halfway from the healing to the end of the run.
         // Until then its goal follows each reply, and so must this one.
         let newest_goal = self.progress.goal();
-        let is_goal_fixed = now > START + plan.heals_after + plan.settle / 2;
+        let is_goal_fixed = now > START + run_info.heals_after + run_info.settle / 2;
         let goal = if is_goal_fixed { self.fixed_goal.get_or_insert(newest_goal) } else { &newest_goal };
 
         if config.applied.is_some() {
@@ -347,16 +348,16 @@ fn state_as_line(reply: &str) -> String {
 }
 
 /// Returns the period of the requests of `admin`, which is that of the random faults, once its start is known.
-fn admin_window(config: &Config, plan: &ClientConfig) -> Option<Range<Nanos>> {
-    let healed_at = START + plan.heals_after;
+fn admin_window(config: &Config, run_info: &RunInfo) -> Option<Range<Nanos>> {
+    let healed_at = START + run_info.heals_after;
     if config.dialect.quirks.admin_ignores_fault_window {
         return Some(Nanos::ZERO..healed_at);
     }
 
     // The faults can wait for a condition, such as the end of the setup. Their window then counts from that time.
-    let window = &plan.window;
-    let origin_micros = if window.waits { plan.roster.faults_began? } else { 0 };
-    let to_time = |micros: u64| START + Nanos::saturating_from_micros(origin_micros + micros).min(plan.heals_after);
+    let window = &run_info.window;
+    let origin_micros = if window.waits { run_info.roster.faults_began? } else { 0 };
+    let to_time = |micros: u64| START + Nanos::saturating_from_micros(origin_micros + micros).min(run_info.heals_after);
 
     let is_open_ended = window.until == 0;
     let end = if is_open_ended { healed_at } else { to_time(window.until) };

@@ -14,11 +14,11 @@
 //! During the faults, the operations are random. When the cluster has healed, two *final steps* must succeed: an
 //! insert, and then a retrieve. A queue is dequeued until it is empty. For a lock, [`Lock`] chooses all operations.
 
-use crate::elements::{ELEMENT_OFFSET, Elements, candidates};
+use crate::elements::{ELEMENT_OFFSET, ElementParser, candidates};
 use crate::lock::Lock;
 use crate::operation::{Action, Operation, Reply};
 use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
-use crate::{ClientConfig, Config, NUMBERS_PER_CLIENT};
+use crate::{Config, NUMBERS_PER_CLIENT, RunInfo};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
@@ -76,7 +76,7 @@ pub(crate) struct Collections {
     final_steps_done: u32,
 
     /// Finds the elements in replies of any format.
-    element_parser: Elements,
+    element_parser: ElementParser,
     /// The first reply in which the client could not identify the elements.
     unclear_reply: Option<String>,
     inserts: Tally,
@@ -86,8 +86,8 @@ pub(crate) struct Collections {
 }
 
 impl Collections {
-    pub(crate) fn new(config: &Config, plan: &ClientConfig, seed: u64) -> Self {
-        let base_number = plan.first_number() + ELEMENT_OFFSET;
+    pub(crate) fn new(config: &Config, run_info: &RunInfo, seed: u64) -> Self {
+        let base_number = run_info.first_number() + ELEMENT_OFFSET;
         let (insert_name, retrieve_name) = match config.kind {
             Workload::Log => ("append", "read"),
             Workload::Queue => ("enqueue", "dequeue"),
@@ -98,13 +98,13 @@ impl Collections {
         Self {
             kind: config.kind,
             rng: RandomStream::new(seed, Purpose::Program),
-            client_count: plan.clients,
+            client_count: run_info.clients,
             is_strict: config.dialect.is_strict(),
             base_number,
             last_number: base_number,
             lock: Lock::default(),
             final_steps_done: 0,
-            element_parser: Elements::default(),
+            element_parser: ElementParser::default(),
             unclear_reply: None,
             inserts: Tally::new(insert_name),
             retrieves: Tally::new(retrieve_name),

@@ -1,4 +1,4 @@
-//! All that only the saved runs of earlier releases need.
+//! Lets the built-in client behave as in earlier releases, so that their saved runs replay exactly.
 //!
 //! A run file has the client's configuration, but not its code. So the client must send and print exactly what it did
 //! in the release that saved the run. Each later change of its behaviour has a field in [`Quirks`], which turns it off.
@@ -45,7 +45,7 @@ pub struct Quirks {
     // Until release 0.1.5.
     /// The HTTP status 410 of a read is a rejection, not a missing key.
     pub(crate) gone_is_rejection: bool,
-    /// The client sends no compare-and-sets whose repetition shows.
+    /// The client sends none of the compare-and-sets that reveal an operation that is applied twice.
     pub(crate) no_traps: bool,
 
     // Until release 0.1.6.

@@ -52,7 +52,7 @@ pub struct Config {
     /// The rule that finds the applied index in that state.
     #[serde(default)]
     pub applied: Option<String>,
-    /// The operator's request for the members.
+    /// The request that lists the members. The *operator*, a simulated administrator, sends it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub list: Option<String>,
     /// The request that forms the cluster, instead of a workload.
@@ -121,7 +121,7 @@ impl Config {
             delete: !has_delete && !self.tries_default_delete(),
             has_adapter: self.protocol.is_adapter(),
         };
-        (unsent.cas || unsent.delete).then_some(unsent)
+        if unsent.cas || unsent.delete { Some(unsent) } else { None }
     }
 
     /// Whether each server gets a *reader*: an extra worker that only reads there, to catch stale reads.

@@ -1,4 +1,14 @@
-//! The user's additions to a protocol: the headers and ids of requests, and the statuses and texts that replies can have.
+//! Adapts the built-in client to servers that deviate from the conventions of HTTP or Redis.
+//!
+//! The user's cluster file can add headers to each request, and can say what replies mean. Each of its *patterns* is an
+//! HTTP status, or a text that the reply contains. For example:
+//!
+//! ```text
+//! rejected = ["503", "not leader"]   these replies had no effect; by convention, 503 may have had one
+//! answer = "node.value"              a read that returns {"node": {"value": "17"}} has the value 17
+//! ```
+//!
+//! `protocol` first finds the conventional meaning of a reply, and then lets [`Dialect::reconsider`] override it.
 
 use crate::compat::Quirks;
 use crate::operation::{Action, Reply};
@@ -32,23 +42,28 @@ pub struct Dialect {
     pub quirks: Quirks,
 }
 
-/// The parts of a request that are not in its text.
+/// The parts of a request that are not in the user's template for it.
 #[derive(Clone, Copy)]
 pub(crate) struct Envelope<'a> {
     pub(crate) host: &'a str,
-    /// The values of [`REQUEST_IDS`]. Only the operations of the history have them.
+    /// The values of the placeholders `{client}` and `{id}`, by which servers can detect a repeated request. Only the
+    /// operations of the history have them.
     pub(crate) ids: Option<[u64; 2]>,
     pub(crate) dialect: &'a Dialect,
 }
 
 impl Envelope<'_> {
+    /// False only in saved runs of old releases.
     pub(crate) fn has_placeholders(self) -> bool {
         !self.dialect.quirks.basic_placeholders
     }
 
+    /// Replaces the placeholders of the ids in a text, and removes the backslashes that escape other braces.
     pub(crate) fn fill(self, text: &str) -> String {
+        if !self.has_placeholders() {
+            return text.to_owned();
+        }
         match self.ids {
-            _ if !self.has_placeholders() => text.to_owned(),
             Some(ids) => placeholder::fill(text, REQUEST_IDS, ids),
             None => placeholder::unescape(text),
         }
@@ -56,66 +71,90 @@ impl Envelope<'_> {
 
     /// Returns the user's headers, except those that need an id which this request lacks.
     pub(crate) fn headers(self) -> BTreeMap<String, String> {
-        let all = self.dialect.headers.iter().map(|(name, value)| (name.clone(), self.fill(value)));
-        all.filter(|(_, value)| !self.has_placeholders() || !REQUEST_IDS.iter().any(|id| value.contains(id))).collect()
+        let mut headers = BTreeMap::new();
+        for (name, template) in &self.dialect.headers {
+            let value = self.fill(template);
+            let lacks_id = self.has_placeholders() && REQUEST_IDS.iter().any(|id| value.contains(id));
+            if !lacks_id {
+                headers.insert(name.clone(), value);
+            }
+        }
+        headers
     }
 }
 
 impl Dialect {
+    /// False only in saved runs of old releases, which check replies less.
     pub(crate) fn is_strict(&self) -> bool {
         !self.quirks.lax_reply_checks
     }
 
-    /// Returns the meaning that the user has given to a reply. In HTTP, a number is a status.
+    /// Returns the meaning that the user's patterns give to a reply. Only HTTP has a `status`.
     pub(crate) fn configured_meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
-        let as_status =
-            |sign: &str| sign.parse::<u16>().ok().filter(|sign| status.is_some() && (100..600).contains(sign));
-        let fits = |sign: &&String| as_status(sign).map_or_else(|| text.contains(*sign), |sign| Some(sign) == status);
-        let meanings = [
-            (&self.unknown, Some(Reply::Unknown)),
-            (&self.rejected, Some(Reply::Rejected)),
-            (&self.mismatch, action.is_conditional().then_some(Reply::Mismatch)),
-            (&self.missing, (action == Action::Read).then_some(Reply::Value(None))),
-            (&self.missing, (action == Action::Delete).then_some(Reply::Rejected)),
-        ];
-        // A server can use one status for a missing key and for errors. So for a read, a text in `missing` wins over other matches.
-        if action == Action::Read && self.missing.iter().filter(fits).any(|sign| as_status(sign).is_none()) {
+        let is_status = |pattern: &str| status.is_some() && parse_status(pattern).is_some();
+        let matches = |pattern: &String| {
+            if is_status(pattern) { parse_status(pattern) == status } else { text.contains(pattern) }
+        };
+
+        // A server can use one status for a missing key and for errors. So a text in `missing` has priority.
+        if action == Action::Read && self.missing.iter().any(|pattern| !is_status(pattern) && matches(pattern)) {
             return Some(Reply::Value(None));
         }
-        meanings.into_iter().find_map(|(signs, reply)| reply.filter(|_| signs.iter().any(|sign| fits(&sign))))
+
+        if self.unknown.iter().any(matches) {
+            return Some(Reply::Unknown);
+        }
+        if self.rejected.iter().any(matches) {
+            return Some(Reply::Rejected);
+        }
+        match action {
+            _ if action.is_conditional() && self.mismatch.iter().any(matches) => Some(Reply::Mismatch),
+            Action::Read if self.missing.iter().any(matches) => Some(Reply::Value(None)),
+            Action::Delete if self.missing.iter().any(matches) => Some(Reply::Rejected),
+            _ => None,
+        }
     }
 
-    /// Returns the meaning of a reply with this text, if the protocol alone gives it the `usual` one.
+    /// Returns the final meaning of a reply, given the `usual` one that follows from the protocol alone.
     pub(crate) fn reconsider(&self, action: Action, status: Option<u16>, text: &str, usual: Reply) -> Reply {
+        if let Some(reply) = self.configured_meaning(action, status, text) {
+            return reply;
+        }
+        if !self.is_strict() {
+            return usual;
+        }
+
+        // The body of "Not Found" or "Gone" can sound like a failure, and yet only mean that the key has no value.
+        let is_not_found = matches!(status, Some(404 | 410));
         match usual {
-            _ if let Some(reply) = self.configured_meaning(action, status, text) => reply,
-            _ if !self.is_strict() => usual,
             // Servers with Raft also send CLUSTERDOWN if they lose the leadership after they have appended the command.
             Reply::Rejected if text.starts_with("CLUSTERDOWN") || reply_heuristics::is_interrupted(text) => {
                 Reply::Unknown
             }
-            Reply::Done | Reply::Value(_)
-                if !matches!(status, Some(404 | 410)) && reply_heuristics::reports_failure(action, text) =>
-            {
+            Reply::Done | Reply::Value(_) if !is_not_found && reply_heuristics::reports_failure(action, text) => {
                 Reply::Unclear
             }
             _ => usual,
         }
     }
 
-    /// Returns the value in the body that answers a read.
+    /// Returns the value in the body that answers a read, or `None` if the key has none.
     pub(crate) fn value(&self, key: &str, body: &str) -> Option<String> {
-        let text = match (&self.answer, serde_json::from_str::<Value>(body)) {
-            (Some(path), Ok(json)) => {
-                match json
-                    .pointer(&format!("/{}", placeholder::unescape(path).replace('.', "/").replace("{key}", key)))?
-                {
-                    Value::String(text) => text.clone(),
-                    other => other.to_string(),
-                }
+        let text = if let Some(path) = &self.answer
+            && let Ok(json) = serde_json::from_str::<Value>(body)
+        {
+            let json_pointer = format!("/{}", placeholder::unescape(path).replace('.', "/").replace("{key}", key));
+            match json.pointer(&json_pointer)? {
+                Value::String(text) => text.clone(),
+                other => other.to_string(),
             }
-            _ => body.trim().trim_matches('"').to_owned(),
+        } else {
+            body.trim().trim_matches('"').to_owned()
         };
-        Some(text).filter(|text| !["", "null"].contains(&text.as_str()))
+        if text.is_empty() || text == "null" { None } else { Some(text) }
     }
+}
+
+fn parse_status(pattern: &str) -> Option<u16> {
+    pattern.parse().ok().filter(|status| (100..600).contains(status))
 }

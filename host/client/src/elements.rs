@@ -1,15 +1,62 @@
-//! Finds the elements of a collection in a reply of any format, among times, counts and checksums.
+//! Finds the elements of a set, a log or a queue in a server's reply, whatever its format is.
 //!
-//! An element is a number of at least six digits. Each number has a *place*: the brackets and names before it, such as `{items[`.
-//! The elements are all numbers at the place where the clients' numbers are. So an element that nobody added is found too.
+//! The clients insert numbers of at least six digits. But a reply can have other such numbers, such as times and
+//! checksums. So each number gets a *path*: the names and open brackets before it. The elements are all numbers with
+//! the path at which the clients' own numbers are:
+//!
+//! ```text
+//! reply   {"items": [100001, 100002, 999999], "took": 345678}
+//!
+//! path      numbers
+//! {items[   100001, 100002, 999999   the elements, although no client has sent 999999: the checker must see that
+//! {took     345678                   ignored: no client has sent any of them
+//! ```
 
 use crate::{CLIENTS_MAX, NUMBERS_PER_CLIENT};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A client's elements are above its `first_number` plus this, so they have at least six digits.
+/// A client's elements are above the start of its range of numbers plus this, so they have at least six digits.
 pub(crate) const ELEMENT_OFFSET: u64 = 100_000;
+/// The length of the shortest group of digits in a UUID.
+const UUID_GROUP_LEN_MIN: usize = 4;
 
-/// Returns all numbers in a text that have the size of an element.
+/// Reads the replies that one client gets.
+#[derive(Default)]
+pub(crate) struct ElementParser {
+    /// The path of the elements in the last reply that had some.
+    known_path: Option<String>,
+}
+
+impl ElementParser {
+    /// Returns the elements in a reply, or `None` if it is unclear which path has them.
+    pub(crate) fn read(&mut self, reply: &str, may_have_been_sent: impl Fn(u64) -> bool) -> Option<Vec<u64>> {
+        // A plain JSON array of numbers has nothing but elements.
+        if let Ok(elements) = serde_json::from_str(reply) {
+            return Some(elements);
+        }
+
+        // Prefer the known path, then the one with the most numbers, and then one in an array.
+        let is_known = |path: &String| self.known_path.as_ref() == Some(path);
+        let mut paths = numbers_by_path(reply);
+        paths.retain(|path, numbers| is_known(path) || numbers.iter().any(|number| may_have_been_sent(*number)));
+        let best = paths.iter().max_by_key(|(path, numbers)| (is_known(path), numbers.len(), path.contains('[')));
+        let Some((path, elements)) = best else { return Some(Vec::new()) };
+
+        // Another path can repeat an element, for example the newest one. But it must not have a further one.
+        let element_set: BTreeSet<&u64> = elements.iter().collect();
+        let has_elements_elsewhere =
+            paths.values().flatten().any(|number| !element_set.contains(number) && may_have_been_sent(*number));
+        let has_field_changed = path.contains('{') && self.known_path.is_some() && !is_known(path);
+        if has_elements_elsewhere || has_field_changed {
+            return None;
+        }
+
+        self.known_path = Some(path.clone());
+        Some(elements.clone())
+    }
+}
+
+/// Returns all numbers in a text that lie in some client's range of elements.
 pub(crate) fn candidates(text: &str) -> Vec<u64> {
     let numbers = text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|digits| digits.parse::<u64>().ok());
     numbers
@@ -17,72 +64,68 @@ pub(crate) fn candidates(text: &str) -> Vec<u64> {
         .collect()
 }
 
-/// Whether the digits after this text are a fraction, as in `1.250000` and `12:00:01,250000`.
-fn begins_fraction(before: &str) -> bool {
-    let last_word = || before[..before.len() - 1].rsplit(|one: char| !one.is_ascii_digit()).next();
-    match before.as_bytes() {
-        [.., b'0'..=b'9', b'.'] => last_word().is_some_and(|word| candidates(word).is_empty()),
-        [.., b'0'..=b'9', b':', b'0'..=b'9', b'0'..=b'9', b','] => true,
-        _ => false,
-    }
-}
+/// Groups the [`candidates`] in a reply by their paths.
+fn numbers_by_path(reply: &str) -> BTreeMap<String, Vec<u64>> {
+    let mut numbers_by_path: BTreeMap<String, Vec<u64>> = BTreeMap::new();
+    // Each open bracket, with the name before it, such as `items[`.
+    let mut open_brackets: Vec<String> = Vec::new();
+    // The last word that can be the name of a field.
+    let mut name = "";
+    let mut offset = 0;
 
-fn by_place(reply: &str) -> BTreeMap<String, Vec<u64>> {
-    let mut places = BTreeMap::<_, Vec<_>>::new();
-    let (mut outer, mut name, mut offset) = (Vec::<String>::new(), "", 0);
-    let is_mark = |one: char| !one.is_alphanumeric();
-    for part in reply.split_inclusive(is_mark) {
-        let word = part.trim_end_matches(is_mark);
+    let is_separator = |letter: char| !letter.is_alphanumeric();
+    for piece in reply.split_inclusive(is_separator) {
+        let word = piece.trim_end_matches(is_separator);
+        let separator = &piece[word.len()..];
+        let text_before = &reply[..offset];
+        offset += piece.len();
+
         let numbers = candidates(word);
-        let is_in_uuid = word.len() >= 4
-            && word.chars().all(|one| one.is_ascii_hexdigit())
-            && (part.ends_with('-') || reply[..offset].ends_with('-'));
-        if !numbers.is_empty() && !begins_fraction(&reply[..offset]) {
-            let letters = word.replace(|one: char| one.is_ascii_digit(), "");
-            places.entry(format!("{}{name} {letters}", outer.concat())).or_default().extend(numbers);
-        } else if !is_in_uuid && word.chars().all(char::is_alphabetic) && !["", "true", "false", "null"].contains(&word)
-        {
+        if !numbers.is_empty() && !is_followed_by_fraction(text_before) {
+            // The letters of a word such as `e100002` belong to the path.
+            let letters = word.replace(|letter: char| letter.is_ascii_digit(), "");
+            let path = format!("{}{name} {letters}", open_brackets.concat());
+            numbers_by_path.entry(path).or_default().extend(numbers);
+        } else if can_be_name(word, separator == "-" || text_before.ends_with('-')) {
             name = word;
         }
-        match &part[word.len()..] {
-            bracket @ ("{" | "[") => outer.push(format!("{}{bracket}", std::mem::take(&mut name))),
-            "}" | "]" => (_, name) = (outer.pop(), ""),
-            "," if !outer.is_empty() => name = "",
+
+        match separator {
+            "{" | "[" => {
+                open_brackets.push(format!("{name}{separator}"));
+                name = "";
+            }
+            "}" | "]" => {
+                open_brackets.pop();
+                name = "";
+            }
+            "," if !open_brackets.is_empty() => name = "",
             "\n" => name = "",
-            ":" if name.is_empty() && outer.last().is_some_and(|last| last.ends_with('{')) => name = ":",
+            // In `{"100001": 345678}`, the keys and the values must get different paths.
+            ":" if name.is_empty() && open_brackets.last().is_some_and(|last| last.ends_with('{')) => name = ":",
             _ => {}
         }
-        offset += part.len();
     }
-    places
+    numbers_by_path
 }
 
-#[derive(Default)]
-pub(crate) struct Elements {
-    /// The place of the elements in the last reply that had some.
-    place: Option<String>,
+/// Whether a word can be the name of a field. The `face` in a UUID such as `…-face-…` cannot.
+fn can_be_name(word: &str, is_beside_hyphen: bool) -> bool {
+    let is_in_uuid =
+        is_beside_hyphen && word.len() >= UUID_GROUP_LEN_MIN && word.chars().all(|letter| letter.is_ascii_hexdigit());
+    !is_in_uuid && word.chars().all(char::is_alphabetic) && !["", "true", "false", "null"].contains(&word)
 }
 
-impl Elements {
-    /// Returns the elements, or `None` if several places can have them. `is_sent` says whether a client may have sent a number.
-    pub(crate) fn read(&mut self, reply: &str, is_sent: impl Fn(u64) -> bool) -> Option<Vec<u64>> {
-        // A plain list has nothing but elements.
-        if let Ok(all) = serde_json::from_str(reply) {
-            return Some(all);
+/// Whether the digits after this text are a fraction, as in `1.250000` and `12:00:01,250000`.
+fn is_followed_by_fraction(text: &str) -> bool {
+    match text.as_bytes() {
+        // A dot can also separate two elements.
+        [.., b'0'..=b'9', b'.'] => {
+            let integer_part = text[..text.len() - 1].rsplit(|letter: char| !letter.is_ascii_digit()).next();
+            integer_part.is_some_and(|digits| candidates(digits).is_empty())
         }
-        let is_known = |place: &String| self.place.as_ref() == Some(place);
-        let mut places = by_place(reply);
-        places.retain(|place, numbers| is_known(place) || numbers.iter().any(|number| is_sent(*number)));
-        let best = places.iter().max_by_key(|(place, numbers)| (is_known(place), numbers.len(), place.contains('[')));
-        let Some((place, elements)) = best else { return Some(Vec::new()) };
-        // Another place can repeat an element, for example the newest one.
-        let all = BTreeSet::from_iter(elements);
-        let is_alone = places.values().flatten().all(|number| all.contains(number) || !is_sent(*number));
-        let has_moved = place.contains('{') && self.place.is_some() && !is_known(place);
-        (is_alone && !has_moved).then(|| {
-            self.place = Some(place.clone());
-            elements.clone()
-        })
+        [.., b'0'..=b'9', b':', b'0'..=b'9', b'0'..=b'9', b','] => true,
+        _ => false,
     }
 }
 
@@ -105,13 +148,13 @@ mod tests {
             r#"{"day": 20260101, "at": "00:00:01.100003Z", "items": ["100002", 100001.0], "last": 100001}"#,
             r#"[{"v": 100002, "crc": 7654321}, {"v": 100001, "id": "a345678f"}]"#,
         ] {
-            assert_eq!(Elements::default().read(reply, is_sent), Some(vec![100_002, 100_001]), "{reply}");
+            assert_eq!(ElementParser::default().read(reply, is_sent), Some(vec![100_002, 100_001]), "{reply}");
         }
     }
 
     #[test]
     fn a_wrong_element_is_read_and_an_unclear_reply_is_not() {
-        let mut elements = Elements::default();
+        let mut elements = ElementParser::default();
         for (reply, expected) in [
             (r#"{"all": [], "took": 345678}"#, Some(vec![])),
             (r#"{"all": [100001, 100001, 999999]}"#, Some(vec![100_001, 100_001, 999_999])),

@@ -22,7 +22,7 @@ mod transactions;
 mod watch;
 
 use crate::operation::{Action, Operation};
-use crate::{ClientConfig, Config, http, report};
+use crate::{Config, RunInfo, http, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
 use raftbox_programs::native::{Nanos, NativeProcess, Purpose, RandomStream, SyscallResult};
@@ -52,12 +52,12 @@ pub(crate) struct Etcd {
 }
 
 impl Etcd {
-    pub(crate) fn new(config: &Config, plan: &ClientConfig, seed: u64) -> Self {
+    pub(crate) fn new(config: &Config, run_info: &RunInfo, seed: u64) -> Self {
         Self {
             revisions: RevisionLog::new(config.dialect.quirks),
             full_watch: Watch::new(Resume::WhereItStopped),
             recent_watch: Watch::new(Resume::NearNewest),
-            transactions: Transactions::new(plan.client),
+            transactions: Transactions::new(run_info.client),
             rng: RandomStream::new(seed, Purpose::Etcd),
             reported_properties: Vec::new(),
         }
@@ -80,13 +80,13 @@ impl Etcd {
 
     /// Records the HTTP response to an operation of the workload.
     ///
-    /// `floor` is the highest revision that the client knew when it sent the request. The reply must not be below it.
+    /// `revision_at_start` is the highest revision that the client knew when it sent the request.
     pub(crate) fn record_reply(
         &mut self,
         server: u32,
         operation: Operation,
         value_text: &dyn Fn(u64) -> String,
-        floor: u64,
+        revision_at_start: u64,
         response: &[u8],
     ) {
         // The operation has ended, so no more bytes follow.
@@ -103,7 +103,7 @@ impl Etcd {
         };
         let written = new_value.map(|value| Change::new(operation.key(), &value));
         let read = &body["kvs"][0];
-        self.revisions.record_reply(server, operation.name(), floor, &body, read, written);
+        self.revisions.record_reply(server, operation.name(), revision_at_start, &body, read, written);
     }
 
     /// Sends and receives without waiting, and prints new violations. `is_idle` says whether the workload has ended.
@@ -111,12 +111,12 @@ impl Etcd {
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
-        plan: &ClientConfig,
+        run_info: &RunInfo,
         is_idle: bool,
     ) -> SyscallResult {
-        self.transactions.advance(process, config, plan, &mut self.revisions, &mut self.rng, is_idle)?;
-        self.full_watch.advance(process, config, plan, &mut self.revisions, &mut self.rng)?;
-        self.recent_watch.advance(process, config, plan, &mut self.revisions, &mut self.rng)?;
+        self.transactions.advance(process, config, run_info, &mut self.revisions, &mut self.rng, is_idle)?;
+        self.full_watch.advance(process, config, run_info, &mut self.revisions, &mut self.rng)?;
+        self.recent_watch.advance(process, config, run_info, &mut self.revisions, &mut self.rng)?;
 
         for (property, text) in std::mem::take(&mut self.revisions.violations) {
             self.report_once(process, property, CheckResult::Violated(text))?;
@@ -275,22 +275,24 @@ mod tests {
 
     #[test]
     fn watches_that_have_shown_too_little_are_no_pass() {
-        let doubt = |admin: &str, change: fn(&mut Watch)| {
+        let reason_after = |admin: &str, change: fn(&mut Watch)| {
             let config = Config { admin: vec![(admin.into(), 1)], ..crate::tests::config("register") };
-            let mut etcd = Etcd::new(&config, &ClientConfig::default(), 0);
+            let mut etcd = Etcd::new(&config, &RunInfo::default(), 0);
             etcd.revisions.write(&[2]);
             let watch = &mut etcd.full_watch;
-            (watch.has_worked, watch.event_count, watch.next_revision) = (true, 1, 3);
+            watch.has_worked = true;
+            watch.event_count = 1;
+            watch.next_revision = 3;
             change(watch);
             etcd.inconclusive_watch_reason(&config, false).unwrap_or_default()
         };
-        assert_eq!(doubt("", |_| {}), "");
-        assert_eq!(doubt("", |watch| (watch.has_worked, watch.unsupported_by) = (false, Some(1))), "");
-        assert_eq!(doubt("POST /v3/kv/compaction", |watch| watch.last_compaction = Some(2)), "");
-        assert!(doubt("", |watch| watch.last_compaction = Some(2)).contains("did not request"));
-        assert!(doubt("", |watch| watch.has_worked = false).contains("no server has created"));
-        assert!(doubt("", |watch| watch.next_revision = 2).contains("`settle`"));
-        assert!(doubt("", |watch| watch.event_count = 0).contains("no watch has delivered"));
-        assert!(doubt("", |watch| watch.stall_count = 2).contains("before their requests"));
+        assert_eq!(reason_after("", |_| {}), "");
+        assert_eq!(reason_after("", |watch| (watch.has_worked, watch.unsupported_by) = (false, Some(1))), "");
+        assert_eq!(reason_after("POST /v3/kv/compaction", |watch| watch.last_compaction = Some(2)), "");
+        assert!(reason_after("", |watch| watch.last_compaction = Some(2)).contains("did not request"));
+        assert!(reason_after("", |watch| watch.has_worked = false).contains("no server has created"));
+        assert!(reason_after("", |watch| watch.next_revision = 2).contains("`settle`"));
+        assert!(reason_after("", |watch| watch.event_count = 0).contains("no watch has delivered"));
+        assert!(reason_after("", |watch| watch.stall_count = 2).contains("before their requests"));
     }
 }

@@ -17,10 +17,10 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `config`, `plan` | the settings from the user's cluster file, and the facts about the run |
+//! | `config`, `run_info` | the settings from the user's cluster file, and the simulator's facts about the run |
 //! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
 //! | `worker`, `readers` | the connections that send them, and those that read at one server each |
-//! | `orders`, `traps` | operations that steps ask for, and those whose repetition shows |
+//! | `orders`, `traps` | operations that a scenario asks for, and those that reveal a write applied twice |
 //! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
 //! | `operation` | operations and the meanings of replies, in any protocol |
 //! | `dialect` | the user's additions to a protocol |
@@ -45,12 +45,12 @@ mod lock;
 mod operation;
 mod operator;
 mod orders;
-mod plan;
 mod protocol;
 mod readers;
 mod registers;
 mod reply_heuristics;
 mod rpc;
+mod run_info;
 #[cfg(test)]
 mod tests;
 mod traps;
@@ -67,16 +67,17 @@ use background::BackgroundRequests;
 use collections::Collections;
 use compat::v0_1_2::PlainRegisters;
 use etcd::Etcd;
-use plan::ClientConfig;
+use orders::OpenOrder;
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_programs::native::{
     Errno, Nanos, NativeBoot, NativeExecution, NativeProcess, NativeProgram, START, SyscallError, SyscallResult,
 };
 use raftbox_programs::{Ending, Program, ProgramError};
 use raftbox_scenario::Workload;
-use readers::{Contact, Readers};
+use readers::{ReadState, Readers};
 use registers::Registers;
 use reply_heuristics::SuccessForms;
+use run_info::RunInfo;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use worker::{Task, Worker};
@@ -90,6 +91,8 @@ const NUMBERS_PER_CLIENT: u64 = 1_000_000;
 const CLIENTS_MAX: u64 = raftbox_scenario::CLIENTS_MAX as u64;
 /// The interval at which the client polls, for example for the end of the operator's change.
 const POLL_INTERVAL: Nanos = Nanos::from_millis(100);
+/// The processes that send [`orders`] have their numbers in the second half of the client's range.
+const FIRST_ORDER_PROCESS: u64 = NUMBERS_PER_CLIENT / 2;
 /// The most attempts to find out whether the servers know the default request to delete a key.
 const DELETE_ATTEMPTS_MAX: u32 = 3;
 
@@ -115,10 +118,10 @@ impl NativeProgram for Config {
     fn run<'a>(&'a self, process: &'a mut NativeProcess, boot: NativeBoot) -> NativeExecution<'a> {
         let mut config = self.clone();
         config.dialect.quirks = Quirks::new(boot.version);
-        let plan = ClientConfig::new(boot);
+        let run_info = RunInfo::new(boot);
 
         Box::pin(async move {
-            match run_client(config, plan, process).await {
+            match run_client(config, run_info, process).await {
                 Ok(()) => Ending::Exit(0),
                 Err(error) => ending_of(error),
             }
@@ -136,25 +139,25 @@ fn ending_of(error: SyscallError) -> Ending {
 }
 
 /// Runs a client to its end, in one of three roles: the operator's request, the request of `[setup]`, or a workload.
-async fn run_client(mut config: Config, mut plan: ClientConfig, process: &mut NativeProcess) -> SyscallResult {
+async fn run_client(mut config: Config, mut run_info: RunInfo, process: &mut NativeProcess) -> SyscallResult {
     let mut seed_bytes = [0; 8];
     process.fill_random(&mut seed_bytes);
     let seed = u64::from_le_bytes(seed_bytes);
 
-    if let Some(arguments) = &plan.operator_arguments {
-        return operator::send(process, config, &plan, arguments).await;
+    if let Some(arguments) = &run_info.operator_arguments {
+        return operator::send(process, config, &run_info, arguments).await;
     }
 
     // The operator can reach each server. The other roles use only the configured ones.
     if !config.servers.is_empty() {
-        plan.servers.retain(|server| config.servers.contains(&server.node));
+        run_info.servers.retain(|server| config.servers.contains(&server.node));
     }
     if let Some(request) = &config.setup {
-        return operator::set_up(process, &config, &plan, request).await;
+        return operator::set_up(process, &config, &run_info, request).await;
     }
 
-    config.admin.retain(|(request, _)| plan.enabled_admin_requests.contains(request));
-    Client::new(config, plan, process, seed).run().await
+    config.admin.retain(|(request, _)| run_info.enabled_admin_requests.contains(request));
+    Client::new(config, run_info, process, seed).run().await
 }
 
 /// A read of one key at one server after the faults, which shows whether that server has caught up.
@@ -167,7 +170,7 @@ struct AuditRead {
 /// The state that all workers share. The module `worker` has the methods that drive one of them.
 struct Client<'a> {
     config: Config,
-    plan: ClientConfig,
+    run_info: RunInfo,
     process: &'a mut NativeProcess,
 
     workload: Box<dyn Generator>,
@@ -181,7 +184,7 @@ struct Client<'a> {
 
     /// The number of workers, including the readers.
     worker_count: u64,
-    /// The number of orders so far. Each has had a worker of its own.
+    /// The number of operations that the scenario has ordered so far. Each has had a worker of its own.
     order_count: u64,
     delete_attempts_left: u32,
     /// A stack of the reads that precede the final operations. It is empty unless the user allows stale reads.
@@ -199,11 +202,11 @@ struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    fn new(config: Config, plan: ClientConfig, process: &'a mut NativeProcess, seed: u64) -> Self {
+    fn new(config: Config, run_info: RunInfo, process: &'a mut NativeProcess, seed: u64) -> Self {
         let mut audit_reads = Vec::new();
         if config.stale_reads {
             for key in (0..config.keys).rev() {
-                audit_reads.extend((0..plan.servers.len()).map(|server_index| AuditRead { key, server_index }));
+                audit_reads.extend((0..run_info.servers.len()).map(|server_index| AuditRead { key, server_index }));
             }
         }
 
@@ -214,22 +217,22 @@ impl<'a> Client<'a> {
             && !config.dialect.quirks.plain_workload;
 
         Self {
-            workload: new_workload(&config, &plan, seed),
+            workload: new_workload(&config, &run_info, seed),
             readers: Readers::new(seed, key_count),
-            background: BackgroundRequests::new(&config, &plan, seed, process.now()),
-            etcd: if checks_etcd { Some(Etcd::new(&config, &plan, seed)) } else { None },
+            background: BackgroundRequests::new(&config, &run_info, seed, process.now()),
+            etcd: if checks_etcd { Some(Etcd::new(&config, &run_info, seed)) } else { None },
             watchdog: config.protocol.is_adapter().then(|| Watchdog::new(process.now())),
             worker_count: 0,
             order_count: 0,
             delete_attempts_left: if config.tries_default_delete() { DELETE_ATTEMPTS_MAX } else { 0 },
             audit_reads,
-            last_request_id: plan.first_number(),
+            last_request_id: run_info.first_number(),
             success_forms: SuccessForms::default(),
             unclear_reply: None,
             last_error: "no server answered".into(),
             errors_by_server: BTreeMap::new(),
             config,
-            plan,
+            run_info,
             process,
         }
     }
@@ -240,7 +243,7 @@ impl<'a> Client<'a> {
         self.worker_count = workers.len() as u64;
 
         // Stop at 99% of `settle`, so that the client can print the reason for a failure before the run ends.
-        let deadline = START + self.plan.heals_after + self.plan.settle / 100 * 99;
+        let deadline = START + self.run_info.heals_after + self.run_info.settle / 100 * 99;
         // The client is *idle* once its operations have ended. It may still wait for the servers to converge.
         let mut idle_since = None;
 
@@ -257,20 +260,25 @@ impl<'a> Client<'a> {
             }
 
             let is_idle = idle_since.is_some();
-            let etcd_revision = self.etcd.as_ref().map_or(0, Etcd::revision);
-            self.background.advance(self.process, &self.config, &self.plan, is_idle, etcd_revision)?;
+            let etcd_revision = self.etcd_revision();
+            self.background.advance(self.process, &self.config, &self.run_info, is_idle, etcd_revision)?;
             if let Some(etcd) = &mut self.etcd {
-                etcd.advance(self.process, &self.config, &self.plan, is_idle)?;
+                etcd.advance(self.process, &self.config, &self.run_info, is_idle)?;
             }
 
             if (is_idle && self.can_finish(now)) || now >= deadline {
-                let has_waited = idle_since.is_some_and(|since| now - since >= self.plan.settle / 2);
+                let has_waited = idle_since.is_some_and(|since| now - since >= self.run_info.settle / 2);
                 return self.finish(has_waited);
             }
 
             let wakeup = self.next_wakeup(&workers, now).min(deadline);
             self.sleep_until(wakeup).await?;
         }
+    }
+
+    /// Returns the highest revision in any reply of etcd so far, or 0 for other protocols.
+    fn etcd_revision(&self) -> u64 {
+        self.etcd.as_ref().map_or(0, Etcd::revision)
     }
 
     /// Whether the client sends operations. Otherwise it has only background requests.
@@ -282,23 +290,43 @@ impl<'a> Client<'a> {
     fn create_workers(&self) -> Vec<Worker> {
         let mut workers = Vec::new();
         let mut add_worker = |server_index, task| {
-            let process = self.plan.first_number() + workers.len() as u64;
+            let process = self.run_info.first_number() + workers.len() as u64;
             workers.push(Worker::new(process, server_index, task));
         };
 
         if self.has_workers() {
-            let round_robin = self.plan.active_server_indexes().into_iter().cycle();
+            let round_robin = self.run_info.active_server_indexes().into_iter().cycle();
             for server_index in round_robin.take(self.config.workers as usize) {
                 add_worker(server_index, Task::Workload);
             }
         }
-        if self.config.has_readers(self.plan.servers.len()) {
+        if self.config.has_readers(self.run_info.servers.len()) {
             // A reader starts as if its last read had returned a value: it waits for a write.
-            for server_index in 0..self.plan.servers.len() {
-                add_worker(server_index, Task::Reader(Contact::Value));
+            for server_index in 0..self.run_info.servers.len() {
+                add_worker(server_index, Task::Reader(ReadState::GotValue));
             }
         }
         workers
+    }
+
+    /// Adds a worker for each operation that the scenario has ordered since the last turn.
+    fn take_orders(&mut self, workers: &mut Vec<Worker>) -> SyscallResult {
+        for order in self.process.take_orders() {
+            let open_order = OpenOrder::new(order);
+            let Some(server_index) = self.run_info.servers.iter().position(|host| host.node == order.server) else {
+                open_order.report_text(self.process, "not sent, because `servers` lacks this one")?;
+                continue;
+            };
+            if !self.workload.can_send(open_order.operation()) {
+                open_order.report_text(self.process, "not sent, because the client has no such request")?;
+                continue;
+            }
+
+            self.order_count += 1;
+            let process = self.run_info.first_number() + FIRST_ORDER_PROCESS + self.order_count;
+            workers.push(Worker::new(process, server_index, Task::Order(open_order)));
+        }
+        Ok(())
     }
 
     fn advance_workers(&mut self, workers: &mut [Worker]) -> SyscallResult {
@@ -317,18 +345,18 @@ impl<'a> Client<'a> {
         Ok(())
     }
 
-    /// Whether the final operations can begin. They wait for the operator's last change and for the last move, for up
-    /// to 1/4 of `settle`.
+    /// Whether the final operations can begin. They wait for the operator's last change and for the scenario's last
+    /// scripted fault, for up to 1/4 of `settle`.
     fn is_healed(&self) -> bool {
-        let roster = &self.plan.roster;
-        let delay = if roster.is_busy || roster.holds_clients { self.plan.settle / 4 } else { Nanos::ZERO };
-        self.process.now() >= START + self.plan.heals_after + delay
+        let roster = &self.run_info.roster;
+        let delay = if roster.is_busy || roster.holds_clients { self.run_info.settle / 4 } else { Nanos::ZERO };
+        self.process.now() >= START + self.run_info.heals_after + delay
     }
 
     /// Whether an idle client has no reason to wait any longer.
     fn can_finish(&mut self, now: Nanos) -> bool {
         let is_misconfigured = self.has_workers() && self.workload.config_error(&self.last_error).is_some();
-        let has_converged = self.background.is_done(&self.config, &self.plan, now);
+        let has_converged = self.background.is_done(&self.config, &self.run_info, now);
         is_misconfigured || (has_converged && self.etcd.as_ref().is_none_or(Etcd::is_done))
     }
 
@@ -343,13 +371,13 @@ impl<'a> Client<'a> {
         }
 
         // A client without workers becomes idle when the cluster heals.
-        let healed_at = START + self.plan.heals_after;
+        let healed_at = START + self.run_info.heals_after;
         if !self.has_workers() && now < healed_at {
             wakeup = wakeup.min(healed_at);
         }
 
         // Poll for the end of the operator's change.
-        if self.plan.roster.is_busy {
+        if self.run_info.roster.is_busy {
             wakeup = wakeup.min(now + POLL_INTERVAL);
         }
         wakeup
@@ -361,8 +389,8 @@ impl<'a> Client<'a> {
         self.process.yield_to_cluster(wakeup).await?;
 
         if let Some(roster) = self.process.roster() {
-            self.background.forget_replaced_servers(&self.plan, roster);
-            self.plan.roster = *roster;
+            self.background.forget_replaced_servers(&self.run_info, roster);
+            self.run_info.roster = *roster;
             self.workload.hold(roster.holds_clients);
         }
 
@@ -444,19 +472,19 @@ impl<'a> Client<'a> {
     }
 }
 
-fn new_workload(config: &Config, plan: &ClientConfig, seed: u64) -> Box<dyn Generator> {
+fn new_workload(config: &Config, run_info: &RunInfo, seed: u64) -> Box<dyn Generator> {
     if config.dialect.quirks.plain_workload {
-        return Box::new(PlainRegisters::new(config, seed, plan.first_number()));
+        return Box::new(PlainRegisters::new(config, seed, run_info.first_number()));
     }
 
     match config.kind {
         // With `None` there are no workers, so nobody asks this generator for an operation.
         Workload::Register | Workload::None => {
             // Rushes are phases of high load. A client has them under the same conditions as readers.
-            let has_rushes = config.has_readers(plan.servers.len());
-            Box::new(Registers::new(config, seed, plan.first_number()).with_rushes(has_rushes))
+            let has_rushes = config.has_readers(run_info.servers.len());
+            Box::new(Registers::new(config, seed, run_info.first_number()).with_rushes(has_rushes))
         }
-        _ => Box::new(Collections::new(config, plan, seed)),
+        _ => Box::new(Collections::new(config, run_info, seed)),
     }
 }
 

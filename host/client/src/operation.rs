@@ -1,4 +1,7 @@
 //! The operations of the built-in client and the meanings of their replies, independent of any protocol.
+//!
+//! A workload chooses an [`Operation`], and `protocol` turns it into bytes, and the server's bytes into a [`Reply`].
+//! Keys and values are numbers here. The servers see key 3 as `k3`, and value 17 as `17` or, with padding, `17xxxx`.
 
 use serde_json::{Value, json};
 
@@ -14,7 +17,7 @@ pub(crate) enum Action {
 }
 
 impl Action {
-    /// Whether a server can answer it with no.
+    /// Whether it can fail with [`Reply::Mismatch`].
     pub(crate) fn is_conditional(self) -> bool {
         matches!(self, Self::Cas(..) | Self::Acquire(_))
     }
@@ -31,7 +34,7 @@ impl Operation {
         format!("k{}", self.key)
     }
 
-    /// Its name in a history.
+    /// Returns its name in the *history*: the printed log of operations that the checker reads.
     pub(crate) fn name(self) -> &'static str {
         match self.action {
             Action::Read => "read",
@@ -41,7 +44,7 @@ impl Operation {
         }
     }
 
-    /// Its argument in a history.
+    /// Returns its argument in the history.
     pub(crate) fn value(self) -> Value {
         match self.action {
             Action::Read | Action::Delete => Value::Null,

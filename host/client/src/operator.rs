@@ -1,63 +1,93 @@
-//! The built-in client on the machine of the operator or of `[setup]`: it sends one request, prints the reply, and exits with 0 if that is a success.
+//! Runs the built-in client like `curl`: it sends one request, prints the reply, and exits with 0 if that is a success.
+//!
+//! Two simulated machines use the client in this way, instead of running a workload:
+//!
+//! - The *operator*, a simulated administrator, adds and removes members. The scheduler starts the client with
+//!   arguments such as `S2` and `POST /join?id=4`.
+//! - `[setup]` in the user's cluster file has a request that forms the cluster at the start of a run.
+//!
+//! Neither has a timeout here, because the scheduler ends the process if it takes too long.
 
 use crate::rpc::Rpc;
-use crate::{ClientConfig, Config, POLL_INTERVAL};
+use crate::{Config, POLL_INTERVAL, RunInfo};
 use raftbox_programs::native::{Errno, Host, NEVER, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
-/// Sends the request in the arguments, which follows the name of its machine. The scheduler ends the process if it takes too long.
+const EXIT_REQUEST_FAILED: u32 = 1;
+const EXIT_WRONG_ARGUMENTS: u32 = 2;
+
+/// Sends a request of the operator. `arguments` has the name of a server, and the request.
 pub(crate) async fn send(
     process: &mut NativeProcess,
     mut config: Config,
-    plan: &ClientConfig,
-    words: &[String],
+    run_info: &RunInfo,
+    arguments: &[String],
 ) -> SyscallResult {
-    let [server, request] = words else { return Err(SyscallError::Exit(2)) };
-    let server = plan.servers.iter().find(|host| format!("S{}", host.node) == *server).ok_or(SyscallError::Exit(2))?;
+    let [server_name, request] = arguments else { return Err(SyscallError::Exit(EXIT_WRONG_ARGUMENTS)) };
+    let Some(server) = run_info.servers.iter().find(|host| format!("S{}", host.node) == *server_name) else {
+        return Err(SyscallError::Exit(EXIT_WRONG_ARGUMENTS));
+    };
     config.timeout = u64::MAX;
-    let peer = plan.roster.server(server.node).number.to_string();
-    let is_list = config.list.as_ref().is_some_and(|list| unescape(&replace(list, PEER, &peer)) == *request);
-    let (_, succeeds) = ask(process, &config, *server, request, is_list).await?;
-    if succeeds { Ok(()) } else { Err(SyscallError::Exit(1)) }
+
+    // The reply to the request that lists the members is data. So it is not searched for words of failure.
+    let server_number = run_info.roster.server(server.node).number.to_string();
+    let is_member_list =
+        config.list.as_ref().is_some_and(|template| unescape(&replace(template, PEER, &server_number)) == *request);
+
+    let (_, succeeds) = call_and_print(process, &config, *server, request, is_member_list).await?;
+    if succeeds { Ok(()) } else { Err(SyscallError::Exit(EXIT_REQUEST_FAILED)) }
 }
 
-/// Sends the request of `[setup]` to the first server, and retries while the connection is refused. Any other failure is final,
-/// because the request may not be safe to repeat.
+/// Sends the request of `[setup]` to the first server, and retries while the connection is refused. Any other failure
+/// is final, because the request may not be safe to repeat.
 pub(crate) async fn set_up(
     process: &mut NativeProcess,
     config: &Config,
-    plan: &ClientConfig,
+    run_info: &RunInfo,
     request: &str,
 ) -> SyscallResult {
     let config = Config { timeout: u64::MAX, ..config.clone() };
+    let is_member_list = false;
     loop {
-        match ask(process, &config, plan.servers[0], request, false).await? {
-            (_, true) => return Ok(()),
-            (call, _) if call.end == Some(Errno::Refused) => call.close(process),
-            _ => return Err(SyscallError::Exit(1)),
+        let (call, succeeds) = call_and_print(process, &config, run_info.servers[0], request, is_member_list).await?;
+        if succeeds {
+            return Ok(());
         }
+        if call.end_reason != Some(Errno::Refused) {
+            return Err(SyscallError::Exit(EXIT_REQUEST_FAILED));
+        }
+        call.close(process);
         process.yield_to_cluster(process.now() + POLL_INTERVAL).await?;
     }
 }
 
-/// Prints the reply to a request, and returns whether it is a success.
-async fn ask(
+/// Sends a request, waits for the reply, and prints it. Returns the call, and whether it has succeeded.
+async fn call_and_print(
     process: &mut NativeProcess,
     config: &Config,
     server: Host,
     request: &str,
-    is_list: bool,
+    is_member_list: bool,
 ) -> SyscallResult<(Rpc, bool)> {
     let mut call = Rpc::start(process, config, server, request)?;
-    loop {
-        if let Some(usual) = call.poll_reply(process, config)? {
-            let strict = usual.0.then(|| config.protocol.decode_for_operator(&call.received, &config.dialect, is_list));
-            let (succeeds, reply) = strict.flatten().unwrap_or(usual);
-            // Omit the usual hint about the port: the operator also asks servers that are still starting.
-            let reply = if call.end == Some(Errno::Refused) { "connection refused" } else { &reply };
-            process.print(format!("{}\n", reply.trim_end()).as_bytes())?;
-            return Ok((call, succeeds));
+    let (mut succeeds, mut text) = loop {
+        if let Some(result) = call.poll_reply(process, config)? {
+            break result;
         }
         process.yield_to_cluster(NEVER).await?;
+    };
+
+    // A good status is not enough: the text can still report a failure.
+    if succeeds
+        && let Some(result) = config.protocol.decode_for_operator(&call.received, &config.dialect, is_member_list)
+    {
+        (succeeds, text) = result;
     }
+
+    // Omit the usual hint about the port: the operator also asks servers that are still starting.
+    if call.end_reason == Some(Errno::Refused) {
+        text = "connection refused".into();
+    }
+    process.print(format!("{}\n", text.trim_end()).as_bytes())?;
+    Ok((call, succeeds))
 }

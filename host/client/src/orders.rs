@@ -1,22 +1,22 @@
-//! *Orders*: the operations that a step or a move asks of the client, each at a chosen server.
+//! Tracks an *order*: an operation that the scenario asks the client to send to a chosen server, at a chosen time.
 //!
-//! Each order gets a worker of its own, so it goes out at once, and joins the history like any other operation. When it
-//! has ended, the client prints its answer for the scheduler, and the worker ends.
+//! A scenario can, for example, cut off the leader, write at the new one, and then read at the old one. Each order gets
+//! a worker of its own, so it goes out at once, and joins the history like any other operation. When it has ended, the
+//! client prints its answer, such as `done` or `17`, for the simulator's scheduler.
+//!
+//! An order can *insist* on a result. It then has a longer timeout, and a failed read is retried.
 
 use crate::operation::{Action, Operation, Reply};
-use crate::worker::{Task, Worker};
+use crate::report;
 use crate::workload::PAUSE;
-use crate::{Client, NUMBERS_PER_CLIENT, report};
 use raftbox_event::{Access, Order};
 use raftbox_observe::client_line::ClientLine;
-use raftbox_programs::native::{Nanos, SyscallResult};
+use raftbox_programs::native::{Nanos, NativeProcess, SyscallResult};
 
 /// An order that insists waits this many times as long as other operations.
 const PATIENCE_FACTOR: u64 = 4;
 /// The most attempts of a read that insists. Its pauses double.
 const READ_ATTEMPTS_MAX: u32 = 8;
-/// The processes of orders are in the second half of the client's range of numbers.
-const FIRST_PROCESS: u64 = NUMBERS_PER_CLIENT / 2;
 
 /// An order under way.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,6 +26,10 @@ pub(crate) struct OpenOrder {
 }
 
 impl OpenOrder {
+    pub(crate) fn new(order: Order) -> Self {
+        Self { order, failed_attempts: 0 }
+    }
+
     pub(crate) fn operation(self) -> Operation {
         let action = match self.order.access {
             Access::Read => Action::Read,
@@ -40,11 +44,36 @@ impl OpenOrder {
     pub(crate) fn timeout(self, usual: Nanos) -> Nanos {
         if self.order.insists { usual.saturating_mul(PATIENCE_FACTOR) } else { usual }
     }
+
+    /// Counts a failed attempt, and returns the pause before the next one. Returns `None` if this reply ends the order.
+    pub(crate) fn retry_after(&mut self, reply: &Reply) -> Option<Nanos> {
+        let is_failed_read = self.order.access == Access::Read && !matches!(reply, Reply::Value(_));
+        if !is_failed_read || !self.order.insists || self.failed_attempts + 1 >= READ_ATTEMPTS_MAX {
+            return None;
+        }
+        let (shortest_pause, _) = PAUSE;
+        let pause = shortest_pause.saturating_mul(1 << self.failed_attempts);
+        self.failed_attempts += 1;
+        Some(pause)
+    }
+
+    /// Prints the answer to the order, given its last reply. `was_sent` is false if no connection was made.
+    pub(crate) fn report_reply(self, process: &mut NativeProcess, reply: &Reply, was_sent: bool) -> SyscallResult {
+        self.report_text(process, describe_answer(self.order.access, reply, was_sent))
+    }
+
+    /// Prints a text as the answer to the order.
+    pub(crate) fn report_text(self, process: &mut NativeProcess, text: &str) -> SyscallResult {
+        // A damaged value can have any bytes, and the answer must stay one line.
+        let text = raftbox_event::printable(&crate::operation::excerpt(text)).into_owned();
+        report(process, &ClientLine::Answer { id: self.order.id, text })
+    }
 }
 
-/// Returns the answer in the words of the step `request`. `was_sent` is false if no connection was made.
+/// Returns the answer in the words that a scenario uses for its expected replies.
 fn describe_answer(access: Access, reply: &Reply, was_sent: bool) -> &str {
     match (reply, access) {
+        // A value is a number, padded with `x`.
         (Reply::Value(Some(text)), _) => text.trim_end_matches('x'),
         (Reply::Value(None), _) => "nothing",
         (Reply::Done, Access::Cas(..)) => "swapped",
@@ -52,53 +81,5 @@ fn describe_answer(access: Access, reply: &Reply, was_sent: bool) -> &str {
         (Reply::Mismatch, _) => "not swapped",
         (Reply::Unknown | Reply::Unclear, _) if was_sent => "unknown",
         (Reply::Rejected | Reply::Unknown | Reply::Unclear, _) => "refused",
-    }
-}
-
-impl Client<'_> {
-    /// Adds a worker for each new order.
-    pub(crate) fn take_orders(&mut self, workers: &mut Vec<Worker>) -> SyscallResult {
-        for order in self.process.take_orders() {
-            let open = OpenOrder { order, failed_attempts: 0 };
-            let Some(server_index) = self.plan.servers.iter().position(|host| host.node == order.server) else {
-                self.report_answer(order, "not sent, because `servers` lacks this one")?;
-                continue;
-            };
-            if !self.workload.can_send(open.operation()) {
-                self.report_answer(order, "not sent, because the client has no such request")?;
-                continue;
-            }
-
-            self.order_count += 1;
-            let process = self.plan.first_number() + FIRST_PROCESS + self.order_count;
-            workers.push(Worker::new(process, server_index, Task::Order(open)));
-        }
-        Ok(())
-    }
-
-    /// Ends an attempt of an order. Returns its worker's next task, and the pause before that.
-    pub(crate) fn end_attempt(
-        &mut self,
-        mut open: OpenOrder,
-        reply: &Reply,
-        was_sent: bool,
-    ) -> SyscallResult<(Task, Nanos)> {
-        let Order { access, insists, .. } = open.order;
-        let has_failed = !matches!(reply, Reply::Value(_));
-        if access == Access::Read && insists && has_failed && open.failed_attempts + 1 < READ_ATTEMPTS_MAX {
-            let (shortest_pause, _) = PAUSE;
-            let pause = shortest_pause.saturating_mul(1 << open.failed_attempts);
-            open.failed_attempts += 1;
-            return Ok((Task::Order(open), pause));
-        }
-
-        self.report_answer(open.order, describe_answer(access, reply, was_sent))?;
-        Ok((Task::Finished, Nanos::ZERO))
-    }
-
-    fn report_answer(&mut self, order: Order, text: &str) -> SyscallResult {
-        // A damaged value can have any bytes, and the answer must stay one line.
-        let text = raftbox_event::printable(&crate::operation::excerpt(text)).into_owned();
-        report(self.process, &ClientLine::Answer { id: order.id, text })
     }
 }

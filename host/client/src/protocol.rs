@@ -294,7 +294,7 @@ mod tests {
         .unwrap()
     }
 
-    fn answered(protocol: &Protocol, dialect: &Dialect, action: Action, status: u16, body: &str) -> Reply {
+    fn meaning_of(protocol: &Protocol, dialect: &Dialect, action: Action, status: u16, body: &str) -> Reply {
         let bytes = format!("HTTP/1.0 {status} X\r\n\r\n{body}");
         protocol.parse_reply(Operation { key: 0, action }, bytes.as_bytes(), true, dialect).unwrap().0
     }
@@ -321,7 +321,7 @@ mod tests {
 
     #[test]
     fn a_status_says_whether_an_operation_happened() {
-        let reply = |action, status, body| answered(&http(""), &Dialect::default(), action, status, body);
+        let reply = |action, status, body| meaning_of(&http(""), &Dialect::default(), action, status, body);
         assert_eq!(reply(Action::Read, 200, "\"7\"\n"), Reply::Value(Some("7".into())));
         assert_eq!(reply(Action::Read, 410, "error: gone"), Reply::Value(None));
         assert_eq!(
@@ -339,7 +339,7 @@ mod tests {
     fn the_user_says_where_the_value_is_and_what_replies_mean() {
         let [mismatch, rejected, unknown] = ["NO", "503", "moved"].map(|sign| vec![sign.to_owned()]);
         let dialect = Dialect { answer: Some("all.0.{key}".into()), mismatch, rejected, unknown, ..Dialect::default() };
-        let reply = |action, status, body| answered(&http(""), &dialect, action, status, body);
+        let reply = |action, status, body| meaning_of(&http(""), &dialect, action, status, body);
         assert_eq!(reply(Action::Read, 200, r#"{"all": [{"k0": 503}]}"#), Reply::Value(Some("503".into())));
         assert_eq!(reply(Action::Read, 200, r#"{"all": []}"#), Reply::Value(None));
         let replies = [reply(CAS, 200, "NO"), reply(CAS, 503, ""), reply(CAS, 421, "it moved")];
@@ -358,7 +358,7 @@ mod tests {
     fn a_text_tells_a_missing_key_from_an_error_with_its_status() {
         let dialect = Dialect { missing: vec!["no key".into()], rejected: vec!["500".into()], ..Dialect::default() };
         let replies = [(Action::Read, "no key"), (Action::Read, "no disk"), (CAS, "no key")]
-            .map(|(action, body)| answered(&http(""), &dialect, action, 500, body));
+            .map(|(action, body)| meaning_of(&http(""), &dialect, action, 500, body));
         assert_eq!(replies, [Reply::Value(None), Reply::Rejected, Reply::Rejected]);
     }
 
@@ -403,13 +403,13 @@ mod tests {
 
     #[test]
     fn etcd_leaves_out_empty_fields() {
-        let answered =
-            |action, status, body: &str| answered(&Protocol::Etcd, &Dialect::default(), action, status, body);
-        let reply = |action, rest: &str| answered(action, 200, &format!(r#"{{"header":{{}}{rest}}}"#));
+        let meaning_of =
+            |action, status, body: &str| meaning_of(&Protocol::Etcd, &Dialect::default(), action, status, body);
+        let reply = |action, rest: &str| meaning_of(action, 200, &format!(r#"{{"header":{{}}{rest}}}"#));
         assert_eq!(reply(Action::Read, ""), Reply::Value(None));
         assert_eq!(reply(Action::Read, r#","kvs":[{"value":"Nw=="}]"#), Reply::Value(Some("7".into())));
         assert_eq!([reply(CAS, ""), reply(CAS, r#","succeeded":true"#)], [Reply::Mismatch, Reply::Done]);
-        assert_eq!(answered(Action::Read, 404, ""), Reply::Unknown);
+        assert_eq!(meaning_of(Action::Read, 404, ""), Reply::Unknown);
     }
 
     #[test]
@@ -425,7 +425,9 @@ mod tests {
             (CAS, "-ERR timeout\r\n", Reply::Unknown),
             (CAS, "ü\r\n", Reply::Unknown),
         ] {
-            (0..text.len()).for_each(|end| assert_eq!(redis::parse_reply(action, &text.as_bytes()[..end]), None));
+            for end in 0..text.len() {
+                assert_eq!(redis::parse_reply(action, &text.as_bytes()[..end]), None);
+            }
             assert_eq!(redis::parse_reply(action, text.as_bytes()).unwrap().0, reply);
         }
     }

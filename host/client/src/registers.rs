@@ -124,8 +124,9 @@ pub(crate) struct Registers {
     has_cas: bool,
     has_delete: bool,
     has_rushes: bool,
-    /// Whether it chooses only reads.
+    /// Whether it chooses only reads, because the scenario decides the writes for now.
     is_held: bool,
+    /// Turns some writes into compare-and-sets that reveal an operation that is applied twice.
     traps: Option<Traps>,
     /// Whether the user's adapter finds the values in the replies.
     has_adapter: bool,
@@ -497,7 +498,7 @@ impl Generator for Registers {
         let mut rng = RandomStream::new(value, Purpose::Program);
 
         // An odd number has padding up to the whole maximum, 1/8 or 1/64 of it: 2,000, 250 or 31 bytes.
-        // The large values of moves always have the maximum.
+        // The large values that a scenario asks for always have the maximum.
         let limit = if value.is_multiple_of(2) { 0 } else { self.padding_max >> (3 * rng.below(3)) };
         let padding = if LARGE_VALUES.contains(&value) { self.padding_max } else { rng.below(limit + 1) };
         format!("{value}{}", "x".repeat(usize::try_from(padding).expect("padding is small")))

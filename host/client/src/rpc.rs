@@ -1,4 +1,8 @@
-//! A request on a connection of its own, beside the operations of the history.
+//! Sends one request to a server, on a TCP connection of its own, without blocking.
+//!
+//! The built-in client uses this for all requests that are no operations of its workload: administration, polling the
+//! servers' states, and the watches and transactions of etcd. The caller starts an [`Rpc`], polls it in each turn of
+//! the event loop, and closes it.
 
 use crate::dialect::Envelope;
 use crate::{Config, REPLY_BYTES_MAX, describe_errno};
@@ -7,17 +11,18 @@ use raftbox_programs::native::{Errno, Host, Nanos, NativeProcess, SocketId, Sysc
 pub(crate) struct Rpc {
     /// The number of the server.
     pub(crate) server: u32,
-    /// The time at which it is given up.
+    /// The time at which it times out.
     pub(crate) deadline: Nanos,
     /// The bytes of the reply so far.
     pub(crate) received: Vec<u8>,
-    /// Why the connection has ended.
-    pub(crate) end: Option<Errno>,
+    /// Why the connection has ended. A close by the server counts as `Reset`, and the deadline as `Again`.
+    pub(crate) end_reason: Option<Errno>,
     socket: SocketId,
     unsent: Vec<u8>,
 }
 
 impl Rpc {
+    /// Begins to connect. `request` has the syntax of the user's cluster file, such as `POST /snapshot`.
     pub(crate) fn start(
         process: &mut NativeProcess,
         config: &Config,
@@ -29,20 +34,22 @@ impl Rpc {
         let host = &format!("s{server}:{port}");
         let unsent = config.protocol.encode(request, Envelope { host, ids: None, dialect: &config.dialect });
         let deadline = process.now().saturating_add(Nanos::new(config.timeout));
-        Ok(Self { server, deadline, received: Vec::new(), end: None, socket, unsent })
+        Ok(Self { server, deadline, received: Vec::new(), end_reason: None, socket, unsent })
     }
 
-    /// Sends and receives until the connection ends, or its time. Returns whether it has ended.
+    /// Sends and receives as much as it can. Returns whether the connection has ended or timed out.
     pub(crate) fn advance(&mut self, process: &mut NativeProcess) -> SyscallResult<bool> {
-        self.end = match self.transfer(process) {
+        self.end_reason = match self.transfer(process) {
             Ok(()) => Some(Errno::Reset),
             Err(SyscallError::Failed(Errno::Again)) if process.now() < self.deadline => None,
             Err(SyscallError::Failed(errno)) => Some(errno),
-            Err(stop) => return Err(stop),
+            Err(fatal) => return Err(fatal),
         };
-        Ok(self.end.is_some())
+        Ok(self.end_reason.is_some())
     }
 
+    /// Returns `Ok` once the server has closed the connection, or the reply is too long. `Again` means that it must
+    /// wait.
     fn transfer(&mut self, process: &mut NativeProcess) -> SyscallResult {
         process.check_connected(self.socket)?;
         while !self.unsent.is_empty() {
@@ -66,9 +73,14 @@ impl Rpc {
         config: &Config,
     ) -> SyscallResult<Option<(bool, String)>> {
         self.advance(process)?;
-        let is_closed = !matches!(self.end, None | Some(Errno::Refused | Errno::Again | Errno::TimedOut));
-        let reply = config.protocol.decode(&self.received, is_closed);
-        Ok(reply.or(self.end.map(|why| (false, describe_errno(why).to_owned()))))
+
+        // An HTTP body without a length is complete only if the server has closed the connection.
+        let is_closed = !matches!(self.end_reason, None | Some(Errno::Refused | Errno::Again | Errno::TimedOut));
+        if let Some(reply) = config.protocol.decode(&self.received, is_closed) {
+            return Ok(Some(reply));
+        }
+        let succeeds = false;
+        Ok(self.end_reason.map(|errno| (succeeds, describe_errno(errno).to_owned())))
     }
 
     pub(crate) fn close(self, process: &mut NativeProcess) {

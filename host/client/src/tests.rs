@@ -1,7 +1,10 @@
-//! Tests how the workloads end with servers that refuse, or whose replies are unclear.
+//! Tests how the client's workloads end if a server refuses operations, or gives replies that they do not understand.
+//!
+//! There is no network here. [`run_workload`] passes each operation to a correct store in memory, and a test can
+//! replace the reply. After the faults, a workload must see each kind of operation succeed once more.
 
-use crate::operation::{Action, Operation, Reply};
-use crate::{ClientConfig, Collections, Config, Generator, Registers};
+use crate::operation::{Action, Reply};
+use crate::{Collections, Config, Generator, Registers, RunInfo};
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -11,52 +14,82 @@ pub(crate) fn config(kind: &str) -> Config {
     serde_json::from_value(config).unwrap()
 }
 
-/// Returns how a workload ends. `quirk` gets the step, the action and the correct reply, and can refuse with another one.
-fn ending(kind: &str, seed: u64, quirk: impl Fn(u64, Action, &Reply) -> Option<Reply>) -> String {
+/// The servers of the tests begin to misbehave after this step, shortly before the faults end.
+const LAST_GOOD_STEP: u64 = 90;
+
+/// Runs a workload, and returns how it ends:
+///
+/// | result | meaning |
+/// |---|---|
+/// | `done` | all final operations have succeeded |
+/// | the name of an operation | it still waits for a success of that operation |
+/// | `damaged` | it has read a corrupt value |
+/// | a sentence | it suspects a mistake in the user's cluster file |
+///
+/// `other_reply` gets the step, the action and the correct reply. If it returns a reply, the action has no effect.
+fn run_workload(kind: &str, seed: u64, other_reply: impl Fn(u64, Action, &Reply) -> Option<Reply>) -> String {
     let mut workload: Box<dyn Generator> = match kind {
         "register" => Box::new(Registers::new(&config(kind), seed, 0)),
-        _ => Box::new(Collections::new(&config(kind), &ClientConfig::default(), seed)),
+        _ => Box::new(Collections::new(&config(kind), &RunInfo::default(), seed)),
     };
+
     let mut store = BTreeMap::<u32, Vec<u64>>::new();
     for step in 0..1_000 {
-        let (operation @ Operation { key, action }, last) = workload.next(step > 100 + 20 * seed);
-        let old = store.entry(key).or_default();
-        let shown = |all: &[u64]| Reply::Value(all.iter().map(u64::to_string).reduce(|all, one| all + " " + &one));
-        let (reply, new) = match (kind, action) {
-            ("queue", Action::Read) if !old.is_empty() => (shown(&old[..1]), old[1..].to_vec()),
-            (_, Action::Read) => (shown(old), old.clone()),
-            (_, Action::Cas(expected, _)) if *old != [expected] => (Reply::Mismatch, old.clone()),
-            (_, Action::Acquire(_)) if !old.is_empty() => (Reply::Mismatch, old.clone()),
-            ("register", Action::Write(new) | Action::Cas(_, new)) => (Reply::Done, vec![new]),
-            (_, Action::Cas(..) | Action::Delete) => (Reply::Done, Vec::new()),
-            (_, Action::Write(new) | Action::Acquire(new)) => (Reply::Done, [&old[..], &[new]].concat()),
+        let is_healed = step > 100 + 20 * seed;
+        let (operation, final_step) = workload.next(is_healed);
+        let stored = store.entry(operation.key).or_default();
+        let (correct_reply, new_content) = apply(kind, operation.action, stored);
+        let reply = if let Some(reply) = other_reply(step, operation.action, &correct_reply) {
+            reply
+        } else {
+            *stored = new_content;
+            correct_reply
         };
-        let refusal = quirk(step, action, &reply);
-        if refusal.is_none() {
-            *old = new;
-        }
-        let outcome = workload.complete(operation, last, &refusal.unwrap_or(reply), "");
+
+        // The history has a number for a good value, and a description for a corrupt one.
+        let outcome = workload.complete(operation, final_step, &reply, "");
         if outcome.value.is_string() {
             return "damaged".into();
-        } else if workload.is_done() {
+        }
+        if workload.is_done() {
             break;
         }
     }
+
     let ending = if workload.is_done() { "done" } else { workload.awaited_operation() };
     workload.config_error("").or_else(|| workload.inconclusive_reason()).unwrap_or_else(|| ending.into())
 }
 
+/// Returns the reply of a correct server, and the key's new content. A register or a lock has at most one number.
+fn apply(kind: &str, action: Action, stored: &[u64]) -> (Reply, Vec<u64>) {
+    match (kind, action) {
+        ("queue", Action::Read) if !stored.is_empty() => (read_reply(&stored[..1]), stored[1..].to_vec()),
+        (_, Action::Read) => (read_reply(stored), stored.to_vec()),
+        (_, Action::Cas(expected, _)) if stored != [expected] => (Reply::Mismatch, stored.to_vec()),
+        (_, Action::Acquire(_)) if !stored.is_empty() => (Reply::Mismatch, stored.to_vec()),
+        ("register", Action::Write(new) | Action::Cas(_, new)) => (Reply::Done, vec![new]),
+        // The compare-and-set of a lock releases it.
+        (_, Action::Cas(..) | Action::Delete) => (Reply::Done, Vec::new()),
+        (_, Action::Write(new) | Action::Acquire(new)) => (Reply::Done, [stored, &[new]].concat()),
+    }
+}
+
+fn read_reply(numbers: &[u64]) -> Reply {
+    let texts: Vec<String> = numbers.iter().map(u64::to_string).collect();
+    Reply::Value(if texts.is_empty() { None } else { Some(texts.join(" ")) })
+}
+
 #[test]
-fn a_standstill_fails_although_no_cas_has_succeeded() {
+fn a_final_write_must_succeed_although_no_cas_has_succeeded() {
     for seed in 0..10 {
         let ending_with = |writes_until| {
             let rejects = |step, action, _: &Reply| {
                 let is_rejected = matches!(action, Action::Cas(..)) || (step > writes_until && action != Action::Read);
                 is_rejected.then_some(Reply::Rejected)
             };
-            ending("register", seed, rejects)
+            run_workload("register", seed, rejects)
         };
-        assert_eq!(ending_with(90), "write");
+        assert_eq!(ending_with(LAST_GOOD_STEP), "write");
         assert!(ending_with(u64::MAX).starts_with("no cas succeeded"));
     }
 }
@@ -67,27 +100,30 @@ fn a_server_that_begins_to_refuse_fails() {
         for (kind, write) in
             [("register", "write"), ("set", "add"), ("log", "append"), ("queue", "enqueue"), ("lock", "acquire")]
         {
-            assert_eq!(ending(kind, seed, |_, _, _| None), "done");
-            let rejects = |step, action, _: &Reply| (step > 90 && action != Action::Read).then_some(Reply::Rejected);
-            assert_eq!(ending(kind, seed, rejects), write);
+            assert_eq!(run_workload(kind, seed, |_, _, _| None), "done");
+            let rejects =
+                |step, action, _: &Reply| (step > LAST_GOOD_STEP && action != Action::Read).then_some(Reply::Rejected);
+            assert_eq!(run_workload(kind, seed, rejects), write);
         }
-        let refuses =
-            |step, action: Action, _: &Reply| (step > 90 && action.is_conditional()).then_some(Reply::Mismatch);
-        assert_eq!(["register", "lock"].map(|kind| ending(kind, seed, refuses)), ["cas", "acquire"]);
+        let refuses = |step, action: Action, _: &Reply| {
+            (step > LAST_GOOD_STEP && action.is_conditional()).then_some(Reply::Mismatch)
+        };
+        assert_eq!(["register", "lock"].map(|kind| run_workload(kind, seed, refuses)), ["cas", "acquire"]);
     }
 }
 
 #[test]
-fn an_unknown_reply_for_a_missing_value_is_a_doubt_in_each_seed() {
+fn an_unknown_reply_for_a_missing_value_is_inconclusive_in_each_seed() {
     let value = |text: &str| Reply::Value(Some(text.into()));
     for seed in 0..10 {
         for (kind, absent) in
             [("register", Reply::Unknown), ("register", value("no value")), ("queue", Reply::Rejected)]
         {
-            let ending = ending(kind, seed, |_, _, reply| (*reply == Reply::Value(None)).then(|| absent.clone()));
+            let ending = run_workload(kind, seed, |_, _, reply| (*reply == Reply::Value(None)).then(|| absent.clone()));
             assert!(ending.contains("`missing`"), "{kind}, seed {seed}: {ending}");
         }
-        let damages = |step, action, _: &Reply| (step > 90 && action == Action::Read).then(|| value("1\0xx"));
-        assert_eq!(ending("register", seed, damages), "damaged");
+        let damages =
+            |step, action, _: &Reply| (step > LAST_GOOD_STEP && action == Action::Read).then(|| value("1\0xx"));
+        assert_eq!(run_workload("register", seed, damages), "damaged");
     }
 }

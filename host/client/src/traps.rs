@@ -1,15 +1,23 @@
-//! *Traps*: compare-and-sets whose repetition shows.
+//! Chooses compare-and-sets that reveal whether a server applies an operation twice. They are called *traps*.
 //!
 //! If a server applies a plain write or a delete twice, the key usually ends with the same value. That hides a server
-//! which replays its log over newer data, or which forwards a request again. Two sequences make it visible:
+//! which replays its log over newer data, or which forwards a request again. So the workload for registers lets
+//! [`Traps::replace`] turn some of its writes into one of two sequences.
+//!
+//! The first expects a value that is only written next. It reveals a replayed log:
 //!
 //! ```text
-//! the key has a        applied once    applied again
-//! cas b to c           fails: a        c                  b is a value that nobody has written yet
-//! cas a to b           b               fails: c
+//! operation     first time, from a   second time, from b
+//! cas b to c    fails: a             succeeds: c
+//! cas a to b    succeeds: b          fails: c             a read now returns c, which no operation has written
+//! ```
 //!
-//! write x              x               x                  the reply to this write is still open
-//! cas x to y           y                                  it proves that the write has happened before
+//! The second expects the value of a write that has no reply yet. It reveals a repeated request:
+//!
+//! ```text
+//! write x       x
+//! cas x to y    y   this success proves that the write has happened
+//! write x       x   the same request again: a read now returns x, which must be gone
 //! ```
 
 use crate::operation::{Action, Operation};
@@ -37,7 +45,7 @@ impl Traps {
     pub(crate) fn draw(seed: u64, key_count: u32) -> Option<Self> {
         let mut rng = RandomStream::new(seed, Purpose::Traps);
         let has_traps = rng.below(2) == 0;
-        has_traps.then(|| Self { rng, keys: vec![KeyState::default(); key_count as usize] })
+        if has_traps { Some(Self { rng, keys: vec![KeyState::default(); key_count as usize] }) } else { None }
     }
 
     /// Returns the action to send instead of a planned one. `newest` is the key's last known value, and `last_number`
@@ -46,12 +54,15 @@ impl Traps {
         let Action::Write(new) = planned.action else { return planned.action };
         let key = &mut self.keys[planned.key as usize];
 
-        if let Some((promised, newest)) = key.promised_value.take().zip(newest) {
+        if let Some(promised) = key.promised_value.take()
+            && let Some(newest) = newest
+        {
             return Action::Cas(newest, promised);
         }
         if let Some(pending) = key.pending_write.take() {
             return Action::Cas(pending, new);
         }
+        // Begin the first sequence, with a newly reserved value.
         if newest.is_some() && self.rng.below(TRAP_EVERY) == 0 {
             *last_number += 1;
             key.promised_value = Some(*last_number);

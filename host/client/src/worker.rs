@@ -1,164 +1,272 @@
-//! A worker of the built-in client: it connects, sends one operation at a time, and prints it.
+//! Drives one *worker* of the built-in client. A worker has one TCP connection, and sends one operation at a time.
+//!
+//! The client's event loop calls [`Client::advance_worker`] for each worker in each turn. It never blocks: a call that
+//! would block returns `EAGAIN`, and the worker continues from its [`Stage`] in a later turn.
+//!
+//! ```text
+//! Pausing ──▶ Connecting ──▶ Requesting ──▶ Pausing ──▶ …
+//!                         │              │
+//!              prints "invoke"        prints "ok", "fail" or "info"
+//! ```
+//!
+//! The printed lines are the *history*, in Jepsen's format, which the checker of linearizability reads:
+//!
+//! ```text
+//! {"process": 2, "type": "invoke", "f": "write", "key": "k0", "value": 17}
+//! {"process": 2, "type": "info", "f": "write", "key": "k0", "value": 17, "error": "timeout"}
+//! ```
+//!
+//! A worker's [`Task`] says where its operations come from. Most take them from the workload. These keep their
+//! connection while all goes well, and move to the next server after a failure.
 
 use crate::dialect::Envelope;
 use crate::operation::{Action, Operation, Reply};
 use crate::orders::OpenOrder;
-use crate::readers::Contact;
+use crate::readers::ReadState;
 use crate::workload::Completion;
-use crate::{Calls, Client, Config, Etcd, Protocol, REPLY_BYTES_MAX, describe_errno, report};
+use crate::{Calls, Client, Config, Protocol, REPLY_BYTES_MAX, describe_errno, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_programs::native::{Errno, Host, NEVER, Nanos, START, SocketId, SyscallError, SyscallResult};
 use serde_json::{Value, json};
 use std::borrow::Cow;
 
-/// Returns the protocol for a task. An adapter gets its deadline with each call, and an order can have a later one.
-fn protocol_for(config: &Config, task: Task) -> Cow<'_, Protocol> {
-    match (&config.protocol, task) {
-        (&Protocol::Adapter(calls), Task::Order(open)) => {
-            let timeout = open.timeout(Nanos::new(calls.timeout)).as_nanos();
-            Cow::Owned(Protocol::Adapter(Calls { timeout, ..calls }))
-        }
-        (protocol, _) => Cow::Borrowed(protocol),
-    }
-}
-
-fn error_field(text: &str) -> String {
-    format!(r#", "error": {}"#, json!(text))
-}
-
-/// A request that waits for its reply.
-struct Request {
-    operation: Operation,
-    /// The index of the final step that it attempts, if any.
-    final_step: Option<u32>,
-    /// The highest revision of etcd at its start.
-    floor: u64,
-    unsent: Vec<u8>,
-    received: Vec<u8>,
+pub(crate) struct Worker {
+    /// Its `process` in the history.
+    process_number: u64,
+    /// An index into `RunInfo::servers`.
+    server_index: usize,
+    /// The connection that it keeps open during a pause.
+    idle_socket: Option<SocketId>,
+    stage: Stage,
+    /// The end of the pause, or the timeout of the attempt.
+    deadline: Nanos,
+    task: Task,
 }
 
 enum Stage {
     Pausing,
     Connecting(SocketId),
-    Asking(SocketId, Request),
+    Requesting(SocketId, Request),
+}
+
+/// A request that waits for its reply.
+struct Request {
+    operation: Operation,
+    /// The index of the workload's final step that it attempts, if the faults have ended.
+    final_step: Option<u32>,
+    /// The highest revision of etcd that the client knew when the request began.
+    revision_at_start: u64,
+    unsent: Vec<u8>,
+    received: Vec<u8>,
 }
 
 /// The source of a worker's next operation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Task {
     Workload,
-    /// It reads this key at its server.
+    /// It reads this key after the faults, to check that its server has caught up.
     Audit(u32),
-    /// It deletes an unused key, to learn whether the servers know the default request. This operation is not in the history.
+    /// It deletes an unused key, to learn whether the servers know the default request for that. This operation is not
+    /// in the history.
     TryDelete,
-    /// It is one of the [readers](super::readers).
-    Reader(Contact),
-    /// It sends an [order](super::orders) to its server.
+    /// It is a [reader](super::readers): it only reads, always at the same server, to catch stale reads.
+    Reader(ReadState),
+    /// It sends an [order](super::orders): one operation that the scenario has asked for.
     Order(OpenOrder),
-    /// Its order has ended.
+    /// Its order has ended, so the client drops it.
     Finished,
 }
 
-/// A worker has one connection, and one operation at a time.
-pub(crate) struct Worker {
-    /// Its number in the history.
-    process: u64,
-    /// Its server, as an index into the plan's `servers`.
-    server: usize,
-    /// Its connection during a pause.
-    idle: Option<SocketId>,
-    stage: Stage,
-    /// The end of the pause, or the timeout.
-    until: Nanos,
-    task: Task,
-}
-
 impl Worker {
-    pub(crate) fn new(process: u64, server: usize, task: Task) -> Self {
-        Self { process, server, idle: None, stage: Stage::Pausing, until: Nanos::ZERO, task }
+    pub(crate) fn new(process_number: u64, server_index: usize, task: Task) -> Self {
+        Self { process_number, server_index, idle_socket: None, stage: Stage::Pausing, deadline: Nanos::ZERO, task }
     }
 
     pub(crate) fn is_finished(&self) -> bool {
         self.task == Task::Finished
     }
 
-    fn is_resting_reader(&self) -> bool {
+    fn is_pausing_reader(&self) -> bool {
         matches!((self.task, &self.stage), (Task::Reader(_), Stage::Pausing))
     }
 
-    /// Returns the next time at which it has work. A reader whose pause is over has no timer: other workers' results wake it.
+    /// Returns the next time at which it has work. A reader whose pause is over waits for other workers' results.
     pub(crate) fn next_wakeup(&self, now: Nanos) -> Nanos {
-        if self.is_resting_reader() && self.until <= now { NEVER } else { self.until }
+        if self.is_pausing_reader() && self.deadline <= now { NEVER } else { self.deadline }
     }
 
     /// Ends its pause, because a burst begins.
     pub(crate) fn end_pause(&mut self, now: Nanos) {
-        if matches!(self.stage, Stage::Pausing) && !self.is_resting_reader() {
-            self.until = now;
+        if matches!(self.stage, Stage::Pausing) && !self.is_pausing_reader() {
+            self.deadline = now;
         }
     }
 }
 
 impl Client<'_> {
-    /// Does all that a worker can do without waiting. Returns whether a burst begins.
+    /// Does all that a worker can do without waiting.
+    ///
+    /// Returns whether a *burst* begins, in which all workers race for one key.
     pub(crate) fn advance_worker(&mut self, worker: &mut Worker) -> SyscallResult<bool> {
         let now = self.process.now();
-        if let (Task::Reader(last), Stage::Pausing) = (worker.task, &worker.stage) {
-            let is_needed =
-                || now < START + self.plan.heals_after && self.plan.active_server_indexes().contains(&worker.server);
-            if !self.readers.is_due(worker.server, worker.until, last) || !is_needed() {
-                return Ok(false);
-            }
+        if let (Task::Reader(state), Stage::Pausing) = (worker.task, &worker.stage)
+            && !self.is_reader_due(worker, state, now)
+        {
+            return Ok(false);
         }
+
         let result = self.poll(worker);
-        if let (Some(watchdog), Stage::Asking(_, request)) = (&mut self.watchdog, &worker.stage) {
-            watchdog.observe(self.process, &self.plan, request.operation, &result, worker.until)?;
+        if let (Some(watchdog), Stage::Requesting(_, request)) = (&mut self.watchdog, &worker.stage) {
+            watchdog.observe(self.process, &self.run_info, request.operation, &result, worker.deadline)?;
         }
-        let (reply, text, contact) = match result {
+        let (reply, text, read_state) = match result {
             Ok((Reply::Unclear, text)) => {
                 let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
                 self.unclear_reply
                     .get_or_insert_with(|| format!("cannot tell whether the reply {text} is a success; {fix}"));
-                (Reply::Unknown, text, Contact::Refusal)
+                (Reply::Unknown, text, ReadState::Refused)
             }
-            Ok((reply @ Reply::Value(_), text)) => (reply, text, Contact::Value),
-            Ok((reply, text)) => (reply, text, Contact::Refusal),
-            Err(SyscallError::Failed(Errno::Again)) if now < worker.until => return Ok(false),
-            Err(SyscallError::Failed(errno)) => (Reply::Unknown, describe_errno(errno).into(), Contact::None),
-            Err(stop) => return Err(stop),
+            Ok((reply @ Reply::Value(_), text)) => (reply, text, ReadState::GotValue),
+            Ok((reply, text)) => (reply, text, ReadState::Refused),
+            Err(SyscallError::Failed(Errno::Again)) if now < worker.deadline => return Ok(false),
+            Err(SyscallError::Failed(errno)) => (Reply::Unknown, describe_errno(errno).into(), ReadState::NoReply),
+            Err(fatal) => return Err(fatal),
         };
-        let was_sent = matches!(worker.stage, Stage::Asking(..));
+
+        // The attempt has ended. It is in the history only if it got as far as a request.
+        let was_sent = matches!(worker.stage, Stage::Requesting(..));
         match std::mem::replace(&mut worker.stage, Stage::Pausing) {
             Stage::Pausing => {}
-            Stage::Connecting(socket) => worker.idle = Some(socket),
-            Stage::Asking(socket, request) => {
-                worker.idle = Some(socket);
-                self.complete(worker, &request, &reply, &text)?;
+            Stage::Connecting(socket) => worker.idle_socket = Some(socket),
+            Stage::Requesting(socket, request) => {
+                worker.idle_socket = Some(socket);
+                self.record_reply(worker, &request, &reply, &text)?;
             }
         }
-        if let Task::Order(open) = worker.task {
-            self.disconnect(worker);
-            let (task, pause) = self.end_attempt(open, &reply, was_sent)?;
-            worker.task = task;
-            worker.until = now + pause;
-            return Ok(false);
+
+        match worker.task {
+            Task::Order(order) => self.retry_or_finish_order(worker, order, &reply, was_sent, now)?,
+            Task::Reader(_) => self.schedule_next_read(worker, read_state, now),
+            _ => return Ok(self.schedule_next_operation(worker, &reply, text)),
         }
-        if let Task::Reader(_) = worker.task {
-            if contact == Contact::None {
-                self.disconnect(worker);
-            }
-            let (contact, pause) = self.readers.pause(contact);
-            worker.task = Task::Reader(contact);
-            let pause = if contact == Contact::Value { self.workload.reader_pause(pause) } else { pause };
-            worker.until = self.plan.end_of_pause(now, pause);
-            return Ok(false);
-        }
-        Ok(self.schedule_next_operation(worker, &reply, text))
+        Ok(false)
     }
 
-    fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> SyscallResult {
-        let Request { operation, final_step, floor, ref received, .. } = *request;
-        let server = self.plan.servers[worker.server].node;
+    /// Readers work only during the faults, and only at servers that can be members.
+    fn is_reader_due(&self, reader: &Worker, state: ReadState, now: Nanos) -> bool {
+        self.readers.is_due(reader.server_index, reader.deadline, state)
+            && now < START + self.run_info.heals_after
+            && self.run_info.active_server_indexes().contains(&reader.server_index)
+    }
+
+    /// Moves a worker through its stages. Returns the meaning and the text of its reply, or `Again` if it must wait.
+    fn poll(&mut self, worker: &mut Worker) -> SyscallResult<(Reply, String)> {
+        loop {
+            let now = self.process.now();
+            match &mut worker.stage {
+                Stage::Pausing if now < worker.deadline => return Err(Errno::Again.into()),
+                Stage::Pausing => self.start_connecting(worker, now)?,
+                &mut Stage::Connecting(socket) => {
+                    self.process.check_connected(socket)?;
+                    worker.stage = Stage::Requesting(socket, self.start_request(worker, now)?);
+                }
+                Stage::Requesting(socket, request) if !request.unsent.is_empty() => {
+                    let sent = self.process.send(*socket, &request.unsent)?;
+                    request.unsent.drain(..sent);
+                }
+                Stage::Requesting(socket, request) => {
+                    if let Some(reply) = self.receive(*socket, request)? {
+                        return Ok(reply);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Reuses the worker's connection or opens a new one, and starts the timeout of the attempt.
+    fn start_connecting(&mut self, worker: &mut Worker, now: Nanos) -> SyscallResult {
+        // An idle connection is readable if the server has closed it.
+        if let Some(closed) = worker.idle_socket.take_if(|socket| self.process.is_readable(*socket)) {
+            self.process.close(closed);
+        }
+        let socket = if let Some(socket) = worker.idle_socket.take() {
+            socket
+        } else {
+            let Host { node, ip } = self.run_info.servers[worker.server_index];
+            let (ip, port) = self.config.destination(node, ip);
+            self.process.connect(ip, port)?
+        };
+        worker.stage = Stage::Connecting(socket);
+
+        let timeout = match worker.task {
+            Task::Reader(_) => self.readers.draw_connect_timeout(self.config.worker_timeout()),
+            _ => self.config.worker_timeout(),
+        };
+        worker.deadline = now.saturating_add(timeout);
+        Ok(())
+    }
+
+    /// Chooses the operation of a connected worker, prints its invocation, and encodes it.
+    fn start_request(&mut self, worker: &mut Worker, now: Nanos) -> SyscallResult<Request> {
+        let timeout = self.config.worker_timeout();
+        let (operation, final_step) = match worker.task {
+            Task::Workload => self.workload.next(self.is_healed() && self.audit_reads.is_empty()),
+            Task::Audit(key) => (Operation { key, action: Action::Read }, None),
+            Task::TryDelete => {
+                let unused_key = self.config.keys;
+                (Operation { key: unused_key, action: Action::Delete }, None)
+            }
+            Task::Order(order) => {
+                worker.deadline = now.saturating_add(order.timeout(timeout));
+                (order.operation(), None)
+            }
+            Task::Reader(state) => {
+                // Its shorter timeout was only for the connection.
+                worker.deadline = now.saturating_add(timeout);
+                (self.readers.next_read(state), None)
+            }
+            Task::Finished => unreachable!("the client drops such a worker"),
+        };
+        let (_, argument) = self.workload.name_and_argument(operation);
+        self.print_entry(worker, "invoke", operation, &argument, "")?;
+
+        self.last_request_id += 1;
+        let client_id = worker.process_number + 1;
+        let server = self.run_info.servers[worker.server_index].node;
+        let envelope = Envelope {
+            host: &format!("s{server}:{}", self.config.port_of(server)),
+            ids: Some([client_id, self.last_request_id]),
+            dialect: &self.config.dialect,
+        };
+        let value_text = |value| self.workload.value_text(value);
+        let unsent = protocol_for(&self.config, worker.task).encode_operation(operation, &value_text, envelope);
+        Ok(Request { operation, final_step, revision_at_start: self.etcd_revision(), unsent, received: Vec::new() })
+    }
+
+    /// Reads from the socket once. Returns the reply if it is now complete.
+    fn receive(&mut self, socket: SocketId, request: &mut Request) -> SyscallResult<Option<(Reply, String)>> {
+        let bytes = self.process.receive(socket, REPLY_BYTES_MAX)?;
+        let is_closed = bytes.is_empty();
+        request.received.extend(&bytes);
+
+        let Config { protocol, dialect, .. } = &self.config;
+        match protocol.parse_reply(request.operation, &request.received, is_closed, dialect) {
+            None if is_closed => Err(Errno::Reset.into()),
+            None if request.received.len() > REPLY_BYTES_MAX => {
+                if dialect.is_strict() {
+                    self.unclear_reply = Some("cannot read a reply of more than 1 MiB; set a shorter `for`".into());
+                }
+                Ok(Some((Reply::Unknown, "the reply has more than 1 MiB".into())))
+            }
+            reply => Ok(reply),
+        }
+    }
+
+    /// Passes the result of a request to all parts of the client that need it, and prints it in the history.
+    fn record_reply(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> SyscallResult {
+        let Request { operation, final_step, revision_at_start, ref received, .. } = *request;
+        let server = self.run_info.servers[worker.server_index].node;
+        let is_failed_read = operation.action == Action::Read && !matches!(reply, Reply::Value(_));
         match worker.task {
             Task::TryDelete => {
                 let succeeds = *reply == Reply::Done;
@@ -166,27 +274,30 @@ impl Client<'_> {
                     self.delete_attempts_left = 0;
                     self.workload.allow_deletes();
                 }
-                let (name, reply) = (DEFAULT_DELETE.into(), text.into());
-                return report(self.process, &ClientLine::Request { name, succeeds, server, reply });
+                let line = ClientLine::Request { name: DEFAULT_DELETE.into(), succeeds, server, reply: text.into() };
+                return report(self.process, &line);
             }
-            // Followers may refuse all reads, so this says nothing about the cluster file.
-            Task::Reader(_) | Task::Order(_)
-                if operation.action == Action::Read && !matches!(reply, Reply::Value(_)) =>
-            {
-                return self.print(worker, "fail", operation, &Value::Null, &error_field(text));
+            // Followers may refuse all reads. The workload would take that for a mistake in the user's cluster file.
+            Task::Reader(_) | Task::Order(_) if is_failed_read => {
+                return self.print_entry(worker, "fail", operation, &Value::Null, &error_field(text));
             }
             _ => {}
         }
+
+        // Some checks need the whole response, of which `text` is only an excerpt. No more bytes of it will come.
+        let is_closed = true;
         if let Some(etcd) = &mut self.etcd {
-            etcd.record_reply(server, operation, &|value| self.workload.value_text(value), floor, received);
+            etcd.record_reply(server, operation, &|value| self.workload.value_text(value), revision_at_start, received);
         } else if self.config.dialect.is_strict()
-            && let Some((_, body)) = self.config.protocol.decode(received, true)
+            && let Some((_, body)) = self.config.protocol.decode(received, is_closed)
         {
-            self.success_forms.record(self.workload.name_and_argument(operation).0, operation.action, reply, &body);
+            let (name, _) = self.workload.name_and_argument(operation);
+            self.success_forms.record(name, operation.action, reply, &body);
         }
         if *reply == Reply::Done {
-            self.readers.written = Some((operation.key, self.process.now()));
+            self.readers.record_write(operation.key, self.process.now());
         }
+
         let outcome = self.workload.complete(operation, final_step, reply, text);
         let mut fields = String::new();
         if *reply == Reply::Mismatch {
@@ -195,14 +306,16 @@ impl Client<'_> {
         if outcome.has_error {
             fields += &error_field(text);
         }
-        self.print(worker, outcome.kind.as_str(), operation, &outcome.value, &fields)?;
+        self.print_entry(worker, outcome.kind.as_str(), operation, &outcome.value, &fields)?;
 
-        // The write can still happen, so the worker continues as another process.
-        worker.process += if outcome.kind == Completion::Info { self.worker_count } else { 0 };
+        // A process has one operation at a time, and this one can still take effect. So the worker becomes a new one.
+        if outcome.kind == Completion::Info {
+            worker.process_number += self.worker_count;
+        }
         Ok(())
     }
 
-    /// Returns the field by which the history says that an operation has found another value.
+    /// Returns the field by which the history says that a compare-and-set has found another value.
     fn mismatch_field(&self, operation: Operation, received: &[u8]) -> &'static str {
         let Config { protocol, dialect, .. } = &self.config;
         if dialect.quirks.mismatch_is_plain_failure {
@@ -214,132 +327,104 @@ impl Client<'_> {
         }
     }
 
+    fn retry_or_finish_order(
+        &mut self,
+        worker: &mut Worker,
+        mut order: OpenOrder,
+        reply: &Reply,
+        was_sent: bool,
+        now: Nanos,
+    ) -> SyscallResult {
+        self.disconnect(worker);
+        if let Some(pause) = order.retry_after(reply) {
+            worker.task = Task::Order(order);
+            worker.deadline = now + pause;
+        } else {
+            order.report_reply(self.process, reply, was_sent)?;
+            worker.task = Task::Finished;
+            worker.deadline = now;
+        }
+        Ok(())
+    }
+
+    fn schedule_next_read(&mut self, reader: &mut Worker, state: ReadState, now: Nanos) {
+        if state == ReadState::NoReply {
+            self.disconnect(reader);
+        }
+        let (state, mut pause) = self.readers.draw_pause(state);
+        if state == ReadState::GotValue {
+            pause = self.workload.reader_pause(pause);
+        }
+        reader.task = Task::Reader(state);
+        reader.deadline = self.run_info.end_of_pause(now, pause);
+    }
+
     /// Chooses the server, the task and the time of a worker's next operation. Returns whether a burst begins.
     fn schedule_next_operation(&mut self, worker: &mut Worker, reply: &Reply, text: String) -> bool {
         let now = self.process.now();
+
+        // Keep the error, for the message if the cluster never recovers.
         if !matches!(reply, Reply::Value(_) | Reply::Done) && worker.task != Task::TryDelete {
-            let server = self.plan.servers[worker.server].node;
+            let server = self.run_info.servers[worker.server_index].node;
             self.last_error = format!("s{server}:{}: {text}", self.config.port_of(server));
             if self.is_healed() && !self.config.dialect.quirks.reports_only_last_error {
                 self.errors_by_server.insert(server, text);
             }
         }
-        self.readers.is_troubled = matches!(reply, Reply::Rejected | Reply::Unknown);
-        if self.readers.is_troubled {
-            if now < worker.until {
-                self.readers.refused = Some((worker.server, now));
+
+        // After a failure, try the next server.
+        let has_failed = matches!(reply, Reply::Rejected | Reply::Unknown);
+        self.readers.is_cluster_failing = has_failed;
+        if has_failed {
+            if now < worker.deadline {
+                self.readers.record_early_failure(worker.server_index, now);
             }
             self.disconnect(worker);
-            worker.server = self.plan.next_server_index(worker.server);
+            worker.server_index = self.run_info.next_server_index(worker.server_index);
         }
-        let pause = self.workload.pause(self.is_healed(), self.readers.is_troubled);
+
+        let pause = self.workload.pause(self.is_healed(), has_failed);
         worker.task = Task::Workload;
-        worker.until = self.plan.end_of_pause(now, pause.duration);
-        if self.config.stale_reads && now >= START + self.plan.heals_after {
-            self.audit(worker);
+        worker.deadline = self.run_info.end_of_pause(now, pause.duration);
+
+        // Two other tasks have priority over the workload.
+        if self.config.stale_reads && now >= START + self.run_info.heals_after {
+            self.schedule_audit_read(worker, now);
         } else if *reply == Reply::Done && self.delete_attempts_left > 0 && !self.is_healed() {
             // This server has just taken a write, so a refusal is about the request itself.
             self.delete_attempts_left -= 1;
-            (worker.task, worker.until) = (Task::TryDelete, now);
+            worker.task = Task::TryDelete;
+            worker.deadline = now;
         }
         pause.starts_burst
     }
 
-    fn disconnect(&mut self, worker: &mut Worker) {
-        worker.idle.take().into_iter().for_each(|socket| self.process.close(socket));
-    }
-
-    /// Lets stale servers catch up for half of `settle`, and then has a worker read the next key at the next server.
-    fn audit(&mut self, worker: &mut Worker) {
-        let (now, members) = (self.process.now(), self.plan.active_server_indexes());
-        let next = std::iter::from_fn(|| self.audit_reads.pop()).find(|read| members.contains(&read.server_index));
-        worker.until =
-            if next.is_some() { now } else { worker.until }.max(START + self.plan.heals_after + self.plan.settle / 2);
-        worker.task = next.map_or(Task::Workload, |read| Task::Audit(read.key));
-        if let Some(read) = next {
-            self.disconnect(worker);
-            worker.server = read.server_index;
-        }
-    }
-
-    /// Returns the next reply of a worker, or `Again` if it must wait.
-    fn poll(&mut self, worker: &mut Worker) -> SyscallResult<(Reply, String)> {
-        let Host { node: number, ip } = self.plan.servers[worker.server];
-        loop {
-            let (now, timeout) = (self.process.now(), self.config.worker_timeout());
-            match &mut worker.stage {
-                Stage::Pausing if now < worker.until => return Err(Errno::Again.into()),
-                Stage::Pausing => {
-                    // An idle connection is readable if the server has closed it.
-                    if let Some(closed) = worker.idle.take_if(|socket| self.process.is_readable(*socket)) {
-                        self.process.close(closed);
-                    }
-                    let (ip, port) = self.config.destination(number, ip);
-                    let dial = || self.process.connect(ip, port);
-                    worker.stage = Stage::Connecting(worker.idle.take().map_or_else(dial, Ok)?);
-                    let is_reader = matches!(worker.task, Task::Reader(_));
-                    worker.until =
-                        now.saturating_add(if is_reader { self.readers.connect_timeout(timeout) } else { timeout });
-                }
-                &mut Stage::Connecting(socket) => {
-                    self.process.check_connected(socket)?;
-                    let (operation, final_step) = match worker.task {
-                        Task::Workload => self.workload.next(self.is_healed() && self.audit_reads.is_empty()),
-                        Task::Audit(key) => (Operation { key, action: Action::Read }, None),
-                        Task::TryDelete => (Operation { key: self.config.keys, action: Action::Delete }, None),
-                        Task::Order(open) => {
-                            worker.until = now.saturating_add(open.timeout(timeout));
-                            (open.operation(), None)
-                        }
-                        Task::Finished => unreachable!("the client drops such a worker"),
-                        Task::Reader(last) => {
-                            worker.until = now.saturating_add(timeout);
-                            (self.readers.next(last), None)
-                        }
-                    };
-                    self.print(worker, "invoke", operation, &self.workload.name_and_argument(operation).1, "")?;
-                    let port = self.config.port_of(number);
-                    let dialect = &self.config.dialect;
-                    let protocol = protocol_for(&self.config, worker.task);
-                    let text = &|value| self.workload.value_text(value);
-                    self.last_request_id += 1;
-                    let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.last_request_id]));
-                    let unsent = protocol.encode_operation(operation, text, Envelope { host, ids, dialect });
-                    let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
-                    worker.stage =
-                        Stage::Asking(socket, Request { operation, final_step, floor, unsent, received: Vec::new() });
-                }
-                Stage::Asking(socket, request) if !request.unsent.is_empty() => {
-                    let sent = self.process.send(*socket, &request.unsent)?;
-                    request.unsent.drain(..sent);
-                }
-                Stage::Asking(socket, request) => {
-                    let bytes = self.process.receive(*socket, REPLY_BYTES_MAX)?;
-                    request.received.extend(&bytes);
-                    match self.config.protocol.parse_reply(
-                        request.operation,
-                        &request.received,
-                        bytes.is_empty(),
-                        &self.config.dialect,
-                    ) {
-                        Some(reply) => return Ok(reply),
-                        None if bytes.is_empty() => return Err(Errno::Reset.into()),
-                        None if request.received.len() > REPLY_BYTES_MAX => {
-                            if self.config.dialect.is_strict() {
-                                self.unclear_reply =
-                                    Some("cannot read a reply of more than 1 MiB; set a shorter `for`".into());
-                            }
-                            return Ok((Reply::Unknown, "the reply has more than 1 MiB".into()));
-                        }
-                        None => {}
-                    }
-                }
+    /// Gives a worker the next read that checks whether a server has caught up, if one remains.
+    fn schedule_audit_read(&mut self, worker: &mut Worker, now: Nanos) {
+        let active_servers = self.run_info.active_server_indexes();
+        while let Some(read) = self.audit_reads.pop() {
+            if active_servers.contains(&read.server_index) {
+                self.disconnect(worker);
+                worker.server_index = read.server_index;
+                worker.task = Task::Audit(read.key);
+                worker.deadline = now;
+                break;
             }
+        }
+
+        // Stale servers get half of the time after the faults to catch up.
+        let caught_up_at = START + self.run_info.heals_after + self.run_info.settle / 2;
+        worker.deadline = worker.deadline.max(caught_up_at);
+    }
+
+    fn disconnect(&mut self, worker: &mut Worker) {
+        if let Some(socket) = worker.idle_socket.take() {
+            self.process.close(socket);
         }
     }
 
     /// Prints an entry of the history. Each of its `more_fields` begins with a comma.
-    fn print(
+    fn print_entry(
         &mut self,
         worker: &Worker,
         kind: &str,
@@ -350,10 +435,28 @@ impl Client<'_> {
         if worker.task == Task::TryDelete {
             return Ok(());
         }
-        let (process, name, key) = (worker.process, self.workload.name_and_argument(operation).0, operation.key());
+        let process = worker.process_number;
+        let (name, _) = self.workload.name_and_argument(operation);
+        let key = operation.key();
         let line = format!(
             r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{more_fields}}}"#
         );
         self.process.print((line + "\n").as_bytes())
     }
+}
+
+/// Returns the protocol for a task. The user's adapter gets a timeout with each call, and an order can have a longer
+/// one.
+fn protocol_for(config: &Config, task: Task) -> Cow<'_, Protocol> {
+    match (&config.protocol, task) {
+        (&Protocol::Adapter(calls), Task::Order(order)) => {
+            let timeout = order.timeout(Nanos::new(calls.timeout)).as_nanos();
+            Cow::Owned(Protocol::Adapter(Calls { timeout, ..calls }))
+        }
+        (protocol, _) => Cow::Borrowed(protocol),
+    }
+}
+
+fn error_field(text: &str) -> String {
+    format!(r#", "error": {}"#, json!(text))
 }

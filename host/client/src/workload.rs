@@ -66,10 +66,10 @@ pub(crate) trait Generator: Send {
     /// Lets the workload delete keys, because a server has accepted the default request for that.
     fn allow_deletes(&mut self) {}
 
-    /// Sets whether it chooses only reads, because a *move* of the scheduler decides the changes.
+    /// Sets whether it chooses only reads, because the scenario decides the writes for now.
     fn hold(&mut self, _is_held: bool) {}
 
-    /// Whether the servers have a request for an operation that a step asks for.
+    /// Whether the servers have a request for an operation that the scenario asks for.
     fn can_send(&self, _operation: Operation) -> bool {
         false
     }

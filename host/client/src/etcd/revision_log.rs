@@ -1,4 +1,16 @@
-//! Records the change that each revision of etcd has made, and checks that all replies and all watches agree on it.
+//! Records the change that each revision of etcd has made, and checks that all replies and watches agree on it.
+//!
+//! etcd numbers the changes of its store with *revisions*. The client learns of a change from the reply to its own
+//! write, from a read, or from an event of a watch. These arrive in any order. So a doubtful event of a watch waits
+//! here as a *suspicion*, with the text of its violation, until a reply proves it wrong:
+//!
+//! ```text
+//! a watch jumps from revision 5 to 8      6 and 7 are suspected gaps: other programs' keys may have changed there
+//! a write of k0 returns revision 7        violation: the watch has missed this change
+//! a read has k0 = 9 from revision 7       violation, if that write had another value
+//! ```
+//!
+//! Each violation names its property: `REVISIONS` if replies contradict each other, and `WATCH` if a watch is involved.
 
 use crate::compat::Quirks;
 use base64::Engine as _;
@@ -11,10 +23,11 @@ use std::ops::Range;
 /// The most revisions that are kept of one gap in a watch. A wrong revision can be huge.
 const GAP_MAX: usize = 1_000;
 
-/// A key with the number in its value. A deleted key has no number.
+/// The new value of a key. A value is a number, padded with `x`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Change {
     pub(super) key: String,
+    /// The number without its padding. It is empty for a deleted key.
     pub(super) value: String,
     /// The size of the value with its padding.
     pub(super) bytes: usize,
@@ -26,6 +39,23 @@ impl Change {
     }
 }
 
+/// The way in which the client has learned of a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    Reply,
+    Watch,
+}
+
+/// A watch has reported a compaction at a revision that no reply has had yet.
+#[derive(Debug)]
+struct SuspectedCompaction {
+    compacted_revision: u64,
+    /// The highest revision in a reply at that time.
+    highest_revision: u64,
+    /// The name of the watch, for messages.
+    source: String,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct RevisionLog {
     quirks: Quirks,
@@ -33,17 +63,17 @@ pub(super) struct RevisionLog {
     pub(super) highest: u64,
     /// Whether a reply has lacked a revision.
     pub(super) lacks_revision: bool,
-    /// The first change of each revision, with whether only a watch has shown it.
-    changes: BTreeMap<u64, (Change, bool)>,
-    /// The revisions that a watch has passed without an event, each with its violation if there was a change.
-    gaps: BTreeMap<u64, String>,
+    /// The first change that the client has seen for each revision.
+    changes: BTreeMap<u64, (Change, Origin)>,
     /// The revisions of the client's own writes.
-    written: BTreeSet<u64>,
-    /// The revisions with more events than a write of the client has, each with its violation if it is such a write.
-    crowded: BTreeMap<u64, String>,
-    /// The reported compactions beyond all replies so far: the highest revision at that time, the compacted one, and the watch's name.
-    compactions: Vec<(u64, u64, String)>,
-    /// The violations that are not printed yet.
+    own_writes: BTreeSet<u64>,
+
+    /// The revisions that a watch has passed without an event. Each is a violation if it has a change.
+    suspected_gaps: BTreeMap<u64, String>,
+    /// The revisions for which a watch has delivered further events. Each is a violation if it is one of `own_writes`.
+    suspected_extra_changes: BTreeMap<u64, String>,
+    suspected_compactions: Vec<SuspectedCompaction>,
+    /// The property and the text of each violation that is not printed yet.
     pub(super) violations: Vec<(&'static str, String)>,
 }
 
@@ -52,11 +82,13 @@ pub(super) fn parse_number(value: &Value) -> Option<u64> {
     value.as_str().and_then(|text| text.parse().ok()).or_else(|| value.as_u64())
 }
 
-/// Returns the revision and the change of a key with its value.
-pub(super) fn parse_change(pair: &Value) -> Option<(u64, Change)> {
-    let text =
-        |name: &str| String::from_utf8(BASE64_STANDARD.decode(pair[name].as_str().unwrap_or_default()).ok()?).ok();
-    Some((parse_number(&pair["mod_revision"])?, Change::new(text("key")?, &text("value")?)))
+/// Returns the revision and the change in a `KeyValue` of etcd, whose texts are in Base64.
+pub(super) fn parse_change(key_value: &Value) -> Option<(u64, Change)> {
+    let decode_field = |name: &str| {
+        let bytes = BASE64_STANDARD.decode(key_value[name].as_str().unwrap_or_default()).ok()?;
+        String::from_utf8(bytes).ok()
+    };
+    Some((parse_number(&key_value["mod_revision"])?, Change::new(decode_field("key")?, &decode_field("value")?)))
 }
 
 pub(super) fn describe_change(Change { key, value, .. }: &Change) -> String {
@@ -68,6 +100,7 @@ impl RevisionLog {
         Self { quirks, ..Self::default() }
     }
 
+    /// False only in saved runs of old releases, which check less.
     pub(super) fn is_strict(&self) -> bool {
         !self.quirks.lax_etcd_checks
     }
@@ -82,13 +115,18 @@ impl RevisionLog {
         self.changes.last_key_value().map_or(0, |(revision, _)| *revision)
     }
 
-    /// Takes the reply to a request that began when `floor` was the highest revision. The request has read a pair of a key and its
-    /// value, and may have made a change.
+    pub(super) fn add_violation(&mut self, property: &'static str, text: String) {
+        self.violations.push((property, text));
+    }
+
+    /// Checks the `body` of a reply. Its request began when `revision_at_start` was the highest revision.
+    ///
+    /// `read` is the `KeyValue` that the request has read, or `null`. `written` is the change that it has made.
     pub(super) fn record_reply(
         &mut self,
         server: u32,
         request: &str,
-        floor: u64,
+        revision_at_start: u64,
         body: &Value,
         read: &Value,
         written: Option<Change>,
@@ -97,82 +135,110 @@ impl RevisionLog {
             self.lacks_revision |= body["header"].is_object();
             return;
         };
-        if revision < floor + u64::from(written.is_some()) {
-            let what = format!("S{server} answers a {request} with revision {revision}, after a reply with {floor}");
-            self.violations.push((REVISIONS, what));
+
+        // Revisions never go back, and each write gets a new one.
+        let lowest_allowed = if written.is_some() { revision_at_start + 1 } else { revision_at_start };
+        if revision < lowest_allowed {
+            let text = format!(
+                "S{server} answers a {request} with revision {revision}, after a reply with {revision_at_start}"
+            );
+            self.add_violation(REVISIONS, text);
         }
         self.highest = self.highest.max(revision);
-        // A request with a higher floor began after the report of the compaction.
-        for (_, compacted, who) in self.compactions.extract_if(.., |(known, ..)| floor > *known) {
-            if revision < compacted {
-                let what =
-                    format!("{who} reports a compaction at revision {compacted}, but a later reply has {revision}");
-                self.violations.push((WATCH, what));
+        self.check_compactions(revision_at_start, revision);
+
+        if written.is_some() {
+            self.own_writes.insert(revision);
+            if let Some(text) = self.suspected_extra_changes.remove(&revision) {
+                self.add_violation(WATCH, text);
             }
         }
-        if written.is_some() {
-            self.written.insert(revision);
-            self.violations.extend(self.crowded.remove(&revision).map(|what| (WATCH, what)));
+        if let Some((mod_revision, change)) = parse_change(read) {
+            self.record_change(&format!("S{server}"), Origin::Reply, mod_revision, &change);
         }
-        for (revision, change) in parse_change(read).into_iter().chain(written.map(|change| (revision, change))) {
-            self.record_change(&format!("S{server}"), false, revision, &change);
-        }
-    }
-
-    /// A server or a watch shows the change of a revision.
-    pub(super) fn record_change(&mut self, who: &str, is_watch: bool, revision: u64, change: &Change) {
-        self.violations
-            .extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", describe_change(change)))));
-        let is_strict = self.is_strict();
-        let (known, is_of_watch) = self.changes.entry(revision).or_insert_with(|| (change.clone(), is_watch));
-        let has_same_number = (&known.key, &known.value) == (&change.key, &change.value);
-        if !has_same_number || is_strict && known.bytes != change.bytes {
-            let describe_change = |one: &Change| {
-                if has_same_number {
-                    format!("{} with {} bytes", describe_change(one), one.bytes)
-                } else {
-                    describe_change(one)
-                }
-            };
-            let (source, property) = match (*is_of_watch, is_watch) {
-                (true, _) => ("a watch", WATCH),
-                (false, true) => ("a reply", WATCH),
-                (false, false) => ("an earlier reply", REVISIONS),
-            };
-            let what = format!(
-                "{who} has {} for revision {revision}, but {source} has {}",
-                describe_change(change),
-                describe_change(known)
-            );
-            self.violations.push((property, what));
+        if let Some(change) = written {
+            self.record_change(&format!("S{server}"), Origin::Reply, revision, &change);
         }
     }
 
-    /// A watch has a further change in a revision. Only a transaction of another program can have it.
-    pub(super) fn record_extra_change(&mut self, who: &str, revision: u64, change: &Change) {
-        let what =
-            format!("{who} delivers {} in revision {revision}, whose write did not do that", describe_change(change));
-        if self.written.contains(&revision) {
-            self.violations.push((WATCH, what));
+    /// Decides each suspected compaction that was reported before this request began. Its reply must have reached it.
+    fn check_compactions(&mut self, revision_at_start: u64, revision: u64) {
+        let is_earlier = |compaction: &mut SuspectedCompaction| compaction.highest_revision < revision_at_start;
+        for SuspectedCompaction { compacted_revision, source, .. } in
+            self.suspected_compactions.extract_if(.., is_earlier)
+        {
+            if revision < compacted_revision {
+                let text = format!(
+                    "{source} reports a compaction at revision {compacted_revision}, but a later reply has {revision}"
+                );
+                self.violations.push((WATCH, text));
+            }
+        }
+    }
+
+    /// Compares the change of a revision with the known one. `source` names the server or the watch, for messages.
+    pub(super) fn record_change(&mut self, source: &str, origin: Origin, revision: u64, change: &Change) {
+        if let Some(text) = self.suspected_gaps.remove(&revision) {
+            self.add_violation(WATCH, format!("{text}, {}", describe_change(change)));
+        }
+
+        let compares_padding = self.is_strict();
+        let (known, known_origin) = self.changes.entry(revision).or_insert_with(|| (change.clone(), origin));
+        let has_same_number = known.key == change.key && known.value == change.value;
+        if has_same_number && (known.bytes == change.bytes || !compares_padding) {
+            return;
+        }
+
+        let describe = |change: &Change| {
+            if has_same_number {
+                format!("{} with {} bytes", describe_change(change), change.bytes)
+            } else {
+                describe_change(change)
+            }
+        };
+        let (known_source, property) = match (*known_origin, origin) {
+            (Origin::Watch, _) => ("a watch", WATCH),
+            (Origin::Reply, Origin::Watch) => ("a reply", WATCH),
+            (Origin::Reply, Origin::Reply) => ("an earlier reply", REVISIONS),
+        };
+        let text = format!(
+            "{source} has {} for revision {revision}, but {known_source} has {}",
+            describe(change),
+            describe(known)
+        );
+        self.add_violation(property, text);
+    }
+
+    /// Records that a watch has a further change in a revision. Only a transaction of another program can cause that.
+    pub(super) fn record_extra_change(&mut self, source: &str, revision: u64, change: &Change) {
+        let text = format!(
+            "{source} delivers {} in revision {revision}, whose write did not do that",
+            describe_change(change)
+        );
+        if self.own_writes.contains(&revision) {
+            self.add_violation(WATCH, text);
         } else {
-            self.crowded.insert(revision, what);
+            self.suspected_extra_changes.insert(revision, text);
         }
     }
 
-    /// A watch reports a compaction. Only a revision that exists can be compacted.
-    pub(super) fn record_compaction(&mut self, who: &str, revision: u64) {
-        if self.is_strict() && revision > self.highest {
-            self.compactions.push((self.highest, revision, who.to_owned()));
+    /// Records that a watch reports a compaction. Only a revision that exists can be compacted.
+    pub(super) fn record_compaction(&mut self, source: &str, compacted_revision: u64) {
+        if self.is_strict() && compacted_revision > self.highest {
+            let compaction =
+                SuspectedCompaction { compacted_revision, highest_revision: self.highest, source: source.to_owned() };
+            self.suspected_compactions.push(compaction);
         }
     }
 
-    /// Records that a watch has passed revisions without an event. `how` is the verb for the violation's text, such as "passes".
-    pub(super) fn record_gap(&mut self, who: &str, revisions: Range<u64>, how: &str) {
+    /// Records that a watch has passed revisions without an event. `verb` is for the message, such as "passes".
+    pub(super) fn record_gap(&mut self, source: &str, revisions: Range<u64>, verb: &str) {
         for revision in revisions.take(GAP_MAX) {
-            let what = format!("{who} {how} revision {revision} without its change");
-            match self.changes.get(&revision) {
-                Some((change, _)) => self.violations.push((WATCH, format!("{what}, {}", describe_change(change)))),
-                None => drop(self.gaps.entry(revision).or_insert(what)),
+            let text = format!("{source} {verb} revision {revision} without its change");
+            if let Some((change, _)) = self.changes.get(&revision) {
+                self.add_violation(WATCH, format!("{text}, {}", describe_change(change)));
+            } else {
+                self.suspected_gaps.entry(revision).or_insert(text);
             }
         }
     }
@@ -185,7 +251,7 @@ impl RevisionLog {
         all
     }
 
-    /// Takes the replies to writes of the values 1, 2 and so on.
+    /// Records the replies to writes of the values 1, 2 and so on.
     #[cfg(test)]
     pub(super) fn write(&mut self, revisions: &[u64]) {
         for (value, revision) in (1..).zip(revisions) {

@@ -23,11 +23,11 @@
 #[cfg(test)]
 mod model;
 
-use super::revision_log::{Change, RevisionLog, describe_change, parse_change, parse_number};
+use super::revision_log::{Change, Origin, RevisionLog, describe_change, parse_change, parse_number};
 use super::transactions::{is_pair_key, is_whole_pair};
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
-use crate::{ClientConfig, Config, http};
+use crate::{Config, RunInfo, http};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH, WATCH_REQUEST};
@@ -141,14 +141,14 @@ impl Watch {
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
-        plan: &ClientConfig,
+        run_info: &RunInfo,
         revisions: &mut RevisionLog,
         rng: &mut RandomStream,
     ) -> SyscallResult {
         let now = process.now();
         if self.stream.is_none() && now >= self.reconnect_at {
             let request = self.prepare_request(revisions.highest, rng);
-            let mut call = Rpc::start(process, config, plan.random_server(rng), &request)?;
+            let mut call = Rpc::start(process, config, run_info.random_server(rng), &request)?;
             call.deadline = now + rng.duration_within(STREAM_DURATION);
             self.stream = Some(Stream { call, requested_at: now, partial_message: None });
         }
@@ -264,7 +264,7 @@ impl Watch {
             };
             if let Some(event_type) = wrong_event_type(&event["type"], &change) {
                 let text = format!("{source} delivers {} as a {event_type}", describe_change(&change));
-                revisions.violations.push((WATCH, text));
+                revisions.add_violation(WATCH, text);
             }
             events.push((revision, change));
             self.has_worked = true;
@@ -278,10 +278,10 @@ impl Watch {
 
         if revision < self.start_revision {
             let text = format!("{source} delivers revision {revision} before its start at {}", self.start_revision);
-            revisions.violations.push((WATCH, text));
+            revisions.add_violation(WATCH, text);
         } else if revision < self.next_revision {
             let text = format!("{source} delivers revision {revision} after revision {}", self.next_revision - 1);
-            revisions.violations.push((WATCH, text));
+            revisions.add_violation(WATCH, text);
         }
         revisions.record_gap(source, self.next_revision..revision, "passes");
 
@@ -292,10 +292,9 @@ impl Watch {
         // Both changes of a transaction must arrive in one message. The log keeps only the first change of a revision.
         if is_pair_key(&first.key) && !is_whole_pair(events) {
             let text = format!("{source} delivers only a part of a transaction, {}", describe_change(first));
-            revisions.violations.push((TRANSACTIONS, text));
+            revisions.add_violation(TRANSACTIONS, text);
         } else {
-            let is_from_watch = true;
-            revisions.record_change(source, is_from_watch, revision, first);
+            revisions.record_change(source, Origin::Watch, revision, first);
         }
 
         self.next_revision = self.next_revision.max(revision.saturating_add(1));
@@ -331,7 +330,7 @@ fn check_extra_events(source: &str, events: &[(u64, Change)], revisions: &mut Re
     for (index, (revision, change)) in events.iter().enumerate().skip(1) {
         if events[..index].iter().any(|(_, earlier)| earlier == change) {
             let text = format!("{source} delivers {} twice in revision {revision}", describe_change(change));
-            revisions.violations.push((WATCH, text));
+            revisions.add_violation(WATCH, text);
         } else if expected_second.as_ref() != Some(change) {
             revisions.record_extra_change(source, *revision, change);
         }
@@ -349,8 +348,8 @@ mod tests {
 
     #[test]
     fn a_watch_has_each_change_once_unless_it_was_compacted() {
-        let (progress, compacted) =
-            (json!({ "header": { "revision": "3" } }), json!({ "compact_revision": "3", "canceled": true }));
+        let progress = json!({ "header": { "revision": "3" } });
+        let compacted = json!({ "compact_revision": "3", "canceled": true });
         for (start, messages, holds) in [
             (1, vec![event(2, "1"), event(3, "2"), progress.clone()], true),
             (1, vec![compacted, event(3, "2")], true),
@@ -362,13 +361,18 @@ mod tests {
             (1, vec![event(2, "1"), event(2, "1")], false),
             (1, vec![event(2, "2")], false),
         ] {
-            for (before, after) in [(&[2, 3][..], &[][..]), (&[], &[2, 3])] {
-                let (mut revisions, mut watch) =
-                    (RevisionLog::default(), Watch { start_revision: start, next_revision: start, ..Watch::default() });
-                revisions.write(before);
-                messages.iter().for_each(|message| _ = watch.check_message(1, message, &mut revisions));
-                revisions.write(after);
-                assert_eq!(revisions.violated(), [WATCH][..usize::from(!holds)], "{messages:?}");
+            // The replies to the two writes can arrive before the messages, or after them.
+            for (early_writes, late_writes) in [(&[2, 3][..], &[][..]), (&[], &[2, 3])] {
+                let mut revisions = RevisionLog::default();
+                let mut watch = Watch { start_revision: start, next_revision: start, ..Watch::default() };
+                revisions.write(early_writes);
+                for message in &messages {
+                    watch.check_message(1, message, &mut revisions);
+                }
+                revisions.write(late_writes);
+
+                let expected = if holds { Vec::new() } else { vec![WATCH] };
+                assert_eq!(revisions.violated(), expected, "{messages:?}");
             }
         }
     }

@@ -1,9 +1,12 @@
-//! The messages between a worker and the user's adapter. `adapter.go` and `adapter.rs` in `host/toolchain` speak them.
+//! Encodes the built-in client's calls of an *adapter*, and parses its replies. An adapter is a program with the user's
+//! functions, which reach the servers through their own SDK. `adapter.go` and `adapter.rs` in `host/toolchain`
+//! implement its side of this protocol.
 //!
 //! A call is one line: the function, the server, the microseconds until the deadline, the key, and two values, of which
 //! the function can need none. A reply has its kind and the length of its text on one line, and then that text:
 //!
 //! ```text
+//! call                                reply
 //! cas s2:7000 1500000 k0 16 17xx      mismatch 0
 //! read s2:7000 1500000 k0 0 0         value 4
 //!                                     15xx

@@ -1,6 +1,12 @@
-//! The operations of the workload in version 3 of etcd's API, as JSON over HTTP.
+//! Encodes the built-in client's operations for version 3 of etcd's API, as JSON over HTTP, and parses the replies.
 //!
-//! Keys and values are in Base64. A reply omits each field that is empty or false.
+//! Keys and values are in Base64. A reply omits each field that is empty or false. For example, a read of `k0`:
+//!
+//! ```text
+//! POST /v3/kv/range {"key": "azA="}
+//! {"header": {…}, "kvs": [{"value": "Nw==", …}]}   the value is 7
+//! {"header": {…}}                                  the key has no value
+//! ```
 
 use crate::operation::{Action, Operation, Reply};
 use base64::Engine as _;

@@ -14,8 +14,9 @@ use raftbox_observe::roster::Roster;
 use raftbox_programs::native::{Host, Nanos, NativeBoot, RandomStream};
 use raftbox_scenario::Window;
 
+/// The simulator's side of a client's settings. The user's side is [`Config`](crate::Config).
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ClientConfig {
+pub(crate) struct RunInfo {
     /// The number of this client, from 1.
     pub(crate) client: u32,
     /// The number of clients, without the operator.
@@ -40,7 +41,7 @@ pub(crate) struct ClientConfig {
     pub(crate) operator_arguments: Option<Vec<String>>,
 }
 
-impl ClientConfig {
+impl RunInfo {
     pub(crate) fn new(boot: NativeBoot) -> Self {
         let scenario = boot.scenario;
         let clients = boot.nodes.iter().filter(|node| is_client(**node) && Some(**node) != scenario.operator);
