@@ -1,7 +1,8 @@
-//! The functions of an *adapter*: the user's library through which the built-in client calls the servers.
+//! Checks the functions of an *adapter*: a small library of the user, through which raftbox's client calls servers
+//! whose API it does not know. It has `read` and `write`, and can have `connect`, `cas`, `delete` and `rejected`.
 //!
-//! The library uses nothing of raftbox, so it compiles anywhere. raftbox finds its functions by their names, and adds a
-//! `main` that calls them. `go::adapter` and `rust::adapter` do that for each language.
+//! The library uses nothing of raftbox, so it compiles anywhere. `go::adapter` and `rust::adapter` find its functions
+//! by their names, check them here, and add a `main` that calls them.
 
 use raftbox_programs::ProgramError;
 use serde::{Deserialize, Serialize};
@@ -14,8 +15,9 @@ pub(crate) struct Names {
     pub(crate) write: &'static str,
     pub(crate) cas: &'static str,
     pub(crate) delete: &'static str,
+    /// The function that says whether an error proves that the operation had no effect.
     pub(crate) rejected: &'static str,
-    /// The only form in which raftbox finds these functions.
+    /// Describes how a function must be declared for raftbox to find it. It follows "it is no" in a warning.
     pub(crate) form: &'static str,
     /// The declarations of all these functions, for errors.
     pub(crate) signatures: &'static str,
@@ -31,28 +33,28 @@ pub struct Operations {
 }
 
 impl Names {
-    /// Checks the public functions of the adapter in `place`. Returns its operations, and warnings.
+    /// Checks the public functions of the adapter in `location`. Returns its operations, and warnings.
     ///
-    /// `is_named` says whether its code has a name in any other form than after a dot, for example as a method.
+    /// `is_declared` says whether the code has a name in any form, also one that raftbox cannot call, such as a method.
     pub(crate) fn check(
         &self,
-        place: &Path,
+        location: &Path,
         functions: &[&str],
-        is_named: &dyn Fn(&str) -> bool,
+        is_declared: &dyn Fn(&str) -> bool,
     ) -> Result<(Operations, Vec<String>), ProgramError> {
-        let place = place.display();
+        let location = location.display();
         if let Some(name) = [self.read, self.write].into_iter().find(|name| !functions.contains(name)) {
-            return Err(self.with_signatures(&format!("{place}: the adapter lacks the public function `{name}`")));
+            return Err(self.with_signatures(&format!("{location}: the adapter lacks the public function `{name}`")));
         }
 
         // A misspelt name would leave its operation untested.
         let known = [self.connect, self.read, self.write, self.cas, self.delete, self.rejected];
         let mut warnings = Vec::new();
         for name in functions.iter().filter(|name| !known.contains(name)) {
-            warnings.push(format!("raftbox never calls `{name}` in {place}; an adapter has {}", known.join(", ")));
+            warnings.push(format!("raftbox never calls `{name}` in {location}; an adapter has {}", known.join(", ")));
         }
-        for name in known.iter().filter(|name| !functions.contains(name) && is_named(name)) {
-            warnings.push(format!("raftbox never calls `{name}` in {place}, because it is no {}", self.form));
+        for name in known.iter().filter(|name| !functions.contains(name) && is_declared(name)) {
+            warnings.push(format!("raftbox never calls `{name}` in {location}, because it is no {}", self.form));
         }
 
         let operations =

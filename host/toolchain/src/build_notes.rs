@@ -1,7 +1,8 @@
-//! Notes on how a module was built, such as its C compiler or a feature that it lacks.
+//! Records how a build of the user's program differs from the tested ones, such as by an untested compiler.
 //!
-//! A note is stored as a custom section of the module. So it is part of the module's hash in a ledger, stays with it
-//! in a pack, and reaches each result. The usual build has none.
+//! The user gets a warning at the time of the build. A summary is also stored in a custom section of the WebAssembly
+//! module. So it travels with the module, changes its hash, and appears in each result, as in "built with Go 1.29,
+//! which is not tested". The usual build has no note.
 
 use std::fmt::Display;
 use wasm_encoder::{CustomSection, Section as _};

@@ -1,7 +1,19 @@
-//! The C compiler, archiver and linker for Rust builds. Each is a copy of the rustc wrapper that calls zig or Rust's linker.
+//! Compiles and links the C code of Rust crates, such as SQLite, for raftbox's simulated machine.
 //!
-//! C code is compiled as for Unix, with threads, because its WASI variant differs from production. There, SQLite has no WAL and a lock
-//! that outlives a crash, and aws-lc has no mutexes. The wrapper contains this file, so it uses only the standard library.
+//! Cargo calls raftbox's own program, the *wrapper*, in place of rustc. Copies of that program, under the names below,
+//! also serve as the C tools of a build. Each rewrites its arguments, and then runs the real tool:
+//!
+//! | name | runs |
+//! |---|---|
+//! | `raftbox-cc` | `zig cc`, with raftbox's flags around those of the build script |
+//! | `raftbox-c++` | nothing: it reports that C++ is not supported |
+//! | `raftbox-ar` | `zig ar` |
+//! | `raftbox-ld` | Rust's linker |
+//!
+//! C code is compiled as for Unix, with threads, because its code for WASI differs from production. There, SQLite has
+//! no WAL, and its lock outlives a crash. aws-lc has no mutexes.
+//!
+//! The wrapper is compiled from this file without cargo, so it uses only the standard library.
 
 use std::path::Path;
 use std::process::Command;
@@ -22,19 +34,20 @@ pub(crate) const NO_CXX: &str = "needs C++, and raftbox builds only C code";
 pub(crate) const AVOID_ADVICE: &str = "To do without a crate in raftbox, move your dependency to \
     `[target.'cfg(not(target_env = \"p2\"))'.dependencies]`, and put its uses under the same `cfg`";
 
-/// The flags before those of a build script. zig would remove assertions, and WASI's headers hide what it only emulates.
-const FIRST: &str = "cc --target=wasm32-wasi -matomics -mbulk-memory -pthread -UNDEBUG -U__wasi__ -D__unix__ -D__unix \
+/// The flags before those of a build script. zig would remove assertions, and WASI's headers hide what it only
+/// emulates.
+const LEADING_FLAGS: &str = "cc --target=wasm32-wasi -matomics -mbulk-memory -pthread -UNDEBUG -U__wasi__ -D__unix__ -D__unix \
     -D_WASI_EMULATED_MMAN -D_WASI_EMULATED_SIGNAL -D_WASI_EMULATED_GETPID -D_WASI_EMULATED_PROCESS_CLOCKS";
-/// Compiler errors that are switched off, because code that compiles on Linux causes them. WASI's headers declare fewer functions (the
-/// linker names those that are really missing), and its `size_t` is a `long` of 32 bits.
-const FORGIVEN: [&str; 3] = ["implicit-function-declaration", "int-conversion", "incompatible-pointer-types"];
+/// Compiler errors that are switched off, because code that compiles on Linux causes them. WASI's headers declare fewer
+/// functions (the linker names those that are really missing), and its `size_t` is a `long` of 32 bits.
+const DISABLED_ERRORS: [&str; 3] = ["implicit-function-declaration", "int-conversion", "incompatible-pointer-types"];
 /// The starts of the flags of a build script, or of the user's `CFLAGS`, that ours replace.
-const REPLACED: [&str; 7] = ["--target=", "--sysroot=", "-march=", "-mtune=", "-fPIC", "-O", "-g"];
+const REPLACED_FLAG_PREFIXES: [&str; 7] = ["--target=", "--sysroot=", "-march=", "-mtune=", "-fPIC", "-O", "-g"];
 /// The flags after those of a build script. Without the optimiser, a TLS handshake takes seconds.
-const LAST: &str = "-O2 -g0 -fno-sanitize=undefined -fno-stack-protector -Wno-error -Wno-date-time";
+const TRAILING_FLAGS: &str = "-O2 -g0 -fno-sanitize=undefined -fno-stack-protector -Wno-error -Wno-date-time";
 
 /// Returns the flags that undo the choices of a package for WASI.
-fn of_package(package: &str) -> &'static [&'static str] {
+fn flags_for_package(package: &str) -> &'static [&'static str] {
     match package {
         "libsqlite3-sys" => &["-USQLITE_THREADSAFE", "-DSQLITE_THREADSAFE=1", "-D__linux__"],
         // The Rust crate uses neither the sockets nor the terminal code of aws-lc.
@@ -43,39 +56,50 @@ fn of_package(package: &str) -> &'static [&'static str] {
     }
 }
 
-/// Returns the command for a call of one of the tools, or `None` for any other name. `variable` reads the environment.
-pub(crate) fn tool(name: &str, args: &[String], variable: &dyn Fn(&str) -> String) -> Result<Option<Command>, String> {
-    let mut command = Command::new(variable(if name == LD { LINKER } else { ZIG }));
-    let has_cxx = args.iter().any(|arg| [".cc", ".cpp", ".cxx"].iter().any(|end| arg.ends_with(end)));
+/// Returns the real command for a call of one of the four tools, or `None` if `name` is none of them.
+pub(crate) fn tool(name: &str, args: &[String], env_var: &dyn Fn(&str) -> String) -> Result<Option<Command>, String> {
+    let mut command = Command::new(env_var(if name == LD { LINKER } else { ZIG }));
+    let has_cxx_source = args.iter().any(|arg| [".cc", ".cpp", ".cxx"].iter().any(|end| arg.ends_with(end)));
     match name {
-        CC if !has_cxx => command.args(compiler_arguments(args, variable)),
-        CC | CXX => return Err(format!("{} {NO_CXX}", variable("CARGO_PKG_NAME"))),
+        CC if !has_cxx_source => command.args(compiler_arguments(args, env_var)),
+        CC | CXX => return Err(format!("{} {NO_CXX}", env_var("CARGO_PKG_NAME"))),
         AR => command.arg("ar").args(args),
-        // Otherwise a missing variable silently gets the address 0. A missing function stays an import.
+        // With `--allow-undefined`, a missing variable silently gets the address 0. A missing function stays an import.
         LD => command.args(args.iter().map(|arg| if arg == "--allow-undefined" { "--import-undefined" } else { arg })),
         _ => return Ok(None),
     };
-    command.envs(["ZIG_GLOBAL_CACHE_DIR", "ZIG_LOCAL_CACHE_DIR"].map(|name| (name, variable(FOLDER))));
+
+    command.env("ZIG_GLOBAL_CACHE_DIR", env_var(FOLDER));
+    command.env("ZIG_LOCAL_CACHE_DIR", env_var(FOLDER));
     // This fixes `__DATE__` and `__TIME__`.
     command.env("SOURCE_DATE_EPOCH", "0");
     Ok(Some(command))
 }
 
-fn compiler_arguments(given: &[String], variable: &dyn Fn(&str) -> String) -> Vec<String> {
-    let [package, sources, built] = ["CARGO_PKG_NAME", "CARGO_MANIFEST_DIR", "OUT_DIR"].map(variable);
+/// Returns the arguments of zig, given those that a build script passes to its C compiler.
+fn compiler_arguments(script_args: &[String], env_var: &dyn Fn(&str) -> String) -> Vec<String> {
+    let package = env_var("CARGO_PKG_NAME");
+    let package_folder = env_var("CARGO_MANIFEST_DIR");
+    let out_dir = env_var("OUT_DIR");
+
     // A `wasm-shim` folder has headers for targets without a C library. They would hide the real ones.
-    let mut given =
-        crate::wrapper::without_flag(given.to_vec(), "-I", |folder| Path::new(folder).ends_with("wasm-shim"));
-    given.retain(|arg| !REPLACED.iter().any(|start| arg.starts_with(start)));
-    let mut args = Vec::from_iter(FIRST.split(' ').map(str::to_owned));
-    args.push(format!("-I{}/include", variable(FOLDER)));
-    // `__FILE__` must be the same on any machine. `OUT_DIR` is mapped only if used: zig's cache reuses an object only for equal flags.
-    args.push(format!("-ffile-prefix-map={sources}={package}"));
-    if given.iter().any(|arg| arg.contains(&built) && !arg.ends_with(".o")) {
-        args.push(format!("-ffile-prefix-map={built}={package}"));
+    let mut script_args =
+        crate::wrapper::without_flag(script_args.to_vec(), "-I", |folder| Path::new(folder).ends_with("wasm-shim"));
+    script_args.retain(|arg| !REPLACED_FLAG_PREFIXES.iter().any(|prefix| arg.starts_with(prefix)));
+
+    let mut args: Vec<String> = LEADING_FLAGS.split(' ').map(str::to_owned).collect();
+    args.push(format!("-I{}/include", env_var(FOLDER)));
+
+    // `__FILE__` must be the same on any machine. `OUT_DIR` is mapped only if a source or header is there, because
+    // zig's cache reuses an object only for equal flags.
+    args.push(format!("-ffile-prefix-map={package_folder}={package}"));
+    if script_args.iter().any(|arg| arg.contains(&out_dir) && !arg.ends_with(".o")) {
+        args.push(format!("-ffile-prefix-map={out_dir}={package}"));
     }
-    args.extend(given);
-    args.extend(of_package(&package).iter().copied().chain(LAST.split(' ')).map(str::to_owned));
-    args.extend(FORGIVEN.map(|error| format!("-Wno-{error}")));
+
+    args.extend(script_args);
+    args.extend(flags_for_package(&package).iter().copied().map(str::to_owned));
+    args.extend(TRAILING_FLAGS.split(' ').map(str::to_owned));
+    args.extend(DISABLED_ERRORS.map(|error| format!("-Wno-{error}")));
     args
 }

@@ -1,8 +1,11 @@
-//! Counts the tests that ran, and names those that did not.
+//! Counts the tests of the user's Go or Rust package that ran in raftbox, and names those that did not.
+//!
+//! raftbox compiles tests to WebAssembly, so it cannot run all that `go test` or `cargo test` would. A pass must not
+//! hide that. The build and each seed record the missing tests here, and the command prints them with a remedy.
 
 use serde::{Deserialize, Serialize};
 
-/// The reason why a test does not run. Packs store these names.
+/// The reason why a test does not run. The names of the variants are stored in files, so they must stay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reason {
@@ -10,13 +13,13 @@ pub enum Reason {
     Doc,
     /// Its `cfg` holds on the user's machine, but not in raftbox.
     Cfg,
-    /// Cargo builds it for the user's machine.
+    /// It tests a procedural macro, which cargo builds for the user's machine.
     ProcMacro,
     /// It has the attribute `ignore`.
     Ignored,
     /// Go selects its file on the user's machine, but not in raftbox.
     NativeTest,
-    /// The same for a file without tests.
+    /// Like `NativeTest`, but for a file without tests.
     NativeSource,
     /// Its file for Linux does not compile in raftbox.
     Uncompiled,
@@ -27,7 +30,7 @@ pub enum Reason {
 }
 
 impl Reason {
-    /// Returns the name of such tests, and the remedy.
+    /// Returns the heading for such tests, and the advice on how to run them.
     #[must_use]
     pub fn describe(self) -> (&'static str, &'static str) {
         match self {
@@ -61,7 +64,7 @@ pub struct Census {
     pub ran: u64,
     /// Their names, at least of those that passed.
     pub names: Vec<String>,
-    /// The others.
+    /// The tests that did not run.
     pub left_out: LeftOut,
 }
 

@@ -15,7 +15,8 @@ pub(crate) mod v0_1_3;
 pub struct Quirks {
     /// The host cannot interrupt goroutines.
     pub no_interruptions: bool,
-    /// Printing can change a run. Taps, failpoints, assertions and the watcher of courses are unavailable.
+    /// Printing can change a run. So all features that print reports are off: those of Raft libraries, failpoints,
+    /// assertions and the labs of courses.
     pub unsteady_runtime: bool,
     /// `encoding/gob` lacks raftbox's faster code.
     pub slow_gob: bool,

@@ -1,4 +1,8 @@
-//! Builds for the debugger. They have DWARF, the tables that describe the lines, the variables and the types of a program.
+//! The types that a build for raftbox's debugger returns. `go::debugger` and `rust::debugger` make such builds.
+//!
+//! The debugger replays a failed run with a second build of the same sources. That build has DWARF: the tables that
+//! describe a program's lines, variables and types. Fewer optimisations show more values, but can change the run. So
+//! the debugger has several [`Variant`]s to choose from.
 
 use raftbox_programs::Workspace;
 use serde::{Deserialize, Serialize};
@@ -20,9 +24,10 @@ pub enum Variant {
 pub struct DebugBuild {
     /// The module, as its linker has written it.
     pub module: Vec<u8>,
-    /// The module of the usual build, if the threads of this one would switch at other places without its guidance.
+    /// The module of the usual build, if this one would switch threads at other points. The replay then copies the
+    /// switches of that module.
     pub usual_module: Option<Vec<u8>>,
-    /// The argument of [`raftbox_programs::lower`]. Only a program in Rust has one.
+    /// The user's own crates, which [`raftbox_programs::lower`] needs to instrument the module. `None` for Go.
     pub workspace: Option<Workspace>,
     /// Its packages, without the standard library.
     pub packages: Vec<SourcePackage>,

@@ -1,4 +1,7 @@
-//! Applies [edits](crate::edit_list) whose targets are files, to copies of those files.
+//! Applies [text edits](crate::edit_list) to the files of a library, in memory. Also has some helpers for files.
+//!
+//! An edit is a line from this table. Lines with `-` follow for its old text, and lines with `+` for its new text. An
+//! edit that does not find its file or its old text *misses*.
 //!
 //! | line | meaning |
 //! |---|---|
@@ -9,7 +12,7 @@
 //! | `add FILE [OURS]` | creates a file with the new text, or as a copy of raftbox's file `OURS` |
 //! | `overwrite FILE [OURS]` | the same for a file that exists |
 //!
-//! The wrapper contains this file, so it uses only the standard library.
+//! This file is part of raftbox's [wrapper of rustc](crate::wrapper), so it uses only the standard library.
 
 use crate::edit_list::{Edit, EditList, Editor, Miss};
 use std::collections::BTreeMap;
@@ -105,27 +108,35 @@ impl FileEditor<'_> {
 
 /// Writes a file, unless it has this text already: compilers build again after each write.
 pub(crate) fn write_if_changed(file: &Path, text: &str) -> Result<(), String> {
-    if fs::read_to_string(file).is_ok_and(|there| there == text) {
+    if fs::read_to_string(file).is_ok_and(|old_text| old_text == text) {
         return Ok(());
     }
-    let written = file.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(file, text));
+    let written = create_parent_folder(file).and_then(|()| fs::write(file, text));
     written.map_err(|error| format!("{}: cannot write this file: {error}", file.display()))
 }
 
 /// Copies a file, and creates its folder. The copy can be written, even if the original cannot.
 pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), String> {
-    let copied = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(to, fs::read(from)?));
+    let copied = create_parent_folder(to).and_then(|()| fs::write(to, fs::read(from)?));
     copied.map_err(|error| format!("{}: cannot copy this file: {error}", from.display()))
+}
+
+fn create_parent_folder(file: &Path) -> std::io::Result<()> {
+    match file.parent() {
+        Some(folder) => fs::create_dir_all(folder),
+        None => Ok(()),
+    }
 }
 
 /// Returns all files below a folder, sorted.
 pub(crate) fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    let below = |entry: fs::DirEntry| match entry.file_type() {
-        Ok(kind) if kind.is_dir() => files_below(&entry.path()),
-        _ => vec![entry.path()],
-    };
-    let mut files: Vec<PathBuf> = entries.flat_map(below).collect();
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        match entry.file_type() {
+            Ok(kind) if kind.is_dir() => files.extend(files_below(&entry.path())),
+            _ => files.push(entry.path()),
+        }
+    }
     files.sort();
     files
 }

@@ -1,5 +1,12 @@
-//! Reads an `.edits` file, and applies it group by group. An edit finds its place by a text, so it survives new
-//! versions better than a diff.
+//! Reads and applies an `.edits` file: a list of changes that adapt a library, such as tokio, to raftbox. An edit
+//! searches for a text, so it survives new versions of the library better than a diff.
+//!
+//! ```text
+//! feature timers             begins a group of edits
+//! replace src/time.rs        the verb and the target of an edit
+//! -fn now() -> Instant {     its old text
+//! +$0 hook();                its new text, which gives `fn now() -> Instant { hook();`
+//! ```
 //!
 //! An edit is a line with a verb, a target and perhaps an argument. Lines with `-` follow for the old text, and lines
 //! with `+` for the new one. A text ends with a line break if its last line is empty. In the new text, `$0` stands for
@@ -12,7 +19,7 @@
 //! | `or VERB TARGET …` | an edit for other versions, which is tried if the one before it misses |
 //! | `optional` | after a verb: some tested versions do not need this edit |
 //! | `optional before VERSION` | the same, but a crate needs it from this version on |
-//! | `if TARGET TEXT`, `unless TARGET TEXT` | after a verb: applies it only if the target has this text, or only if not |
+//! | `if TARGET TEXT`, `unless TARGET TEXT` | after a verb: applies it only if the target has, or lacks, this text |
 //!
 //! A *group* of edits applies whole or not at all. The edits at the start of a file are an essential group.
 //!
@@ -21,7 +28,7 @@
 //! | `essential WHAT` | without which no program can be tested |
 //! | `feature WHAT` | whose miss costs only `WHAT`. No other edit may depend on such a group |
 //!
-//! The wrapper contains this file, so it uses only the standard library.
+//! This file is part of raftbox's [wrapper of rustc](crate::wrapper), so it uses only the standard library.
 
 use std::fmt;
 
@@ -44,14 +51,14 @@ pub(crate) struct Edit<'a> {
     pub(crate) old_lines: Vec<&'a str>,
     new_lines: Vec<&'a str>,
     conditions: Vec<Condition<'a>>,
-    need: Need<'a>,
+    required_versions: RequiredVersions<'a>,
     /// Whether it is tried only if the edit before it misses.
     is_alternative: bool,
 }
 
 /// The versions of the sources that an edit must fit.
 #[derive(Clone, Copy, Debug, Default)]
-enum Need<'a> {
+enum RequiredVersions<'a> {
     #[default]
     All,
     None,
@@ -127,10 +134,12 @@ impl Edit<'_> {
     }
 
     fn may_miss(&self, editor: &impl Editor) -> bool {
-        match self.need {
-            Need::All => false,
-            Need::None => true,
-            Need::Since(first) => editor.version().is_some_and(|version| numbers_of(version) < numbers_of(first)),
+        match self.required_versions {
+            RequiredVersions::All => false,
+            RequiredVersions::None => true,
+            RequiredVersions::Since(first) => {
+                editor.version().is_some_and(|version| numbers_of(version) < numbers_of(first))
+            }
         }
     }
 
@@ -187,7 +196,10 @@ impl<'a> Group<'a> {
             Some(edit) if line.starts_with('-') => edit.old_lines.push(&line[1..]),
             Some(edit) if line.starts_with('+') => edit.new_lines.push(&line[1..]),
             Some(edit) if keyword == "optional" => {
-                edit.need = rest.strip_prefix("before ").map_or(Need::None, Need::Since);
+                edit.required_versions = match rest.strip_prefix("before ") {
+                    Some(version) => RequiredVersions::Since(version),
+                    None => RequiredVersions::None,
+                };
             }
             Some(edit) if keyword == "if" || keyword == "unless" => {
                 let (target, text) = split_word(rest);

@@ -1,4 +1,7 @@
-//! Finds the edits that miss a compiler's library, a crate or a Go module, without a build. `raftbox edits` lists them.
+//! Implements `raftbox edits`, which checks without a build whether raftbox supports a version of a library.
+//!
+//! raftbox changes copies of the standard libraries of Go and Rust, and of some crates and Go modules. Each change is
+//! a search and replace, called an *edit*. It *misses* if the library lacks the text that it searches for.
 
 pub use crate::edit_list::Miss;
 

@@ -2,7 +2,8 @@
 //!
 //! The machine runs WebAssembly and imitates Linux. So Go compiles for WASI, with a changed standard library. The
 //! installation stays as it is: an *overlay* (Go's flag `-overlay`) makes the compiler read changed copies of a few
-//! files. raftbox makes these copies from the sources of the Go in use, so they fit each version of it.
+//! files. raftbox makes these copies from the sources of the Go in use, by replacements of text called *edits*. An edit
+//! *misses* if that Go lacks its text.
 //!
 //! A caller, such as `raftbox go test`, takes these steps:
 //!
@@ -20,7 +21,7 @@
 //! | `points` | the changes by which the host can interrupt goroutines |
 //! | `assertions` | switches on the SDK of Antithesis |
 //! | `failpoints` | turns the comments of gofail into calls |
-//! | `taps` | puts taps into Raft libraries |
+//! | `taps` | makes Raft libraries report what each node does |
 //! | `build` | the steps of one build |
 //! | `program` | takes an unchanged program from the cache |
 //! | `packages` | the packages that the user names |
@@ -32,10 +33,11 @@
 //! | `linux_tests` | tests for Linux, which Go leaves out for WASI |
 //! | `adapter` | makes a program of the user's adapter |
 //! | `debugger` | builds with DWARF, by a compiler and a linker with edits |
+//! | `linked` | detects damage to the linked programs in the cache |
 //! | `children` | finds the programs that a test starts |
-//! | `course` | puts the watcher into the Raft lab of a course |
+//! | `course` | adds hooks to the Raft lab of a university course |
 //! | `code`, `declarations`, `signature` | tell code from comments and strings, and find declarations and functions |
-//! | [`harness`] | runs each test in an instance of its own |
+//! | [`harness`] | lists and selects tests, so that each can run in its own process |
 //! | [`flags`] | which flags of `go test` are for the build, and which for the test |
 //! | `command` | runs the command `go` |
 //! | `paths` | the working folder, and the `GOPATH` of sources without a module |
@@ -301,7 +303,8 @@ pub(crate) fn misses_in_library(cache_folder: &Path) -> Result<(String, Vec<Miss
     Ok((own.version.to_string(), misses))
 }
 
-/// Returns the flags in `GOFLAGS` that are for the test, or that raftbox refuses. Go itself applies those for the build.
+/// Returns the flags in `GOFLAGS` that are for the test, or that raftbox refuses. Go itself applies those for the
+/// build.
 ///
 /// # Errors
 /// If there is no Go.

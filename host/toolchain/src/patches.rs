@@ -1,4 +1,15 @@
-//! The crates that the wrapper changes, empties or compiles with other features. The wrapper contains this file.
+//! Lists the crates that do not work in raftbox as they are, and changes them for the build.
+//!
+//! Cargo calls raftbox's [wrapper](crate::wrapper) in place of rustc. For each crate, the wrapper asks this file:
+//!
+//! | remedy | example |
+//! |---|---|
+//! | a [`Patch`]: compile a copy with [text edits](crate::edit_list) | tokio, which lacks threads on WASI |
+//! | a [`Tap`]: a patch that makes a Raft library report what each node does | openraft |
+//! | [`is_emptied`]: compile an empty library in its place | openssl, whose C code does not build |
+//! | [`adjust_features`] | reqwest, which must not use the emptied crates |
+//!
+//! This file is part of the wrapper, so it uses only the standard library.
 
 use crate::edit::{OwnFiles, Sources, files_below, write_if_changed};
 use crate::edit_list::{EditList, Miss, lost_features};
@@ -118,31 +129,36 @@ impl Patch {
         version.split('.').take(2).eq(newest.split('.').take(2))
     }
 
-    /// Lets rustc compile a changed copy of a package. Its main file is at `root` in the arguments. Returns whether it does.
+    /// Writes a patched copy of a package, and points rustc's arguments at it. Returns whether it does.
+    ///
+    /// `args[root_index]` is the crate's main source file.
     pub(crate) fn apply(
         &self,
         args: &mut Vec<String>,
-        root: usize,
-        folder: &Path,
-        from: &Path,
-        to: &Path,
+        root_index: usize,
+        build_folder: &Path,
+        original: &Path,
+        copy: &Path,
         version: &str,
     ) -> Result<bool, String> {
         // The packages of the workspace have relative paths, and stay as they are.
-        let Ok(file) = Path::new(&args[root]).strip_prefix(from) else { return Ok(false) };
-        self.copy(folder, from, to, version)?;
-        files_below(to).iter().for_each(|file| backdate(file, folder));
-        args[root] = to.join(file).to_string_lossy().into_owned();
+        let Ok(root_file) = Path::new(&args[root_index]).strip_prefix(original) else { return Ok(false) };
+        self.write_copy(build_folder, original, copy, version)?;
+        for file in files_below(copy) {
+            backdate(&file, build_folder);
+        }
+
+        args[root_index] = copy.join(root_file).to_string_lossy().into_owned();
         *args = without_flag(std::mem::take(args), "--cap-lints", |_| true);
         args.push("--cap-lints=allow".into());
         Ok(true)
     }
 
-    /// Writes a changed copy of a package, and lists the features that it lacks. The edits are in `folder`.
-    fn copy(&self, folder: &Path, from: &Path, to: &Path, version: &str) -> Result<(), String> {
-        let own_files = |name: &str| read_with_plain_line_ends(&folder.join(name));
+    /// Writes a changed copy of a package, and lists the features that it lacks. The edits are in `build_folder`.
+    fn write_copy(&self, build_folder: &Path, original: &Path, copy: &Path, version: &str) -> Result<(), String> {
+        let own_files = |name: &str| read_with_plain_line_ends(&build_folder.join(name));
         let (sources, misses) =
-            self.edit(from, version, &own_files).ok_or("the cache lacks a file; run `raftbox cache --clear`")?;
+            self.edit(original, version, &own_files).ok_or("the cache lacks a file; run `raftbox cache --clear`")?;
 
         let package = self.package;
         let [_, known] = self.versions;
@@ -150,8 +166,8 @@ impl Patch {
             let remedy = format!("Version {known} works: cargo update {package} --precise {known}");
             format!("raftbox cannot adapt {package} {version}: {miss}. {remedy}")
         })?;
-        write_if_changed(&lost_features_file(folder, package, version), &features.join("\n"))?;
-        sources.texts.iter().try_for_each(|(name, text)| write_if_changed(&to.join(name), text))
+        write_if_changed(&lost_features_file(build_folder, package, version), &features.join("\n"))?;
+        sources.texts.iter().try_for_each(|(name, text)| write_if_changed(&copy.join(name), text))
     }
 
     /// Returns all files of a package after the edits, and the edits that miss. `None` if `own_files` lacks the edits.
@@ -176,18 +192,21 @@ fn read_with_plain_line_ends(file: &Path) -> Option<String> {
 }
 
 /// Whether the library of a package is compiled as an empty one.
-pub(crate) fn is_emptied(package: &str, has_c: bool) -> bool {
-    OPENSSL.contains(&package) || !has_c && (RUSTLS.contains(&package) || ZSTD.contains(&package))
+pub(crate) fn is_emptied(package: &str, has_c_compiler: bool) -> bool {
+    OPENSSL.contains(&package) || (!has_c_compiler && (RUSTLS.contains(&package) || ZSTD.contains(&package)))
 }
 
 /// Changes the features of the packages that need it.
-pub(crate) fn adjust_features(args: Vec<String>, package: &str, has_c: bool) -> Vec<String> {
+pub(crate) fn adjust_features(args: Vec<String>, package: &str, has_c_compiler: bool) -> Vec<String> {
     match package {
         "getrandom" => [args, vec!["--cfg=getrandom_backend=\"custom\"".into()]].concat(),
-        // criterion refuses to compile with rayon on WebAssembly, and cargo builds it for all tests of a package with benchmarks.
+        // criterion refuses to compile with rayon on WebAssembly, and cargo builds it for all tests of a package with
+        // benchmarks.
         "criterion" => without_flag(args, "--cfg", |feature| feature.contains("rayon")),
-        "actix-http" | "actix-web" if !has_c => without_flag(args, "--cfg", |feature| feature.contains("zstd")),
-        "reqwest" if has_c && args.iter().any(|arg| arg == "feature=\"__rustls\"") => {
+        "actix-http" | "actix-web" if !has_c_compiler => {
+            without_flag(args, "--cfg", |feature| feature.contains("zstd"))
+        }
+        "reqwest" if has_c_compiler && args.iter().any(|arg| arg == "feature=\"__rustls\"") => {
             without_flag(args, "--cfg", |feature| feature.contains("native-tls") || feature.contains("default-tls"))
         }
         "reqwest" => without_flag(args, "--cfg", |feature| feature.contains("tls")),
@@ -218,13 +237,15 @@ mod tests {
     #[test]
     fn a_copy_is_changed_or_the_error_names_a_version_that_works() {
         let folder = tempfile::tempdir().unwrap();
-        let (folder, from, to) = (folder.path(), folder.path().join("from"), folder.path().join("to"));
+        let folder = folder.path();
+        let from = folder.join("from");
+        let to = folder.join("to");
         let patch = Patch { package: "x", versions: ["1.0.0", "1.2.0"], edits: "x.edits" };
         write_if_changed(&folder.join("x.edits"), "replace lib.rs\n-a\n-b\n+c").unwrap();
         write_if_changed(&from.join("lib.rs"), "a\r\nb").unwrap();
-        patch.copy(folder, &from, &to, "1.1.0").unwrap();
+        patch.write_copy(folder, &from, &to, "1.1.0").unwrap();
         assert_eq!([&from, &to].map(|one| fs::read_to_string(one.join("lib.rs")).unwrap()), ["a\r\nb", "c"]);
-        let error = patch.copy(folder, &to, &from, "1.3.0").unwrap_err();
+        let error = patch.write_copy(folder, &to, &from, "1.3.0").unwrap_err();
         assert!(
             error.contains("x 1.3.0: lib.rs lacks `a`") && error.ends_with("cargo update x --precise 1.2.0"),
             "{error}"

@@ -8,6 +8,9 @@
 //! rustc, and the wrapper adds flags and substitutes changed copies of some crates. It lives in the *build folder*,
 //! which is in raftbox's cache and also takes cargo's output.
 //!
+//! Those copies, and that of the standard library, are made by replacements of text called *edits*. An edit *misses* if
+//! the user's version of the library lacks its text.
+//!
 //! A caller, such as `raftbox cargo test`, takes these steps:
 //!
 //! 1. [`Cargo::find`] chooses the Rust, and compiles the wrapper.

@@ -1,6 +1,8 @@
-//! Gives a program its shell variables and the path of its sources.
+//! Decides which environment variables a simulated program gets, and under which path it sees its sources.
 //!
-//! Both are in the memory of the program, so they can change a run even if it never uses them.
+//! Both are in the program's memory, so they can change a run even if the program never uses them. A seed should give
+//! the same run in any shell and any folder. So a program gets only the variables whose names occur in its WebAssembly
+//! module, and the programs of a cluster see their sources in `/src`.
 
 use memchr::memmem;
 use raftbox_programs::Settings;
@@ -10,35 +12,37 @@ use std::path::{Path, PathBuf};
 pub(crate) const ASSERTIONS: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
 /// The variables that describe the user's session, and not the input of a program. Runs must not depend on them.
-const SESSION: [&str; 15] = [
+const SESSION_VARIABLES: [&str; 15] = [
     "COLUMNS", "DISPLAY", "GODEBUG", "HOME", "HOSTNAME", "LANG", "LINES", "LOGNAME", "PATH", "PWD", "SHELL", "TERM",
     "TMPDIR", "USER", "ZONEINFO",
 ];
 /// The variables that describe the user's machine, its network and its compilers. A `*` stands for any start or end.
-const MACHINE: &str = "CI CI_* GITHUB_* RUNNER_* TZ LC_* LANGUAGE XDG_* COLORTERM EDITOR MAIL OLDPWD PAGER SHLVL SSH_* \
+const MACHINE_PATTERNS: &str = "CI CI_* GITHUB_* RUNNER_* TZ LC_* LANGUAGE XDG_* COLORTERM EDITOR MAIL OLDPWD PAGER SHLVL SSH_* \
     *_PROXY *_proxy SSL_CERT_* *_CA_BUNDLE CGO_* GO111MODULE GOARCH GOBIN GOCACHE GOEXPERIMENT GOFLAGS GOMODCACHE GOOS GOPATH \
     GOPRIVATE GOPROXY GOROOT GOSUMDB GOTOOLCHAIN GOWORK CARGO* RUSTFLAGS RUSTUP_* RUST_BACKTRACE";
 /// The variables that name the folder of the package.
-const FOLDERS: [&str; 2] = ["PWD", "CARGO_MANIFEST_DIR"];
+const FOLDER_VARIABLES: [&str; 2] = ["PWD", "CARGO_MANIFEST_DIR"];
 /// The folder in which the programs of a cluster see their sources.
-const SOURCES: &str = "/src";
+const SOURCES_PATH: &str = "/src";
 /// A block of this size stays in the processor's cache while all names are searched in it.
 const BLOCK_BYTES: usize = 512 << 10;
 
 /// Whether a variable describes the user's machine. The machines of a cluster do not get it.
 #[must_use]
 pub fn describes_machine(name: &str) -> bool {
-    MACHINE.split(' ').any(|pattern| match pattern.split_once('*') {
+    MACHINE_PATTERNS.split(' ').any(|pattern| match pattern.split_once('*') {
         Some((start, end)) => name.starts_with(start) && name.ends_with(end),
         None => name == pattern,
     })
 }
 
-/// Gives a program the variables of `environment` whose names occur in the bytes of its module, because it may read them.
-/// So the rest of the user's environment does not change a run.
+/// Gives a program the variables of `environment` whose names occur in the bytes of its module, because it may read
+/// them. So the rest of the user's environment does not change a run.
 pub fn pass_on(settings: &mut Settings, environment: &[(String, String)], module: &[u8]) {
     let mut unseen: Vec<&(String, String)> =
-        environment.iter().filter(|(name, _)| name.len() > 1 && !SESSION.contains(&name.as_str())).collect();
+        environment.iter().filter(|(name, _)| name.len() > 1 && !SESSION_VARIABLES.contains(&name.as_str())).collect();
+
+    // A name can cross the end of a block, so each search reads a little further.
     let mut wanted = Vec::new();
     for start in (0..module.len()).step_by(BLOCK_BYTES) {
         wanted.extend(unseen.extract_if(.., |(name, _)| {
@@ -46,9 +50,10 @@ pub fn pass_on(settings: &mut Settings, environment: &[(String, String)], module
             memmem::find(&module[start..end], name.as_bytes()).is_some()
         }));
     }
+
     wanted.sort();
     for (name, value) in wanted {
-        settings.environment.retain(|(set, _)| set != name);
+        settings.environment.retain(|(existing, _)| existing != name);
         settings.environment.push((name.clone(), value.clone()));
     }
 }
@@ -66,32 +71,50 @@ pub fn passed_on<'a>(settings: &'a Settings, environment: &'a [(String, String)]
     let has_debug = settings.environment.iter().any(|(name, _)| name == "GODEBUG");
     let is_passed = move |variable: &&(String, String)| match variable.0.as_str() {
         "GODEBUG" => has_debug,
-        name => !SESSION.contains(&name) && settings.environment.contains(variable),
+        name => !SESSION_VARIABLES.contains(&name) && settings.environment.contains(variable),
     };
     environment.iter().filter(is_passed).map(|(name, _)| name.as_str())
 }
 
-/// Shows the sources in `/src`, so that a seed gives the same run in any folder. They also stay at their own path if the module,
-/// an argument or a variable names it.
+/// Mounts the user's sources in `/src`, so that a seed gives the same run in any folder.
+///
+/// A mount is a path on the simulated machine, and the user's folder that appears there. The sources are the mounts
+/// where both are equal. Their common ancestor becomes `/src`: `/a/kv` and `/a/lib` move to `/src/kv` and `/src/lib`.
 pub fn move_sources(settings: &mut Settings, module: &[u8]) {
-    let own = settings.mounts.iter().filter(|(path, source)| source == Path::new(path));
-    let own: Vec<(String, PathBuf)> = own.cloned().collect();
-    let holds_all = |folder: &&Path| own.iter().all(|(_, source)| source.starts_with(folder));
-    let Some(root) = own.first().and_then(|(_, source)| source.ancestors().find(holds_all)) else { return };
-    let moved = |path: &mut String| {
-        if let Ok(rest) = Path::new(path).strip_prefix(root) {
-            *path = rest.iter().fold(SOURCES.into(), |path, name| format!("{path}/{}", name.display()));
+    let source_mounts: Vec<(String, PathBuf)> =
+        settings.mounts.iter().filter(|(path, folder)| folder == Path::new(path)).cloned().collect();
+    let Some((_, first_folder)) = source_mounts.first() else { return };
+    let is_common = |ancestor: &&Path| source_mounts.iter().all(|(_, folder)| folder.starts_with(ancestor));
+    let Some(root) = first_folder.ancestors().find(is_common) else { return };
+
+    let mentions_root = |text: &[u8]| memmem::find(text, root.as_os_str().as_encoded_bytes()).is_some();
+    let mut is_root_mentioned = settings.args.iter().any(|arg| mentions_root(arg.as_bytes())) || mentions_root(module);
+    for (name, value) in &mut settings.environment {
+        if FOLDER_VARIABLES.contains(&name.as_str()) {
+            move_path(value, root);
+        } else if mentions_root(value.as_bytes()) {
+            is_root_mentioned = true;
         }
-    };
-    let (folders, others): (Vec<_>, Vec<_>) =
-        settings.environment.iter_mut().partition(|(name, _)| FOLDERS.contains(&name.as_str()));
-    let texts = others.iter().map(|(_, value)| value).chain(&settings.args).map(String::as_bytes);
-    let is_named = texts.chain([module]).any(|text| memmem::find(text, root.as_os_str().as_encoded_bytes()).is_some());
-    folders.into_iter().for_each(|(_, value)| moved(value));
-    settings.mounts.iter_mut().filter(|mount| own.contains(mount)).for_each(|(path, _)| moved(path));
-    if is_named {
-        settings.mounts.extend(own);
     }
+    for (path, _) in settings.mounts.iter_mut().filter(|mount| source_mounts.contains(mount)) {
+        move_path(path, root);
+    }
+
+    // A program that knows the real path may look for its files there, so they appear under both paths.
+    if is_root_mentioned {
+        settings.mounts.extend(source_mounts);
+    }
+}
+
+/// Replaces `root` at the start of a path with [`SOURCES_PATH`].
+fn move_path(path: &mut String, root: &Path) {
+    let Ok(relative_path) = Path::new(path).strip_prefix(root) else { return };
+    let mut new_path = SOURCES_PATH.to_owned();
+    for name in relative_path {
+        new_path.push('/');
+        new_path += &name.to_string_lossy();
+    }
+    *path = new_path;
 }
 
 #[cfg(test)]
@@ -104,12 +127,13 @@ mod tests {
 
     #[test]
     fn a_name_is_found_across_two_blocks() {
-        let (mut settings, all) = (Settings::new("a".into()), variables(&[("NAME", "1"), ("OTHER", "2")]));
+        let mut settings = Settings::new("a".into());
+        let all = variables(&[("NAME", "1"), ("OTHER", "2")]);
         pass_on(&mut settings, &all, &[&vec![0; BLOCK_BYTES - 1][..], b"NAME"].concat());
         assert_eq!(Vec::from_iter(passed_on(&settings, &all)), ["NAME"]);
     }
 
-    /// Returns the first folder and the mounts of a program with these sources, after the move.
+    /// Returns `PWD` and the mounts of a program with these sources, after the move.
     fn moved(sources: &[&str], argument: &str, module: &str) -> (String, Vec<String>) {
         let mut settings = Settings::new(argument.into());
         settings.mounts = sources.iter().map(|path| ((*path).to_owned(), path.into())).collect();

@@ -1,18 +1,31 @@
-//! Compiles a crate with its code for Linux or Unix, as in production, wherever that code compiles. Otherwise it gets its code for WASI.
+//! Compiles a crate with its code for Linux or Unix, as in production, although the target is WASI.
 //!
-//! The wrapper contains this file, so it uses only the standard library.
+//! The [wrapper of rustc](crate::wrapper) sets `cfg(unix)` by hand, and replaces the crate `libc` with raftbox's own.
+//! Such code does not always compile, so [`compile`] makes several attempts, and keeps the first that works:
+//!
+//! ```text
+//! attempt   extra `cfg`                   result
+//! 1         unix, target_os = "linux"     error: raftbox's `libc` lacks a function
+//! 2         unix                          success, with a warning that the code for Linux is left out
+//! 3         none: plain WASI              not needed
+//! ```
+//!
+//! A crate can also have an [overlay](crate::overlay): a copy of its sources in which each `cfg` for WebAssembly is
+//! false. Each system is then tried first with the overlay, and then without.
+//!
+//! This file is part of the wrapper, so it uses only the standard library.
 
 use crate::edit::files_below;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output};
 
-/// The file in the folder of the build with `rust/unix.rs`, which takes the place of the crate `libc`.
+/// The compiled `rust/unix.rs` in the build folder. It takes the place of the crate `libc`.
 pub(crate) const LIBC_FILE: &str = "libraftbox_unix.rlib";
 /// The words of the warning about code that does not compile.
 pub(crate) const LEFT_OUT: &str = "so raftbox leaves out all code and tests of this crate for";
-const UNIX: [&str; 3] = ["-Aexplicit_builtin_cfgs_in_flags", "--cfg=unix", "--cfg=target_family=\"unix\""];
-const LINUX: &str = "--cfg=target_os=\"linux\"";
+const UNIX_FLAGS: [&str; 3] = ["-Aexplicit_builtin_cfgs_in_flags", "--cfg=unix", "--cfg=target_family=\"unix\""];
+const LINUX_FLAG: &str = "--cfg=target_os=\"linux\"";
 
 /// A system that a crate has code for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,22 +34,34 @@ pub(crate) enum System {
     Unix,
 }
 
-/// Returns the sources of the package in a folder, each with its text. The tests of a dependency do not count.
-pub(crate) fn sources(package: &Path, is_own: bool) -> Vec<(PathBuf, String)> {
-    let files = ["src", "tests", "examples"].into_iter().take(if is_own { 3 } else { 1 });
-    let files = files.flat_map(|part| files_below(&package.join(part)));
-    let files = files.filter(|file| file.extension().is_some_and(|end| end == "rs"));
-    files.filter_map(|file| std::fs::read_to_string(&file).ok().map(|text| (file, text))).collect()
+/// Returns the path and text of each source of a package. Tests and examples count only for the user's own packages.
+pub(crate) fn sources(package_folder: &Path, is_own: bool) -> Vec<(PathBuf, String)> {
+    let folders: &[&str] = if is_own { &["src", "tests", "examples"] } else { &["src"] };
+    let mut sources = Vec::new();
+    for file in folders.iter().flat_map(|folder| files_below(&package_folder.join(folder))) {
+        if file.extension().is_some_and(|extension| extension == "rs")
+            && let Ok(text) = std::fs::read_to_string(&file)
+        {
+            sources.push((file, text));
+        }
+    }
+    sources
 }
 
-/// Returns the systems to try for these sources. A dependency that knows WASI keeps its code for that.
+/// Returns the systems that the conditions in these sources name. A dependency that knows WASI keeps its code for that.
 pub(crate) fn systems_to_try(sources: &[(PathBuf, String)], is_own: bool) -> Vec<System> {
-    let has = |words: &[&str]| sources.iter().any(|(_, text)| words.iter().any(|word| text.contains(word)));
-    let systems = [
-        (System::Linux, has(&["= \"linux\"", "=\"linux\""])),
-        (System::Unix, has(&["(unix", " unix)", " unix,", "\"unix\""])),
-    ];
-    systems.into_iter().filter(|(_, has_code)| *has_code && (is_own || !has(&["\"wasi\""]))).map(|it| it.0).collect()
+    let has_any = |patterns: &[&str]| sources.iter().any(|(_, text)| patterns.iter().any(|part| text.contains(part)));
+    let mut systems = Vec::new();
+    if !is_own && has_any(&["\"wasi\""]) {
+        return systems;
+    }
+    if has_any(&["= \"linux\"", "=\"linux\""]) {
+        systems.push(System::Linux);
+    }
+    if has_any(&["(unix", " unix)", " unix,", "\"unix\""]) {
+        systems.push(System::Unix);
+    }
+    systems
 }
 
 /// Whether a dependency leaves out code on all of WebAssembly, and does not know WASI.
@@ -51,22 +76,30 @@ pub(crate) fn assumes_browser(sources: &[(PathBuf, String)]) -> bool {
 }
 
 /// Returns the arguments of rustc for a system.
-fn arguments(args: &[String], system: System, folder: &Path) -> Vec<String> {
+fn arguments_for_system(args: &[String], system: System, build_folder: &Path) -> Vec<String> {
     let mut args = crate::wrapper::without_flag(args.to_vec(), "--extern", |name| name.starts_with("libc="));
-    args.push(format!("--extern=libc={}", folder.join(LIBC_FILE).display()));
-    args.extend(UNIX.into_iter().chain((system == System::Linux).then_some(LINUX)).map(Into::into));
+    args.push(format!("--extern=libc={}", build_folder.join(LIBC_FILE).display()));
+    args.extend(UNIX_FLAGS.map(Into::into));
+    if system == System::Linux {
+        args.push(LINUX_FLAG.into());
+    }
     args
 }
 
-/// Returns the first error among rustc's messages in JSON, after its place.
+/// Returns the first error among rustc's JSON messages, as `FILE:LINE: MESSAGE`. The wrapper has no parser of JSON.
 fn first_error(messages: &[u8]) -> Option<String> {
     let messages = String::from_utf8_lossy(messages);
     let error = messages.lines().find(|line| line.contains("\"level\":\"error\""))?;
-    // Other places, such as that of a similar name, can come before the primary one.
-    let (_, place) = error.split_once("\"is_primary\":true")?.0.rsplit_once("\"file_name\":\"")?;
-    let (file, line) = (place.split('"').next()?, place.split_once("\"line_start\":")?.1.split(',').next()?);
-    let message = error.split_once("\"message\":\"")?.1.split("\",").next()?;
-    Some(format!("{file}:{line}: {}", message.replace("\\\"", "\"")))
+    let (_, from_message) = error.split_once("\"message\":\"")?;
+    let message = from_message.split("\",").next()?.replace("\\\"", "\"");
+
+    // Other spans, such as that of a similar name, can come before the primary one.
+    let (up_to_primary_span, _) = error.split_once("\"is_primary\":true")?;
+    let (_, from_file) = up_to_primary_span.rsplit_once("\"file_name\":\"")?;
+    let file = from_file.split('"').next()?;
+    let (_, from_line) = from_file.split_once("\"line_start\":")?;
+    let line = from_line.split(',').next()?;
+    Some(format!("{file}:{line}: {message}"))
 }
 
 /// The ways to compile a crate, beside the one for WASI.
@@ -82,54 +115,89 @@ pub(crate) struct SourceOverlay {
     pub(crate) remap_flags: Vec<String>,
 }
 
-/// Returns the exit code of rustc. A signal is an error without a fallback, or the host's free memory could decide which code is built.
+/// Returns the exit code of rustc. A signal is an error that ends all attempts. Otherwise the free memory of the
+/// user's machine could decide which code is built.
 pub(crate) fn exit_code(status: ExitStatus) -> io::Result<i32> {
     status.code().ok_or_else(|| io::Error::other("a signal ended it, perhaps for lack of memory"))
 }
 
-/// Compiles a crate in the first way that works, and returns the exit code. If `warns`, it says which code is left out.
+/// A call of rustc that has reported errors.
+struct FailedAttempt {
+    /// `None` stands for plain WASI.
+    system: Option<System>,
+    output: Output,
+}
+
+/// Compiles a crate in the first way that works, and returns the exit code. Only one attempt's messages are printed.
 pub(crate) fn compile(
     rustc: &dyn Fn(&[String]) -> Command,
     args: &[String],
     alternatives: &Alternatives,
-    folder: &Path,
-    warns: bool,
+    build_folder: &Path,
+    warns_of_fallback: bool,
 ) -> io::Result<i32> {
-    let mut failed: Vec<(Option<System>, Output)> = Vec::new();
-    let systems = alternatives.systems.iter().copied().map(Some).chain([None]);
-    let overlays = || alternatives.overlay.iter().map(Some).chain([None]);
-    for (system, overlay) in systems.flat_map(|system| overlays().map(move |overlay| (system, overlay))) {
-        let mut args = system.map_or_else(|| args.to_vec(), |it| arguments(args, it, folder));
-        // Cargo names the main file of a download by its whole path, which would bypass the overlay.
-        if overlay.is_some()
-            && let Some(root) = args.iter_mut().find(|arg| arg.ends_with(".rs"))
-            && let Ok(relative) = Path::new(root).strip_prefix(std::env::current_dir()?)
-        {
-            *root = relative.to_string_lossy().into_owned();
+    let mut failures = Vec::new();
+    for system in alternatives.systems.iter().copied().map(Some).chain([None]) {
+        let args = match system {
+            Some(system) => arguments_for_system(args, system, build_folder),
+            None => args.to_vec(),
+        };
+        for overlay in alternatives.overlay.iter().map(Some).chain([None]) {
+            let output = match overlay {
+                Some(overlay) => run_in_overlay(rustc, &args, overlay)?,
+                None => rustc(&args).output()?,
+            };
+            let code = exit_code(output.status).inspect_err(|_| drop(io::stderr().write_all(&output.stderr)))?;
+            if code == 0 {
+                if warns_of_fallback {
+                    warn_of_fallback(system, &failures);
+                }
+                io::stderr().write_all(&output.stderr)?;
+                return Ok(0);
+            }
+            failures.push(FailedAttempt { system, output });
         }
-        let mut command = rustc(&args);
-        if let Some(SourceOverlay { folder, remap_flags }) = overlay {
-            command.current_dir(folder).args(remap_flags);
-        }
-        let output = command.output()?;
-        if exit_code(output.status).inspect_err(|_| drop(io::stderr().write_all(&output.stderr)))? != 0 {
-            failed.push((system, output));
-            continue;
-        }
-        let other = failed.iter().rfind(|(one, _)| *one != system);
-        let other = other.and_then(|(one, output)| Some((format!("{:?}", (*one)?), output)));
-        let same = failed.last().filter(|(one, _)| *one == system);
-        let same = same.map(|(_, output)| ("targets other than WebAssembly".into(), output));
-        for (whom, output) in other.into_iter().chain(same).filter(|_| warns) {
-            let why = first_error(&output.stderr).unwrap_or_else(|| "a call is missing".into());
-            eprintln!("warning: {why}; {LEFT_OUT} {whom}");
-        }
-        return io::stderr().write_all(&output.stderr).map(|()| 0);
     }
+
     // Every attempt failed. The one with the shortest messages probably shows the real cause.
-    let Some((_, shown)) = failed.iter().min_by_key(|(_, one)| one.stderr.len()) else { return Ok(1) };
-    io::stderr().write_all(&shown.stderr)?;
-    exit_code(shown.status)
+    let Some(shortest) = failures.iter().min_by_key(|attempt| attempt.output.stderr.len()) else { return Ok(1) };
+    io::stderr().write_all(&shortest.output.stderr)?;
+    exit_code(shortest.output.status)
+}
+
+fn run_in_overlay(
+    rustc: &dyn Fn(&[String]) -> Command,
+    args: &[String],
+    overlay: &SourceOverlay,
+) -> io::Result<Output> {
+    // Cargo names the main file of a download by its absolute path, which would bypass the overlay.
+    let mut args = args.to_vec();
+    if let Some(main_file) = args.iter_mut().find(|arg| arg.ends_with(".rs"))
+        && let Ok(relative) = Path::new(main_file).strip_prefix(std::env::current_dir()?)
+    {
+        *main_file = relative.to_string_lossy().into_owned();
+    }
+    rustc(&args).current_dir(&overlay.folder).args(&overlay.remap_flags).output()
+}
+
+/// Says which code is left out, because these attempts failed before the one for `working_system`.
+fn warn_of_fallback(working_system: Option<System>, failures: &[FailedAttempt]) {
+    let warn = |attempt: &FailedAttempt, lost_targets: &str| {
+        let error = first_error(&attempt.output.stderr).unwrap_or_else(|| "a call is missing".into());
+        eprintln!("warning: {error}; {LEFT_OUT} {lost_targets}");
+    };
+    if let Some(attempt) = failures.iter().rfind(|attempt| attempt.system != working_system)
+        && let Some(system) = attempt.system
+    {
+        warn(attempt, &format!("{system:?}"));
+    }
+
+    // If the same system has failed before, that was the attempt with the overlay.
+    if let Some(attempt) = failures.last()
+        && attempt.system == working_system
+    {
+        warn(attempt, "targets other than WebAssembly");
+    }
 }
 
 #[cfg(test)]
@@ -150,16 +218,17 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn only_an_error_of_the_compiler_leads_to_the_next_system() {
-        let with = |ending: &str| {
+        // The attempt for Unix runs the script. That for WASI has no arguments, and succeeds.
+        let compile_with = |script: &str| {
             let rustc = |args: &[String]| {
                 let mut shell = Command::new("sh");
-                shell.args(["-c", if args.is_empty() { "true" } else { ending }]);
+                shell.args(["-c", if args.is_empty() { "true" } else { script }]);
                 shell
             };
             compile(&rustc, &[], &Alternatives { systems: vec![System::Unix], overlay: None }, Path::new(""), false)
                 .ok()
         };
-        assert_eq!([with("exit 1"), with("kill -9 $$")], [Some(0), None]);
+        assert_eq!([compile_with("exit 1"), compile_with("kill -9 $$")], [Some(0), None]);
     }
 
     #[test]
@@ -173,14 +242,14 @@ mod tests {
     #[test]
     fn a_crate_is_tried_for_the_systems_that_it_names() {
         let folder = tempfile::tempdir().unwrap();
-        let of = |text: &str, is_own| {
+        let systems_for = |text: &str, is_own| {
             write_if_changed(&folder.path().join("src/a/b.rs"), text).unwrap();
             systems_to_try(&sources(folder.path(), is_own), is_own)
         };
-        assert_eq!(of("use std::os::unix::fs;", true), []);
-        assert_eq!(of("#[cfg(any(windows, unix))]", false), [System::Unix]);
-        assert_eq!(of("#[cfg(unix)] #[cfg(target_os = \"linux\")]", false), [System::Linux, System::Unix]);
+        assert_eq!(systems_for("use std::os::unix::fs;", true), []);
+        assert_eq!(systems_for("#[cfg(any(windows, unix))]", false), [System::Unix]);
+        assert_eq!(systems_for("#[cfg(unix)] #[cfg(target_os = \"linux\")]", false), [System::Linux, System::Unix]);
         let both = "#[cfg(unix)] #[cfg(target_os = \"wasi\")]";
-        assert_eq!([of(both, false), of(both, true)], [vec![], vec![System::Unix]]);
+        assert_eq!([systems_for(both, false), systems_for(both, true)], [vec![], vec![System::Unix]]);
     }
 }

@@ -1,14 +1,15 @@
 //! Compares the version of a crate, a module or Go with those that raftbox's edits of it were tested with.
 //!
-//! An edit can apply cleanly to another version and still be wrong there, so raftbox warns. `.ci/newest` tries the newest versions.
+//! An edit can apply cleanly to another version and still be wrong there, so raftbox warns. `.ci/newest` tries the
+//! newest versions.
 
 use semver::{Prerelease, Version};
 
 /// The oldest and the newest version that were tested.
 pub(crate) type Versions = [&'static str; 2];
 
-/// Parses a version, and drops its pre-release suffix: `1.2.0-rc1` has nearly the sources of 1.2.0, so it counts as that. The suffix of
-/// 0.0.0 stays, because a Go module without a release has its date there.
+/// Parses a version, and drops its pre-release suffix: `1.2.0-rc1` has nearly the sources of 1.2.0, so it counts as
+/// that. The suffix of 0.0.0 stays, because a Go module without a release has its date there.
 pub(crate) fn parse_release(version: &str) -> Option<Version> {
     let version = version.trim_start_matches('v');
     let Version { major, minor, patch, pre, .. } =
@@ -19,13 +20,13 @@ pub(crate) fn parse_release(version: &str) -> Option<Version> {
 
 /// Returns the warning for a version outside the tested ones, as a clause after its name.
 pub(crate) fn warning(version: &str, [oldest, newest]: Versions) -> Option<String> {
-    let what = match parse_release(version) {
+    let comparison = match parse_release(version) {
         None => format!("is not among the tested versions, {oldest} to {newest}"),
-        own if own < parse_release(oldest) => format!("is older than {oldest}, the first tested version"),
-        own if own > parse_release(newest) => format!("is newer than {newest}, the last tested version"),
+        release if release < parse_release(oldest) => format!("is older than {oldest}, the first tested version"),
+        release if release > parse_release(newest) => format!("is newer than {newest}, the last tested version"),
         Some(_) => return None,
     };
-    Some(format!("{what}, so a failure can come from raftbox's changes to it"))
+    Some(format!("{comparison}, so a failure can come from raftbox's changes to it"))
 }
 
 #[cfg(test)]

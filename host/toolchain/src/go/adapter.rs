@@ -1,6 +1,17 @@
-//! Makes a program of the user's [adapter](crate::adapter) in Go.
+//! Builds the user's [adapter](crate::adapter) in Go: a library with functions such as `Read` and `Write`, through
+//! which raftbox's client calls the user's servers.
 //!
-//! The overlay renames the package to `main`, and adds a file with `go/adapter.go` and the function `main`.
+//! The library must become a program. So the compiler sees its package under the name `main`, with one more file. That
+//! file has raftbox's `go/adapter.go`, which serves the client's requests, and a generated function:
+//!
+//! ```text
+//! func main() {
+//!     adapter := raftboxNewAdapter(Connect)
+//!     adapter.Read = Read
+//!     adapter.Write = Write
+//!     adapter.listen()
+//! }
+//! ```
 
 use super::command::BuildKind;
 use super::flags::Flags;

@@ -1,88 +1,138 @@
-//! Switches on the SDK of Antithesis, so that a program reports its assertions, and declares those that it may never reach.
+//! Supports Go programs that use the assertions of the Antithesis SDK, such as `assert.Sometimes(…)`.
+//!
+//! A build tag switches the SDK on. It then prints a line of JSON for the assertions that a run reaches. But it is also
+//! a failure if no run reaches an assertion. So the build finds the assertions in the sources, and adds a file that
+//! *declares* them: it prints a line with `"hit": false` for each when the program starts.
+//!
+//! ```text
+//! source        assert.Sometimes(retries > 0, "a retry", nil)
+//! declaration   {"antithesis_assert": {"assert_type": "sometimes", "message": "a retry", "hit": false, …}}
+//! ```
 
 use super::flags::Flags;
 use super::{Package, Toolchain, code};
 use serde_json::json;
 
 const MODULE: &str = "github.com/antithesishq/antithesis-sdk-go";
-/// Build tags. Some versions of the SDK are on only with the first one. The others are on unless the second one is set.
-const TAGS: [&str; 2] = ["enable_antithesis_sdk", "no_antithesis_sdk"];
+/// Some versions of the SDK are on only with this build tag.
+const ENABLE_TAG: &str = "enable_antithesis_sdk";
+/// The other versions are on unless this one is set.
+const DISABLE_TAG: &str = "no_antithesis_sdk";
+/// The prefix of the names of the SDK's functions, and their `assert_type`.
+const ASSERT_TYPES: [(&str, &str); 3] =
+    [("Always", "always"), ("Sometimes", "sometimes"), ("Reachable", "reachability")];
 
-/// Returns the last list of tags among some flags.
-fn tags<'a>(words: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    words.filter_map(|word| word.trim_start_matches('-').strip_prefix("tags=")).last()
+impl Toolchain {
+    /// Returns the flags with [`ENABLE_TAG`], if the module of the package uses the SDK and the user has not disabled
+    /// it.
+    pub(super) fn with_assertions(&self, package: &Package, flags: &Flags) -> Flags {
+        let mut flags = flags.clone();
+        let uses_sdk = std::fs::read_to_string(package.module.join("go.mod")).is_ok_and(|text| text.contains(MODULE));
+        if !uses_sdk || !flags.is_steady() {
+            return flags;
+        }
+
+        // Only the last `-tags` counts, so the new one must repeat the user's tags.
+        let user_flags = self.default_flags.split_whitespace().chain(flags.build.iter().map(String::as_str));
+        let user_tags = last_tags_value(user_flags).unwrap_or_default();
+        if !user_tags.contains(DISABLE_TAG) {
+            let mut tags: Vec<&str> = user_tags.split([',', ' ']).filter(|tag| !tag.is_empty()).collect();
+            tags.push(ENABLE_TAG);
+            let tags_flag = format!("-tags={}", tags.join(","));
+            flags.build.push(tags_flag);
+        }
+        flags
+    }
 }
 
 /// Whether the flags switch the SDK on.
 pub(super) fn are_on(flags: &Flags) -> bool {
-    tags(flags.build.iter().map(String::as_str)).is_some_and(|tags| tags.contains(TAGS[0]))
+    last_tags_value(flags.build.iter().map(String::as_str)).is_some_and(|tags| tags.contains(ENABLE_TAG))
 }
 
-/// Returns the first string literal among a call's arguments. `source` and its `masked` copy begin after the opening parenthesis.
-fn message(source: &str, masked: &str) -> Option<String> {
-    let (mut depth, mut start) = (0, 0);
-    for (place, byte) in masked.bytes().enumerate() {
-        if depth == 0 && matches!(byte, b',' | b')') {
-            let argument = source[start..place].trim();
-            let raw =
-                argument.strip_prefix('`').and_then(|rest| rest.strip_suffix('`')).filter(|raw| !raw.contains('`'));
-            match raw.map(str::to_owned).or_else(|| serde_json::from_str(argument).ok()) {
-                None if byte == b',' => start = place + 1,
-                found => return found,
-            }
-        }
-        depth += i32::from(b"([{".contains(&byte)) - i32::from(b")]}".contains(&byte));
-    }
-    None
+fn last_tags_value<'a>(flags: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    flags.filter_map(|flag| flag.trim_start_matches('-').strip_prefix("tags=")).last()
 }
 
-/// Returns the lines by which the SDK would declare the assertions of a file that must come true.
+/// Returns a line of JSON for each assertion in a file that some run must reach.
 pub(super) fn declarations(source: &str) -> String {
-    let Some((before, _)) = source.split_once(&format!("\"{MODULE}/assert\"")) else { return String::new() };
-    let alias = before.rsplit('\n').next().and_then(|line| line.split_whitespace().last());
-    let (name, masked) = (alias.filter(|alias| *alias != "import").unwrap_or("assert"), code::masked(source));
+    let Some(import_name) = sdk_import_name(source) else { return String::new() };
+    let masked = code::masked(source);
+
     let mut lines = String::new();
-    for (function, kind) in [("Always", "always"), ("Sometimes", "sometimes"), ("Reachable", "reachability")] {
-        for (place, _) in masked.match_indices(&format!("{name}.{function}")) {
-            let start = masked[place..].find('(').map_or(masked.len(), |offset| place + offset + 1);
-            if masked[place..start].contains("OrUnreachable") {
+    for (prefix, assert_type) in ASSERT_TYPES {
+        for (call_start, _) in masked.match_indices(&format!("{import_name}.{prefix}")) {
+            let Some(name_len) = masked[call_start..].find('(') else { continue };
+            let arguments_start = call_start + name_len + 1;
+            if masked[call_start..arguments_start].contains("OrUnreachable") {
                 continue;
             }
-            let line = |message: String| {
-                let fields = json!({ "assert_type": kind, "message": message, "hit": false, "must_hit": true });
-                format!("{}\n", json!({ "antithesis_assert": fields }))
-            };
-            lines.extend(message(&source[start..], &masked[start..]).map(line));
+
+            if let Some(message) = first_string_argument(&source[arguments_start..], &masked[arguments_start..]) {
+                let fields = json!({ "assert_type": assert_type, "message": message, "hit": false, "must_hit": true });
+                lines += &json!({ "antithesis_assert": fields }).to_string();
+                lines.push('\n');
+            }
         }
     }
     lines
 }
 
-/// Returns a file that prints these lines when the program starts. `sibling` is another file of its package.
-pub(super) fn declarations_file(sibling: &str, lines: &str) -> Option<String> {
-    let masked = code::masked(sibling);
-    let (_, name) = code::package(&masked).filter(|_| !lines.is_empty())?;
-    let lines = json!(lines);
-    // A child's standard output can be a pipe to its parent, but `/dev/stdout` is always the output of the run.
-    let write = format!(
-        "fd, _ := raftboxOS.Open(\"/dev/stdout\", 1, 0); raftboxOS.Write(fd, []byte({lines})); raftboxOS.Close(fd)"
-    );
-    Some(format!("package {name}\n\nimport raftboxOS \"syscall\"\n\nfunc init() {{ {write} }}\n"))
+/// Returns the name under which a file imports the SDK's package `assert`, if it does.
+fn sdk_import_name(source: &str) -> Option<&str> {
+    let (before_path, _) = source.split_once(&format!("\"{MODULE}/assert\""))?;
+    let line_start = before_path.rsplit('\n').next().unwrap_or_default();
+    match line_start.split_whitespace().last() {
+        None | Some("import") => Some("assert"),
+        alias => alias,
+    }
 }
 
-impl Toolchain {
-    /// Returns the flags with the tag for the SDK, if the module of a package uses it.
-    pub(super) fn with_assertions(&self, package: &Package, flags: &Flags) -> Flags {
-        let mut flags = flags.clone();
-        let uses = std::fs::read_to_string(package.module.join("go.mod")).is_ok_and(|text| text.contains(MODULE));
-        if uses && flags.is_steady() {
-            let own = tags(self.default_flags.split_whitespace().chain(flags.build.iter().map(String::as_str)))
-                .unwrap_or_default();
-            let all = Vec::from_iter(own.split([',', ' ']).filter(|tag| !tag.is_empty()).chain([TAGS[0]])).join(",");
-            flags.build.extend((!own.contains(TAGS[1])).then(|| format!("-tags={all}")));
+/// Returns the value of a call's first argument that is a string literal.
+///
+/// `source` and its [masked](code::masked) copy begin after the opening parenthesis.
+fn first_string_argument(source: &str, masked: &str) -> Option<String> {
+    let mut depth = 0;
+    let mut argument_start = 0;
+    for (offset, byte) in masked.bytes().enumerate() {
+        match byte {
+            b',' | b')' if depth == 0 => {
+                let value = parse_string_literal(source[argument_start..offset].trim());
+                if value.is_some() || byte == b')' {
+                    return value;
+                }
+                argument_start = offset + 1;
+            }
+            b'(' | b'[' | b'{' => depth += 1,
+            b')' | b']' | b'}' => depth -= 1,
+            _ => {}
         }
-        flags
     }
+    None
+}
+
+/// Reads a raw string in backticks, or a string in quotes. The common escapes of Go are those of JSON.
+fn parse_string_literal(text: &str) -> Option<String> {
+    match text.strip_prefix('`').and_then(|rest| rest.strip_suffix('`')) {
+        Some(raw) if !raw.contains('`') => Some(raw.to_owned()),
+        _ => serde_json::from_str(text).ok(),
+    }
+}
+
+/// Returns a Go file that prints `lines` when the program starts. `sibling` is the text of another file of its package.
+pub(super) fn declarations_file(sibling: &str, lines: &str) -> Option<String> {
+    if lines.is_empty() {
+        return None;
+    }
+    let masked = code::masked(sibling);
+    let (_, name) = code::package(&masked)?;
+
+    // A child's standard output can be a pipe to its parent, but `/dev/stdout` is always the output of the run.
+    let quoted = json!(lines);
+    let write = format!(
+        "fd, _ := raftboxOS.Open(\"/dev/stdout\", 1, 0); raftboxOS.Write(fd, []byte({quoted})); raftboxOS.Close(fd)"
+    );
+    Some(format!("package {name}\n\nimport raftboxOS \"syscall\"\n\nfunc init() {{ {write} }}\n"))
 }
 
 #[cfg(test)]

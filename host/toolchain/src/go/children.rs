@@ -1,48 +1,75 @@
-//! Finds the programs of its own module that a test starts with `os/exec`.
+//! Guesses which programs of the user's module a Go test starts with `os/exec`, so that `build` can compile them too.
+//!
+//! A program counts if a string in the test's sources ends with its name. That is the name of its folder, or else of
+//! its only file:
+//!
+//! ```text
+//! string in the test   file with `func main`   program
+//! "../bin/server"      cmd/server/main.go      the folder cmd/server
+//! "raftd"              main/raftd.go           the file main/raftd.go
+//! ```
 
 use super::code;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Returns the last names of all paths in the strings of a file.
-fn names(text: &str) -> Vec<&str> {
-    let quotes = Vec::from_iter(code::masked(text).match_indices(['"', '`']).map(|(place, _)| place));
-    quotes.as_chunks().0.iter().filter_map(|[start, end]| text[start + 1..*end].rsplit('/').next()).collect()
+/// Returns the name of each program that the `sources` of a test may start, with its folder or its only file.
+pub(super) fn programs(module_folder: &Path, sources: &[(PathBuf, String)]) -> BTreeMap<String, PathBuf> {
+    let mut programs = BTreeMap::new();
+    let starts_processes =
+        sources.iter().any(|(_, text)| text.contains("\"os/exec\"") || text.contains("os.StartProcess("));
+    if starts_processes {
+        let wanted_names = sources.iter().flat_map(|(_, text)| base_names_in_strings(text)).collect();
+        search_folder(module_folder, &wanted_names, &mut programs);
+    }
+    programs
 }
 
-fn has_main(file: &Path) -> bool {
-    let masked = code::masked(&fs::read_to_string(file).unwrap_or_default());
-    code::package(&masked).is_some_and(|(_, name)| name == "main") && masked.contains("\nfunc main(")
+/// Returns the part after the last `/` of each string literal in a file.
+fn base_names_in_strings(text: &str) -> Vec<&str> {
+    // In the masked copy, only the quotes around strings remain. So they come in pairs.
+    let quote_offsets: Vec<usize> = code::masked(text).match_indices(['"', '`']).map(|(offset, _)| offset).collect();
+    let (pairs, _) = quote_offsets.as_chunks();
+    pairs.iter().filter_map(|[opening, closing]| text[opening + 1..*closing].rsplit('/').next()).collect()
 }
 
-fn search(folder: &Path, names: &BTreeSet<&str>, found: &mut BTreeMap<String, PathBuf>) {
-    let named = |path: &Path| {
-        path.file_stem()?.to_str().filter(|name| *name != "main" && names.contains(name)).map(str::to_owned)
-    };
-    let mut entries = Vec::from_iter(fs::read_dir(folder).into_iter().flatten().flatten());
+/// Adds the wanted programs below a folder. If two have the same name, the first in sorted order wins.
+fn search_folder(folder: &Path, wanted_names: &BTreeSet<&str>, programs: &mut BTreeMap<String, PathBuf>) {
+    let mut entries: Vec<fs::DirEntry> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
     entries.sort_by_key(fs::DirEntry::file_name);
+
     for entry in entries {
-        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-        if entry.file_type().is_ok_and(|kind| kind.is_dir()) && !name.starts_with(['.', '_']) && name != "vendor" {
-            search(&path, names, found);
-        } else if let Some((name, source)) =
-            [folder, &path].into_iter().find_map(|source| Some((named(source)?, source)))
-            && path.extension().is_some_and(|end| end == "go")
-            && has_main(&path)
-        {
-            found.entry(name).or_insert_with(|| source.to_owned());
+        let path = entry.path();
+        let file_name = entry.file_name().to_string_lossy().into_owned();
+        let is_ignored_by_go = file_name.starts_with(['.', '_']) || file_name == "vendor";
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) && !is_ignored_by_go {
+            search_folder(&path, wanted_names, programs);
+            continue;
+        }
+
+        let (name, source) = if let Some(name) = name_if_wanted(folder, wanted_names) {
+            (name, folder)
+        } else if let Some(name) = name_if_wanted(&path, wanted_names) {
+            (name, path.as_path())
+        } else {
+            continue;
+        };
+        if path.extension().is_some_and(|extension| extension == "go") && has_main_function(&path) {
+            programs.entry(name).or_insert_with(|| source.to_owned());
         }
     }
 }
 
-/// Returns each program that the sources of a test name in a string, with its folder or its single file.
-pub(super) fn programs(module: &Path, sources: &[(PathBuf, String)]) -> BTreeMap<String, PathBuf> {
-    let mut found = BTreeMap::new();
-    if sources.iter().any(|(_, text)| text.contains("\"os/exec\"") || text.contains("os.StartProcess(")) {
-        search(module, &sources.iter().flat_map(|(_, text)| names(text)).collect(), &mut found);
-    }
-    found
+/// Returns the name of a file or folder without its extension, if it is wanted. `main` is too common to count.
+fn name_if_wanted(path: &Path, wanted_names: &BTreeSet<&str>) -> Option<String> {
+    let name = path.file_stem()?.to_str()?;
+    if name != "main" && wanted_names.contains(name) { Some(name.to_owned()) } else { None }
+}
+
+fn has_main_function(file: &Path) -> bool {
+    let masked = code::masked(&fs::read_to_string(file).unwrap_or_default());
+    code::package(&masked).is_some_and(|(_, name)| name == "main") && masked.contains("\nfunc main(")
 }
 
 #[cfg(test)]

@@ -1,26 +1,43 @@
-//! Tells the code of a Go file from its comments and strings.
+//! Searches Go source text without a parser.
+//!
+//! A plain search would also match inside comments and strings. So callers search a *masked* copy, in which spaces
+//! replace the contents of both. An offset in that copy is valid in the original too:
+//!
+//! ```text
+//! source   log("func a") /* b */ c()
+//! masked   log("      ") /*   */ c()
+//! ```
 
-/// Returns a file with spaces inside its comments and strings. Their delimiters and all line breaks stay, and so does each offset.
+/// The byte order mark. Go allows it only at the start of a file, so it must go before any text is prepended.
+pub(super) const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// Returns the masked copy of a file. It keeps the delimiters of comments and strings, and all line breaks.
 #[must_use]
 pub fn masked(source: &str) -> String {
-    let (mut masked, mut rest) = (String::with_capacity(source.len()), source);
+    let mut masked = String::with_capacity(source.len());
+    let mut rest = source;
     while let Some(start) = rest.find(['/', '"', '\'', '`']) {
-        let (opens, closes) = match rest.as_bytes()[start..] {
+        let (opener_len, closer) = match rest.as_bytes()[start..] {
             [b'/', b'/', ..] => (2, "\n"),
             [b'/', b'*', ..] => (2, "*/"),
+            // A division has no contents.
             [b'/', ..] => (1, ""),
             _ => (1, &rest[start..=start]),
         };
-        masked += &rest[..start + opens];
-        rest = &rest[start + opens..];
+        masked += &rest[..start + opener_len];
+        rest = &rest[start + opener_len..];
+
+        let has_escapes = matches!(closer, "\"" | "'");
         let mut end = 0;
-        while end < rest.len() && !rest.as_bytes()[end..].starts_with(closes.as_bytes()) {
-            end += 1 + usize::from(rest.as_bytes()[end] == b'\\' && matches!(closes, "\"" | "'"));
+        while end < rest.len() && !rest.as_bytes()[end..].starts_with(closer.as_bytes()) {
+            end += if has_escapes && rest.as_bytes()[end] == b'\\' { 2 } else { 1 };
         }
         masked.extend(rest.bytes().take(end).map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
-        let Some(after) = rest.get(end + closes.len()..) else { return masked };
-        masked += closes;
-        rest = after;
+
+        // The file can end before the closer.
+        let Some(after_closer) = rest.get(end + closer.len()..) else { return masked };
+        masked += closer;
+        rest = after_closer;
     }
     masked + rest
 }
@@ -37,10 +54,11 @@ pub(super) fn package(masked: &str) -> Option<(usize, &str)> {
     Some((masked.len() - rest.len() + name.len(), name))
 }
 
-/// Returns the path that a line of formatted code imports, if it can be such a line.
+/// Returns `a/b` for a line such as `import "a/b"`, or `alias "a/b"` in a group of imports.
 pub(super) fn import(line: &str) -> Option<&str> {
-    let (name, path) = line.trim().trim_start_matches("import ").strip_suffix('"')?.split_once('"')?;
-    name.trim_end().chars().all(|letter| letter.is_alphanumeric() || "._".contains(letter)).then_some(path)
+    let (alias, path) = line.trim().trim_start_matches("import ").strip_suffix('"')?.split_once('"')?;
+    let is_valid_alias = alias.trim_end().chars().all(|letter| letter.is_alphanumeric() || "._".contains(letter));
+    if is_valid_alias { Some(path) } else { None }
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
-//! Builds Go programs and tests with DWARF.
+//! Builds Go programs and tests with DWARF, the debug information that raftbox's debugger reads.
 //!
-//! Go emits none for WebAssembly. So raftbox builds a compiler and a linker of its own, once for each Go, from the
-//! sources that come with it and `debugger.edits`. If those edits miss, only the debugger is lost.
+//! Go emits none for WebAssembly. So raftbox builds a compiler and a linker of its own, once for each Go. It takes the
+//! sources that come with Go, and applies the text edits in `debugger.edits`. Go's flag `-toolexec` then starts a small
+//! program, `toolexec.go`, which runs these tools in place of the usual ones. If the edits do not fit a version of Go,
+//! only the debugger is lost.
 
 use super::command::{BuildKind, GoContext, LINUX, NATIVE, run_go};
 use super::edits::edit_list;
@@ -21,7 +23,8 @@ use std::path::{Path, PathBuf};
 pub(super) const EDITS: EditList<'_> = edit_list!("debugger.edits");
 const TOOLEXEC_SOURCE: &str = include_str!("../../go/toolexec.go");
 
-/// Switches the optimiser off for the named packages, for the user's modules, and for each package with `raft` in its path.
+/// Switches the optimiser off for the named packages, for the user's modules, and for each package with `raft` in its
+/// path.
 ///
 /// Inlining goes too. Otherwise an inlined call lacks some variables, and that of an inlined closure is never written.
 const UNOPTIMISED_FLAGS: [&str; 3] = ["-gcflags=-N -l", "-gcflags=work=-N -l", "-gcflags=...raft...=-N -l"];
@@ -63,7 +66,8 @@ impl Toolchain {
         Ok(DebugBuild { module, usual_module: None, workspace: None, packages })
     }
 
-    /// Builds the compiler, the linker and the program that starts them, unless the cache has them. Returns that program.
+    /// Builds the compiler, the linker and the program that starts them, unless the cache has them. Returns that
+    /// program.
     fn prepare_toolexec(&self) -> Result<PathBuf, ProgramError> {
         let go = &self.go.installation;
         let key = format!("{} {} {} {TOOLEXEC_SOURCE}", go.version, go.root.display(), EDITS.text);
@@ -75,7 +79,7 @@ impl Toolchain {
         let _lock = File::create(folder.join("lock")).inspect(|lock| drop(lock.lock()));
         cache::mark_used(&folder);
 
-        // It is built last, so it also shows that the other two are complete.
+        // This program is built last, so it also shows that the other two are complete.
         let toolexec = folder.join("toolexec").with_extension(EXE_EXTENSION);
         if toolexec.exists() {
             return Ok(toolexec);

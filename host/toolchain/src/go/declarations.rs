@@ -1,4 +1,13 @@
-//! Splits a formatted Go file into its top-level declarations, and finds the names that each one declares.
+//! Splits a Go file into its top-level declarations, and finds the names that each one declares.
+//!
+//! `library` uses this to edit single declarations of Go's standard library. It is no parser: it relies on the layout
+//! that gofmt gives a file.
+//!
+//! ```text
+//! declaration                      names
+//! const ( A = iota; B )            A, B
+//! func (f *File) Read() { … }      File.Read
+//! ```
 
 use super::code::identifier;
 use std::ops::Range;
@@ -17,7 +26,7 @@ pub(super) struct Declaration<'a> {
 pub(super) struct Name {
     /// Such as `Open`. A method has its type first, as in `File.Read`.
     pub(super) qualified: String,
-    /// The place of its last part in the text of the declaration.
+    /// The bytes of its last part in the text of the declaration.
     pub(super) range: Range<usize>,
 }
 
@@ -62,7 +71,7 @@ impl Declaration<'_> {
         self.code.starts_with(keyword)
     }
 
-    /// Returns its place in the file.
+    /// Returns its bytes in the file.
     pub(super) fn range(&self) -> Range<usize> {
         self.start..self.start + self.text.len()
     }
@@ -78,12 +87,13 @@ impl Declaration<'_> {
             return Vec::new();
         }
 
+        // Each entry is a text that begins with a name.
         let (_, after_keyword) = self.code.split_once(' ').unwrap_or_default();
-        let (owner, entries) = match after_keyword.strip_prefix('(') {
+        let (type_prefix, entries) = match after_keyword.strip_prefix('(') {
             Some(method) if self.is("func") => {
                 let (receiver, after_receiver) = method.split_once(") ").unwrap_or_default();
-                let owner = receiver.rsplit([' ', '*']).next().and_then(identifier).unwrap_or_default();
-                (format!("{owner}."), vec![after_receiver])
+                let receiver_type = receiver.rsplit([' ', '*']).next().and_then(identifier).unwrap_or_default();
+                (format!("{receiver_type}."), vec![after_receiver])
             }
             Some(group) => (String::new(), group.lines().filter_map(|line| line.strip_prefix('\t')).collect()),
             None => (String::new(), vec![after_keyword]),
@@ -91,8 +101,9 @@ impl Declaration<'_> {
 
         let mut names = Vec::new();
         for name in entries.into_iter().filter_map(identifier) {
+            // `name` is a slice of `code`, so their addresses give its offset.
             let offset = self.keyword_offset() + (name.as_ptr().addr() - self.code.as_ptr().addr());
-            names.push(Name { qualified: format!("{owner}{name}"), range: offset..offset + name.len() });
+            names.push(Name { qualified: format!("{type_prefix}{name}"), range: offset..offset + name.len() });
         }
         names
     }

@@ -25,7 +25,7 @@ pub(super) use edit_list;
 
 /// The edits on which the use of packages' source files for Linux depends.
 pub(super) const SYSTEM: EditList<'_> = edit_list!("system.edits");
-/// The edits that failpoints need.
+/// The edits that make the runtime *steady*, so that printing does not change a run. Failpoints need them.
 pub(super) const STEADY: EditList<'_> = edit_list!("steady.edits");
 /// The edits that the hooks in the Raft lab of a course need.
 pub(super) const WATCH: EditList<'_> = edit_list!("watch.edits");
@@ -38,6 +38,7 @@ const FIRST_WITH_COPIES: u32 = 26;
 /// A build that reproduces the runs of an earlier release lacks some. `minor_version` is that of Go.
 pub(super) fn for_library(quirks: Quirks, minor_version: u32, user_replaces_runtime: bool) -> Vec<EditList<'static>> {
     let has_current_library = !quirks.library_of_0_1_3;
+    // Each list has the condition under which it applies.
     let all = [
         (edit_list!("scheduler.edits"), true),
         (edit_list!("netpoll.edits"), true),

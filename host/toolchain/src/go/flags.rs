@@ -1,7 +1,8 @@
 //! Splits the arguments of `go test` into packages, flags for the build, and arguments for the test binary.
 //!
 //! Plain `go test` builds a test binary and runs it. raftbox lets Go only build it, and runs it in the simulator, once
-//! for each seed. So [`Flags::split`] must sort the arguments as Go does, and give the binary's flags the prefix `test.`:
+//! for each seed. So [`Flags::split`] must sort the arguments as Go does, and give the binary's flags the prefix
+//! `test.`:
 //!
 //! ```text
 //! given      -tags slow ./raft -run Vote -count 3 -addr here -args x
@@ -104,7 +105,8 @@ pub struct Flags {
     pub test: Vec<String>,
     /// Whether `-v` asks for the output of passing tests.
     pub is_verbose: bool,
-    /// The arguments as they were given, without the packages, `-count` and coverage, for the command that reproduces a run.
+    /// The arguments as they were given, without the packages, `-count` and coverage, for the command that reproduces a
+    /// run.
     pub words: Vec<String>,
     /// The number of runs that `-count` asks for.
     pub count: Option<u64>,

@@ -1,82 +1,138 @@
-//! Selects single tests of a Go test program. Each runs in an instance of its own, so no other test changes what its seed does.
+//! Lists, selects and counts the tests of a compiled Go test binary.
+//!
+//! `raftbox go test` runs each test in a simulated process of its own, so that no other test changes what its seed
+//! does. [`list`] asks the binary which tests the user's `-run` selects, and gives each a pattern for itself alone.
+//! That pattern keeps the user's choice of subtests:
+//!
+//! ```text
+//! user's -run   Vote/lost|Log
+//!
+//! test          its pattern
+//! TestVote      ^TestVote$/lost
+//! TestLog       ^TestLog$
+//! TestVoteLog   ^TestVoteLog$|^TestVoteLog$/lost
+//! ```
 
 use crate::census::{Census, Reason};
 use raftbox_programs::{Ending, Outcome, Program, Schedule, Settings};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// The flag that selects tests.
-const RUN: &str = "-test.run=";
-/// The flags with which all tests run in one instance.
-const TOGETHER: [&str; 3] = ["-test.bench", "-test.list", "-test.shuffle"];
-/// The starts of the names of tests.
-const KINDS: [&str; 3] = ["Test", "Fuzz", "Example"];
+const RUN_FLAG: &str = "-test.run=";
+/// With one of these flags, all tests must run in one process.
+const SINGLE_PROCESS_FLAGS: [&str; 3] = ["-test.bench", "-test.list", "-test.shuffle"];
+const TEST_NAME_PREFIXES: [&str; 3] = ["Test", "Fuzz", "Example"];
 
-/// The line of a run without tests.
+/// The line that Go prints if no test matches the pattern.
 pub const NO_TESTS: &str = "testing: warning: no tests to run\n";
 
 /// A test that the arguments select.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Test {
-    /// Its name.
+    /// The name of its function.
     pub name: String,
-    /// The pattern for it and its selected subtests.
+    /// The value of `-run` for this test and its selected subtests.
     pub pattern: String,
 }
 
-/// Whether a text can be the name of a test.
-pub(super) fn is_name(text: &str) -> bool {
-    KINDS.iter().any(|kind| text.starts_with(kind)) && text.chars().all(|c| c.is_alphanumeric() || c == '_')
+/// Lists the selected tests, in order. Returns `None` if they must run together, or if the program lists none.
+#[must_use]
+pub fn list(program: &Program, settings: &Settings) -> Option<Vec<Test>> {
+    if settings.args.iter().any(|arg| SINGLE_PROCESS_FLAGS.contains(&arg.split('=').next().unwrap_or(arg))) {
+        return None;
+    }
+    let user_pattern = settings.args.iter().rev().find_map(|arg| arg.strip_prefix(RUN_FLAG)).unwrap_or_default();
+    let alternatives = split_alternatives(user_pattern);
+
+    // `-test.list` knows no subtests. So ask separately for the tests that go with each pattern of subtests.
+    let subtest_patterns: BTreeSet<&str> = alternatives.iter().map(|(_, subtests)| *subtests).collect();
+    let has_one_subtest_pattern = subtest_patterns.len() == 1;
+    let mut tests_by_subtest_pattern = BTreeMap::new();
+    if !has_one_subtest_pattern {
+        for &wanted in &subtest_patterns {
+            let matching = alternatives.iter().filter(|(_, subtests)| *subtests == wanted);
+            let test_patterns: Vec<&str> = matching.map(|(test, _)| *test).collect();
+            tests_by_subtest_pattern.insert(wanted, list_names(program, settings, &test_patterns.join("|"))?);
+        }
+    }
+
+    let test_patterns: Vec<&str> = alternatives.iter().map(|(test, _)| *test).collect();
+    let mut tests = Vec::new();
+    for name in list_names(program, settings, &test_patterns.join("|"))? {
+        let mut patterns = Vec::new();
+        for subtests in &subtest_patterns {
+            if has_one_subtest_pattern || tests_by_subtest_pattern[subtests].contains(&name) {
+                patterns.push(format!("^{name}${subtests}"));
+            }
+        }
+        tests.push(Test { name, pattern: patterns.join("|") });
+    }
+    if tests.is_empty() { None } else { Some(tests) }
 }
 
-/// Splits a pattern as Go does: into alternatives, each with a part for the test and the rest for its subtests.
-fn alternatives(pattern: &str) -> Vec<(&str, &str)> {
-    let (mut found, mut start, mut slash) = (Vec::new(), 0, None);
-    let (mut brackets, mut parentheses, mut is_escaped) = (0_u32, 0_i32, false);
-    for (place, letter) in pattern.char_indices().chain([(pattern.len(), '|')]) {
-        let is_outside = brackets == 0 && parentheses == 0 || place == pattern.len();
+/// Splits a pattern of `-run` as Go does. Each alternative has a part for the test, and a part for its subtests:
+/// `A/x/y|B` gives `("A", "/x/y")` and `("B", "")`.
+fn split_alternatives(pattern: &str) -> Vec<(&str, &str)> {
+    let mut alternatives = Vec::new();
+    let mut start = 0;
+    let mut first_slash = None;
+    let mut open_brackets = 0_u32;
+    let mut open_parentheses = 0_i32;
+    let mut is_escaped = false;
+    for (offset, letter) in pattern.char_indices() {
+        let is_top_level = open_brackets == 0 && open_parentheses == 0;
         match letter {
-            _ if std::mem::take(&mut is_escaped) && place < pattern.len() => {}
+            _ if is_escaped => is_escaped = false,
             '\\' => is_escaped = true,
-            '[' => brackets += 1,
-            ']' => brackets = brackets.saturating_sub(1),
-            '(' if brackets == 0 => parentheses += 1,
-            ')' if brackets == 0 => parentheses -= 1,
-            '/' if is_outside => slash = slash.or(Some(place)),
-            '|' if is_outside => {
-                let end = slash.take().unwrap_or(place);
-                found.push((&pattern[start..end], &pattern[end..place]));
-                start = place + 1;
+            '[' => open_brackets += 1,
+            ']' => open_brackets = open_brackets.saturating_sub(1),
+            '(' if open_brackets == 0 => open_parentheses += 1,
+            ')' if open_brackets == 0 => open_parentheses -= 1,
+            '/' if is_top_level => first_slash = first_slash.or(Some(offset)),
+            '|' if is_top_level => {
+                let test_end = first_slash.take().unwrap_or(offset);
+                alternatives.push((&pattern[start..test_end], &pattern[test_end..offset]));
+                start = offset + 1;
             }
             _ => {}
         }
     }
-    found
+
+    let test_end = first_slash.unwrap_or(pattern.len());
+    alternatives.push((&pattern[start..test_end], &pattern[test_end..]));
+    alternatives
 }
 
-/// Returns the settings with another pattern.
-#[must_use]
-pub fn selecting(settings: &Settings, pattern: &str) -> Settings {
-    let mut own = settings.clone();
-    own.args.retain(|arg| !arg.starts_with(RUN));
-    own.args.insert(1, format!("{RUN}{pattern}"));
-    own
+/// Asks the program for the names of the tests that match a pattern. Returns `None` if it fails.
+fn list_names(program: &Program, settings: &Settings, pattern: &str) -> Option<Vec<String>> {
+    let run_with_list_flag = |pattern: &str| {
+        let mut settings = settings.clone();
+        settings.args.insert(1, format!("-test.list={}", if pattern.is_empty() { "." } else { pattern }));
+        let Outcome { ending, output, .. } = program.run(&settings, 0, Schedule::USUAL).ok()?;
+        if ending == Ending::Exit(0) { Some(String::from_utf8_lossy(&output).into_owned()) } else { None }
+    };
+    parse_names(&run_with_list_flag(pattern)?, &|| run_with_list_flag("^$"))
 }
 
-/// Returns the names in the output of `-test.list`, each once. The program can print too, also without a line break before the first name.
-/// `without_tests` returns its output for a pattern that matches no test.
-fn names_in(listing: &str, without_tests: &dyn Fn() -> Option<String>) -> Option<Vec<String>> {
-    let (mut own, mut names) = (None, Vec::<String>::new());
+/// Returns the names in the output of `-test.list`, each once.
+///
+/// The program can print its own text too. So `loading... TestA` may end with a listed name, and `in TestMain` may not.
+/// To tell them apart, `list_nothing` returns the program's output for a pattern that matches no test.
+fn parse_names(listing: &str, list_nothing: &dyn Fn() -> Option<String>) -> Option<Vec<String>> {
+    let mut cached_own_output = None;
+    let mut names: Vec<String> = Vec::new();
     for line in listing.lines() {
-        let start = line.char_indices().map(|(start, _)| start).find(|start| is_name(&line[*start..]));
-        let name = match start {
-            None => continue,
-            Some(0) => line,
-            Some(_) if line.starts_with("Benchmark") => continue,
-            Some(_) if own.get_or_insert_with(without_tests).as_ref()?.lines().any(|printed| printed == line) => {
+        let mut suffixes = line.char_indices().map(|(offset, _)| &line[offset..]);
+        let Some(name) = suffixes.find(|suffix| is_test_name(suffix)) else { continue };
+
+        if name != line {
+            if line.starts_with("Benchmark") {
                 continue;
             }
-            Some(start) => &line[start..],
-        };
+            let own_output = cached_own_output.get_or_insert_with(list_nothing).as_ref()?;
+            if own_output.lines().any(|own_line| own_line == line) {
+                continue;
+            }
+        }
         if names.iter().all(|known| known != name) {
             names.push(name.into());
         }
@@ -84,79 +140,82 @@ fn names_in(listing: &str, without_tests: &dyn Fn() -> Option<String>) -> Option
     Some(names)
 }
 
-/// Lists the selected tests, in order. Returns `None` if they must run together, or if the program lists none.
+/// Whether a text can be the name of a test function. The name of a subtest, with its `/`, cannot.
+pub(super) fn is_test_name(text: &str) -> bool {
+    TEST_NAME_PREFIXES.iter().any(|prefix| text.starts_with(prefix))
+        && text.chars().all(|letter| letter.is_alphanumeric() || letter == '_')
+}
+
+/// Returns the settings with another value of `-run`.
 #[must_use]
-pub fn list(program: &Program, settings: &Settings) -> Option<Vec<Test>> {
-    if settings.args.iter().any(|arg| TOGETHER.contains(&arg.split('=').next().unwrap_or(arg))) {
-        return None;
-    }
-    let listing = |pattern: &str| {
-        let mut own = settings.clone();
-        own.args.insert(1, format!("-test.list={}", if pattern.is_empty() { "." } else { pattern }));
-        let Outcome { ending, output, .. } = program.run(&own, 0, Schedule::USUAL).ok()?;
-        (ending == Ending::Exit(0)).then(|| String::from_utf8_lossy(&output).into_owned())
-    };
-    let names = |pattern: &str| names_in(&listing(pattern)?, &|| listing("^$"));
-    let all = alternatives(settings.args.iter().rev().find_map(|arg| arg.strip_prefix(RUN)).unwrap_or_default());
-    let joined = |wanted: Option<&str>| {
-        let parts = all.iter().filter(|(_, rest)| wanted.is_none_or(|wanted| wanted == *rest));
-        Vec::from_iter(parts.map(|(first, _)| *first)).join("|")
-    };
-    let mut by_rest: BTreeMap<&str, Option<Vec<String>>> = all.iter().map(|(_, rest)| (*rest, None)).collect();
-    if by_rest.len() > 1 {
-        for (rest, selected) in &mut by_rest {
-            *selected = Some(names(&joined(Some(rest)))?);
-        }
-    }
-    let test = |name: String| {
-        let own = by_rest.iter().filter(|(_, selected)| selected.as_ref().is_none_or(|names| names.contains(&name)));
-        Test { pattern: Vec::from_iter(own.map(|(rest, _)| format!("^{name}${rest}"))).join("|"), name }
-    };
-    Some(Vec::from_iter(names(&joined(None))?.into_iter().map(test))).filter(|tests| !tests.is_empty())
+pub fn selecting(settings: &Settings, pattern: &str) -> Settings {
+    let mut settings = settings.clone();
+    settings.args.retain(|arg| !arg.starts_with(RUN_FLAG));
+    settings.args.insert(1, format!("{RUN_FLAG}{pattern}"));
+    settings
 }
 
 /// Lets parallel tests overlap as on four cores. Go would run one at a time, because it sees one processor.
-pub fn allow_overlap(settings: &mut Settings, module: &[u8]) {
+pub fn allow_overlap(settings: &mut Settings, wasm: &[u8]) {
     // The linker removes this function unless a test calls it. A flag of the user comes later, and wins.
-    if memchr::memmem::find(module, b"testing.(*T).Parallel").is_some() {
+    if memchr::memmem::find(wasm, b"testing.(*T).Parallel").is_some() {
         settings.args.insert(1, "-test.parallel=4".into());
     }
 }
 
-/// Gives the program a file and an absolute path, as `go test` does.
+/// Makes `os.Args[0]` the absolute path of a file on the simulated machine, as it is in `go test`.
 pub fn install(settings: &mut Settings) {
     settings.args[0].insert_str(0, Settings::PROGRAMS);
 }
 
-/// Whether a test of a program can skip itself. Otherwise the linker has removed this function.
+/// Whether any test of a program calls `t.Skip`. Otherwise the linker has removed this function.
 #[must_use]
-pub fn can_skip(module: &[u8]) -> bool {
-    memchr::memmem::find(module, b"testing.(*common).SkipNow").is_some()
+pub fn can_skip(wasm: &[u8]) -> bool {
+    memchr::memmem::find(wasm, b"testing.(*common).SkipNow").is_some()
 }
 
-/// Counts the tests in the output of an instance with `-v` that has exited with code 0. `wanted` names the tests that it was to run.
+/// Counts the tests in the `-v` output of a process that has exited with code 0.
+///
+/// `selection` describes the tests that it was to run. It is reported if the process exits before any has started.
 #[must_use]
-pub fn census(output: &str, wanted: &str) -> Census {
-    let (mut census, mut running) = (Census::default(), Vec::new());
+pub fn census(output: &str, selection: &str) -> Census {
+    let mut census = Census::default();
+    let mut unfinished = Vec::new();
     for line in output.lines() {
-        // A test need not end its own output with a line break.
-        let after = |mark: &str| line.split_once(mark)?.1.split(' ').next();
-        let (skipped, judged) = (after("--- SKIP: "), after("--- PASS: ").or(after("--- FAIL: ")));
-        running.extend(after("=== RUN   ").filter(|name| is_name(name)));
-        running.retain(|name| Some(*name) != skipped.or(judged));
-        census.left_out.extend(skipped.map(|name| (Reason::Skipped, name.to_owned())));
-        let is_benchmark = line.starts_with("Benchmark") && line.contains('\t') || line.contains(" ns/op");
-        census.ran += u64::from(judged.is_some_and(is_name) || is_benchmark);
-        census.names.extend(judged.filter(|name| is_name(name)).map(str::to_owned));
+        let skipped = name_after(line, "--- SKIP: ");
+        let finished = name_after(line, "--- PASS: ").or(name_after(line, "--- FAIL: "));
+        unfinished.extend(name_after(line, "=== RUN   ").filter(|name| is_test_name(name)));
+        unfinished.retain(|name| Some(*name) != skipped.or(finished));
+
+        if let Some(name) = skipped {
+            census.left_out.push((Reason::Skipped, name.to_owned()));
+        }
+        let is_benchmark_result = (line.starts_with("Benchmark") && line.contains('\t')) || line.contains(" ns/op");
+        if let Some(name) = finished
+            && is_test_name(name)
+        {
+            census.ran += 1;
+            census.names.push(name.to_owned());
+        } else if is_benchmark_result {
+            census.ran += 1;
+        }
     }
+
     if output.contains(NO_TESTS) {
-        // A test passes if the pattern matches none of its subtests.
-        (census.ran, census.names) = (0, Vec::new());
-    } else if census == Census::default() && running.is_empty() && output.lines().all(|line| line != "PASS") {
-        running.push(wanted);
+        // Go reports a pass for a test even if the pattern matches none of its subtests.
+        census.ran = 0;
+        census.names.clear();
+    } else if census == Census::default() && unfinished.is_empty() && output.lines().all(|line| line != "PASS") {
+        unfinished.push(selection);
     }
-    census.left_out.extend(running.into_iter().map(|name| (Reason::EarlyExit, name.to_owned())));
+    census.left_out.extend(unfinished.into_iter().map(|name| (Reason::EarlyExit, name.to_owned())));
     census
+}
+
+/// Returns the word after a marker. The marker need not begin the line: a test's own output can lack a line break.
+fn name_after<'a>(line: &'a str, marker: &str) -> Option<&'a str> {
+    let (_, rest) = line.split_once(marker)?;
+    rest.split(' ').next()
 }
 
 #[cfg(test)]
@@ -186,15 +245,15 @@ mod tests {
     #[test]
     fn the_output_of_a_program_hides_no_test_and_adds_none() {
         let listing = "in TestMain\nloading... TestA\nTestB\nBenchmarkTestC\nTestB\n";
-        let names = names_in(listing, &|| Some("in TestMain\nloading... ".into()));
+        let names = parse_names(listing, &|| Some("in TestMain\nloading... ".into()));
         assert_eq!(names.unwrap(), ["TestA", "TestB"]);
     }
 
     #[test]
     fn a_pattern_is_split_as_go_splits_it() {
-        assert_eq!(alternatives(""), [("", "")]);
-        assert_eq!(alternatives("A/x/y|B"), [("A", "/x/y"), ("B", "")]);
-        assert_eq!(alternatives(r"(A|B/c)[/|]\/\|d/e"), [(r"(A|B/c)[/|]\/\|d", "/e")]);
-        assert_eq!(alternatives("(A|\\"), [("(A|\\", "")]);
+        assert_eq!(split_alternatives(""), [("", "")]);
+        assert_eq!(split_alternatives("A/x/y|B"), [("A", "/x/y"), ("B", "")]);
+        assert_eq!(split_alternatives(r"(A|B/c)[/|]\/\|d/e"), [(r"(A|B/c)[/|]\/\|d", "/e")]);
+        assert_eq!(split_alternatives("(A|\\"), [("(A|\\", "")]);
     }
 }

@@ -1,10 +1,14 @@
-//! Chooses the Go that builds the user's code, and adapts its standard library.
+//! Chooses the Go that builds the user's code, and adapts its standard library to the simulator.
+//!
+//! raftbox applies [text edits](crate::edit_list) to copies of the library's files, and shows them to the compiler
+//! through Go's flag `-overlay`. An edit *misses* if a version of Go lacks the text that it changes. Some edits are
+//! essential, and the others belong to optional features. `Toolchain::find` calls [`Chooser::choose`], which decides:
 //!
 //! | the user's Go | raftbox builds with |
 //! |---|---|
-//! | all edits fit | that Go, with a warning if it is not tested |
+//! | no edit misses | that Go, with a warning if it is not tested |
 //! | only edits of features miss | that Go, without those features |
-//! | an essential edit misses, or the edited library does not compile | the [`SUBSTITUTE`], which Go downloads |
+//! | an essential edit misses, or the edited library does not compile | the tested [`SUBSTITUTE`], which Go downloads |
 
 use super::command::{GoContext, WASI, fetch_toolchain, run_go};
 use super::flags::Flags;
@@ -43,6 +47,7 @@ pub(super) struct AdaptedGo {
 pub(super) struct Overlay {
     /// The JSON file that lists them for the compiler.
     pub(super) file: PathBuf,
+    /// The edits that it lacks.
     pub(super) lost: Vec<LostEdits>,
     /// Whether the user's own overlay is the reason for the lost edits.
     yields_to_user: bool,
@@ -51,7 +56,7 @@ pub(super) struct Overlay {
 /// An overlay, or the reason why a Go does not fit.
 type Adaptation = Result<Overlay, String>;
 
-/// The setting in which a Go is chosen.
+/// The inputs of the choice.
 pub(super) struct Chooser<'a> {
     pub(super) env: &'a GoEnv,
     pub(super) flags: &'a Flags,
@@ -120,8 +125,11 @@ impl Chooser<'_> {
     fn adapt(&self, go: &Installation) -> Result<Adaptation, ProgramError> {
         let Self { env, flags, .. } = self;
         let key = format!("{go:?} {:?} {:?} {} {}", flags.quirks(), flags.build, env.default_flags, env.experiments);
-        let memo =
-            self.cache_folder.parent().filter(|_| flags.overlay.is_none()).and_then(|cache| Memo::new(cache, &key));
+        // The key does not cover the contents of the user's overlay, so nothing is cached with one.
+        let memo = match self.cache_folder.parent() {
+            Some(cache) if flags.overlay.is_none() => Memo::new(cache, &key),
+            _ => None,
+        };
         if let Some(((adaptation, inputs, hash), _)) = memo.as_ref().and_then(Memo::read::<(Adaptation, Inputs, u64)>)
             && inputs.hash() == hash
             && adaptation.as_ref().ok().is_none_or(|overlay| overlay.file.exists())

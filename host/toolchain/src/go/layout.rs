@@ -40,6 +40,7 @@ impl Layout {
             // No timeout of raftbox: Go's own `-test.timeout` ends the test, and prints the stacks.
             timeout: u64::MAX,
             work: WORK_MAX,
+            // A seed that an earlier release has printed needs the simulator's timing of that release.
             has_schedule_5: !quirks.host_before_schedule_5,
             has_schedule_6: !quirks.host_before_schedule_6,
             has_schedule_7: !quirks.host_before_schedule_7,
@@ -62,6 +63,7 @@ impl Layout {
             ("GODEBUG".into(), godebug),
         ]);
 
+        // The Antithesis SDK prints its assertions, so it needs the runtime in which printing does not change a run.
         if flags.is_steady() {
             surroundings::ask_for_assertions(&mut settings, wasm);
         }

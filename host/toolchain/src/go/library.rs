@@ -1,4 +1,6 @@
-//! Go's standard library with changes in memory. Its [edits](crate::edit_list) name a package and a declaration.
+//! Applies [text edits](crate::edit_list) to Go's standard library, in memory. `overlay` then writes the changed files.
+//!
+//! An edit is a line from the table below. Lines with `-` follow for its old text, and lines with `+` for its new text.
 //!
 //! Go often renames and splits its files, but rarely its functions. So no edit names a file of Go. `go list` says
 //! which files a package has for WASI, and the edit searches them. `NAME` is a function, type, variable or constant,
@@ -14,7 +16,7 @@
 //! | `empty PACKAGE NAME` | leaves only the `package` clause of that file |
 //! | `rename PACKAGE` | puts `wasi` before each name in the `-` lines |
 //! | `add PACKAGE FILE [OURS]` | adds a file with the new text, or as a copy of raftbox's file `OURS` |
-//! | `linux PACKAGE NAME` | adds Linux's file with this declaration, and empties the files for WASI that clash with it |
+//! | `linux PACKAGE NAME` | adds Linux's file with this declaration, and empties the WASI files that clash with it |
 //! | `linux PACKAGE` | gives the package all its files for Linux, and no others |
 //! | `merge-linux syscall` | see [`linux_library`] |
 //!
@@ -47,19 +49,20 @@ pub(super) struct Library {
     built_files: FilesByPackage,
     /// The files that Go compiles for Linux.
     linux_files: Rc<FilesByPackage>,
-    /// The texts of the installation.
+    /// The texts of all those files, as they come with Go.
     originals: Rc<BTreeMap<String, String>>,
     /// The texts of the changed and the added files.
     pub(super) changes: BTreeMap<String, String>,
 }
 
 /// A declaration in a file.
-pub(super) struct Found {
+pub(super) struct FoundDeclaration {
     pub(super) file: String,
     /// Its text, with the comments above it.
     pub(super) range: Range<usize>,
     /// The offset of its keyword, such as `func`.
     pub(super) keyword_offset: usize,
+    /// The offset of the declared name.
     name_offset: usize,
 }
 
@@ -130,7 +133,7 @@ impl Library {
     }
 
     /// Returns the only declaration of a name in a package.
-    pub(super) fn find(&self, package: &str, name: &str) -> Result<Found, String> {
+    pub(super) fn find(&self, package: &str, name: &str) -> Result<FoundDeclaration, String> {
         only_one(self.search(&self.files(package, ".go"), name), package, name)
     }
 
@@ -140,18 +143,20 @@ impl Library {
         Ok(only_one(self.search(&files, name), &format!("{package} for Linux"), name)?.file)
     }
 
-    fn search(&self, files: &[String], name: &str) -> Vec<Found> {
+    fn search(&self, files: &[String], name: &str) -> Vec<FoundDeclaration> {
         let mut found = Vec::new();
         for file in files.iter().filter(|file| may_declare(self.text(file), name)) {
             let text = self.text(file);
             let masked = code::masked(text);
             for declaration in declarations::split(text, &masked) {
-                let Some(own) = declaration.names().into_iter().find(|own| own.qualified == name) else { continue };
-                found.push(Found {
+                let Some(declared) = declaration.names().into_iter().find(|declared| declared.qualified == name) else {
+                    continue;
+                };
+                found.push(FoundDeclaration {
                     file: file.clone(),
                     range: declaration.range(),
                     keyword_offset: declaration.start + declaration.keyword_offset(),
-                    name_offset: declaration.start + own.range.start,
+                    name_offset: declaration.start + declared.range.start,
                 });
             }
         }
@@ -194,21 +199,24 @@ impl Library {
     /// Applies one of the verbs that replace a text. Only `init` can have several declarations, which then all count.
     fn replace(&mut self, edit: &Edit<'_>) -> Result<(), String> {
         let Edit { verb, target: package, argument: name, .. } = *edit;
-        let mut places = self.search(&self.files(package, ".go"), name);
-        if places.is_empty() {
+        let mut targets = self.search(&self.files(package, ".go"), name);
+        if targets.is_empty() {
             return Err(format!("{package} does not declare {name}"));
         }
         if verb == "replace-in-file" {
-            places.iter_mut().for_each(|place| place.range = 0..self.text(&place.file).len());
+            for target in &mut targets {
+                target.range = 0..self.text(&target.file).len();
+            }
         }
 
         let old_text = edit.old_text();
-        let count_matches = |place: &Found| self.text(&place.file)[place.range.clone()].matches(&old_text).count();
-        edit.check_matches(places.iter().map(count_matches).sum(), &format!("{package}.{name}"))?;
+        let count_matches =
+            |target: &FoundDeclaration| self.text(&target.file)[target.range.clone()].matches(&old_text).count();
+        edit.check_matches(targets.iter().map(count_matches).sum(), &format!("{package}.{name}"))?;
 
-        // From the end, so that a change does not move the remaining places.
-        places.retain(|place| count_matches(place) > 0);
-        for Found { file, range, .. } in places.into_iter().rev() {
+        // From the end, so that a change does not move the remaining declarations.
+        targets.retain(|target| count_matches(target) > 0);
+        for FoundDeclaration { file, range, .. } in targets.into_iter().rev() {
             let changed = self.text(&file)[range.clone()].replace(&old_text, &edit.new_text());
             self.splice(&file, range, &changed);
         }
@@ -279,7 +287,7 @@ impl Editor for Library {
             "empty" => self.empty(&self.find(package, name)?.file),
             "rename" => {
                 for name in &edit.old_lines {
-                    let Found { file, name_offset, .. } = self.find(package, name)?;
+                    let FoundDeclaration { file, name_offset, .. } = self.find(package, name)?;
                     self.splice(&file, name_offset..name_offset, "wasi");
                 }
                 Ok(())
@@ -314,7 +322,7 @@ fn list_files(
     Ok(files)
 }
 
-fn only_one(mut found: Vec<Found>, package: &str, name: &str) -> Result<Found, String> {
+fn only_one(mut found: Vec<FoundDeclaration>, package: &str, name: &str) -> Result<FoundDeclaration, String> {
     match found.len() {
         0 => Err(format!("{package} does not declare {name}")),
         1 => Ok(found.remove(0)),

@@ -1,7 +1,7 @@
-//! Guards the programs that Go has linked into the cache.
+//! Detects damage to the programs that Go has linked into raftbox's cache. Each `go build` goes through here.
 //!
-//! Go does not link a program again if the ID at the start of its file is current. It never checks the rest, which a loss
-//! of power can have damaged. So each program has a checksum in a file beside it.
+//! Go does not link a program again if the ID at the start of its file is current. It never checks the rest, which a
+//! loss of power can have damaged. So each program has a checksum in a file beside it.
 
 use raftbox_programs::ProgramError;
 use raftbox_sim::cache;
@@ -10,7 +10,8 @@ use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::Path;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// Calls `link`, which creates or updates the program in `file`, and returns that program. A damaged one is removed first.
+/// Calls `link`, which creates or updates the program in `file`, and returns that program. A damaged one is removed
+/// first.
 pub(super) fn with_checksum(
     file: &Path,
     link: impl FnOnce() -> Result<(), ProgramError>,

@@ -1,60 +1,28 @@
-//! Gives each package the files that Go chooses for `linux/arm64` without cgo, so that a run has the code of production.
+//! Makes Go compile a package's source files for Linux, although the target is WASI. So a run has production's code.
 //!
-//! arm64 is a compromise: nearly as many modules support it as amd64, and fewer have assembler for it. A package with assembler keeps
-//! its files for WASI, which are the portable ones.
+//! `build` lists all packages twice, for `linux/arm64` without cgo and for WASI. [`choose`] picks one of the two
+//! listings for each package. The overlay (Go's list of files to read in place of others) then changes the files
+//! that Go would treat differently:
+//!
+//! ```text
+//! mmap_linux.go                           is added as mmap_linux_.go, because Go skips the suffix `_linux`
+//! lock.go, with `//go:build unix`         loses that build constraint
+//! fallback.go, with `//go:build !unix`    is hidden
+//! ```
+//!
+//! arm64 is a compromise: nearly as many modules support it as amd64, and fewer have assembler for it. A package with
+//! assembler keeps its files for WASI, which are the portable ones.
 
+use super::code::BYTE_ORDER_MARK;
 use super::listing::{ListedPackage, Listing, Listings};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 
-/// The package whose assembler raftbox replaces.
-const UNIX: &str = "golang.org/x/sys/unix";
-/// The ends of names that select files for other systems and processors.
-const OTHERS: &str = "aix android darwin dragonfly freebsd illumos ios js netbsd openbsd plan9 solaris windows zos 386 amd64 arm \
-                      loong64 mips mips64 mips64le mipsle ppc ppc64 ppc64le riscv64 s390x sparc64";
-
-/// Whether a line says for which systems its file is.
-fn is_constraint(line: &str) -> bool {
-    line.starts_with("//go:build") || line.starts_with("// +build")
-}
-
-/// Returns the part of a file before the name of its package.
-fn head(text: &str) -> &str {
-    let start = text.split_inclusive('\n').take_while(|line| !line.starts_with("package ")).map(str::len).sum();
-    &text[..start]
-}
-
-/// Returns the tags in the constraint of a file, each with its `!` if it has one.
-pub(super) fn tags(text: &str) -> Vec<&str> {
-    let lines = head(text).lines().filter(|line| is_constraint(line)).filter_map(|line| line.split_once("build"));
-    lines.flat_map(|(_, rest)| rest.split([' ', '\t', ',', '(', ')', '&', '|'])).filter(|tag| !tag.is_empty()).collect()
-}
-
-fn last_word(file: &str) -> &str {
-    file.split('.').next().and_then(|stem| stem.rsplit_once('_')).unwrap_or_default().1
-}
-
-/// Whether the name of a file, or a tag, stands for another system or processor.
-pub(super) fn is_for_others(word: &str) -> bool {
-    let word = if word.ends_with(".go") { last_word(word) } else { word };
-    OTHERS.split(' ').any(|other| other == word)
-}
-
-/// Returns a file without the lines that say for which systems it is. It keeps the version of Go that they name.
-pub(super) fn for_all_systems(text: &str) -> String {
-    let mut version =
-        tags(text).into_iter().find(|tag| tag.starts_with("go1.")).map(|tag| format!("//go:build {tag}\n"));
-    let line = |line: &str| match is_constraint(line) {
-        true => version.take_if(|_| line.starts_with("//go:")).unwrap_or_else(|| "//\n".into()),
-        false => line.to_owned(),
-    };
-    head(text).split_inclusive('\n').map(line).collect::<String>() + &text[head(text).len()..]
-}
-
-/// Returns a name under which Go compiles a file for WASI too. Go skips one such as `a_linux.go`.
-pub(super) fn name_for_all_systems(file: &str) -> String {
-    if ["linux", "arm64"].contains(&last_word(file)) { file.replacen('.', "_.", 1) } else { file.to_owned() }
-}
+/// This package gets its files for Linux in spite of its assembler, which raftbox replaces.
+const UNIX_PACKAGE: &str = "golang.org/x/sys/unix";
+/// The values of `GOOS` and `GOARCH` other than those of Linux on arm64, and of WASI.
+const OTHER_PLATFORMS: &str = "aix android darwin dragonfly freebsd illumos ios js netbsd openbsd plan9 solaris \
+    windows zos 386 amd64 arm loong64 mips mips64 mips64le mipsle ppc ppc64 ppc64le riscv64 s390x sparc64";
 
 /// The packages of a build, by their import paths.
 pub(super) type BuildPackages<'a> = BTreeMap<&'a str, ChosenPackage<'a>>;
@@ -62,39 +30,51 @@ pub(super) type BuildPackages<'a> = BTreeMap<&'a str, ChosenPackage<'a>>;
 /// A package of a build.
 #[derive(Debug)]
 pub(super) struct ChosenPackage<'a> {
-    /// The package with the files that it gets.
+    /// The listing whose files are compiled: `linux` or `wasi`.
     pub(super) package: &'a ListedPackage,
-    /// The package on Linux, and as Go would build it. It is missing on a system whose files do not import it.
+    /// The listing for Linux. `None` if no file for Linux imports the package.
     pub(super) linux: Option<&'a ListedPackage>,
+    /// The same for WASI. It has the files that Go would choose by itself.
     wasi: Option<&'a ListedPackage>,
-    /// The package that imports it.
+    /// The import path of a package that imports it. `None` if the user has named it.
     pub(super) importer: Option<&'a str>,
 }
 
-/// Returns the packages on Linux that must keep their files for WASI. `failed` are those whose other files do not compile.
+/// Returns the packages that must keep their files for WASI. `failed` are those whose files for Linux do not compile.
 pub(super) fn packages_keeping_wasi(linux: &Listing, failed: &BTreeSet<String>) -> BTreeSet<String> {
-    let needs =
-        |package: &&ListedPackage| failed.contains(&package.path) || package.path != UNIX && package.has_assembler();
-    linux.values().filter(needs).map(|package| package.path.clone()).collect()
+    let keeps_wasi = |package: &&ListedPackage| {
+        failed.contains(&package.path) || (package.path != UNIX_PACKAGE && package.has_assembler())
+    };
+    linux.values().filter(keeps_wasi).map(|package| package.path.clone()).collect()
 }
 
-/// Returns the packages of a build by their paths.
-pub(super) fn choose<'a>(Listings { linux, wasi }: &'a Listings, portable: &BTreeSet<String>) -> BuildPackages<'a> {
-    let roots = linux.values().chain(wasi.values()).filter(|package| package.is_root);
-    let (mut all, mut next) = (BTreeMap::new(), VecDeque::from_iter(roots.map(|root| (root.path.as_str(), None))));
-    while let Some((path, importer)) = next.pop_front() {
-        let (linux, wasi) = (linux.get(path), wasi.get(path));
-        // A package can also be for WASI alone.
-        let is_portable = portable.contains(path) || linux.is_some_and(|linux| linux.files.is_empty());
-        let package = if is_portable { wasi.or(linux) } else { linux.or(wasi) };
-        let Some(package) = package.filter(|_| !all.contains_key(path)) else { continue };
-        // A package under test also needs its imports for WASI: its tests for WASI run if those for Linux do not compile.
-        let imports =
-            package.imports.iter().chain(wasi.filter(|wasi| wasi.is_root).into_iter().flat_map(|wasi| &wasi.imports));
-        next.extend(imports.map(|import| (import.as_str(), Some(path))));
-        all.insert(path, ChosenPackage { package, linux, wasi, importer });
+/// Chooses the files of each package. It follows the imports of the chosen files, breadth-first from the user's
+/// packages.
+pub(super) fn choose<'a>(listings: &'a Listings, keeping_wasi: &BTreeSet<String>) -> BuildPackages<'a> {
+    let roots = listings.linux.values().chain(listings.wasi.values()).filter(|package| package.is_root);
+    let mut queue: VecDeque<_> = roots.map(|root| (root.path.as_str(), None)).collect();
+    let mut chosen = BuildPackages::new();
+    while let Some((path, importer)) = queue.pop_front() {
+        if chosen.contains_key(path) {
+            continue;
+        }
+        let linux = listings.linux.get(path);
+        let wasi = listings.wasi.get(path);
+
+        // A package can also have files for WASI alone.
+        let prefers_wasi = keeping_wasi.contains(path) || linux.is_some_and(|linux| linux.files.is_empty());
+        let Some(package) = (if prefers_wasi { wasi.or(linux) } else { linux.or(wasi) }) else { continue };
+        chosen.insert(path, ChosenPackage { package, linux, wasi, importer });
+        queue.extend(package.imports.iter().map(|import| (import.as_str(), Some(path))));
+
+        // The tests for WASI run if those for Linux do not compile. So a package under test needs their imports too.
+        if let Some(wasi) = wasi
+            && wasi.is_root
+        {
+            queue.extend(wasi.imports.iter().map(|import| (import.as_str(), Some(path))));
+        }
     }
-    all
+    chosen
 }
 
 impl ChosenPackage<'_> {
@@ -103,27 +83,100 @@ impl ChosenPackage<'_> {
         self.linux.is_some_and(|linux| std::ptr::eq(linux, self.package))
     }
 
-    /// Adds the changes by which Go compiles the chosen files, except tests. A file without a text is hidden. Stacks show a renamed file in `named`.
-    pub(super) fn enable_chosen_files(&self, changes: &mut BTreeMap<String, String>, named: &Path) {
-        let ListedPackage { files, ignored, .. } = self.package;
-        let is_code = |file: &&String| !file.ends_with("_test.go") && !file.contains(['/', '\\']);
-        let unwanted = self.wasi.map_or(ignored, |wasi| &wasi.files).difference(files);
-        for file in unwanted.filter(is_code).filter(|file| self.is_for_linux() && !is_for_others(file)) {
-            changes.entry(file.clone()).or_default();
+    /// Adds the changes that make Go compile exactly the chosen files. `linux_tests` does that for test files.
+    ///
+    /// `changes` has the new text of files by their names, and an empty text hides a file. Stack traces show a renamed
+    /// file under its old name in `folder_in_traces`.
+    pub(super) fn enable_chosen_files(&self, changes: &mut BTreeMap<String, String>, folder_in_traces: &Path) {
+        let chosen_files = &self.package.files;
+        let is_plain_source = |file: &&String| !file.ends_with("_test.go") && !file.contains(['/', '\\']);
+
+        // Hide the files that only WASI has. Without a listing for WASI, any file that Linux ignores may be one.
+        if self.is_for_linux() {
+            let wasi_files = match self.wasi {
+                Some(wasi) => &wasi.files,
+                None => &self.package.ignored,
+            };
+            for file in wasi_files.difference(chosen_files).filter(is_plain_source) {
+                if !is_for_other_platform(file) {
+                    changes.entry(file.clone()).or_default();
+                }
+            }
         }
-        for file in files.iter().filter(is_code).filter(|file| self.wasi.is_none_or(|wasi| !wasi.files.contains(*file)))
-        {
+
+        // Enable the files that Go would skip for their name or their build constraint.
+        for file in chosen_files.iter().filter(is_plain_source) {
+            if self.wasi.is_some_and(|wasi| wasi.files.contains(file)) {
+                continue;
+            }
             let text = changes.get(file).cloned().unwrap_or_else(|| self.package.read(file));
-            let text = text.trim_start_matches('\u{feff}');
+            let text = text.trim_start_matches(BYTE_ORDER_MARK);
             let new_name = name_for_all_systems(file);
             if new_name != *file {
-                let text = format!("//line {}:1\n{}", named.join(file).display(), for_all_systems(text));
+                let text = format!("//line {}:1\n{}", folder_in_traces.join(file).display(), for_all_systems(text));
                 changes.insert(new_name, text);
-            } else if !tags(text).is_empty() {
+            } else if !build_tags(text).is_empty() {
                 changes.insert(file.clone(), for_all_systems(text));
             }
         }
     }
+}
+
+/// Returns the text of a file without its build constraints, except for a required version of Go. No line moves.
+pub(super) fn for_all_systems(text: &str) -> String {
+    let mut version_tag = build_tags(text).into_iter().find(|tag| tag.starts_with("go1."));
+    let (header, body) = text.split_at(before_package_clause(text).len());
+
+    let mut new_text = String::new();
+    for line in header.split_inclusive('\n') {
+        if !is_build_constraint(line) {
+            new_text += line;
+        } else if line.starts_with("//go:")
+            && let Some(tag) = version_tag.take()
+        {
+            new_text.extend(["//go:build ", tag, "\n"]);
+        } else {
+            new_text += "//\n";
+        }
+    }
+    new_text + body
+}
+
+/// Returns a name under which Go compiles a file for WASI too: `a_linux.go` becomes `a_linux_.go`.
+pub(super) fn name_for_all_systems(file: &str) -> String {
+    if ["linux", "arm64"].contains(&platform_suffix(file)) { file.replacen('.', "_.", 1) } else { file.to_owned() }
+}
+
+/// Returns the tags in the build constraints of a file: `linux` and `!race` for `//go:build linux && !race`.
+pub(super) fn build_tags(text: &str) -> Vec<&str> {
+    let mut tags = Vec::new();
+    for line in before_package_clause(text).lines().filter(|line| is_build_constraint(line)) {
+        let (_, expression) = line.split_once("build").unwrap_or_default();
+        tags.extend(expression.split([' ', '\t', ',', '(', ')', '&', '|']).filter(|tag| !tag.is_empty()));
+    }
+    tags
+}
+
+/// Whether a file name such as `a_windows.go`, or a build tag such as `windows`, names one of [`OTHER_PLATFORMS`].
+pub(super) fn is_for_other_platform(file_or_tag: &str) -> bool {
+    let platform = if file_or_tag.ends_with(".go") { platform_suffix(file_or_tag) } else { file_or_tag };
+    OTHER_PLATFORMS.split(' ').any(|other| other == platform)
+}
+
+fn is_build_constraint(line: &str) -> bool {
+    line.starts_with("//go:build") || line.starts_with("// +build")
+}
+
+fn before_package_clause(text: &str) -> &str {
+    let len = text.split_inclusive('\n').take_while(|line| !line.starts_with("package ")).map(str::len).sum();
+    &text[..len]
+}
+
+/// Returns the `linux` of `mmap_linux.go`. A name without `_` has an empty suffix.
+fn platform_suffix(file: &str) -> &str {
+    let stem = file.split('.').next().unwrap_or_default();
+    let (_, suffix) = stem.rsplit_once('_').unwrap_or_default();
+    suffix
 }
 
 #[cfg(test)]

@@ -1,11 +1,15 @@
-//! Gives the package `syscall` for WASI the declarations that Go has for `linux/arm64`. They come from the user's Go.
+//! Merges Go's package `syscall` for `linux/arm64` into the one for WASI, so that code for Linux compiles and works.
 //!
-//! If a name is declared twice, the first of these wins:
+//! Both come from the user's Go. raftbox adds files of its own, whose `calls.go` emulates Linux's system calls. If
+//! several files declare a name, the first of these wins, and the other declarations are removed:
 //!
 //! 1. raftbox's files;
 //! 2. a function for WASI that does more than return `ENOSYS`;
-//! 3. the files for Linux, whose functions make their system calls through the table in `calls.go`;
+//! 3. the files for Linux;
 //! 4. the rest of the files for WASI.
+//!
+//! For example, `Fsync` comes from raftbox's files, although both systems have it. The constant `AF_ALG`, which WASI
+//! lacks, comes from Linux.
 
 use super::code::{identifier, masked};
 use super::declarations::{self, Declaration};
@@ -14,7 +18,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 const PACKAGE: &str = "syscall";
-/// One name from each file for Linux that the package gets.
+/// One name from each file for Linux that the package gets. Go renames its files more often than their declarations.
 const LINUX_NAMES: [&str; 14] = [
     "FcntlFlock",
     "LsfStmt",
@@ -41,22 +45,26 @@ const PROCESS_NAMES: [&str; 2] = ["SysProcIDMap", "ForkLock"];
 struct File {
     path: String,
     text: String,
+    /// The text with blanks inside comments and strings.
     masked: String,
     /// Whether it is one of those that [`PROCESS_NAMES`] selects.
     needs_runtime: bool,
 }
 
 impl File {
-    fn read(library: &Library, path: String, needs_runtime: bool) -> Self {
+    fn read(library: &Library, path: String) -> Self {
         let text = library.text(&path).to_owned();
-        Self { path, masked: masked(&text), text, needs_runtime }
+        Self { path, masked: masked(&text), text, needs_runtime: false }
     }
 
     /// Returns the declarations that can work on WASI.
     fn declarations(&self) -> Vec<Declaration<'_>> {
         let mut all = declarations::split(&self.text, &self.masked);
         if self.needs_runtime {
-            all.retain(|one| !one.is("var") && (!one.is("func") || one.code.contains("{ return ")));
+            all.retain(|declaration| {
+                let is_long_function = declaration.is("func") && !declaration.code.contains("{ return ");
+                !declaration.is("var") && !is_long_function
+            });
         }
         all
     }
@@ -72,22 +80,23 @@ pub(super) fn merge(library: &mut Library) -> Result<(), String> {
     let own_names: BTreeSet<String> = own_paths.iter().flat_map(|path| library.names_in(path)).collect();
 
     let wasi_paths = library.files_only_for_wasi(PACKAGE);
-    let wasi_files: Vec<File> = wasi_paths.into_iter().map(|path| File::read(library, path, false)).collect();
+    let wasi_files: Vec<File> = wasi_paths.into_iter().map(|path| File::read(library, path)).collect();
     let linux_files = read_linux_files(library)?;
-    let numbers = File::read(library, library.find_linux_file(PACKAGE, NUMBER_NAME)?, false);
-    let working_names = names_of(&wasi_files, &works);
+    let numbers = File::read(library, library.find_linux_file(PACKAGE, NUMBER_NAME)?);
+    let working_names = names_of(&wasi_files, &is_working_function);
     let linux_names = names_of(&linux_files, &|_| true);
 
     for file in &wasi_files {
         let is_taken = |declaration: &Declaration<'_>, name: &str| {
-            own_names.contains(name) || !works(declaration) && linux_names.contains(name)
+            own_names.contains(name) || (!is_working_function(declaration) && linux_names.contains(name))
         };
-        library.write(PACKAGE, &file.path, without(&file.declarations(), &is_taken));
+        library.write(PACKAGE, &file.path, file_without_taken_names(&file.declarations(), &is_taken));
     }
     for file in &linux_files {
         let is_taken = |_: &Declaration<'_>, name: &str| own_names.contains(name) || working_names.contains(name);
+        // Go would skip `syscall/lsf_linux.go` for its suffix, so it becomes `syscall/raftbox_lsf_linux_.go`.
         let path = file.path.replace('/', "/raftbox_").replace(".go", "_.go");
-        library.write(PACKAGE, &path, without(&file.declarations(), &is_taken));
+        library.write(PACKAGE, &path, file_without_taken_names(&file.declarations(), &is_taken));
     }
     library.write(PACKAGE, "syscall/raftbox_names.go", call_names(&numbers.declarations()));
     Ok(())
@@ -99,7 +108,7 @@ fn read_linux_files(library: &Library) -> Result<Vec<File>, String> {
     for name in LINUX_NAMES.into_iter().chain(PROCESS_NAMES) {
         let path = library.find_linux_file(PACKAGE, name)?;
         if files.iter().all(|file| file.path != path) {
-            files.push(File::read(library, path, PROCESS_NAMES.contains(&name)));
+            files.push(File { needs_runtime: PROCESS_NAMES.contains(&name), ..File::read(library, path) });
         }
     }
     Ok(files)
@@ -113,16 +122,17 @@ fn names_of(files: &[File], is_wanted: &dyn Fn(&Declaration<'_>) -> bool) -> BTr
 }
 
 /// Whether a declaration is a function, not a method, that does more than return `ENOSYS`.
-fn works(declaration: &Declaration<'_>) -> bool {
+fn is_working_function(declaration: &Declaration<'_>) -> bool {
     let body: Vec<&str> = declaration.code.lines().skip(1).take(3).collect();
     let is_stub = matches!(body[..], [only, "}"] if only.ends_with(" ENOSYS"));
     declaration.is("func") && !declaration.is("func (") && !is_stub
 }
 
-/// Returns a file for all systems, without some names and the imports that only they need.
-fn without(all: &[Declaration<'_>], is_taken: &dyn Fn(&Declaration<'_>, &str) -> bool) -> String {
+/// Returns a file with these declarations and no build constraint. It lacks the names that another file has taken,
+/// and the imports that only they need, because Go rejects an unused import.
+fn file_without_taken_names(all: &[Declaration<'_>], is_taken: &dyn Fn(&Declaration<'_>, &str) -> bool) -> String {
     let mut body = String::new();
-    let mut code = String::new();
+    let mut masked_body = String::new();
     for declaration in all.iter().filter(|one| !one.is("import") && !one.is("package")) {
         let mut taken_names = declaration.names();
         taken_names.retain(|name| is_taken(declaration, &name.qualified));
@@ -137,15 +147,15 @@ fn without(all: &[Declaration<'_>], is_taken: &dyn Fn(&Declaration<'_>, &str) ->
             text.replace_range(name.range, "_");
         }
         body += &text;
-        code += declaration.code;
+        masked_body += declaration.code;
     }
 
     let mut file = String::from("package syscall\n\nimport _ \"unsafe\"\n");
     let import_lines =
         all.iter().filter(|one| one.is("import")).flat_map(|one| one.text[one.keyword_offset()..].lines());
     for import in import_lines.map(|line| line.trim_start_matches("import").trim()).filter(|line| line.ends_with('"')) {
-        if uses_import(&code, import) {
-            writeln!(file, "import {import}").expect("a text has room");
+        if uses_import(&masked_body, import) {
+            writeln!(file, "import {import}").expect("writing to a string cannot fail");
         }
     }
     file + &body
@@ -163,7 +173,7 @@ fn call_names(numbers: &[Declaration<'_>]) -> String {
     let mut cases = String::new();
     for name in numbers.iter().flat_map(Declaration::names) {
         let word = name.qualified.trim_start_matches("SYS_").to_lowercase();
-        writeln!(cases, "\t{{{}, \"{word}\"}},", name.qualified).expect("a text has room");
+        writeln!(cases, "\t{{{}, \"{word}\"}},", name.qualified).expect("writing to a string cannot fail");
     }
     format!(
         "package syscall\n\nvar raftboxCallNames = [...]struct {{\n\tnumber uintptr\n\tname string\n}}{{\n{cases}}}\n"
@@ -182,6 +192,6 @@ mod tests {
         let all = declarations::split(text, &code);
         let expected = "package syscall\n\nimport _ \"unsafe\"\nimport \"a/two\"\n\nconst (\n\t_ = iota // (\n\tB\n)\n\n\
                         func (t *T) A() { two.F(\"one.\") }\n";
-        assert_eq!(without(&all, &|_, name| name.starts_with('A')), expected);
+        assert_eq!(file_without_taken_names(&all, &|_, name| name.starts_with('A')), expected);
     }
 }

@@ -1,4 +1,15 @@
-//! Asks Go which packages and files a build has on some system. The standard library is left out.
+//! Runs `go list -deps`, to learn which packages and files a build has on a platform.
+//!
+//! `build` compares the listings for Linux and for WASI. They omit the standard library. Go prints one line for each
+//! package, in the template [`FORMAT`]. Tabs separate its columns, and `|` the items of a list:
+//!
+//! | column | example |
+//! |---|---|
+//! | import path, folder, whether it is only a dependency | `a.org/b/log`, `/cache/b@v1/log`, `true` |
+//! | its module's path, version, folder and `go.mod` | `a.org/b`, `v1`, `/cache/b@v1`, `/cache/v1.mod` |
+//! | lists of Go files, ignored files, assembler, included files and imports | `log.go\|sync.go`, … |
+//!
+//! The line of a package of the standard library has only its folder.
 
 use super::command::{BuildKind, Platform, run_go};
 use super::{Toolchain, flags::Flags};
@@ -7,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
-/// The module of a package.
+/// The Go module of a package.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Module {
     /// It is empty for sources without a module.
@@ -24,8 +35,9 @@ pub(super) struct ListedPackage {
     pub(super) path: String,
     pub(super) folder: PathBuf,
     pub(super) module: Module,
-    /// Whether a pattern names it.
+    /// Whether the command line names it, so that it is not only a dependency.
     pub(super) is_root: bool,
+    /// The Go files that are compiled.
     pub(super) files: BTreeSet<String>,
     /// The Go files that are for other systems or tags, or need cgo.
     pub(super) ignored: BTreeSet<String>,
@@ -40,6 +52,7 @@ impl ListedPackage {
         !self.module.path.is_empty()
     }
 
+    /// Returns the text of one of its files, or an empty text.
     pub(super) fn read(&self, file: &str) -> String {
         fs::read(self.folder.join(file)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
     }
@@ -65,49 +78,33 @@ const FORMAT: &str = "{{if and .Dir (not .Standard)}}{{.ImportPath}}\t{{.Dir}}\t
     {{join .GoFiles \"|\"}}\t{{join .IgnoredGoFiles \"|\"}}\t{{join .SFiles \"|\"}}\t\
     {{join .EmbedFiles \"|\"}}|{{join .HFiles \"|\"}}\t{{join .Imports \"|\"}}{{else}}{{.Dir}}{{end}}";
 
-/// Adds the lines of `go list`. The variants of a package for a test are in the same folder, and join it.
-fn read(lines: &str, listing: &mut Listing) {
-    let plain = |path: &str| path.split(" [").next().unwrap_or(path).to_owned();
-    let mut paths: BTreeMap<&str, String> = BTreeMap::new();
-    for line in lines.lines() {
-        let parts: Vec<&str> = line.split('\t').collect();
-        let [package, folder, is_dependency, path, version, own, file, ref lists @ ..] = parts[..] else { continue };
-        // Go reports no folder for a vendored module, so it is derived from the folder of the package.
-        let package = paths.entry(folder).or_insert_with(|| plain(package));
-        let inner = package.strip_prefix(path).unwrap_or_default().trim_start_matches('/');
-        let vendored = || folder.strip_suffix(inner).unwrap_or(folder).trim_end_matches(['/', '\\']);
-        let own = if own.is_empty() { vendored() } else { own }.into();
-        let module = Module { path: path.into(), version: version.into(), folder: own, file: file.into() };
-        let new = || ListedPackage { path: package.clone(), folder: folder.into(), module, ..ListedPackage::default() };
-        let ListedPackage { is_root, files, ignored, assembler, included_files, imports, .. } =
-            listing.entry(package.clone()).or_insert_with(new);
-        *is_root |= is_dependency == "false";
-        for (set, list) in [files, ignored, assembler, included_files, imports].into_iter().zip(lists) {
-            set.extend(list.split('|').filter(|name| !name.is_empty()).map(plain));
-        }
-    }
-}
-
 impl Toolchain {
-    /// Adds the packages that some patterns need on a system.
+    /// Adds the packages that match `patterns` on a platform to `listing`, with their dependencies.
     pub(super) fn list(
         &self,
         patterns: &[String],
         kind: BuildKind,
         flags: &Flags,
-        system: Platform,
+        platform: Platform,
         listing: &mut Listing,
     ) -> Result<(), ProgramError> {
-        let build = flags.build_flags_without_vet();
-        let with_tests = kind == BuildKind::Tests;
-        let list = ["list", "-e", "-deps", &format!("-test={with_tests}"), "-f", FORMAT].map(str::to_owned).to_vec();
-        let lines = run_go(&[list, build, patterns.to_vec()].concat(), self.context(flags), system)?;
-        read(&lines, listing);
+        let test_flag = format!("-test={}", kind == BuildKind::Tests);
+        let mut args = ["list", "-e", "-deps", &test_flag, "-f", FORMAT].map(str::to_owned).to_vec();
+        args.extend(flags.build_flags_without_vet());
+        args.extend_from_slice(patterns);
+        let output = run_go(&args, self.context(flags), platform)?;
+
+        parse_into(&output, listing);
+        self.record_inputs(&output, listing);
+        Ok(())
+    }
+
+    /// Records the folders and files that the build reads, so that a cached program is dropped when one changes.
+    fn record_inputs(&self, output: &str, listing: &Listing) {
         let mut inputs = self.inputs.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        // A package of the standard library has only its folder.
-        inputs
-            .packages
-            .extend(lines.lines().filter(|line| !line.is_empty() && !line.contains('\t')).map(PathBuf::from));
+        let standard_folders = output.lines().filter(|line| !line.is_empty() && !line.contains('\t'));
+        inputs.packages.extend(standard_folders.map(PathBuf::from));
+
         // People also edit Go's cache of modules, to try a fix in a library. They add no embedded files there.
         for package in listing.values() {
             inputs.packages.insert(package.folder.clone());
@@ -115,11 +112,55 @@ impl Toolchain {
                 inputs.files.extend(package.included_files.iter().map(|name| package.folder.join(name)));
             } else {
                 inputs.files.insert(package.module.folder.join("go.mod"));
-                inputs.is_open |= !package.included_files.is_empty();
+                inputs.is_incomplete |= !package.included_files.is_empty();
             }
         }
-        Ok(())
     }
+}
+
+/// Adds the output of `go list` to a listing.
+///
+/// Go lists the tests of `kv` as further packages, such as `kv_test [kv.test]`. All packages of one folder are merged.
+fn parse_into(output: &str, listing: &mut Listing) {
+    let mut paths_by_folder: BTreeMap<&str, String> = BTreeMap::new();
+    for line in output.lines() {
+        let columns: Vec<&str> = line.split('\t').collect();
+        let [import_path, folder, is_dependency, module_path, version, module_folder, go_mod, ref lists @ ..] =
+            columns[..]
+        else {
+            continue;
+        };
+        let path = paths_by_folder.entry(folder).or_insert_with(|| without_test_suffix(import_path));
+
+        let module_folder =
+            if module_folder.is_empty() { vendored_module_folder(path, folder, module_path) } else { module_folder };
+        let module = Module {
+            path: module_path.into(),
+            version: version.into(),
+            folder: module_folder.into(),
+            file: go_mod.into(),
+        };
+        let new_package =
+            ListedPackage { path: path.clone(), folder: folder.into(), module, ..ListedPackage::default() };
+
+        let ListedPackage { is_root, files, ignored, assembler, included_files, imports, .. } =
+            listing.entry(path.clone()).or_insert(new_package);
+        *is_root |= is_dependency == "false";
+        for (set, list) in [files, ignored, assembler, included_files, imports].into_iter().zip(lists) {
+            set.extend(list.split('|').filter(|name| !name.is_empty()).map(without_test_suffix));
+        }
+    }
+}
+
+/// Returns the `kv` of `kv [kv.test]`.
+fn without_test_suffix(path: &str) -> String {
+    path.split(" [").next().unwrap_or(path).to_owned()
+}
+
+/// Derives the folder of a vendored module, which Go does not report, from the folder of one of its packages.
+fn vendored_module_folder<'a>(package_path: &str, package_folder: &'a str, module_path: &str) -> &'a str {
+    let path_in_module = package_path.strip_prefix(module_path).unwrap_or_default().trim_start_matches('/');
+    package_folder.strip_suffix(path_in_module).unwrap_or(package_folder).trim_end_matches(['/', '\\'])
 }
 
 #[cfg(test)]
@@ -134,7 +175,7 @@ mod tests {
             mine\t/mine\tfalse\tmine\t\t/mine\t/mine/go.mod\tm.go\t\t\t|\t\n\
             mine_test [mine.test]\t/mine\tfalse\tmine\t\t/mine\t/mine/go.mod\tm_test.go\t\t\t|\tmine [mine.test]\n";
         let mut listing = Listing::new();
-        read(lines, &mut listing);
+        parse_into(lines, &mut listing);
         let folders = Vec::from_iter(listing.values().map(|package| package.module.folder.to_str().unwrap()));
         assert_eq!(folders, ["/cache/b@v1", "/mine/vendor/c.org/sys", "/mine"]);
         let ListedPackage { files, imports, is_root, .. } = &listing["mine"];

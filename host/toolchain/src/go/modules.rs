@@ -22,6 +22,7 @@
 //! Go writes the new path into the program. A program with `-trimpath` must be the same on any machine, so it gets the
 //! *virtual* form: a relative path, to a folder that exists only in the overlay.
 
+use super::code::BYTE_ORDER_MARK;
 use super::command::{BuildKind, WASI, run_go};
 use super::edits::{self, MODULES, STEADY, WATCH};
 use super::flags::Flags;
@@ -299,7 +300,7 @@ impl OverlayBuilder<'_> {
 
         if self.flags.is_adapter && package.folder == self.root_package.folder {
             for name in &package.files {
-                let text = adapter::in_package_main(package.read(name).trim_start_matches('\u{feff}'));
+                let text = adapter::in_package_main(package.read(name).trim_start_matches(BYTE_ORDER_MARK));
                 changes.insert(name.clone(), format!("//line {}:1:1\n{text}", folder_in_traces.join(name).display()));
             }
         }

@@ -1,15 +1,28 @@
-//! Finds the packages that need cgo or assembler, before the build. It says who imports them, and how to do without.
+//! Finds the Go packages of a build that need cgo or assembler, which WebAssembly lacks.
+//!
+//! Go's own errors would only name undefined symbols. So `build` calls [`needs`] first, whose messages show the chain
+//! of imports, and how to do without the package:
+//!
+//! ```text
+//! c.org/zstd needs cgo, which cannot run in raftbox: it compiles Go to WebAssembly
+//!   app
+//!   imports b.org/db
+//!   imports c.org/zstd
+//!   hint: with -tags nozstd, b.org/db does not import it
+//! ```
 
 use super::code;
 use super::edits::MODULES;
-use super::linux_files::{ChosenPackage, is_for_others, tags};
+use super::linux_files::{BuildPackages, ChosenPackage, build_tags, is_for_other_platform};
 use super::listing::ListedPackage;
-use std::collections::BTreeMap;
 
-/// Packages that compile without cgo, and then fail when they are used, with what to use instead.
+/// Packages that compile without cgo, and then fail when they are used. Each has a replacement in pure Go.
 const STUBS: [(&str, &str); 1] = [("github.com/mattn/go-sqlite3", "modernc.org/sqlite")];
-/// The tags that Go sets, beside those of other systems.
-const SET: [&str; 9] = ["arm64", "cgo", "gc", "gccgo", "ignore", "linux", "unix", "wasip1", "wasm"];
+/// The build tags with a fixed meaning, beside those of other platforms and of Go's versions.
+const BUILT_IN_TAGS: [&str; 9] = ["arm64", "cgo", "gc", "gccgo", "ignore", "linux", "unix", "wasip1", "wasm"];
+const CGO_IMPORT: &str = "import \"C\"";
+const CGO_HINT: &str =
+    "keep your use of C in files with `//go:build cgo`, and replace it in one with `//go:build !cgo`";
 
 /// How certain it is that a package cannot run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,102 +38,145 @@ pub(super) enum Certainty {
 /// A package that needs native code.
 #[derive(Debug)]
 pub(super) struct NativeNeed {
+    /// The import path of the package.
     pub(super) path: String,
     pub(super) certainty: Certainty,
+    /// The message for the user.
     pub(super) text: String,
 }
 
-fn is_own_tag(tag: &str) -> bool {
-    !SET.contains(&tag) && !is_for_others(tag) && !tag.starts_with("go1.")
-}
-
-fn uses_cgo(package: &ListedPackage) -> bool {
-    let is_cgo =
-        |text: String| text.lines().any(|line| line.trim() == "import \"C\"") && !tags(&text).contains(&"ignore");
-    package
-        .ignored
-        .iter()
-        .filter(|file| !is_for_others(file) && !file.ends_with("_test.go"))
-        .map(|file| package.read(file))
-        .any(is_cgo)
-}
-
-/// Whether a package declares a function that it does not define.
-fn lacks_a_body(package: &ListedPackage) -> bool {
-    let lacks = |text: String| {
-        let is_bare =
-            |line: &str| line.starts_with("func ") && !line.contains('{') && !line.trim_end().ends_with(['(', ',']);
-        !text.contains("//go:linkname") && code::masked(&text).lines().any(is_bare)
-    };
-    !package.has_assembler() && package.files.iter().map(|file| package.read(file)).any(lacks)
-}
-
-/// Returns advice on a tag with which a package imports another no more.
-fn way_around(importer: &ListedPackage, imported: &str) -> Option<String> {
-    let texts = importer.files.iter().map(|file| importer.read(file));
-    let texts = Vec::from_iter(texts.filter(|text| text.contains(&format!("\"{imported}\""))));
-    let in_all =
-        |tag: &&str| is_own_tag(tag.trim_start_matches('!')) && texts.iter().all(|text| tags(text).contains(tag));
-    Some(match tags(texts.first()?).into_iter().find(in_all)?.split_once('!') {
-        Some((_, tag)) => format!("with -tags {tag}, {} does not import it", importer.path),
-        None => format!("{} imports it only with the tag {}", importer.path, tags(&texts[0]).into_iter().find(in_all)?),
-    })
-}
-
-/// Returns advice on a tag with which a package has other files.
-fn portable_tag(package: &ListedPackage) -> Option<String> {
-    let texts =
-        Vec::from_iter(package.ignored.iter().filter(|file| !is_for_others(file)).map(|file| package.read(file)));
-    let portable = texts.iter().filter(|text| !text.contains("import \"C\""));
-    let tag = portable.flat_map(|text| tags(text)).find(|tag| !tag.starts_with('!') && is_own_tag(tag))?;
-    Some(format!("with -tags {tag}, it has other files"))
-}
-
-fn need(all: &BTreeMap<&str, ChosenPackage<'_>>, chosen: &ChosenPackage<'_>) -> Option<NativeNeed> {
-    let (package, linux) = (chosen.package, chosen.linux?);
-    let stub = STUBS.iter().find(|(path, _)| *path == package.path);
-    let has_replacement = || package.files.iter().any(|file| tags(&package.read(file)).contains(&"!cgo"));
-    let (certainty, what) = if MODULES.iter().any(|patch| patch.module == package.module.path) {
-        return None;
-    } else if stub.is_some() {
-        (Certainty::Stub, "cgo")
-    } else if !chosen.is_for_linux() && linux.has_assembler() {
-        (package.files.is_empty() || lacks_a_body(package)).then_some((Certainty::Certain, "assembler"))?
-    } else if package.files.is_empty() {
-        uses_cgo(linux).then_some((Certainty::Certain, "cgo"))?
-    } else {
-        (uses_cgo(linux) && !has_replacement()).then_some((Certainty::Likely, "cgo"))?
-    };
-    let mut chain =
-        Vec::from_iter(std::iter::successors(Some(chosen), |last| all.get(last.importer?)).map(|one| one.package));
-    chain.reverse();
-    let around = chain.windows(2).rev().find_map(|pair| way_around(pair[0], &pair[1].path));
-    let advice = stub
-        .map(|(_, other)| format!("{other} works"))
-        .into_iter()
-        .chain(portable_tag(package).filter(|_| stub.is_none()))
-        .chain(around);
-    let mut advice = Vec::from_iter(advice);
-    if advice.is_empty() && what == "cgo" {
-        advice.push(
-            "keep your use of C in files with `//go:build cgo`, and replace it in one with `//go:build !cgo`".into(),
-        );
-    }
-    let lines = chain
-        .iter()
-        .enumerate()
-        .filter(|_| chain.len() > 1)
-        .map(|(place, one)| format!("\n  {}{}", if place > 0 { "imports " } else { "" }, one.path));
-    let lines: String = lines.chain(advice.iter().map(|advice| format!("\n  hint: {advice}"))).collect();
-    let path = package.path.clone();
-    Some(NativeNeed {
-        text: format!("{path} needs {what}, which cannot run in raftbox: it compiles Go to WebAssembly{lines}"),
-        path,
-        certainty,
-    })
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NativeCode {
+    Cgo,
+    Assembler,
 }
 
 /// Returns the packages of a build that need native code.
-pub(super) fn needs(all: &BTreeMap<&str, ChosenPackage<'_>>) -> Vec<NativeNeed> {
-    all.values().filter_map(|chosen| need(all, chosen)).collect()
+pub(super) fn needs(packages: &BuildPackages<'_>) -> Vec<NativeNeed> {
+    let mut needs = Vec::new();
+    for chosen in packages.values() {
+        if let Some((certainty, native_code)) = diagnose(chosen) {
+            let text = describe(packages, chosen, native_code);
+            needs.push(NativeNeed { path: chosen.package.path.clone(), certainty, text });
+        }
+    }
+    needs
+}
+
+/// Returns the native code that a package needs, if it needs any.
+fn diagnose(chosen: &ChosenPackage<'_>) -> Option<(Certainty, NativeCode)> {
+    let package = chosen.package;
+    let linux = chosen.linux?;
+    let is_patched_by_raftbox = MODULES.iter().any(|patch| patch.module == package.module.path);
+    if is_patched_by_raftbox {
+        return None;
+    }
+    if stub_replacement(package).is_some() {
+        return Some((Certainty::Stub, NativeCode::Cgo));
+    }
+
+    // A package with assembler has got its portable files instead. These may be complete.
+    if !chosen.is_for_linux() && linux.has_assembler() {
+        let is_incomplete = package.files.is_empty() || has_function_without_body(package);
+        return if is_incomplete { Some((Certainty::Certain, NativeCode::Assembler)) } else { None };
+    }
+
+    if !uses_cgo(linux) {
+        None
+    } else if package.files.is_empty() {
+        Some((Certainty::Certain, NativeCode::Cgo))
+    } else if package.files.iter().any(|file| build_tags(&package.read(file)).contains(&"!cgo")) {
+        None
+    } else {
+        Some((Certainty::Likely, NativeCode::Cgo))
+    }
+}
+
+fn stub_replacement(package: &ListedPackage) -> Option<&'static str> {
+    STUBS.iter().find(|(path, _)| *path == package.path).map(|(_, replacement)| *replacement)
+}
+
+/// Whether a package has a file for cgo. The listing is made without cgo, so Go reports such a file as ignored.
+fn uses_cgo(package: &ListedPackage) -> bool {
+    let candidates = package.ignored.iter().filter(|file| !is_for_other_platform(file) && !file.ends_with("_test.go"));
+    let mut texts = candidates.map(|file| package.read(file));
+    texts.any(|text| text.lines().any(|line| line.trim() == CGO_IMPORT) && !build_tags(&text).contains(&"ignore"))
+}
+
+/// Whether a package declares a function that neither Go code, assembler nor `//go:linkname` defines.
+fn has_function_without_body(package: &ListedPackage) -> bool {
+    if package.has_assembler() {
+        return false;
+    }
+    let lacks_body = |line: &str| {
+        let continues_on_next_line = line.trim_end().ends_with(['(', ',']);
+        line.starts_with("func ") && !line.contains('{') && !continues_on_next_line
+    };
+    let mut texts = package.files.iter().map(|file| package.read(file));
+    texts.any(|text| !text.contains("//go:linkname") && code::masked(&text).lines().any(lacks_body))
+}
+
+/// Returns the message about a package that needs native code.
+fn describe(packages: &BuildPackages<'_>, chosen: &ChosenPackage<'_>, native_code: NativeCode) -> String {
+    let package = chosen.package;
+    let importers = std::iter::successors(Some(chosen), |imported| packages.get(imported.importer?));
+    let mut import_chain: Vec<&ListedPackage> = importers.map(|link| link.package).collect();
+    import_chain.reverse();
+
+    let mut hints = Vec::new();
+    match stub_replacement(package) {
+        Some(replacement) => hints.push(format!("{replacement} works")),
+        None => hints.extend(hint_on_portable_files(package)),
+    }
+    hints.extend(import_chain.windows(2).rev().find_map(|pair| hint_on_avoiding_import(pair[0], &pair[1].path)));
+    if hints.is_empty() && native_code == NativeCode::Cgo {
+        hints.push(CGO_HINT.into());
+    }
+
+    let needed = match native_code {
+        NativeCode::Cgo => "cgo",
+        NativeCode::Assembler => "assembler",
+    };
+    let mut lines =
+        vec![format!("{} needs {needed}, which cannot run in raftbox: it compiles Go to WebAssembly", package.path)];
+    if let [root, imported @ ..] = &import_chain[..]
+        && !imported.is_empty()
+    {
+        lines.push(root.path.clone());
+        lines.extend(imported.iter().map(|package| format!("imports {}", package.path)));
+    }
+    lines.extend(hints.iter().map(|hint| format!("hint: {hint}")));
+    lines.join("\n  ")
+}
+
+/// Looks for a custom build tag on all files of `importer` that import a package. That tag switches the import.
+fn hint_on_avoiding_import(importer: &ListedPackage, imported_path: &str) -> Option<String> {
+    let texts = importer.files.iter().map(|file| importer.read(file));
+    let importing_texts: Vec<String> = texts.filter(|text| text.contains(&format!("\"{imported_path}\""))).collect();
+
+    let is_on_all_files = |tag: &str| importing_texts.iter().all(|text| build_tags(text).contains(&tag));
+    let candidates = build_tags(importing_texts.first()?);
+    let tag = candidates.into_iter().find(|tag| is_custom_tag(tag.trim_start_matches('!')) && is_on_all_files(tag))?;
+    Some(match tag.split_once('!') {
+        Some((_, negated_tag)) => format!("with -tags {negated_tag}, {} does not import it", importer.path),
+        None => format!("{} imports it only with the tag {tag}", importer.path),
+    })
+}
+
+/// Looks for a custom build tag, such as `purego`, that enables other files of a package without cgo.
+fn hint_on_portable_files(package: &ListedPackage) -> Option<String> {
+    let ignored_files = package.ignored.iter().filter(|file| !is_for_other_platform(file));
+    for text in ignored_files.map(|file| package.read(file)) {
+        if !text.contains(CGO_IMPORT)
+            && let Some(tag) = build_tags(&text).into_iter().find(|tag| !tag.starts_with('!') && is_custom_tag(tag))
+        {
+            return Some(format!("with -tags {tag}, it has other files"));
+        }
+    }
+    None
+}
+
+/// Whether the user can set a tag with `-tags`.
+fn is_custom_tag(tag: &str) -> bool {
+    !BUILT_IN_TAGS.contains(&tag) && !is_for_other_platform(tag) && !tag.starts_with("go1.")
 }

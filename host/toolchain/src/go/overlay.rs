@@ -1,4 +1,14 @@
-//! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
+//! Edits Go's standard library, and writes the result as an *overlay*, so that the installed Go stays as it is.
+//!
+//! An overlay is a JSON file for Go's flag `-overlay`. It maps the path of a source file to the file that the compiler
+//! reads in its place. An empty path hides the source file:
+//!
+//! ```text
+//! {"Replace": {"GOROOT/src/os/file.go": "CACHE/overlay-HASH/7.go", "/app/fallback.go": ""}}
+//! ```
+//!
+//! `installation` writes an [`EditedLibrary`] once for each Go. `modules` then [`extend`]s that overlay for each build.
+//! The user can pass an overlay too. Its entries are kept, and have priority over raftbox's edits.
 
 use super::command::GoContext;
 use super::edits;
@@ -22,6 +32,7 @@ pub(super) struct EditedLibrary {
     pub(super) packages: BTreeSet<&'static str>,
     /// The files that the user's own overlay replaces.
     user_files: Map<String, Value>,
+    /// The edits that did not find their text.
     pub(super) misses: Vec<Miss>,
     /// The `.edits` files that are left out.
     pub(super) lost: Vec<LostEdits>,
@@ -52,7 +63,7 @@ impl EditedLibrary {
         context: GoContext<'_>,
     ) -> Result<Self, ProgramError> {
         let user_files = match &flags.overlay {
-            Some(file) => replaced(file)?,
+            Some(file) => read_replacements(file)?,
             None => Map::new(),
         };
         let user_replaces_runtime = user_files.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
@@ -85,6 +96,7 @@ impl EditedLibrary {
         Ok(edited)
     }
 
+    /// Applies one `.edits` file, and records whether the build loses it.
     fn apply(&mut self, list: EditList<'_>) {
         let mut changed = self.library.clone();
         let misses = list.apply(&mut changed);
@@ -97,7 +109,8 @@ impl EditedLibrary {
             self.lost.extend(purposes.map(|purpose| LostEdits { file: list.name.into(), purpose }));
         }
 
-        // Beside the user's own library, a build goes on even without essential edits. So those must be undone too.
+        // A failed essential edit normally ends the build, so its partial changes do not matter. But a build with the
+        // user's own overlay of the library goes on, so it must not get them.
         if !(is_lost && self.yields_to_user) {
             self.library = changed;
         }
@@ -111,56 +124,57 @@ impl EditedLibrary {
     /// Writes the changed copies below `folder`, and returns the file that lists them.
     pub(super) fn write(&self, folder: &Path) -> Result<PathBuf, ProgramError> {
         // The name depends on the contents, so two versions of Go, or of raftbox, never share a file.
-        let all: String = self.library.changes.values().map(String::as_str).collect();
-        let folder = folder.join(format!("overlay-{:016x}", xxhash_rust::xxh3::xxh3_64(all.as_bytes())));
+        let all_texts: String = self.library.changes.values().map(String::as_str).collect();
+        let folder = folder.join(format!("overlay-{:016x}", xxhash_rust::xxh3::xxh3_64(all_texts.as_bytes())));
 
         let mut replace = self.user_files.clone();
         for (number, (file, text)) in self.library.changes.iter().enumerate() {
-            let copy = keep(&folder, &format!("{number}.go"), text)?;
+            let copy = write_file(&folder, &format!("{number}.go"), text)?;
             replace.insert(self.path_of(file), copy.to_string_lossy().into());
         }
-        list(&folder, &replace)
+        write_overlay_file(&folder, &replace)
     }
 }
 
+/// Writes a new overlay with the entries of `overlay` and further ones, and returns its path.
+///
+/// `new_texts` has priority over `moved`. An empty text hides its file.
+pub(super) fn extend(
+    overlay: &Path,
+    moved: &[MovedFile],
+    new_texts: &[(PathBuf, String)],
+) -> Result<PathBuf, ProgramError> {
+    let folder = overlay.parent().unwrap_or(Path::new("."));
+    let mut replace = read_replacements(overlay)?;
+    for MovedFile { from, to } in moved {
+        replace.insert(to.to_string_lossy().into(), from.to_string_lossy().into());
+    }
+    for (path, text) in new_texts {
+        let copy = if text.is_empty() {
+            PathBuf::new()
+        } else {
+            write_file(folder, &format!("{:016x}.go", xxhash_rust::xxh3::xxh3_64(text.as_bytes())), text)?
+        };
+        replace.insert(path.to_string_lossy().into(), copy.to_string_lossy().into());
+    }
+    write_overlay_file(folder, &replace)
+}
+
 /// Writes a file, and returns its path.
-fn keep(folder: &Path, name: &str, text: &str) -> Result<PathBuf, ProgramError> {
+fn write_file(folder: &Path, name: &str, text: &str) -> Result<PathBuf, ProgramError> {
     let file = folder.join(name);
     edit::write_if_changed(&file, text).map_err(ProgramError)?;
     Ok(file)
 }
 
-/// Writes the list of the changed copies.
-fn list(folder: &Path, replace: &Map<String, Value>) -> Result<PathBuf, ProgramError> {
-    let list = json!({ "Replace": replace }).to_string();
-    keep(folder, &format!("{:016x}.json", xxhash_rust::xxh3::xxh3_64(list.as_bytes())), &list)
+/// Writes the JSON of an overlay under the name of its hash, and returns its path.
+fn write_overlay_file(folder: &Path, replace: &Map<String, Value>) -> Result<PathBuf, ProgramError> {
+    let json = json!({ "Replace": replace }).to_string();
+    write_file(folder, &format!("{:016x}.json", xxhash_rust::xxh3::xxh3_64(json.as_bytes())), &json)
 }
 
-/// Adds files to an overlay: first some with the path of their source, then some with their text. A file without a text is hidden. Returns
-/// the new list.
-pub(super) fn extend(
-    overlay: &Path,
-    moved: &[MovedFile],
-    files: &[(PathBuf, String)],
-) -> Result<PathBuf, ProgramError> {
-    let folder = overlay.parent().unwrap_or(Path::new("."));
-    let mut replace = replaced(overlay)?;
-    replace.extend(moved.iter().map(|file| (file.to.to_string_lossy().into(), file.from.to_string_lossy().into())));
-    for (name, text) in files {
-        let copy = match text.as_str() {
-            "" => String::new(),
-            _ => {
-                let own = format!("{:016x}.go", xxhash_rust::xxh3::xxh3_64(text.as_bytes()));
-                keep(folder, &own, text)?.to_string_lossy().into_owned()
-            }
-        };
-        replace.insert(name.to_string_lossy().into_owned(), copy.into());
-    }
-    list(folder, &replace)
-}
-
-/// Reads the files that an overlay of the user replaces.
-fn replaced(file: &Path) -> Result<Map<String, Value>, ProgramError> {
+/// Reads the entries of an overlay.
+fn read_replacements(file: &Path) -> Result<Map<String, Value>, ProgramError> {
     let text =
         fs::read_to_string(file).map_err(|error| ProgramError(format!("-overlay {}: {error}", file.display())))?;
     let list: Value =

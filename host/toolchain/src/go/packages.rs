@@ -1,4 +1,7 @@
-//! Lists the packages that the user names, with their files for WASI, for Linux and for the user's machine.
+//! Resolves the user's patterns, such as `./...`, to Go packages.
+//!
+//! Go selects the files of a package by platform, so `go list` runs three times. raftbox compiles for WASI, but
+//! prefers the files for Linux. The files for the user's own machine (`native`) show which tests a build leaves out.
 
 use super::Toolchain;
 use super::command::{LINUX, NATIVE, Platform, WASI, run_go};
@@ -36,21 +39,21 @@ pub struct Package {
     pub(super) wasi: Files,
     pub(super) linux: Files,
     pub(super) native: Files,
-    /// The words that name it if its import path does not: its files, or the way to its folder.
-    words: Vec<String>,
+    /// Its files or its relative folder, if Go does not accept its import path as an argument. Otherwise empty.
+    path_arguments: Vec<String>,
 }
 
 impl Package {
-    /// Returns the words that name it in a command of Go.
+    /// Returns the arguments that name it in a command of Go.
     #[must_use]
     pub fn patterns(&self) -> Vec<String> {
-        if self.words.is_empty() { vec![self.path.clone()] } else { self.words.clone() }
+        if self.path_arguments.is_empty() { vec![self.path.clone()] } else { self.path_arguments.clone() }
     }
 }
 
-/// The import path of a package whose files the user lists.
-const LISTED: &str = "command-line-arguments";
-const FIELDS: &str = "-json=ImportPath,Dir,Module,Error,GoFiles,CgoFiles,InvalidGoFiles,TestGoFiles,XTestGoFiles";
+/// The import path of a package that the user names by its files, as in `go test a.go a_test.go`.
+const FILE_LIST_PATH: &str = "command-line-arguments";
+const JSON_FLAG: &str = "-json=ImportPath,Dir,Module,Error,GoFiles,CgoFiles,InvalidGoFiles,TestGoFiles,XTestGoFiles";
 
 /// A package as `go list` prints it.
 #[derive(Default, Deserialize)]
@@ -73,44 +76,86 @@ impl Entry {
         let (tests, sources) = all.into_iter().flatten().cloned().partition(|file| file.ends_with("_test.go"));
         Files { sources, tests }
     }
-}
 
-impl Toolchain {
-    fn entries(&self, flags: &Flags, system: Platform) -> Result<BTreeMap<String, Entry>, ProgramError> {
-        // `go list` is no part of `go test`, so it does not know this flag.
-        let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
-        let args = [["list", "-e", FIELDS].map(str::to_owned).into(), build, flags.packages.clone()];
-        let text = run_go(&args.concat(), self.context(flags), system)?;
-        let entries = serde_json::Deserializer::from_str(&text).into_iter::<Entry>();
-        let entries: Result<_, _> =
-            entries.map(|entry| entry.map(|entry| (entry.import_path.clone(), entry))).collect();
-        entries.map_err(|error| ProgramError(format!("cannot read the output of `go list`: {error}")))
+    /// Returns the folder of its module, or its own folder if it has no module.
+    fn module_folder(&self) -> &Path {
+        if let Some(folder) = self.module["Dir"].as_str() {
+            return Path::new(folder);
+        }
+        // Go reports no module for a list of files.
+        if self.import_path == FILE_LIST_PATH
+            && let Some(folder) = self.dir.ancestors().find(|folder| folder.join("go.mod").exists())
+        {
+            return folder;
+        }
+        &self.dir
     }
 
+    fn path_arguments(&self, flags: &Flags) -> Vec<String> {
+        if self.import_path == FILE_LIST_PATH {
+            flags.packages.clone()
+        } else if self.import_path.starts_with("_/") {
+            // Go makes up such an import path for a folder outside of `GOPATH`.
+            vec![relative_pattern(flags, &self.dir)]
+        } else {
+            Vec::new()
+        }
+    }
+}
+
+/// The output of `go list` for one platform, by import path.
+type Entries = BTreeMap<String, Entry>;
+
+impl Toolchain {
     /// Lists the packages that match the patterns. A mistake in their sources shows only in their build.
     ///
     /// # Errors
     /// If Go finds no such packages.
     pub fn packages(&self, flags: &Flags) -> Result<Vec<Package>, ProgramError> {
         let [wasi, linux, native] = std::thread::scope(|scope| {
-            let lists = [WASI, LINUX, NATIVE].map(|system| scope.spawn(move || self.entries(flags, system)));
-            lists.map(|list| list.join().expect("it does not panic"))
+            let threads = [WASI, LINUX, NATIVE].map(|platform| scope.spawn(move || self.list_entries(flags, platform)));
+            threads.map(|thread| thread.join().expect("it does not panic"))
         });
-        let lists = [wasi?, linux?, native?];
-        let package = |(path, entry): (&String, &Entry)| {
-            let files = lists.each_ref().map(|list| list.get(path).map(Entry::files).unwrap_or_default());
-            if let Some(error) = entry.error["Err"].as_str().filter(|_| files.iter().all(Files::is_empty)) {
+        let listings = [wasi?, linux?, native?];
+
+        // A package can be missing on some platforms. Its entry comes from the last one that has it.
+        let entries: BTreeMap<&String, &Entry> = listings.iter().flatten().collect();
+        let mut packages = Vec::new();
+        for (path, entry) in entries {
+            let files = listings.each_ref().map(|listing| listing.get(path).map(Entry::files).unwrap_or_default());
+            if let Some(error) = entry.error["Err"].as_str()
+                && files.iter().all(Files::is_empty)
+            {
                 return Err(ProgramError(error.into()));
             }
-            let (has_tests, [wasi, linux, native]) = (files.iter().any(|files| !files.tests.is_empty()), files);
-            let around = || entry.dir.ancestors().find(|folder| path == LISTED && folder.join("go.mod").exists());
-            let module = entry.module["Dir"].as_str().map(Path::new).or_else(around).unwrap_or(&entry.dir).to_owned();
-            let words = match path.as_str() {
-                LISTED => flags.packages.clone(),
-                _ => Vec::from_iter(path.starts_with("_/").then(|| relative_pattern(flags, &entry.dir))),
-            };
-            Ok(Package { path: path.clone(), folder: entry.dir.clone(), module, has_tests, wasi, linux, native, words })
-        };
-        BTreeMap::from_iter(lists.iter().flatten()).into_iter().map(package).collect()
+
+            let has_tests = files.iter().any(|files| !files.tests.is_empty());
+            let [wasi, linux, native] = files;
+            packages.push(Package {
+                path: path.clone(),
+                folder: entry.dir.clone(),
+                module: entry.module_folder().to_owned(),
+                has_tests,
+                wasi,
+                linux,
+                native,
+                path_arguments: entry.path_arguments(flags),
+            });
+        }
+        Ok(packages)
+    }
+
+    fn list_entries(&self, flags: &Flags, platform: Platform) -> Result<Entries, ProgramError> {
+        let mut args = ["list", "-e", JSON_FLAG].map(str::to_owned).to_vec();
+        args.extend(flags.build_flags_without_vet());
+        args.extend_from_slice(&flags.packages);
+        let output = run_go(&args, self.context(flags), platform)?;
+
+        let mut entries = Entries::new();
+        for entry in serde_json::Deserializer::from_str(&output).into_iter::<Entry>() {
+            let entry = entry.map_err(|error| ProgramError(format!("cannot read the output of `go list`: {error}")))?;
+            entries.insert(entry.import_path.clone(), entry);
+        }
+        Ok(entries)
     }
 }

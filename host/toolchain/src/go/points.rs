@@ -1,12 +1,21 @@
-//! Adds the points at which the host can [interrupt](raftbox_programs::interrupt) a goroutine to Go's standard library.
+//! Adds *points* to Go's standard library: calls at which the simulator can switch to another goroutine.
 //!
-//! A point is a statement at the start of a function. It stays on the line of the function, so stack traces keep their
-//! numbers. This file has the verbs for points, which [`Library`] passes on:
+//! Go on WebAssembly never preempts a goroutine, which would hide races. So each operation on a lock, a channel, an
+//! atomic value or a file first reports its *action* and its *object* to the [simulator](raftbox_programs::interrupt).
+//! The call stays on the first line of the function, so stack traces keep their line numbers. In short:
 //!
-//! | line | makes points of |
+//! ```text
+//! before   func (m *Mutex) Lock() {
+//! after    func (m *Mutex) Lock() { RaftboxPoint("Mutex.Lock", m, GetCallerPC());
+//! ```
+//!
+//! An [`.edits` file](crate::edit_list) lists the functions. [`Library`] passes the edits with these verbs to
+//! [`apply`]:
+//!
+//! | line | adds a point to |
 //! |---|---|
-//! | `points PACKAGE OBJECT` | each function in the `-` lines, whose action follows its name |
-//! | `file-points os` | each function or method in the `-` lines. All files count as one object |
+//! | `points PACKAGE OBJECT` | each function in the lines `-FUNCTION [ACTION]` below it. `OBJECT` is a Go expression |
+//! | `file-points os` | each function or method in the `-` lines below it. All files count as one object |
 //! | `method-points PACKAGE [TYPE [ALIAS]]` | the exported methods of a type, or of all exported types |
 //! | `atomic-points sync/atomic` | the exported functions, which are assembler |
 
@@ -15,9 +24,9 @@ use crate::edit_list::Edit;
 use raftbox_programs::interrupt::FILE_CALL;
 
 /// The methods that change nothing, and read nothing that changes.
-const CONSTANT: [&str; 4] = ["RWMutex.RLocker", "Context.Value", "Context.String", "Context.Done"];
+const METHODS_WITHOUT_POINT: [&str; 4] = ["RWMutex.RLocker", "Context.Value", "Context.String", "Context.Done"];
 /// The starts of the names of the functions in `sync/atomic`.
-const ATOMIC: [&str; 7] = ["Add", "And", "CompareAndSwap", "Load", "Or", "Store", "Swap"];
+const ATOMIC_PREFIXES: [&str; 7] = ["Add", "And", "CompareAndSwap", "Load", "Or", "Store", "Swap"];
 /// The imports that a file with points needs.
 const IMPORTS: [&str; 2] = ["raftboxUnsafe \"unsafe\"", "raftboxSys \"internal/runtime/sys\""];
 
@@ -25,14 +34,19 @@ const IMPORTS: [&str; 2] = ["raftboxUnsafe \"unsafe\"", "raftboxSys \"internal/r
 pub(super) fn apply(library: &mut Library, edit: &Edit<'_>) -> Result<(), String> {
     let package = edit.target;
     match edit.verb {
-        "points" => edit.old_lines.iter().try_for_each(|line| {
-            let (function, action) = line.split_once(' ').unwrap_or((line, line));
-            begin_function(library, package, function, &|_| point(action, edit.argument))
-        }),
-        "file-points" => edit
-            .old_lines
-            .iter()
-            .try_for_each(|name| begin_function(library, package, name, &|head| file_point(name, head))),
+        "points" => {
+            for line in &edit.old_lines {
+                let (function, action) = line.split_once(' ').unwrap_or((line, line));
+                insert_at_start(library, package, function, &|_head| point(action, edit.argument))?;
+            }
+            Ok(())
+        }
+        "file-points" => {
+            for name in &edit.old_lines {
+                insert_at_start(library, package, name, &|head| file_point(name, head))?;
+            }
+            Ok(())
+        }
         "method-points" => {
             let (only_type, alias) = edit.argument.split_once(' ').unwrap_or((edit.argument, ""));
             let prefix = if package == "sync/atomic" { "atomic." } else { "" };
@@ -52,6 +66,7 @@ fn point(action: &str, object: &str) -> String {
 /// Returns the point of a function of `os`. `head` is its first line, up to the brace.
 fn file_point(name: &str, head: &str) -> String {
     let function = name.rsplit('.').next().unwrap_or(name);
+    // Any fixed address can serve as the one object of all files.
     let point = point(&format!("{FILE_CALL}{function}"), "&Stdin");
     match head.strip_prefix("func (").and_then(|rest| rest.split_once(" *File) ")) {
         // Standard output and standard error get no point, because printing must not change a run.
@@ -61,7 +76,7 @@ fn file_point(name: &str, head: &str) -> String {
 }
 
 /// Puts a statement at the start of a function. `statement` gets the head of that function.
-fn begin_function(
+fn insert_at_start(
     library: &mut Library,
     package: &str,
     name: &str,
@@ -109,6 +124,7 @@ fn is_exported(name: &str) -> bool {
 ///
 /// An `alias` is the name under which users know a hidden type, such as `Context` for `cancelCtx`.
 fn method_with_point(head: &str, prefix: &str, only_type: &str, alias: &str) -> Option<String> {
+    // For `(x *Pointer[T]) Load() *T {`, the receiver is `x`, the owner `Pointer`, and the method `Load`.
     let (receiver, rest) = head.strip_prefix('(')?.split_once(" *")?;
     let (owner, method) = rest.split_once('(')?.0.split_once(") ")?;
     let owner = owner.split('[').next()?;
@@ -119,7 +135,7 @@ fn method_with_point(head: &str, prefix: &str, only_type: &str, alias: &str) -> 
     let shown_owner = if alias.is_empty() { owner } else { alias };
     let action = format!("{prefix}{shown_owner}.{method}");
     let is_public = is_exported(shown_owner) && (is_exported(method) || method == "cancel");
-    if !is_public || CONSTANT.contains(&action.as_str()) {
+    if !is_public || METHODS_WITHOUT_POINT.contains(&action.as_str()) {
         return None;
     }
 
@@ -147,6 +163,8 @@ fn add_atomic_points(library: &mut Library, package: &str) -> Result<(), String>
     change_functions(library, package, &atomic_function_with_point)
 }
 
+/// Turns `AddInt32(addr *int32, delta int32) (new int32)`, which has no body, into the declaration of `rawAddInt32`
+/// and a new `AddInt32` that calls it after a point.
 fn atomic_function_with_point(head: &str) -> Option<String> {
     let (name, rest) = head.split_once('(')?;
     let (parameters, result) = rest.split_once(')')?;
@@ -160,9 +178,10 @@ fn atomic_function_with_point(head: &str) -> Option<String> {
     Some(format!("raw{head}; func {head} {{{point} {keyword}raw{name}({}) }}", arguments.join(", ")))
 }
 
+/// Replaces each call such as `AddInt32(…)` with `rawAddInt32(…)`.
 fn with_raw_calls(source: &str) -> String {
     let mut text = source.to_owned();
-    for verb in ATOMIC {
+    for verb in ATOMIC_PREFIXES {
         for kind in ["Int", "Uint", "Pointer"] {
             for before in [' ', '\t', '(', '!'] {
                 text = text.replace(&format!("{before}{verb}{kind}"), &format!("{before}raw{verb}{kind}"));

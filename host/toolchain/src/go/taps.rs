@@ -1,4 +1,8 @@
-//! Puts a *tap* into the copy of a Raft library. It reports what each node does, and the folder `go/taps` has its files.
+//! Adds a *tap* to a Raft library in Go: code that prints what each node does, so that raftbox can check Raft's rules.
+//!
+//! `modules` asks [`find`] about each package of a build, and applies the tap to a copy of its sources. A tap is a list
+//! of [text edits](crate::edit_list) in this crate's folder `go/taps`. If one of them does not find its text, it
+//! *misses*. The library is then built without its tap, and the user gets a warning.
 
 use super::edits::{self, edit_list};
 use super::listing::ListedPackage;
@@ -10,8 +14,9 @@ use crate::tested::Versions;
 
 /// The tap of a library.
 pub(super) struct Tap {
-    /// The package with the Raft node.
+    /// The import path of the package with the Raft node.
     pub(super) package: &'static str,
+    /// The oldest and the newest version that the edits were tested with.
     pub(super) versions: Versions,
     /// A file of the package, and a text in it, by which raftbox recognises a fork.
     fingerprint: Fingerprint,
@@ -44,32 +49,36 @@ pub(super) const TAPS: [Tap; 4] = [
 
 /// Returns the tap of a package, which can be a fork or a copy of its library.
 pub(super) fn find(package: &ListedPackage) -> Option<&'static Tap> {
-    let is_fork = |Tap { fingerprint: Fingerprint { file, text }, .. }: &&Tap| {
-        package.files.iter().any(|own| own == file) && package.read(file).contains(text)
+    let has_fingerprint = |tap: &&Tap| {
+        let Fingerprint { file, text } = tap.fingerprint;
+        package.files.contains(file) && package.read(file).contains(text)
     };
-    TAPS.iter().find(|tap| tap.package == package.path).or_else(|| TAPS.iter().rfind(is_fork))
+    // Two taps of etcd have the same fingerprint. A fork gets the newer one, which comes last.
+    TAPS.iter().find(|tap| tap.package == package.path).or_else(|| TAPS.iter().rfind(has_fingerprint))
 }
 
 /// Returns the note that a build has no tap.
-pub(super) fn untapped_note(package: &ListedPackage, why: &str) -> BuildNote {
+pub(super) fn untapped_note(package: &ListedPackage, reason: &str) -> BuildNote {
     let tap = find(package).expect("only a package with a tap can lack it");
     let [oldest, newest] = tap.versions;
     let original = if tap.package == package.path { String::new() } else { format!("{} ", tap.package) };
     BuildNote {
-        warning: format!("{} {UNTAPPED}: {why}; the tap fits {original}{oldest} to {newest}", package.path),
+        warning: format!("{} {UNTAPPED}: {reason}; the tap fits {original}{oldest} to {newest}", package.path),
         ..BuildNote::lost_feature(&package.path, TAP_FEATURE)
     }
 }
 
 impl Tap {
     /// Returns the sources of a module with the tap in one of its packages, and the edits that miss.
-    pub(super) fn apply(&self, package: &ListedPackage, plain: &Sources) -> (Sources, Vec<Miss>) {
-        let mut sources = plain.clone();
-        let inner = package.folder.strip_prefix(&package.module.folder);
+    pub(super) fn apply(&self, package: &ListedPackage, untapped: &Sources) -> (Sources, Vec<Miss>) {
+        // An edit for all files of the package searches only the loaded ones, so load them.
+        let mut sources = untapped.clone();
+        let folder_in_module = package.folder.strip_prefix(&package.module.folder).unwrap_or(std::path::Path::new(""));
         for file in package.files.iter().filter(|file| !file.ends_with("_test.go")) {
-            let name =
-                inner.as_ref().map_or(file.into(), |inner| inner.join(file)).to_string_lossy().replace('\\', "/");
-            sources.texts.extend(plain.read(&name).map(|text| (name, text.replace("\r\n", "\n"))));
+            let name = folder_in_module.join(file).to_string_lossy().replace('\\', "/");
+            if let Some(text) = untapped.read(&name) {
+                sources.texts.insert(name, text.replace("\r\n", "\n"));
+            }
         }
         let (mut tapped, misses) = sources.edited(self.edits, &edits::own_file);
 
@@ -79,7 +88,11 @@ impl Tap {
                 *text = text.replace(original, &package.module.path);
             }
         }
-        tapped.texts.retain(|name, text| plain.texts.contains_key(name) || plain.read(name).as_ref() != Some(text));
+
+        // Unload the files that no edit has changed.
+        tapped
+            .texts
+            .retain(|name, text| untapped.texts.contains_key(name) || untapped.read(name).as_ref() != Some(text));
         (tapped, misses)
     }
 }

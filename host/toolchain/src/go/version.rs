@@ -1,4 +1,6 @@
-//! The version of a Go, and the versions that raftbox's edits of the standard library are tested with.
+//! Parses the version of the user's Go, and says whether raftbox is tested with it.
+//!
+//! raftbox edits a copy of Go's standard library, so each new version can break it. An untested one gets a warning.
 
 use std::fmt;
 
@@ -29,7 +31,7 @@ impl GoVersion {
 
     pub(super) fn is_tested(&self) -> bool {
         let is_prerelease = ["rc", "beta", "devel"].iter().any(|mark| self.0.contains(mark));
-        self.0 == TESTED_CANDIDATE || TESTED_MINORS.contains(&self.minor()) && !is_prerelease
+        self.0 == TESTED_CANDIDATE || (TESTED_MINORS.contains(&self.minor()) && !is_prerelease)
     }
 
     pub(super) fn is_substitute(&self) -> bool {

@@ -1,7 +1,9 @@
-//! Makes a program of the user's [adapter](crate::adapter) in Rust.
+//! Builds the user's [adapter](crate::adapter) in Rust: a library with functions such as `read` and `write`, through
+//! which raftbox's client calls the user's servers.
 //!
-//! Cargo builds the user's library. rustc then links it with `rust/adapter.rs` and a generated `main`. So the user's
-//! manifest and lock file need no further package, and the program gets the same tokio as the library.
+//! Cargo builds the user's library. rustc then links it into a program with raftbox's `rust/adapter.rs`, which serves
+//! the client's requests, and a generated `main`, which passes each request to its function. So the user's manifest and
+//! lock file need no further package, and the program gets the same tokio as the library.
 
 use super::command::run;
 use super::tokens::{self, Token};
@@ -70,7 +72,8 @@ impl Cargo {
     pub fn build_adapter(&self, shows_progress: bool) -> Result<Adapter, ProgramError> {
         // The program is linked for unwinding, whatever the user's profile says.
         let flags = ["--lib", "--config=profile.dev.panic='unwind'", "--config=profile.release.panic='unwind'"];
-        let messages = self.compile(false, &flags, shows_progress)?;
+        let for_tests = false;
+        let messages = self.compile(for_tests, &flags, shows_progress)?;
 
         let manifest = self.rust.folder.join("Cargo.toml").canonicalize().ok();
         let is_of_package = |message: &Value| {
@@ -90,10 +93,10 @@ impl Cargo {
         let names: Vec<&str> = functions.iter().map(|function| function.name).collect();
         let (operations, warnings) = NAMES.check(root, &names, &|name| declares(&tokens, name))?;
 
-        // With the executable, the message about the library describes the program.
+        // Cargo has sent no message about the program, so derive one from that about the library.
         let mut program = library.clone();
         program["executable"] = self.link_adapter(&messages, rlib, &functions)?.to_string_lossy().into();
-        let mut artifacts = self.collect_artifacts(&[&messages[..], &[program]].concat(), false)?;
+        let mut artifacts = self.collect_artifacts(&[&messages[..], &[program]].concat(), for_tests)?;
         let artifact = artifacts.pop().expect("one message has an executable");
         Ok(Adapter { artifact, operations, warnings })
     }
@@ -204,7 +207,8 @@ fn has_word(tokens: &[Token<'_>], word: &str) -> bool {
     })
 }
 
-/// Returns the function `main` for an adapter with these functions.
+/// Returns the function `main` for an adapter with these functions. It has a match arm for each operation, such as
+/// `"read" => adapter::read(client, call.key).await.map(Reply::value).map_err(…)`.
 fn main_function(functions: &[Function<'_>], has_tokio: bool) -> String {
     let find = |name: &str| functions.iter().find(|function| function.name == name);
     let call = |function: &Function<'_>, arguments: &str| {

@@ -6,7 +6,7 @@
 use super::command::{run, select_flags};
 use super::variables::{self, Variables};
 use super::{Cargo, native, sources};
-use crate::build_notes::BuildNote;
+use crate::build_notes::{self, BuildNote};
 use crate::census::{LeftOut, Reason};
 use crate::patches::{TAP_FEATURE, lost_features_file};
 use crate::wrapper::{PRINT_VARIABLES_FLAG, TARGET};
@@ -51,7 +51,7 @@ impl Cargo {
     /// Returns the programs or the tests in the messages of a build, sorted by their source files.
     pub(super) fn collect_artifacts(&self, messages: &[Value], for_tests: bool) -> Result<Vec<Artifact>, ProgramError> {
         let workspace = self.workspace_of(messages);
-        let native_choices = native::choices(messages, self.zig.as_ref());
+        let notes_on_c_code = native::notes_on_c_code(messages, self.zig.as_ref());
         let notes = [&self.notes[..], &self.lost_features_of_crates(messages)].concat();
         let host_cfg = if for_tests { Some(self.query_host_cfg()?) } else { None };
 
@@ -72,8 +72,14 @@ impl Cargo {
 
             let mut module = Vec::new();
             if file.ends_with(".wasm") {
-                module = native::finish(read_lowered(Path::new(file), &workspace)?, name, &native_choices);
-                notes.iter().for_each(|note| note.store_in(&mut module));
+                module = read_lowered(Path::new(file), &workspace)?;
+                native::warn_of_missing_functions(&module, name);
+                for summary in &notes_on_c_code {
+                    build_notes::store(summary, &mut module);
+                }
+                for note in &notes {
+                    note.store_in(&mut module);
+                }
                 if for_tests && !variables_by_file.contains_key(file) {
                     return Err(ProgramError(format!("cargo does not start {file} with raftbox's runner")));
                 }
@@ -151,7 +157,8 @@ impl Cargo {
         // The tests of a procedural macro are built for the user's machine, so raftbox runs none of them.
         let executable = string_field(message, "/executable");
         let reason = if executable.ends_with(".wasm") { None } else { Some(Reason::ProcMacro) };
-        let mut left_out = sources::Crate { cfg, workspace: &self.workspace, reason }.doubtful_tests(source);
+        let mut left_out =
+            sources::Crate { cfg, workspace: &self.workspace, reason }.find_possibly_missing_tests(source);
 
         let has_doc_tests = self.selects_doc_tests() && message["target"]["doctest"] == true;
         left_out.retain(|(reason, _)| match reason {

@@ -83,7 +83,8 @@ const WRAPPER_SOURCES: [(&str, &str); 41] = [
     ("tokio/signal.rs", include_str!("../../rust/tokio/signal.rs")),
 ];
 
-/// The functions in `threads.rs` that the simulator calls, or the code that [`raftbox_programs::lower`] inserts.
+/// The functions in `threads.rs` that a program must export. Their callers are the simulator, and the code that
+/// [`raftbox_programs::lower`] inserts to schedule the threads.
 const EXPORTED_FUNCTIONS: [&str; 6] = ["leave", "notify", "overflow", "point", "slice", "wait"];
 
 /// Returns the text of a file that the wrapper reads.

@@ -1,10 +1,11 @@
-//! Builds Rust programs and tests with the DWARF of their variables.
+//! Builds Rust programs and tests for raftbox's debugger, with DWARF that describes their variables.
 //!
-//! Only the user's packages and those with `raft` in their names get it. It can change the optimiser's decisions, and
-//! so the run. The build has a target folder of its own, because cargo cannot see what the wrapper adds.
+//! Only the user's packages and those with `raft` in their names get that DWARF, because it can change the optimiser's
+//! decisions, and so the run. raftbox's wrapper of rustc adds the flag for it. Cargo cannot see that, so this build has
+//! a target folder of its own.
 //!
-//! The unoptimised build of a server gives those packages another profile. So cargo can tell their files from the usual
-//! ones, and both builds share the other dependencies.
+//! The unoptimised build of a server instead gives those packages other settings in cargo's profile. So cargo can tell
+//! their files from the usual ones, and both builds share the other dependencies.
 
 use super::artifacts::string_field;
 use super::{Cargo, native};
@@ -27,22 +28,27 @@ impl Cargo {
         variant: Variant,
         is_wanted: &dyn Fn(&str, &Path) -> bool,
     ) -> Result<DebugBuild, ProgramError> {
+        let shows_progress = false;
+
+        // An unoptimised server would switch threads at other points. So the debugger also needs the usual build.
         let mut usual_module = None;
-        let mut own_flags = Vec::new();
+        let mut profile_flags = Vec::new();
         if variant == Variant::Unoptimised && !for_tests {
-            let usual_messages = self.compile(false, &[], false)?;
-            usual_module = Some(self.read_wanted_module(&usual_messages, false, is_wanted)?);
-            own_flags = unoptimised_flags(&usual_messages);
+            let usual_messages = self.compile(for_tests, &[], shows_progress)?;
+            usual_module = Some(self.read_wanted_module(&usual_messages, for_tests, is_wanted)?);
+            profile_flags = unoptimised_flags(&usual_messages);
         }
 
-        self.debug_variant = Some(variant).filter(|variant| *variant != Variant::LinesOnly);
-        let messages = self.compile(for_tests, &Vec::from_iter(own_flags.iter().map(String::as_str)), false)?;
+        self.debug_variant = if variant == Variant::LinesOnly { None } else { Some(variant) };
+        let profile_flags: Vec<&str> = profile_flags.iter().map(String::as_str).collect();
+        let messages = self.compile(for_tests, &profile_flags, shows_progress)?;
         let module = self.read_wanted_module(&messages, for_tests, is_wanted)?;
 
         let workspace = Some(self.workspace_of(&messages));
         Ok(DebugBuild { module, usual_module, workspace, packages: source_packages(&messages) })
     }
 
+    /// Reads the WebAssembly of the wanted target, given cargo's JSON messages about a build.
     fn read_wanted_module(
         &self,
         messages: &[Value],
@@ -53,9 +59,10 @@ impl Cargo {
             let source = Path::new(string_field(message, "/target/src_path"));
             is_wanted(string_field(message, "/target/name"), source.strip_prefix(&self.workspace).unwrap_or(source))
         };
-        let target = self.select_targets(messages, for_tests).into_iter().find(is_wanted_target);
-        let file =
-            string_field(target.ok_or_else(|| ProgramError("cargo has not built this program".into()))?, "/executable");
+        let Some(target) = self.select_targets(messages, for_tests).into_iter().find(is_wanted_target) else {
+            return Err(ProgramError("cargo has not built this program".into()));
+        };
+        let file = string_field(target, "/executable");
         std::fs::read(file).map_err(|error| ProgramError(format!("{file}: {error}")))
     }
 }

@@ -302,7 +302,8 @@ fn attribute_uncaptured_output(results: &mut Vec<TestResult>, uncaptured: &[u8])
     }
 }
 
-/// Splits a group that an early exit has ended. Each test that exits by itself runs alone, and the others stay together.
+/// Splits a group that an early exit has ended. Each test that exits by itself runs alone, and the others stay
+/// together.
 fn isolate_early_exits<'a>(
     group: &[&'a str],
     run_instance: RunInstance<'_>,
@@ -545,12 +546,13 @@ pub fn would_select(args: &[String], name: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// Runs tests that do what their names say.
+    /// Runs tests that do what their names say. Returns the number of failed ones, and the census.
     fn run(seed: u64, names: &[&str]) -> (usize, Census) {
         let selected =
             names.iter().map(|name| ListedTest { name: (*name).to_owned(), is_ignored: *name == "ignored" }).collect();
         let instance = |settings: &Settings| {
-            let (mut output, mut code) = (String::new(), 0);
+            let mut output = String::new();
+            let mut code = 0;
             for name in settings.args[1..].iter().filter(|arg| !arg.starts_with('-')) {
                 let event = |event| format!("{EVENT_PREFIX}test\", \"event\": \"{event}\", \"name\": \"{name}\" }}\n");
                 output += &event("started");

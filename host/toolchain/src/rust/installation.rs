@@ -1,11 +1,15 @@
 //! Chooses the Rust that builds the user's code.
 //!
+//! raftbox compiles its own standard library, by applying [text edits](crate::edit_list) to the sources of that Rust.
+//! An edit *misses* if they lack the text that it changes. Some edits are essential, and the others belong to optional
+//! features. `Cargo::find` calls [`choose`], which decides:
+//!
 //! | the Rust of the user's folder | raftbox builds with |
 //! |---|---|
-//! | all edits of its standard library fit | that Rust, with a warning if it is not tested |
+//! | no edit misses | that Rust, with a warning if it is not tested |
 //! | only edits of features miss | that Rust, without those features |
 //! | it is too old, lacks a part, or is pinned and not installed | the newest tested Rust that rustup has |
-//! | an essential edit misses, or the edited library does not compile | the same |
+//! | an essential edit misses, or the edited library does not compile | that tested Rust too |
 //!
 //! raftbox installs no Rust itself. Without a tested one, the error has the command for that.
 
@@ -71,7 +75,12 @@ fn find_substitute(folder: &Path, cache: &Path) -> Option<Rust> {
     let installed = list_toolchains(folder)?.into_iter().filter_map(|name| Rust::inspect(folder, Some(name)).ok());
     let mut tested: Vec<Rust> = installed.filter(Rust::is_tested).collect();
     tested.sort_by_key(Rust::release);
-    tested.into_iter().rev().find_map(|mut rust| rust.prepare(cache).is_ok().then_some(rust))
+    for mut rust in tested.into_iter().rev() {
+        if rust.prepare(cache).is_ok() {
+            return Some(rust);
+        }
+    }
+    None
 }
 
 /// Returns the names of rustup's toolchains, or `None` without rustup.
@@ -87,7 +96,7 @@ fn first_line(errors: &str) -> &str {
 }
 
 impl Rust {
-    /// Asks a toolchain, or the Rust that is active in `folder`, for its version and its place.
+    /// Asks a toolchain, or the Rust that is active in `folder`, for its version and its folder.
     pub(super) fn inspect(folder: &Path, toolchain: Option<String>) -> Result<Self, ProgramError> {
         let mut rust = Self {
             folder: folder.into(),
@@ -140,7 +149,8 @@ impl Rust {
         if self.is_tested() { Ok(()) } else { self.try_to_build_library(cache) }
     }
 
-    /// Builds the edited standard library. The cache remembers an error of the compiler, because a build takes a minute.
+    /// Builds the edited standard library. The cache remembers an error of the compiler, because a build takes a
+    /// minute.
     fn try_to_build_library(&self, cache: &Path) -> Result<(), String> {
         let reason_file = self.sysroot(cache).join("error");
         if let Ok(reason) = fs::read_to_string(&reason_file) {
@@ -163,7 +173,8 @@ impl Rust {
 
     /// Has rustup add a target or a component, unless its `path` in `rustlib` exists.
     fn install_part(&self, kind: &str, name: &str, path: &str) -> Result<(), String> {
-        // rustup fails if two processes add a part at the same time. Some systems cannot lock a folder, and go on without.
+        // rustup fails if two processes add a part at the same time. Some systems cannot lock a folder, and go on
+        // without.
         let _lock = File::open(&self.rustlib).inspect(|folder| drop(folder.lock()));
         if self.rustlib.join(path).exists() {
             return Ok(());

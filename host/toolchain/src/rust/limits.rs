@@ -286,16 +286,17 @@ mod tests {
             .unwrap();
         write_if_changed(&root.join("src/main.rs"), "// #[cfg(target_family = \"wasm\")]\n").unwrap();
         let tree = format!("0app v0.1.0 ({})\n1reqwest v0.13.5\n2rustls v0.23.1\n3ring v0.17.0\n", root.display());
-        assert_eq!(Limits::find(&format!("{tree}1tokio v1.52.0"), root, false, false), Limits::default());
-        let newer = Limits::find(&format!("{tree}1tokio v1.100.0"), root, false, false).warnings;
+        let for_tests = false;
+        let has_c_compiler = false;
+        let limits_with = |lines: &str| Limits::find(&format!("{tree}{lines}"), root, for_tests, has_c_compiler);
+
+        assert_eq!(limits_with("1tokio v1.52.0"), Limits::default());
+        let newer = limits_with("1tokio v1.100.0").warnings;
         assert!(newer[0].contains("tokio 1.100.0, which app uses, is newer than 1."), "{newer:?}");
-        assert!(
-            Limits::find(&format!("{tree}1sysinfo v0.37.0"), root, true, false).warnings[0]
-                .contains("report no memory")
-        );
+        assert!(limits_with("1sysinfo v0.37.0").warnings[0].contains("report no memory"));
+
         write_if_changed(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
-        let Limits { errors, warnings } =
-            Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)"), root, false, false);
+        let Limits { errors, warnings } = limits_with("1db v1.0.0\n2rustls v0.23.1 (*)");
         assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
         assert_eq!(errors.len(), 1, "{errors:?}");
         assert!(

@@ -1,4 +1,8 @@
 //! Reads the packages in a `Cargo.lock`, and describes how the versions of a build differ from them.
+//!
+//! If the user's lock file has a crate that is too old for raftbox, `resolution` updates a private copy of that file.
+//! The build then tests other versions than production uses. So each result says so, in words such as
+//! "tokio 1.55.1 in place of 1.38.0, socket2 0.6.7 (added)".
 
 use crate::build_notes::BuildNote;
 use std::collections::BTreeSet;
@@ -37,7 +41,8 @@ pub(super) fn registry_packages(lock_file: &Path) -> BTreeSet<Release> {
     let read_package = |package: &toml::Value| {
         let field = |key: &str| package.get(key)?.as_str();
         let release = Release { name: field("name")?.into(), version: field("version")?.into() };
-        (!field("source")?.starts_with("git+")).then_some(release)
+        // A local package has no source.
+        if field("source")?.starts_with("git+") { None } else { Some(release) }
     };
     packages.filter_map(read_package).collect()
 }
@@ -67,7 +72,7 @@ pub(super) fn note_on_differences(
     } else {
         differences.extend(additions.iter().map(|release| format!("{release} (added)")));
     }
-    (!differences.is_empty()).then(|| BuildNote::other_versions(&differences.join(", ")))
+    if differences.is_empty() { None } else { Some(BuildNote::other_versions(&differences.join(", "))) }
 }
 
 #[cfg(test)]

@@ -1,58 +1,76 @@
-//! Reports what has become of the native code of a program: its compiler, a replaced allocator, and missing functions.
+//! Tells the user what a Rust build has done with the C code of its crates.
 //!
-//! Such *choices* are stored in the module, as [notes of its build](crate::build_notes).
+//! `artifacts` calls this for each built program. Three things can differ from a native build:
+//!
+//! - zig has compiled the C code;
+//! - an allocator such as jemalloc is replaced by that of the system;
+//! - a C function is missing, so that the linker has turned it into an import of the module.
+//!
+//! The first two become [notes in the module](crate::build_notes), and the third a warning.
 
 use super::zig::{TESTED, Zig};
-use crate::build_notes;
 use crate::patches::ALLOCATORS;
 use crate::wrapper::TARGET;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use wasmparser::{Parser, Payload};
 
-/// Returns the name and the version in cargo's identifier of a package.
+/// Returns the name and the version in cargo's ID of a package.
+///
+/// The ID is `URL#tokio@1.52.0`. If the URL ends with the name, it is only `path+file:///home/app#0.1.0`.
 pub(super) fn package(id: &str) -> Option<(&str, &str)> {
-    let (path, rest) = id.rsplit_once('#')?;
-    rest.split_once('@').or(Some((path.split('?').next()?.rsplit('/').next()?, rest)))
+    let (url, fragment) = id.rsplit_once('#')?;
+    if let Some(name_and_version) = fragment.split_once('@') {
+        return Some(name_and_version);
+    }
+    let url_without_query = url.split('?').next()?;
+    Some((url_without_query.rsplit('/').next()?, fragment))
 }
 
-/// Returns the choices in the messages of a build, and warns about a compiler that is not tested.
-pub(super) fn choices(messages: &[Value], zig: Option<&Zig>) -> Vec<String> {
-    let (mut choices, mut with_c) = (Vec::new(), BTreeSet::new());
-    for script in messages.iter().filter(|one| one["out_dir"].as_str().is_some_and(|folder| folder.contains(TARGET))) {
-        let Some((name, _)) = script["package_id"].as_str().and_then(package) else { continue };
+/// Returns the notes on C code, given cargo's JSON messages about a build. Warns if the version of zig is not tested.
+pub(super) fn notes_on_c_code(messages: &[Value], zig: Option<&Zig>) -> Vec<String> {
+    let mut notes = Vec::new();
+    let mut packages_with_c = BTreeSet::new();
+    for message in messages {
+        // Only the message about a build script's run has `out_dir`. Those for the user's machine do not count.
+        if !message["out_dir"].as_str().is_some_and(|folder| folder.contains(TARGET)) {
+            continue;
+        }
+        let Some((name, _)) = message["package_id"].as_str().and_then(package) else { continue };
         if let Some((_, allocator)) = ALLOCATORS.iter().find(|(library, _)| *library == name) {
-            choices.push(format!("the system's allocator in place of {allocator}"));
-        } else if script["linked_libs"][0].is_string() {
-            with_c.insert(name);
+            notes.push(format!("the system's allocator in place of {allocator}"));
+        } else if message["linked_libs"][0].is_string() {
+            packages_with_c.insert(name);
         }
     }
+
     if let Some(Zig { version, .. }) = zig
-        && !with_c.is_empty()
+        && !packages_with_c.is_empty()
     {
-        choices.push(format!("zig {version} for the C code of {}", Vec::from_iter(with_c).join(", ")));
-        crate::tested::warning(version, TESTED).inspect(|warning| eprintln!("warning: zig {version} {warning}"));
+        notes.push(format!("zig {version} for the C code of {}", Vec::from_iter(packages_with_c).join(", ")));
+        if let Some(warning) = crate::tested::warning(version, TESTED) {
+            eprintln!("warning: zig {version} {warning}");
+        }
     }
+
     // The order of cargo's messages varies from build to build, and the module must not.
-    choices.sort();
-    choices
+    notes.sort();
+    notes
 }
 
-/// Stores the choices of its build in the module of a target, and warns about the functions that the linker has not found.
-pub(super) fn finish(mut module: Vec<u8>, target: &str, choices: &[String]) -> Vec<u8> {
-    let imports = Parser::new(0).parse_all(&module).flatten().find_map(|payload| match payload {
-        Payload::ImportSection(imports) => Some(imports.into_imports().flatten()),
+/// Warns of the C functions that the linker has not found for a program. It imports those from the module `env`.
+pub(super) fn warn_of_missing_functions(module: &[u8], program_name: &str) {
+    let imports = Parser::new(0).parse_all(module).flatten().find_map(|payload| match payload {
+        Payload::ImportSection(section) => Some(section.into_imports().flatten()),
         _ => None,
     });
-    let missing = imports.into_iter().flatten().filter(|import| import.module == "env").map(|import| import.name);
-    let missing = Vec::from_iter(BTreeSet::from_iter(missing)).join(", ");
+    let Some(imports) = imports else { return };
+
+    let names: BTreeSet<&str> = imports.filter(|import| import.module == "env").map(|import| import.name).collect();
+    let missing = Vec::from_iter(names).join(", ");
     if !missing.is_empty() {
         eprintln!(
-            "warning: {target} needs C functions that raftbox lacks: {missing}; a run that calls one has no result"
+            "warning: {program_name} needs C functions that raftbox lacks: {missing}; a run that calls one has no result"
         );
     }
-    for choice in choices {
-        build_notes::store(choice, &mut module);
-    }
-    module
 }

@@ -1,7 +1,7 @@
 //! Chooses the lock file of a build. Cargo never gets to write that of the user.
 //!
-//! A package is *outdated* if it is older than raftbox's patch of it allows. A lock file *fits* if it is up to date
-//! with the manifests, and the build uses no outdated package.
+//! raftbox patches crates such as tokio, which works only from a certain version on. An older package is *outdated*. A
+//! lock file *fits* if it is up to date with the manifests, and the build uses no outdated package.
 //!
 //! | the user's `Cargo.lock` | the build uses |
 //! |---|---|
@@ -149,7 +149,8 @@ struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    /// Begins with the user's lock file, and updates it until it fits. The error has each package that cannot be updated.
+    /// Begins with the user's lock file, and updates it until it fits. The error has each package that cannot be
+    /// updated.
     fn resolve(&self) -> Result<(), ProgramError> {
         let own_file = self.cargo.workspace.join(LOCK_FILE);
         drop(fs::remove_file(&self.file));
@@ -157,6 +158,7 @@ impl Draft<'_> {
             edit::copy(&own_file, &self.file).map_err(ProgramError)?;
         }
 
+        // Each update can change the other packages, so ask cargo again after it.
         let mut tried = BTreeSet::new();
         let mut refusals = Vec::new();
         let mut refused_names = BTreeSet::new();
@@ -214,9 +216,16 @@ impl Draft<'_> {
 
             // Each holder gets one try, so this loop ends.
             let before = self.packages();
-            let holders = named_packages(&errors.join("\n")).into_iter().filter(|named| before.contains(named));
-            let mut untried = holders.filter(|holder| holder != release && updated_holders.insert(holder.clone()));
-            if !untried.any(|holder| self.update(&holder, None).is_ok() && self.packages() != before) {
+            let mut has_progress = false;
+            for holder in named_packages(&errors.join("\n")) {
+                let is_untried =
+                    before.contains(&holder) && holder != *release && updated_holders.insert(holder.clone());
+                if is_untried && self.update(&holder, None).is_ok() && self.packages() != before {
+                    has_progress = true;
+                    break;
+                }
+            }
+            if !has_progress {
                 return Err(describe_conflict(errors.last().map_or("", String::as_str)));
             }
             if !self.packages().contains(release) {
@@ -264,8 +273,10 @@ impl Draft<'_> {
 fn tested_versions(release: &Release, patch: &Patch) -> Vec<&'static str> {
     let [oldest, newest] = patch.versions;
     let is_compatible = |version| {
-        let compatible = VersionReq::parse(&release.version).ok();
-        compatible.zip(parse_release(version)).is_some_and(|(compatible, version)| compatible.matches(&version))
+        let (Ok(requirement), Some(version)) = (VersionReq::parse(&release.version), parse_release(version)) else {
+            return false;
+        };
+        requirement.matches(&version)
     };
     if is_compatible(oldest) && !is_compatible(newest) { vec![oldest] } else { vec![newest, oldest] }
 }

@@ -1,4 +1,14 @@
-//! Finds the tests that plain `cargo test` runs, and that a program for raftbox can lack. It reads the modules of a crate, and expands no macro.
+//! Finds the tests of a crate that plain `cargo test` runs, but that its build for raftbox may lack.
+//!
+//! These are its doc tests, and the tests whose `cfg` depends on the platform. `artifacts` collects them, so that a
+//! pass can name the tests that did not run. The search follows the `mod` items from the crate's main file, and
+//! evaluates each `cfg` for the user's machine. It expands no macro. For example, on Linux:
+//!
+//! ```text
+//! #[test] fn a() {}                    not found: every build has it
+//! #[cfg(unix)] #[test] fn b() {}       found: raftbox's build may lack it
+//! #[cfg(windows)] #[test] fn c() {}    not found: plain cargo does not run it either
+//! ```
 
 use super::tokens::Token::{self, Doc, Group, Text, Word};
 use crate::census::{LeftOut, Reason};
@@ -6,28 +16,32 @@ use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
+/// The words after the fence of a code block that rustdoc compiles.
+const RUST_FENCE_WORDS: [&str; 6] = ["rust", "should_panic", "no_run", "compile_fail", "edition", "test_harness"];
+
 /// A crate on the user's machine.
 pub(super) struct Crate<'a> {
     /// The conditions that hold, as `rustc --print=cfg` writes them.
     pub(super) cfg: Vec<String>,
     pub(super) workspace: &'a Path,
-    /// The reason why none of its tests runs.
+    /// The reason why raftbox runs none of its tests, if that is so.
     pub(super) reason: Option<Reason>,
 }
 
-/// The surroundings of an item, with the effects of its attributes.
+/// The state that an item inherits from its modules. Its own attributes can change it further.
 #[derive(Clone, Default)]
 struct ItemScope {
-    /// Its file, after those of the enclosing modules.
+    /// The files of the enclosing modules. The last one has the item.
     files: Vec<PathBuf>,
-    /// The folder with the files of its modules.
+    /// The folder in which `mod NAME;` finds its file.
     folder: PathBuf,
-    /// The names of the enclosing modules, each with `::`.
-    prefix: String,
-    is_inline: bool,
-    /// Whether the user's machine lacks it too.
-    is_off: bool,
-    /// The reason why raftbox can lack it.
+    /// The path of the enclosing module, such as `log::tests::`.
+    module_path: String,
+    /// Whether the enclosing module is `mod NAME { … }`, and no file.
+    is_in_inline_module: bool,
+    /// Whether a `cfg` is false on the user's machine.
+    is_disabled: bool,
+    /// The reason why raftbox's build can lack the item.
     reason: Option<Reason>,
 }
 
@@ -37,94 +51,150 @@ impl ItemScope {
     }
 }
 
-/// The attributes of an item so far.
+/// The effects of the attributes and doc comments of an item, as far as they have been read.
 #[derive(Default)]
 struct Item {
     scope: ItemScope,
     docs: String,
-    path: Option<String>,
+    /// The value of `#[path = "…"]`.
+    path_attribute: Option<String>,
     is_test: bool,
 }
 
-fn parts<'a>(list: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<'a>]> {
-    list.split(|token| *token == Word(",")).filter(|part| !part.is_empty())
-}
-
-/// Whether a condition depends on the machine.
-fn names_machine(condition: &[Token<'_>]) -> bool {
-    condition.iter().any(|token| match token {
-        Word(name) => name.starts_with("target_") || ["unix", "windows"].contains(name),
-        Group(_, inner) => names_machine(inner),
-        Text(_) | Doc(..) => false,
-    })
-}
-
-/// Counts the examples that rustdoc compiles.
-fn examples(docs: &str) -> usize {
-    const RUST: [&str; 6] = ["rust", "should_panic", "no_run", "compile_fail", "edition", "test_harness"];
-    let indents = docs.lines().filter_map(|line| line.find(|letter| letter != ' '));
-    let indent = indents.min().unwrap_or(0);
-    let text = Vec::from_iter(docs.lines().map(|line| line.get(indent..).unwrap_or_default())).join("\n");
-    let is_example = |event: &Event<'_>| match event {
-        Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(info))) if !info.is_empty() => {
-            RUST.iter().any(|word| info.starts_with(word)) && !info.contains("ignore")
-        }
-        event => matches!(event, Event::Start(Tag::CodeBlock(_))),
-    };
-    Parser::new(&text).filter(is_example).count()
+impl Item {
+    fn new(scope: ItemScope) -> Self {
+        Self { scope, ..Self::default() }
+    }
 }
 
 impl Crate<'_> {
-    /// Returns its doc tests, and the tests whose `cfg` depends on the machine. The program may still have the latter.
-    pub(super) fn doubtful_tests(&self, root: &Path) -> LeftOut {
+    /// Returns its doc tests, and the tests whose `cfg` depends on the platform. The build may still have the latter.
+    pub(super) fn find_possibly_missing_tests(&self, main_file: &Path) -> LeftOut {
         let mut found = Vec::new();
-        self.file(
-            root,
-            ItemScope { folder: root.with_file_name(""), reason: self.reason, ..ItemScope::default() },
-            &mut found,
-        );
+        let scope = ItemScope { folder: main_file.with_file_name(""), reason: self.reason, ..ItemScope::default() };
+        self.visit_file(main_file, scope, &mut found);
         found
     }
 
-    fn file(&self, file: &Path, mut scope: ItemScope, found: &mut LeftOut) {
-        // The compiler has not seen the modules for other machines, so they can be missing or form a cycle.
+    fn visit_file(&self, file: &Path, mut scope: ItemScope, found: &mut LeftOut) {
+        // The compiler has not seen the modules for other platforms, so they can be missing or form a cycle.
         let Ok(text) = read_to_string(file) else { return };
-        if scope.files.iter().all(|outer| outer.canonicalize().ok() != file.canonicalize().ok()) {
-            scope.files.push(file.to_owned());
-            self.items(&super::tokens::read(&mut text.as_str()), ItemScope { is_inline: false, ..scope }, found);
+        if scope.files.iter().any(|outer| outer.canonicalize().ok() == file.canonicalize().ok()) {
+            return;
         }
+        scope.files.push(file.to_owned());
+        scope.is_in_inline_module = false;
+        self.visit_items(&super::tokens::read(&mut text.as_str()), scope, found);
     }
 
-    fn holds(&self, condition: &[Token<'_>]) -> bool {
-        match condition {
-            [Word("all"), Group(_, list)] => parts(list).all(|part| self.holds(part)),
-            [Word("any"), Group(_, list)] => parts(list).any(|part| self.holds(part)),
-            [Word("not"), Group(_, list)] => !parts(list).all(|part| self.holds(part)),
-            [Word("test" | "doctest" | "true")] => true,
-            [Word(name)] => self.cfg.iter().any(|set| set == name),
-            [Word(name), Word("="), Text(value)] => self.cfg.contains(&format!("{name}=\"{value}\"")),
-            _ => false,
+    /// Visits the items in a file or between braces.
+    fn visit_items(&self, mut rest: &[Token<'_>], scope: ItemScope, found: &mut LeftOut) {
+        // Inner attributes and doc comments belong to `parent`, and outer ones to `next_item`.
+        let mut parent = Item::new(scope);
+        let mut next_item = None;
+        while !rest.is_empty() && !parent.scope.is_disabled {
+            let new_item = || Item::new(parent.scope.clone());
+            rest = match rest {
+                [Doc { text, is_inner }, after @ ..] => {
+                    let item = if *is_inner { &mut parent } else { next_item.get_or_insert_with(new_item) };
+                    item.docs += &(text.replace("\n *", "\n") + "\n");
+                    after
+                }
+                [Word("#"), Word("!"), Group('[', attribute), after @ ..] => {
+                    self.apply_attribute(attribute, &mut parent);
+                    after
+                }
+                [Word("#"), Group('[', attribute), after @ ..] => {
+                    self.apply_attribute(attribute, next_item.get_or_insert_with(new_item));
+                    after
+                }
+                _ => {
+                    let (tokens, after) = rest.split_at(first_item_len(rest));
+                    self.visit_item(tokens, next_item.take().unwrap_or_else(new_item), found);
+                    after
+                }
+            };
         }
+        self.add_doc_tests(&parent, "", found);
     }
 
-    fn apply(&self, attribute: &[Token<'_>], item: &mut Item) {
-        match attribute {
-            [Word(name @ ("cfg" | "cfg_attr")), Group(_, list)] => {
-                let condition = parts(list).next().unwrap_or_default();
-                if self.holds(condition) {
-                    item.scope.reason = item.scope.reason.or(names_machine(condition).then_some(Reason::Cfg));
-                    parts(list).skip(1).for_each(|attribute| self.apply(attribute, item));
-                } else if *name == "cfg" {
-                    item.scope.is_off = true;
+    /// Visits one item. `tokens` begins after its attributes.
+    fn visit_item(&self, tokens: &[Token<'_>], item: Item, found: &mut LeftOut) {
+        let (keyword, name) = keyword_and_name(tokens).unwrap_or_default();
+        self.add_doc_tests(&item, name, found);
+        if item.scope.is_disabled {
+            return;
+        }
+
+        let body = match tokens.last() {
+            Some(Group(_, body)) => Some(&body[..]),
+            _ => None,
+        };
+        match (keyword, body) {
+            ("fn", _) => {
+                if item.is_test
+                    && let Some(reason) = item.scope.reason
+                {
+                    found.push((reason, item.scope.module_path + name));
                 }
             }
-            [Word("path"), Word("="), Text(path)] => item.path = Some((*path).to_owned()),
+            ("mod", _) => self.visit_module(name, body, item, found),
+            ("macro_rules", _) | (_, None) => {}
+            // For example an `impl`, or the call of a macro such as `cfg_if!`.
+            (_, Some(body)) => self.visit_items(body, item.scope, found),
+        }
+    }
+
+    /// Visits `mod NAME { BODY }`, or the file of `mod NAME;`.
+    fn visit_module(&self, name: &str, body: Option<&[Token<'_>]>, module: Item, found: &mut LeftOut) {
+        let mut scope = module.scope;
+        let explicit_path = match module.path_attribute {
+            Some(path) if scope.is_in_inline_module => Some(scope.folder.join(path)),
+            Some(path) => Some(scope.file().with_file_name(path)),
+            None => None,
+        };
+        scope.module_path.extend([name, "::"]);
+        scope.folder.push(name.trim_start_matches("r#"));
+
+        if let Some(body) = body {
+            scope.is_in_inline_module = true;
+            scope.folder = explicit_path.unwrap_or(scope.folder);
+            self.visit_items(body, scope, found);
+        } else if let Some(file) = explicit_path {
+            scope.folder = file.with_file_name("");
+            self.visit_file(&file, scope, found);
+        } else {
+            for file in [scope.folder.with_extension("rs"), scope.folder.join("mod.rs")] {
+                self.visit_file(&file, scope.clone(), found);
+            }
+        }
+    }
+
+    /// Applies the tokens between `#[` and `]` to an item.
+    fn apply_attribute(&self, attribute: &[Token<'_>], item: &mut Item) {
+        match attribute {
+            [Word(name @ ("cfg" | "cfg_attr")), Group(_, list)] => {
+                let mut arguments = split_at_commas(list);
+                let condition = arguments.next().unwrap_or_default();
+                if self.holds(condition) {
+                    if depends_on_platform(condition) {
+                        item.scope.reason.get_or_insert(Reason::Cfg);
+                    }
+                    for conditional_attribute in arguments {
+                        self.apply_attribute(conditional_attribute, item);
+                    }
+                } else if *name == "cfg" {
+                    item.scope.is_disabled = true;
+                }
+            }
+            [Word("path"), Word("="), Text(path)] => item.path_attribute = Some((*path).to_owned()),
             [Word("doc"), Word("="), Text(text)] => item.docs += &(text.replace("\\n", "\n") + "\n"),
             [Word("doc"), Word("="), Word("include_str"), Word("!"), Group(_, file)] => {
                 if let [Text(file)] = file[..] {
                     item.docs.extend(read_to_string(item.scope.file().with_file_name(file)));
                 }
             }
+            // For example `test`, `rstest` or `tokio::test(…)`.
             [.., Word(name)] | [.., Word(name), Group(..)] => {
                 item.is_test |= name.ends_with("test") || *name == "test_case";
             }
@@ -132,86 +202,75 @@ impl Crate<'_> {
         }
     }
 
-    fn items(&self, mut rest: &[Token<'_>], scope: ItemScope, found: &mut LeftOut) {
-        let (mut outer, mut next) = (Item { scope, ..Item::default() }, None);
-        while !rest.is_empty() && !outer.scope.is_off {
-            let new = || Item { scope: outer.scope.clone(), ..Item::default() };
-            let length = match rest {
-                [Doc(text, is_inner), ..] => {
-                    let item = if *is_inner { &mut outer } else { next.get_or_insert_with(new) };
-                    item.docs += &(text.replace("\n *", "\n") + "\n");
-                    1
-                }
-                [Word("#"), Word("!"), Group('[', attribute), ..] => {
-                    self.apply(attribute, &mut outer);
-                    3
-                }
-                [Word("#"), Group('[', attribute), ..] => {
-                    self.apply(attribute, next.get_or_insert_with(new));
-                    2
-                }
-                _ => {
-                    let is_last =
-                        |pair: &[Token<'_>]| matches!(pair, [Word(";") | Group('{', _), _] | [_, Doc(..) | Word("#")]);
-                    let length = rest.windows(2).position(is_last).map_or(rest.len(), |last| last + 1);
-                    self.item(&rest[..length], next.take().unwrap_or_else(new), found);
-                    length
-                }
-            };
-            rest = &rest[length..];
-        }
-        self.doc_tests(&outer, "", found);
-    }
-
-    fn doc_tests(&self, Item { scope, docs, .. }: &Item, name: &str, found: &mut LeftOut) {
-        if !scope.is_off && !docs.is_empty() {
-            let file = scope.file().strip_prefix(self.workspace).unwrap_or(scope.file());
-            let name = format!("{} - {}{name}", file.display(), scope.prefix);
-            found.extend(vec![(Reason::Doc, name.trim_end_matches([':', ' ', '-']).to_owned()); examples(docs)]);
+    /// Evaluates the condition of a `cfg` for a build of tests on the user's machine.
+    fn holds(&self, condition: &[Token<'_>]) -> bool {
+        match condition {
+            [Word("all"), Group(_, list)] => split_at_commas(list).all(|part| self.holds(part)),
+            [Word("any"), Group(_, list)] => split_at_commas(list).any(|part| self.holds(part)),
+            [Word("not"), Group(_, list)] => !split_at_commas(list).all(|part| self.holds(part)),
+            [Word("test" | "doctest" | "true")] => true,
+            [Word(name)] => self.cfg.iter().any(|option| option == name),
+            [Word(name), Word("="), Text(value)] => self.cfg.contains(&format!("{name}=\"{value}\"")),
+            _ => false,
         }
     }
 
-    fn item(&self, tokens: &[Token<'_>], item: Item, found: &mut LeftOut) {
-        let named = (0..tokens.len()).find_map(|start| match tokens[start..] {
-            [Word(kind @ ("fn" | "mod" | "struct" | "enum" | "trait" | "type")), Word(name), ..]
-            | [Word(kind @ "macro_rules"), _, Word(name), ..] => Some((kind, name)),
-            _ => None,
-        });
-        let (kind, name) = named.unwrap_or_default();
-        self.doc_tests(&item, name, found);
-        let Item { mut scope, path, is_test, .. } = item;
-        match (kind, tokens.last()) {
-            _ if scope.is_off || kind == "macro_rules" => {}
-            ("fn", _) => found.extend(scope.reason.filter(|_| is_test).map(|reason| (reason, scope.prefix + name))),
-            ("mod", body) => {
-                let path =
-                    path.map(
-                        |path| {
-                            if scope.is_inline { scope.folder.join(path) } else { scope.file().with_file_name(path) }
-                        },
-                    );
-                scope.prefix += &format!("{name}::");
-                scope.folder.push(name.trim_start_matches("r#"));
-                match (body, path) {
-                    (Some(Group(_, body)), path) => {
-                        self.items(
-                            body,
-                            ItemScope { is_inline: true, folder: path.unwrap_or(scope.folder), ..scope },
-                            found,
-                        );
-                    }
-                    (_, Some(file)) => self.file(&file, ItemScope { folder: file.with_file_name(""), ..scope }, found),
-                    (_, None) => {
-                        for file in [scope.folder.with_extension("rs"), scope.folder.join("mod.rs")] {
-                            self.file(&file, scope.clone(), found);
-                        }
-                    }
-                }
-            }
-            (_, Some(Group(_, body))) => self.items(body, scope, found),
-            _ => {}
+    /// Adds an entry such as `src/log.rs - log::append` for each example in the docs of an item.
+    fn add_doc_tests(&self, Item { scope, docs, .. }: &Item, name: &str, found: &mut LeftOut) {
+        if scope.is_disabled || docs.is_empty() {
+            return;
+        }
+        let file = scope.file().strip_prefix(self.workspace).unwrap_or(scope.file());
+        let test_name = format!("{} - {}{name}", file.display(), scope.module_path);
+        for _ in 0..count_examples(docs) {
+            found.push((Reason::Doc, test_name.trim_end_matches([':', ' ', '-']).to_owned()));
         }
     }
+}
+
+/// Returns the number of tokens in the first item. It ends with `;` or `{…}`, or before an attribute or doc comment.
+fn first_item_len(tokens: &[Token<'_>]) -> usize {
+    let is_boundary = |pair: &[Token<'_>]| matches!(pair, [Word(";") | Group('{', _), _] | [_, Doc { .. } | Word("#")]);
+    match tokens.windows(2).position(is_boundary) {
+        Some(last_index) => last_index + 1,
+        None => tokens.len(),
+    }
+}
+
+/// Returns `("fn", "open")` for `pub async fn open() {}`.
+fn keyword_and_name<'a>(item: &[Token<'a>]) -> Option<(&'a str, &'a str)> {
+    (0..item.len()).find_map(|start| match item[start..] {
+        [Word(keyword @ ("fn" | "mod" | "struct" | "enum" | "trait" | "type")), Word(name), ..]
+        | [Word(keyword @ "macro_rules"), _, Word(name), ..] => Some((keyword, name)),
+        _ => None,
+    })
+}
+
+fn split_at_commas<'a>(list: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<'a>]> {
+    list.split(|token| *token == Word(",")).filter(|part| !part.is_empty())
+}
+
+fn depends_on_platform(condition: &[Token<'_>]) -> bool {
+    condition.iter().any(|token| match token {
+        Word(name) => name.starts_with("target_") || ["unix", "windows"].contains(name),
+        Group(_, inner) => depends_on_platform(inner),
+        Text(_) | Doc { .. } => false,
+    })
+}
+
+/// Counts the code blocks that rustdoc compiles.
+fn count_examples(docs: &str) -> usize {
+    // Remove the common indentation, which Markdown would take for a code block.
+    let indent = docs.lines().filter_map(|line| line.find(|letter| letter != ' ')).min().unwrap_or(0);
+    let lines: Vec<&str> = docs.lines().map(|line| line.get(indent..).unwrap_or_default()).collect();
+
+    let is_example = |event: &Event<'_>| match event {
+        Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(info))) if !info.is_empty() => {
+            RUST_FENCE_WORDS.iter().any(|word| info.starts_with(word)) && !info.contains("ignore")
+        }
+        event => matches!(event, Event::Start(Tag::CodeBlock(_))),
+    };
+    Parser::new(&lines.join("\n")).filter(is_example).count()
 }
 
 #[cfg(test)]
@@ -221,9 +280,12 @@ mod tests {
 
     fn found(files: &[(&str, &str)], wanted: Reason) -> Vec<String> {
         let folder = tempfile::tempdir().unwrap();
-        files.iter().for_each(|(name, text)| write_if_changed(&folder.path().join(name), text).unwrap());
+        for (name, text) in files {
+            write_if_changed(&folder.path().join(name), text).unwrap();
+        }
         let cfg = ["unix", "target_pointer_width=\"64\"", "feature=\"on\""].map(Into::into).into();
-        let all = Crate { cfg, workspace: folder.path(), reason: None }.doubtful_tests(&folder.path().join("lib.rs"));
+        let all = Crate { cfg, workspace: folder.path(), reason: None }
+            .find_possibly_missing_tests(&folder.path().join("lib.rs"));
         assert!(all.iter().all(|(reason, _)| *reason == wanted), "{all:?}");
         all.into_iter().map(|(_, name)| name).collect()
     }

@@ -253,15 +253,18 @@ mod tests {
         let dependencies = [("unix-only", Some("cfg(unix)")), ("other", Some("cfg(windows)")), ("plain", None)];
         let dependencies = dependencies.map(|(name, target)| serde_json::json!({ "name": name, "target": target }));
         let metadata = || Some(serde_json::json!({ "packages": [{ "name": "app", "dependencies": dependencies }] }));
-        let of = |name, user| {
+        let diagnose = |name, user| {
             diagnose_missing_dependency(
                 &format!("can't find crate for `{name}`\nerror: could not compile `{user}`"),
                 &metadata,
             )
         };
         let limit = "a limit of raftbox is that app does not get unix-only, which it depends on only for `cfg(unix)`";
-        assert_eq!(of("unix_only", "app").unwrap(), limit);
-        assert_eq!([of("other", "app"), of("plain", "app"), of("unix_only", "tool")], [None, None, None]);
+        assert_eq!(diagnose("unix_only", "app").unwrap(), limit);
+        assert_eq!(
+            [diagnose("other", "app"), diagnose("plain", "app"), diagnose("unix_only", "tool")],
+            [None, None, None]
+        );
     }
 
     #[test]
@@ -288,7 +291,8 @@ mod tests {
 
     #[test]
     fn a_failed_build_script_gets_the_advice_for_its_last_step() {
-        let (search, compile) = ("pkg-config has not been configured", "error occurred in cc-rs");
+        let search = "pkg-config has not been configured";
+        let compile = "error occurred in cc-rs";
         assert!(diagnose_native_build(search, true).unwrap().contains("`bundled`"));
         assert_eq!(diagnose_native_build(&[search, compile].concat(), false).unwrap(), INSTALL_ADVICE);
         assert!(diagnose_native_build(&[search, compile].concat(), true).unwrap().contains("C code has no"));

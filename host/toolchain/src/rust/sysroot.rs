@@ -1,4 +1,14 @@
-//! Builds the standard library with threads and unwinding, once for each Rust. All workspaces share it.
+//! Builds Rust's standard library for raftbox, as a *sysroot*: the folder that rustc's flag `--sysroot` names.
+//!
+//! The library that rustup installs for WASI has neither threads nor unwinding. So raftbox copies its sources from the
+//! component `rust-src`, applies the [text edits](crate::edit_list) in `std.edits`, and compiles them. That happens
+//! once for each Rust, and all workspaces share the result:
+//!
+//! ```text
+//! CACHE/rust-std-HASH/work                             the edited sources and cargo's output; removed afterwards
+//! CACHE/rust-std-HASH/lib/rustlib/wasm32-wasip2/lib    the compiled crates
+//! CACHE/rust-std-HASH/done                             marks the build as complete
+//! ```
 
 use super::command::run;
 use super::installation::Rust;
@@ -13,11 +23,13 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 const EDITS: EditList<'_> = EditList { name: "std.edits", text: include_str!("../../rust/std.edits") };
-const ADDED: [(&str, &str); 2] = [
+/// The name and text of each file that the edits can add.
+const ADDED_FILES: [(&str, &str); 2] = [
     ("std/hooks.rs", include_str!("../../rust/std/hooks.rs")),
     ("std/unix.rs", include_str!("../../rust/std/unix.rs")),
 ];
-/// The flags of all code in a program. The [rewrite](raftbox_programs::lower) needs the lines, and this form of exceptions.
+/// The flags of all code in a program. [`raftbox_programs::lower`], which instruments it, needs the line tables, and
+/// this form of exceptions.
 pub(super) const FLAGS: [&str; 4] = [
     "-Ctarget-feature=+atomics",
     "-Cllvm-args=-wasm-use-legacy-eh=false",
@@ -26,8 +38,8 @@ pub(super) const FLAGS: [&str; 4] = [
 ];
 
 impl Rust {
-    /// Returns the flag that gives the files of a standard library their usual paths.
-    fn hiding(&self, sources: &Path) -> String {
+    /// Returns the flag that replaces a folder of this machine with `/rustc/COMMIT`, as in Rust's official builds.
+    fn remap_flag(&self, sources: &Path) -> String {
         let commit = self.version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or("unknown");
         format!("--remap-path-prefix={}=/rustc/{commit}", sources.display())
     }
@@ -36,16 +48,16 @@ impl Rust {
         self.rustlib.join("src/rust/library")
     }
 
-    /// Returns the edited sources of the standard library, and the edits that miss.
+    /// Returns the edited sources of the standard library, and the edits that did not find their text.
     pub(super) fn edit_library(&self) -> (Sources, Vec<Miss>) {
         let own_file =
-            |name: &str| ADDED.iter().find(|(own_name, _)| *own_name == name).map(|(_, text)| (*text).to_owned());
+            |name: &str| ADDED_FILES.iter().find(|(own_name, _)| *own_name == name).map(|(_, text)| (*text).to_owned());
         Sources::new(&self.library_folder()).edited(EDITS, &own_file)
     }
 
     /// Writes a changed copy of the sources of the standard library.
     fn copy_library(&self, to: &Path) -> Result<(), ProgramError> {
-        // The choice of this Rust has dealt with the misses.
+        // `installation` has already reported the edits that miss.
         let (changed, _) = self.edit_library();
         let from = self.library_folder();
         for file in files_below(&from) {
@@ -55,38 +67,57 @@ impl Rust {
         changed.texts.iter().try_for_each(|(name, text)| write_if_changed(&to.join(name), text))
     }
 
+    /// Compiles the edited library in the folder `work`, and returns the files of its crates.
     fn build_library(&self, work: &Path, shows_progress: bool) -> Result<Vec<PathBuf>, ProgramError> {
         self.copy_library(&work.join("library"))?;
         eprintln!("building Rust's standard library with threads; this happens once, and takes about a minute");
-        let mut flags = FLAGS.map(str::to_owned).to_vec();
-        flags.extend(
+        let manifest_flag = format!("--manifest-path={}", work.join("library/sysroot/Cargo.toml").display());
+
+        let mut rustflags = FLAGS.map(str::to_owned).to_vec();
+        rustflags.extend(
             ["-Cpanic=unwind", "-Zforce-unstable-if-unmarked", "--cap-lints=warn", "-Awarnings"].map(Into::into),
         );
-        // Dependencies are below the home of cargo, which differs between machines.
-        let mut metadata = self.command("cargo");
-        metadata.env("RUSTC_BOOTSTRAP", "1").args(["metadata", "--format-version=1"]);
-        let manifest = format!("--manifest-path={}", work.join("library/sysroot/Cargo.toml").display());
-        let metadata = run(metadata.args(["--filter-platform", TARGET, &manifest]))?;
-        let metadata: serde_json::Value = serde_json::from_str(&metadata).unwrap_or_default();
-        let manifests = metadata["packages"].as_array().into_iter().flatten().filter(|one| !one["source"].is_null());
-        let homes = manifests.filter_map(|one| Path::new(one["manifest_path"].as_str()?).ancestors().nth(2));
-        flags.extend(homes.take(1).map(|home| self.hiding(home)).chain([self.hiding(work)]));
+
+        // The library must be the same on any machine, so it must not contain the paths of its sources.
+        if let Some(folder) = self.find_download_folder(&manifest_flag)? {
+            rustflags.push(self.remap_flag(&folder));
+        }
+        rustflags.push(self.remap_flag(work));
+
         let mut cargo = self.command("cargo");
-        cargo.args(["build", "--release", "--target", TARGET, &manifest]);
-        cargo
-            .args(["--package=std", "--package=test", "--package=sysroot"])
-            .arg("--target-dir")
-            .arg(work.join("target"));
+        cargo.args(["build", "--release", "--target", TARGET, &manifest_flag]);
+        cargo.args(["--package=std", "--package=test", "--package=sysroot"]);
+        cargo.arg("--target-dir").arg(work.join("target"));
         cargo.envs([("RUSTC_BOOTSTRAP", "1"), ("CARGO_INCREMENTAL", "0"), ("RUSTC_WRAPPER", "")]);
-        cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")).env("__CARGO_DEFAULT_LIB_METADATA", "raftbox");
-        run(if shows_progress { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") })?;
+        cargo.env("CARGO_ENCODED_RUSTFLAGS", rustflags.join("\x1f")).env("__CARGO_DEFAULT_LIB_METADATA", "raftbox");
+        if shows_progress {
+            cargo.stderr(Stdio::inherit());
+        } else {
+            cargo.arg("--quiet");
+        }
+        run(&mut cargo)?;
+
         let files = files_below(&work.join("target").join(TARGET).join("release/deps"));
-        Ok(files.into_iter().filter(|file| file.extension().is_some_and(|end| end == "rlib")).collect())
+        Ok(files.into_iter().filter(|file| file.extension().is_some_and(|extension| extension == "rlib")).collect())
+    }
+
+    /// Returns the folder in cargo's home that has the library's downloaded dependencies, if it has any.
+    fn find_download_folder(&self, manifest_flag: &str) -> Result<Option<PathBuf>, ProgramError> {
+        let mut cargo = self.command("cargo");
+        cargo.env("RUSTC_BOOTSTRAP", "1");
+        let output = run(cargo.args(["metadata", "--format-version=1", "--filter-platform", TARGET, manifest_flag]))?;
+        let metadata: serde_json::Value = serde_json::from_str(&output).unwrap_or_default();
+
+        // The manifest of a download is `FOLDER/NAME-VERSION/Cargo.toml`.
+        let packages = metadata["packages"].as_array().into_iter().flatten();
+        let mut downloads = packages.filter(|package| !package["source"].is_null());
+        let folder = downloads.find_map(|package| Path::new(package["manifest_path"].as_str()?).parent()?.parent());
+        Ok(folder.map(Path::to_owned))
     }
 
     /// Returns all that its changed standard library depends on.
     pub(super) fn key(&self) -> String {
-        format!("{} {} {ADDED:?} {FLAGS:?} {:?}", self.version, EDITS.text, self.lost_features)
+        format!("{} {} {ADDED_FILES:?} {FLAGS:?} {:?}", self.version, EDITS.text, self.lost_features)
     }
 
     /// Returns the root of the changed standard library in the cache.
@@ -98,11 +129,12 @@ impl Rust {
     pub(super) fn prepare_std(&self, cache: &Path, shows_progress: bool) -> Result<(), ProgramError> {
         let root = self.sysroot(cache);
         let _lock = super::lock_folder(&root);
-        let (work, done) = (root.join("work"), root.join("done"));
+        let work = root.join("work");
+        let done = root.join("done");
         if !done.exists() {
-            let to = root.join("lib/rustlib").join(TARGET).join("lib");
+            let lib_folder = root.join("lib/rustlib").join(TARGET).join("lib");
             for file in self.build_library(&work, shows_progress)? {
-                edit::copy(&file, &to.join(file.file_name().unwrap_or_default())).map_err(ProgramError)?;
+                edit::copy(&file, &lib_folder.join(file.file_name().unwrap_or_default())).map_err(ProgramError)?;
             }
             drop(fs::remove_dir_all(&work));
             write_if_changed(&done, "")?;

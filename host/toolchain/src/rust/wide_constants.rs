@@ -1,12 +1,14 @@
 //! Finds *wide* constants: values of `usize` or `isize` that need 64 bits, such as `1 << 32`. raftbox has only 32.
 //!
 //! rustc reports most of them, but only after it has built all dependencies, and it says nothing about a cast.
-//! So raftbox first searches the user's sources for those that consist of literals. It reads rustc's errors for the rest.
+//! So raftbox first searches the user's sources for those that consist of literals. It reads rustc's errors for the
+//! rest.
 
 use super::symptoms::USIZE_LIMIT;
 use super::tokens::{self, Token};
 
-/// Returns a warning for each line of a source file that gives a `usize` a wide constant. It begins with the line number.
+/// Returns a warning for each line of a source file that gives a `usize` a wide constant. It begins with the line
+/// number.
 pub(super) fn find_in_source(source: &str) -> Vec<String> {
     let mut warnings = Vec::new();
     for (index, mut line) in source.lines().enumerate().filter(|(_, line)| line.contains("usize")) {
@@ -83,29 +85,33 @@ fn parse_literal(literal: &str) -> Option<u64> {
     }
 }
 
-/// Returns the note on all wide constants in the errors of rustc, with their places. Empty lines separate the errors.
+/// Returns the note on all wide constants in the errors of rustc, each with its `FILE:LINE`. Empty lines separate the
+/// errors.
 pub(super) fn diagnose_errors(messages: &str) -> Option<String> {
-    let mut places = Vec::new();
+    let mut locations = Vec::new();
     for error in messages.split("\n\n").filter(|message| !message.starts_with("warning") && is_wide_error(message)) {
         let position = error.lines().find_map(|line| line.trim_start().strip_prefix("--> "));
-        let Some((place, _column)) = position.and_then(|position| position.rsplit_once(':')) else { continue };
-        if !places.contains(&place) {
-            places.push(place);
+        let Some((location, _column)) = position.and_then(|position| position.rsplit_once(':')) else { continue };
+        if !locations.contains(&location) {
+            locations.push(location);
         }
     }
-    (!places.is_empty()).then(|| format!("{}: this constant needs 64 bits, but {USIZE_LIMIT}", places.join(", ")))
+    if locations.is_empty() {
+        return None;
+    }
+    Some(format!("{}: this constant needs 64 bits, but {USIZE_LIMIT}", locations.join(", ")))
 }
 
 /// Whether an error is about a constant that would fit into 64 bits.
 fn is_wide_error(error: &str) -> bool {
     let quoted_after = |words: &str| Some(error.split_once(words)?.1.split_once('`')?.0);
 
+    // For example "attempt to compute `8_usize * 1073741824_usize`", or "attempt to shift left by `32_i32`".
     if let Some(operation) = quoted_after("attempt to compute `") {
         let [left, operator, right] = Vec::from_iter(operation.split(' '))[..] else { return false };
         // rustc prints the largest value by its name, and `usize::MAX + 1` overflows on Linux too.
-        let result =
-            parse_literal(left).zip(parse_literal(right)).and_then(|(left, right)| apply(left, operator, right));
-        left.ends_with("size") && result.is_some()
+        let (Some(left_value), Some(right_value)) = (parse_literal(left), parse_literal(right)) else { return false };
+        left.ends_with("size") && apply(left_value, operator, right_value).is_some()
     } else if let Some(bits) = quoted_after("attempt to shift left by `") {
         // This error does not name the shifted type, so only the quoted code can show a narrow one.
         let code = error.replace(&format!("`{bits}`"), "");
