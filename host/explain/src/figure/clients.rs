@@ -168,7 +168,7 @@ impl<'a> Scene<'a> {
                 // The value of a read is no success in itself.
                 if self.is_read(operation) { Token::Text(answer) } else { Token::Good(answer) }
             }
-            // Only one answer leaves the outcome unknown.
+            // An answer that leaves the outcome unknown says that the session has expired.
             Some((moment, Outcome::Unknown)) if attempt.answers.iter().any(|answer| answer.moment == *moment) => {
                 Token::Bad("session expired".into())
             }

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! The recording has found the events already, each as a [`Milestone`]. The [`Writer`] also slows the film down for
-//! them. A [`Tally`] counts voters, here those that a candidate can reachable.
+//! them. A [`Tally`] counts voters, here those that a candidate can reach.
 
 use super::writer::{Writer, screen_time};
 use crate::phrases::{self, INSTALLS, names, node_names};
