@@ -23,7 +23,9 @@ Examples:
   raftbox workshop class --stage 1,2,3
       check all scripts in a folder against three stages
   raftbox workshop class --format json > grades.jsonl
-      save the results, with one line of JSON for each script";
+      save the results, with one line of JSON for each script
+
+A raftbox that was built from source needs the compiler zig for its first check, and says how to install it.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
