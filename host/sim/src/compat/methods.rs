@@ -2,7 +2,7 @@
 
 use crate::engine::Engine;
 use crate::scheduler::network::Network;
-use crate::scheduler::script::{IGNORED, Remark};
+use crate::scheduler::remarks::{IGNORED, Remark};
 use crate::scheduler::workload::Workload;
 use crate::world::World;
 use crate::world::injector::Injector;

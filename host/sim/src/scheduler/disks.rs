@@ -18,7 +18,7 @@ mod sync_steps;
 use super::nodes::Nodes;
 use super::per_node::PerNode;
 use super::queue::{Due, Item};
-use super::script::{Script, StepId};
+use super::step_list::{StepId, StepList};
 use super::timeline::Timeline;
 use crate::world::injector::Injection;
 use raftbox_abi::boundary::status;
@@ -187,10 +187,10 @@ impl Disks {
     // The end of faults.
 
     /// Ends the failures of a disk's writes and syncs, and its lies about syncs. Lost data stays lost.
-    pub(super) fn end_failures(&mut self, node: NodeId, script: &mut Script, timeline: &mut Timeline) {
+    pub(super) fn end_failures(&mut self, node: NodeId, step_list: &mut StepList, timeline: &mut Timeline) {
         timeline.inject(Injection::Mend(node));
         for step in self.overrides.cancel_failures(node) {
-            script.report_ignored(step, "the fault window ended before the next sync");
+            step_list.report_ignored(step, "the fault window ended before the next sync");
         }
         if self.unsynced(node).lies {
             timeline.apply(Cause::Disk { node, fault: DiskFault::Lies { lies: false } });

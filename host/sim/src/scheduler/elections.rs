@@ -9,7 +9,7 @@
 
 use super::messages::Messages;
 use super::nodes::Nodes;
-use super::script::StepResult;
+use super::step_list::StepResult;
 use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
 use raftbox_event::{Endpoint, Micros, NodeId};

@@ -18,7 +18,7 @@
 //! | `rounds` | the messages that wait, and their rounds |
 //! | `history` | the old messages that a later step can deliver again |
 //! | `timeouts` | the steps `lead` and `talk`, which ring alarms |
-//! | `script_timers` | the alarms of a script that puts off its work |
+//! | `script_timers` | the alarms of a Raft in JavaScript that defers its work |
 //! | `requests` | the steps in which a client sends a request |
 //! | `recovery` | the steps `reboot`, `replace` and `calm` |
 //! | `walk` | draws random large steps |
@@ -38,7 +38,7 @@ pub(super) use context::{Context, Directive};
 use super::links;
 use super::nodes::Nodes;
 use super::queue::{Due, Item};
-use super::script::{Position, Script, StepId, Targets};
+use super::step_list::{Position, StepId, StepList, Targets};
 use super::timeline::Timeline;
 use super::workload::Workload;
 use crate::compat::quirks::Quirks;
@@ -82,7 +82,7 @@ pub(crate) struct LargeSteps {
     are_used: bool,
     observes_events: bool,
     is_holding: bool,
-    /// The position in the script from which the chain continues, once all large steps have ended.
+    /// The position in the list of steps from which the chain continues, once all large steps have ended.
     chain: Option<Position>,
     running: Option<RunningStep>,
     /// The large steps whose time has come, and that have not begun.
@@ -178,7 +178,7 @@ impl LargeSteps {
     pub(super) fn advance(
         &mut self,
         targets: Targets,
-        script: &mut Script,
+        step_list: &mut StepList,
         workload: &mut Workload,
         context: &mut Context<'_>,
     ) -> Directive {
@@ -207,10 +207,10 @@ impl LargeSteps {
                 Activity::Calm(calm) => calm.advance(conversation.step, raft, workload, context.timeline),
             }
         } else if let Some((step, large)) = self.queued.pop_front() {
-            let beginning = self.begin(step, large, targets, script, context);
+            let beginning = self.begin(step, large, targets, step_list, context);
             beginning.unwrap_or_else(|reason| Directive::Finish(step, Err(reason)))
         } else {
-            self.continue_chain(script, workload, context)
+            self.continue_chain(step_list, workload, context)
         };
 
         if let Directive::Finish(..) = directive {
@@ -226,7 +226,7 @@ impl LargeSteps {
         step: StepId,
         mut large: Large,
         targets: Targets,
-        script: &mut Script,
+        step_list: &mut StepList,
         context: &mut Context<'_>,
     ) -> Result<Directive, String> {
         let actor = large.target().map_or(0, |target| targets.resolve(target));
@@ -243,7 +243,7 @@ impl LargeSteps {
         let mut conversation = Conversation::new(step, actor, participants, talk);
 
         self.begin_hold(context.timeline);
-        self.rounds.history_mut().begin_step(script.number(step));
+        self.rounds.history_mut().begin_step(step_list.number(step));
         let activity = match large {
             Large::Lead(..) => Activity::Timeouts(Timeouts::new(Goal::BecomeLeader)),
             Large::Talk(Some(_), _) => Activity::Timeouts(Timeouts::new(Goal::TimeOutOnce)),
@@ -251,7 +251,7 @@ impl LargeSteps {
                 return Err("no message is under way".into());
             }
             Large::Talk(None, _) => Activity::Talk,
-            Large::Ask(_, request, _) => Activity::Request(ClientRequest::new(request, script.is_walked(step))),
+            Large::Ask(_, request, _) => Activity::Request(ClientRequest::new(request, step_list.is_walked(step))),
             Large::Redeliver(message, _) => {
                 context.timeline.apply(self.rounds.history_mut().redeliver(message)?);
                 conversation.exclude(self.rounds.history().wiped_sender());
@@ -261,11 +261,11 @@ impl LargeSteps {
 
             // These steps have no rounds.
             Large::Reboot(_, kept) => {
-                recovery::reboot(actor, kept, script, context);
+                recovery::reboot(actor, kept, step_list, context);
                 return Ok(Directive::Finish(step, Ok(())));
             }
             Large::Replace(_) => {
-                let result = recovery::replace(actor, &self.raft, &mut self.rounds, script, context);
+                let result = recovery::replace(actor, &self.raft, &mut self.rounds, step_list, context);
                 return Ok(Directive::Finish(step, result));
             }
         };
@@ -284,28 +284,28 @@ impl LargeSteps {
     }
 
     /// Ends all large steps and their chain, because the fault window ends.
-    pub(super) fn abort(&mut self, script: &mut Script, timeline: &mut Timeline) {
+    pub(super) fn abort(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
         if let Some(RunningStep { conversation, activity }) = self.running.take() {
             let remark = match activity {
                 Activity::Calm(_) => "the nodes had not agreed when the fault window ended",
                 _ => "the step had not ended when the fault window ended",
             };
-            script.remark(conversation.step, remark);
+            step_list.remark(conversation.step, remark);
         }
         for (step, _) in self.queued.drain(..) {
-            script.report_skipped(step, "the fault window had ended");
+            step_list.report_skipped(step, "the fault window had ended");
         }
         if let Some(position) = self.chain.take() {
-            script.schedule_next_step(position, timeline);
+            step_list.schedule_next_step(position, timeline);
         }
     }
 
     // The chain, and the walk.
 
     /// Starts a chain with a step that is performed now, if that is large, or the last one before a walk.
-    pub(super) fn start_chain_if_needed(&mut self, step: StepId, script: &Script) {
-        let is_large = matches!(script.step(step).act, Act::Large(_));
-        let starts_walk = self.walk.is_some() && script.is_last_of_scenario(step);
+    pub(super) fn start_chain_if_needed(&mut self, step: StepId, step_list: &StepList) {
+        let is_large = matches!(step_list.step(step).act, Act::Large(_));
+        let starts_walk = self.walk.is_some() && step_list.is_last_of_scenario(step);
         if (is_large || starts_walk) && self.chain.is_none() && self.queued.is_empty() {
             self.chain = Some(Position::After(step));
         }
@@ -317,21 +317,26 @@ impl LargeSteps {
     }
 
     /// Picks the next step if one follows at once. Otherwise ends the chain, and at the next call the hold.
-    fn continue_chain(&mut self, script: &mut Script, workload: &Workload, context: &mut Context<'_>) -> Directive {
+    fn continue_chain(
+        &mut self,
+        step_list: &mut StepList,
+        workload: &Workload,
+        context: &mut Context<'_>,
+    ) -> Directive {
         let Some(position) = self.chain.take() else {
             return if self.is_holding { Directive::EndHold } else { Directive::Wait };
         };
         let may_walk = match position {
             Position::Start => true,
-            Position::After(step) => script.is_last_of_scenario(step) || script.is_walked(step),
+            Position::After(step) => step_list.is_last_of_scenario(step) || step_list.is_walked(step),
         };
 
-        let next_step = if let Some(step) = script.immediate_step(position) {
+        let next_step = if let Some(step) = step_list.immediate_step(position) {
             step
         } else if may_walk && let Some(walk) = &mut self.walk {
-            script.add_walked_step(walk.draw_step(&self.raft, &mut self.rounds, context.disks, workload))
+            step_list.add_walked_step(walk.draw_step(&self.raft, &mut self.rounds, context.disks, workload))
         } else {
-            script.schedule_next_step(position, context.timeline);
+            step_list.schedule_next_step(position, context.timeline);
             return Directive::Proceed;
         };
         self.chain = Some(Position::After(next_step));
@@ -339,19 +344,19 @@ impl LargeSteps {
     }
 
     /// Returns the index of the chain's current step among those of its author.
-    pub(crate) fn step_in_chain(&self, script: &Script) -> Option<usize> {
+    pub(crate) fn step_in_chain(&self, step_list: &StepList) -> Option<usize> {
         match self.chain? {
             Position::Start => Some(0),
-            Position::After(step) => Some(script.number(step) as usize - 1),
+            Position::After(step) => Some(step_list.number(step) as usize - 1),
         }
     }
 
     /// Counts a step that had an effect, if the walk has drawn it.
-    pub(super) fn count_if_walked(&mut self, step: StepId, script: &Script) {
+    pub(super) fn count_if_walked(&mut self, step: StepId, step_list: &StepList) {
         if let Some(walk) = &mut self.walk
-            && script.is_walked(step)
+            && step_list.is_walked(step)
         {
-            walk.count(&script.step(step).act);
+            walk.count(&step_list.step(step).act);
         }
     }
 

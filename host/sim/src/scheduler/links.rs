@@ -4,7 +4,7 @@
 //! changes when the scheduler observes these causes.
 
 use super::network::Network;
-use super::script::{StepResult, require};
+use super::step_list::{StepResult, require};
 use super::timeline::Timeline;
 use raftbox_event::{Cause, Endpoint, NodeId};
 use raftbox_observe::members::NodeSet;

@@ -13,7 +13,7 @@ use super::links::{self, Link};
 use super::network::Network;
 use super::nodes::Nodes;
 use super::queue::{Due, Item};
-use super::script::{StepId, StepResult, require};
+use super::step_list::{StepId, StepResult, require};
 use super::timeline::Timeline;
 use overrides::{Arrival, Overridden, Overrides};
 use raftbox_event::sorted::SharedSort as _;

@@ -17,7 +17,7 @@ mod steps;
 use super::network::Network;
 use super::per_node::PerNode;
 use super::queue::{Due, Item, Queue};
-use super::script::StepId;
+use super::step_list::StepId;
 use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
 use alarms::Alarms;

@@ -24,7 +24,7 @@ mod starts;
 use super::disks::Disks;
 use super::nodes::Nodes;
 use super::rot_files::RotFiles;
-use super::script::{Script, StepId, StepResult, Targets};
+use super::step_list::{StepId, StepList, StepResult, Targets};
 use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
 use crate::scheduler::queue::Item;
@@ -66,7 +66,7 @@ pub(super) struct Programs {
 }
 
 impl Programs {
-    pub(super) fn new(scenario: &Scenario, seed: u64, script: &Script, quirks: Quirks) -> Self {
+    pub(super) fn new(scenario: &Scenario, seed: u64, step_list: &StepList, quirks: Quirks) -> Self {
         if !are_run_in(scenario) {
             return Self::default();
         }
@@ -76,7 +76,7 @@ impl Programs {
             replicas: Replicas::new(scenario),
             rot_files: RotFiles::new(scenario),
             operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
-            direction: Direction::new(scenario, script),
+            direction: Direction::new(scenario, step_list),
             has_census: !quirks.has_no_census,
             is_healed: false,
         }
@@ -99,7 +99,7 @@ impl Programs {
         &mut self,
         observed: &Observed<'_>,
         targets: Targets,
-        script: &mut Script,
+        step_list: &mut StepList,
         timeline: &mut Timeline,
     ) {
         if !CAN_RUN {
@@ -113,7 +113,7 @@ impl Programs {
             rot_files.observe(observed);
         }
         if let Some(failpoints) = &mut self.failpoints
-            && let Some(start_of_faults) = script.start_of_faults()
+            && let Some(start_of_faults) = step_list.start_of_faults()
             && !self.is_healed
         {
             failpoints.observe(observed, start_of_faults, timeline);
@@ -122,7 +122,7 @@ impl Programs {
             operator.observe(observed, timeline);
         }
         if let Some(direction) = &mut self.direction {
-            direction.observe(observed, script);
+            direction.observe(observed, step_list);
         }
     }
 
@@ -221,11 +221,11 @@ impl Programs {
         &mut self,
         nodes: &mut Nodes,
         disks: &Disks,
-        script: &mut Script,
+        step_list: &mut StepList,
         timeline: &mut Timeline,
     ) {
         if let Some(operator) = self.operator_mut() {
-            operator.poll(&mut Context { nodes, disks, script, timeline });
+            operator.poll(&mut Context { nodes, disks, step_list, timeline });
         }
     }
 
@@ -259,22 +259,22 @@ impl Programs {
     }
 
     /// Drops the operator's tasks that have not begun, and reports the requests that have no answer.
-    pub(super) fn end_run(&mut self, script: &mut Script, timeline: &mut Timeline) {
+    pub(super) fn end_run(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
         if let Some(operator) = self.operator_mut() {
-            operator.drop_pending_tasks(script, timeline);
+            operator.drop_pending_tasks(step_list, timeline);
         }
         if let Some(direction) = self.direction_mut() {
-            direction.end_run(script);
+            direction.end_run(step_list);
         }
     }
 
-    pub(super) fn end_fault_window(&mut self, script: &mut Script, timeline: &mut Timeline) {
+    pub(super) fn end_fault_window(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
         self.is_healed = true;
         if let Some(operator) = self.operator_mut() {
-            operator.end_fault_window(script, timeline);
+            operator.end_fault_window(step_list, timeline);
         }
         if let Some(direction) = self.direction_mut() {
-            direction.end_fault_window(script, timeline);
+            direction.end_fault_window(step_list, timeline);
         }
     }
 

@@ -40,7 +40,7 @@ pub enum Item {
     Retry(ClientId, u64, u64),
     /// A client's attempt times out (client, operation, attempt).
     Timeout(ClientId, u64, u64),
-    /// A scripted or random step: its number, and a hash of its text. The hash breaks ties, so the order does not
+    /// A written or random step: its id, and a hash of its text. The hash breaks ties, so the order does not
     /// depend on which other steps exist.
     Step(u32, u64),
     /// The fault window ends, and the cluster is healed.

@@ -34,7 +34,7 @@ impl Scheduler {
             _ => return self.observe_less_frequent(observed),
         }
 
-        if self.script.facts().is_some() {
+        if self.step_list.facts().is_some() {
             self.update_facts_and_programs(observed);
         }
     }
@@ -48,11 +48,11 @@ impl Scheduler {
         }
 
         // An expected reply is a fact, so the facts must see the event first.
-        if self.script.facts().is_some() {
+        if self.step_list.facts().is_some() {
             self.update_facts_and_programs(observed);
         }
         if let Some(client) = observed.event.client() {
-            self.script.track_request(client, self.workload.step_of(client));
+            self.step_list.track_request(client, self.workload.step_of(client));
         }
     }
 
@@ -62,11 +62,11 @@ impl Scheduler {
         let targets = self.targets();
         // Healing must not change the facts that the scenario expects.
         if !self.is_healed {
-            self.script.update_facts(observed, targets);
+            self.step_list.update_facts(observed, targets);
         }
-        self.programs.observe(observed, targets, &mut self.script, &mut self.timeline);
+        self.programs.observe(observed, targets, &mut self.step_list, &mut self.timeline);
 
-        if !self.programs.awaits_setup() && self.script.begin_faults_if_ready(observed.at, &mut self.timeline) {
+        if !self.programs.awaits_setup() && self.step_list.begin_faults_if_ready(observed.at, &mut self.timeline) {
             self.programs.announce_faults(&mut self.timeline);
         }
     }

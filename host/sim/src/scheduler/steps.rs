@@ -10,7 +10,8 @@
 
 use super::large_steps::{Context, Directive};
 use super::programs::Direction;
-use super::script::{Origin, Position, StepId, StepResult, Targets, require};
+use super::remarks::Origin;
+use super::step_list::{Position, StepId, StepResult, Targets, require};
 use super::{Scheduler, links};
 use raftbox_event::crash_point::CrashPoint;
 use raftbox_event::{Endpoint, MessageName, NodeId, Signal};
@@ -23,17 +24,17 @@ use std::collections::VecDeque;
 impl Scheduler {
     /// Performs a step whose moment has come, and records its result.
     pub(super) fn perform(&mut self, step: StepId) {
-        let act = self.script.step(step).act.clone();
-        self.script.mark_performed(step);
+        let act = self.step_list.step(step).act.clone();
+        self.step_list.mark_performed(step);
         if !self.is_healed {
-            self.large_steps.start_chain_if_needed(step, &self.script);
+            self.large_steps.start_chain_if_needed(step, &self.step_list);
         }
         self.schedule_next_step(Position::After(step));
 
         // After the fault window only a person may break something. The cluster then gets more time to recover.
         if self.is_healed {
-            if self.script.origin(step) != Origin::Intervention {
-                self.script.report_skipped(step, "the fault window had ended");
+            if self.step_list.origin(step) != Origin::Intervention {
+                self.step_list.report_skipped(step, "the fault window had ended");
                 return;
             }
             for at in self.ending.extend(self.timeline.now()) {
@@ -59,14 +60,14 @@ impl Scheduler {
     /// Schedules the step that waits for this position, unless the large steps will take it when they have ended.
     pub(super) fn schedule_next_step(&mut self, position: Position) {
         if !self.large_steps.continues_from(position) {
-            self.script.schedule_next_step(position, &mut self.timeline);
+            self.step_list.schedule_next_step(position, &mut self.timeline);
         }
     }
 
     fn record_result(&mut self, step: StepId, result: StepResult) {
         match result {
-            Ok(()) => self.large_steps.count_if_walked(step, &self.script),
-            Err(reason) => self.script.report_ignored(step, &reason),
+            Ok(()) => self.large_steps.count_if_walked(step, &self.step_list),
+            Err(reason) => self.step_list.report_ignored(step, &reason),
         }
     }
 
@@ -78,7 +79,7 @@ impl Scheduler {
 
         let targets = Targets { follower: self.follower(), ..self.targets() };
         let node = |target: &Target| targets.resolve(*target);
-        let Self { timeline, script, nodes, messages, disks, workload, elections, large_steps, programs, .. } = self;
+        let Self { timeline, step_list, nodes, messages, disks, workload, elections, large_steps, programs, .. } = self;
         let network = messages.network();
         match act {
             // Nodes.
@@ -136,7 +137,7 @@ impl Scheduler {
             Act::Pull(..) | Act::Move { .. } => return Err("only programs take this step".into()),
             Act::Request(client, request, target) if !nodes.are_programs() => {
                 if let Some(reply) = act.expects() {
-                    script.expect_reply(step, *client, reply);
+                    step_list.expect_reply(step, *client, reply);
                 }
                 workload.want(*client, step, request.clone(), target.as_ref().map(node));
                 if let Some(cause) = workload.ask_now(*client) {
@@ -145,7 +146,7 @@ impl Scheduler {
             }
             Act::Request(..) | Act::Operate(_) => programs.assign_to_operator(step, act, targets, timeline)?,
 
-            Act::Expect(fact) => script.check_fact(step, fact),
+            Act::Expect(fact) => step_list.check_fact(step, fact),
             Act::Large(large) => large_steps.enqueue(step, *large),
         }
         Ok(())
@@ -155,12 +156,12 @@ impl Scheduler {
     ///
     /// This runs for each event, so it leaves out the follower, which only [`Self::dispatch`] needs.
     pub(super) fn targets(&self) -> Targets {
-        let leader = if self.nodes.are_programs() { self.script.logged_leader() } else { self.workload.leader() };
+        let leader = if self.nodes.are_programs() { self.step_list.logged_leader() } else { self.workload.leader() };
         Targets { leader: leader.unwrap_or(1), follower: 1, crashed: self.nodes.last_crashed().unwrap_or(1) }
     }
 
     fn follower(&self) -> NodeId {
-        self.script.facts().map_or(1, Facts::follower)
+        self.step_list.facts().map_or(1, Facts::follower)
     }
 
     /// Returns an act with servers in place of the roles in its lists. It is rejected as long as the logs of programs
@@ -171,7 +172,7 @@ impl Scheduler {
             return Ok(Cow::Borrowed(act));
         }
 
-        match self.script.logged_leader() {
+        match self.step_list.logged_leader() {
             Some(leader) => Ok(Cow::Owned(act.with_roles(leader, self.follower()))),
             None => Err("no server has logged that it leads; `log.leader` names such a line".into()),
         }
@@ -180,9 +181,10 @@ impl Scheduler {
     /// Lets the moves of programs go on. Returns whether they have made any work ready.
     #[inline(never)]
     pub(super) fn advance_moves(&mut self) -> bool {
-        let Self { timeline, script, nodes, messages, programs, .. } = self;
+        let Self { timeline, step_list, nodes, messages, programs, .. } = self;
         let Some(direction) = programs.direction_mut() else { return false };
-        let Some((step, act)) = direction.advance_moves(&|name| messages.is_held(name), nodes, script, timeline) else {
+        let Some((step, act)) = direction.advance_moves(&|name| messages.is_held(name), nodes, step_list, timeline)
+        else {
             return timeline.has_ready();
         };
 
@@ -197,13 +199,13 @@ impl Scheduler {
         if self.nodes[node].has_booted() || self.programs.is_shut_down(node) {
             self.nodes.require_up(node)?;
         }
-        self.nodes.set_pending_crash(node, point, step, &mut self.script, &mut self.timeline);
+        self.nodes.set_pending_crash(node, point, step, &mut self.step_list, &mut self.timeline);
         Ok(())
     }
 
     fn restart(&mut self, node: NodeId, survive: Option<Survive>) -> StepResult {
         self.programs.check_restart(node, &self.nodes)?;
-        self.nodes.cancel_pending_crash(node, &mut self.script, &mut self.timeline);
+        self.nodes.cancel_pending_crash(node, &mut self.step_list, &mut self.timeline);
         let boot = self.disks.boot_cause(node, survive, &self.nodes).ok_or_else(|| format!("S{node} is up"))?;
         self.timeline.apply(boot);
         Ok(())
@@ -232,7 +234,7 @@ impl Scheduler {
             disks: &self.disks,
             network: self.messages.network(),
         };
-        match self.large_steps.advance(targets, &mut self.script, &mut self.workload, &mut context) {
+        match self.large_steps.advance(targets, &mut self.step_list, &mut self.workload, &mut context) {
             Directive::Wait => return false,
             Directive::Proceed => {}
             Directive::SendRound => self.send_round(),
@@ -259,7 +261,7 @@ impl Scheduler {
         links::heal_where(is_between_nodes, self.messages.network(), &mut self.timeline);
 
         for node in self.large_steps.raft().started().iter() {
-            self.nodes.cancel_pending_crash(node, &mut self.script, &mut self.timeline);
+            self.nodes.cancel_pending_crash(node, &mut self.step_list, &mut self.timeline);
             if healthy_nodes.has(node) {
                 self.heal_node(node);
                 self.disks.end_stalls(node, &mut self.nodes, &mut self.timeline);

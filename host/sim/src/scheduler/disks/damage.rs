@@ -10,7 +10,7 @@
 use super::Disks;
 use crate::scheduler::nodes::Nodes;
 use crate::scheduler::rot_files::RotFiles;
-use crate::scheduler::script::{StepResult, Targets};
+use crate::scheduler::step_list::{StepResult, Targets};
 use crate::scheduler::timeline::Timeline;
 use crate::world::injector::Injection;
 use raftbox_abi::boundary::SECTOR;

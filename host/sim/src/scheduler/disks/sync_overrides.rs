@@ -14,7 +14,7 @@
 //! a step completes sync 4                       the node gets the results of 4 and 5
 //! ```
 
-use crate::scheduler::script::StepId;
+use crate::scheduler::step_list::StepId;
 use raftbox_event::NodeId;
 use raftbox_event::sorted::{Map, Set, set_of};
 use raftbox_scenario::step::Sync;

@@ -8,7 +8,7 @@ use super::Disks;
 use super::sync_overrides::Override;
 use crate::scheduler::nodes::Nodes;
 use crate::scheduler::queue::Item;
-use crate::scheduler::script::{StepId, StepResult, Targets, require};
+use crate::scheduler::step_list::{StepId, StepResult, Targets, require};
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::NodeId;
 use raftbox_scenario::step::{Sync, Syncs};

@@ -7,7 +7,7 @@ use crate::scheduler::disks::Disks;
 use crate::scheduler::network::Network;
 use crate::scheduler::nodes::Nodes;
 use crate::scheduler::queue::Item;
-use crate::scheduler::script::{StepId, StepResult};
+use crate::scheduler::step_list::{StepId, StepResult};
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Cause, NodeId};
 use raftbox_observe::members::NodeSet;

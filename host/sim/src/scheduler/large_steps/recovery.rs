@@ -8,7 +8,7 @@ use super::context::{Context, Directive};
 use super::raft_view::RaftView;
 use super::rounds::Rounds;
 use crate::scheduler::disks::survivors;
-use crate::scheduler::script::{Script, StepId, StepResult};
+use crate::scheduler::step_list::{StepId, StepList, StepResult};
 use crate::scheduler::timeline::Timeline;
 use crate::scheduler::workload::Workload;
 use raftbox_event::{Cause, DiskFault, NodeId};
@@ -16,8 +16,8 @@ use raftbox_observe::members::NodeSet;
 use raftbox_scenario::step::{Kept, Request};
 
 /// Reboots a node. `kept` chooses the unsynced writes that survive.
-pub(super) fn reboot(node: NodeId, kept: Kept, script: &mut Script, context: &mut Context<'_>) {
-    power_off(node, script, context);
+pub(super) fn reboot(node: NodeId, kept: Kept, step_list: &mut StepList, context: &mut Context<'_>) {
+    power_off(node, step_list, context);
     context.timeline.apply(Cause::Boot { node, survivors: survivors::select(context.disks.unsynced(node), kept) });
 }
 
@@ -26,7 +26,7 @@ pub(super) fn replace(
     node: NodeId,
     raft: &RaftView,
     rounds: &mut Rounds,
-    script: &mut Script,
+    step_list: &mut StepList,
     context: &mut Context<'_>,
 ) -> StepResult {
     if let Err(reason) = raft.check_wipe(node, rounds.held_names()) {
@@ -34,14 +34,14 @@ pub(super) fn replace(
     }
 
     rounds.history_mut().record_wipe(node);
-    power_off(node, script, context);
+    power_off(node, step_list, context);
     context.timeline.apply(Cause::Disk { node, fault: DiskFault::Wiped });
     context.timeline.apply(Cause::Boot { node, survivors: Vec::new() });
     Ok(())
 }
 
-fn power_off(node: NodeId, script: &mut Script, context: &mut Context<'_>) {
-    context.nodes.cancel_pending_crash(node, script, context.timeline);
+fn power_off(node: NodeId, step_list: &mut StepList, context: &mut Context<'_>) {
+    context.nodes.cancel_pending_crash(node, step_list, context.timeline);
     context.nodes.crash_if_up(node, context.timeline);
 }
 

@@ -6,7 +6,7 @@
 use super::context::Directive;
 use super::raft_view::RaftView;
 use super::rounds::{Conversation, Rounds};
-use crate::scheduler::script::StepResult;
+use crate::scheduler::step_list::StepResult;
 use crate::scheduler::timeline::Timeline;
 use crate::scheduler::workload::{Sender, Workload};
 use raftbox_abi::client::Reply;

@@ -14,7 +14,7 @@
 use super::history::History;
 use super::raft_view::RaftView;
 use crate::scheduler::queue::Item;
-use crate::scheduler::script::StepId;
+use crate::scheduler::step_list::StepId;
 use raftbox_event::{Endpoint, MessageName, Micros, NodeId};
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::Scenario;

@@ -23,7 +23,7 @@ use super::raft_view::{Obstacle, RaftView};
 use super::rounds::{Conversation, Rounds};
 use crate::scheduler::disks::Disks;
 use crate::scheduler::links;
-use crate::scheduler::script::StepResult;
+use crate::scheduler::step_list::StepResult;
 use raftbox_abi::note::Role;
 use raftbox_event::{Endpoint, Micros, NodeId};
 use raftbox_observe::members::NodeSet;

@@ -15,7 +15,7 @@
 
 use crate::scheduler::links::Link;
 use crate::scheduler::queue::{Due, Item};
-use crate::scheduler::script::StepId;
+use crate::scheduler::step_list::StepId;
 use raftbox_event::sorted::{Map, Set, SharedSort as _, set_of};
 use raftbox_event::{Alteration, MessageName, Micros};
 use std::collections::BTreeSet;

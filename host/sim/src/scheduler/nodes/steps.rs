@@ -5,7 +5,7 @@
 //! is the reason why the step does nothing, for its author.
 
 use super::Nodes;
-use crate::scheduler::script::{Script, StepId, StepResult};
+use crate::scheduler::step_list::{StepId, StepList, StepResult};
 use crate::scheduler::timeline::Timeline;
 use crate::world::injector::Injection;
 use raftbox_event::clock::Clock;
@@ -42,23 +42,23 @@ impl Nodes {
         node: NodeId,
         point: CrashPoint,
         step: StepId,
-        script: &mut Script,
+        step_list: &mut StepList,
         timeline: &mut Timeline,
     ) {
-        self.report_missed_crash(node, script);
+        self.report_missed_crash(node, step_list);
         self.nodes[node].pending_crash = Some((step, point));
         timeline.inject(Injection::Crash(node, point));
     }
 
-    pub(crate) fn cancel_pending_crash(&mut self, node: NodeId, script: &mut Script, timeline: &mut Timeline) {
-        self.report_missed_crash(node, script);
+    pub(crate) fn cancel_pending_crash(&mut self, node: NodeId, step_list: &mut StepList, timeline: &mut Timeline) {
+        self.report_missed_crash(node, step_list);
         timeline.inject(Injection::NoCrash(node));
     }
 
     /// Forgets the pending crash of a node, if it has one, and reports its step as ignored.
-    pub(crate) fn report_missed_crash(&mut self, node: NodeId, script: &mut Script) {
+    pub(crate) fn report_missed_crash(&mut self, node: NodeId, step_list: &mut StepList) {
         if let Some((step, point)) = self.nodes[node].pending_crash.take() {
-            script.report_ignored(step, &format!("no turn of S{node} reached {}", point.in_words()));
+            step_list.report_ignored(step, &format!("no turn of S{node} reached {}", point.in_words()));
         }
     }
 

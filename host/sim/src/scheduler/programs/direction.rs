@@ -7,7 +7,7 @@ use super::move_queue::{MoveQueue, QueuedMove};
 use super::orders::{self, Orders};
 use crate::scheduler::moves::{Command, Servers};
 use crate::scheduler::nodes::Nodes;
-use crate::scheduler::script::{Script, StepId, StepResult, Targets};
+use crate::scheduler::step_list::{StepId, StepList, StepResult, Targets};
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Endpoint, Lever, MessageName, Operation};
 use raftbox_observe::Observed;
@@ -36,24 +36,24 @@ impl Direction {
     }
 
     /// Returns `None` if no step needs it.
-    pub(super) fn new(scenario: &Scenario, script: &Script) -> Option<Box<Self>> {
-        if !script.steps().any(|step| Self::performs(&step.act)) {
+    pub(super) fn new(scenario: &Scenario, step_list: &StepList) -> Option<Box<Self>> {
+        if !step_list.steps().any(|step| Self::performs(&step.act)) {
             return None;
         }
         Some(Box::new(Self {
             servers: Servers::new(scenario),
             levers: Levers::default(),
-            orders: Orders::new(scenario, script.steps()),
+            orders: Orders::new(scenario, step_list.steps()),
             moves: MoveQueue::new(scenario),
             move_holds_clients: false,
             are_clients_held: false,
         }))
     }
 
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, script: &mut Script) {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, step_list: &mut StepList) {
         self.servers.observe(observed);
         self.levers.observe(observed.event);
-        self.orders.observe(observed.event, script);
+        self.orders.observe(observed.event, step_list);
         self.moves.observe(observed.event);
     }
 
@@ -99,10 +99,10 @@ impl Direction {
         &mut self,
         is_held: &dyn Fn(MessageName) -> bool,
         nodes: &Nodes,
-        script: &mut Script,
+        step_list: &mut StepList,
         timeline: &mut Timeline,
     ) -> Option<(StepId, Act)> {
-        while let Some((step, command)) = self.moves.next_command(&self.servers, is_held, script, timeline) {
+        while let Some((step, command)) = self.moves.next_command(&self.servers, is_held, step_list, timeline) {
             match command {
                 Command::Act(act) => return Some((step, act)),
                 Command::HoldClients(holds) => self.move_holds_clients = holds,
@@ -126,12 +126,12 @@ impl Direction {
         }
     }
 
-    pub(super) fn end_fault_window(&mut self, script: &mut Script, timeline: &mut Timeline) {
-        self.moves.end_fault_window(&self.servers, script, timeline);
+    pub(super) fn end_fault_window(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
+        self.moves.end_fault_window(&self.servers, step_list, timeline);
         self.levers.end_stalls(&self.servers, timeline);
     }
 
-    pub(super) fn end_run(&mut self, script: &mut Script) {
-        self.orders.report_unanswered(script);
+    pub(super) fn end_run(&mut self, step_list: &mut StepList) {
+        self.orders.report_unanswered(step_list);
     }
 }

@@ -1,7 +1,7 @@
 //! Pulls *levers*: the actions of the Raft library inside a server, which its tap performs.
 
 use crate::scheduler::moves::Servers;
-use crate::scheduler::script::{StepResult, require};
+use crate::scheduler::step_list::{StepResult, require};
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Cause, Event, Lever, NodeId, Operation, Work};
 

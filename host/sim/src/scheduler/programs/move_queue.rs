@@ -14,7 +14,7 @@
 
 use crate::scheduler::moves::{Cast, Command, Progress, Requests, Runner, Servers};
 use crate::scheduler::queue::Item;
-use crate::scheduler::script::{Script, StepId};
+use crate::scheduler::step_list::{StepId, StepList};
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Event, MessageName, Micros, MoveStage, NodeId, Operation};
 use raftbox_observe::members::NodeSet;
@@ -99,7 +99,7 @@ impl MoveQueue {
         &mut self,
         servers: &Servers,
         is_held: &dyn Fn(MessageName) -> bool,
-        script: &mut Script,
+        step_list: &mut StepList,
         timeline: &mut Timeline,
     ) -> Option<(StepId, Command)> {
         loop {
@@ -112,7 +112,7 @@ impl MoveQueue {
                 Phase::Idle => {
                     let queued = self.queued.pop_front()?;
                     if !self.is_healed && self.queue_closes_at.is_some_and(|end| timeline.now() >= end) {
-                        script.report_skipped(queued.step, "earlier moves took until the random faults ended");
+                        step_list.report_skipped(queued.step, "earlier moves took until the random faults ended");
                     } else {
                         self.await_steady_cluster(queued, timeline);
                     }
@@ -120,8 +120,8 @@ impl MoveQueue {
                 &mut Phase::AwaitsSteadyCluster(queued) => {
                     // After the faults, a server that never comes back must not keep the others from their turn.
                     match if self.is_healed { servers.leader() } else { servers.steady_leader() } {
-                        Some(leader) => self.begin(queued, leader, servers, script, timeline),
-                        None if is_patience_over => self.ignore(queued, "the cluster had no steady leader", script),
+                        Some(leader) => self.begin(queued, leader, servers, step_list, timeline),
+                        None if is_patience_over => self.ignore(queued, "the cluster had no steady leader", step_list),
                         None => return None,
                     }
                 }
@@ -133,7 +133,7 @@ impl MoveQueue {
                         Progress::Waits => return None,
                         Progress::Reached => self.end(MoveStage::Reaches, timeline),
                         Progress::Missed => {
-                            script.remark(queued.step, "it waited for a state in vain, and missed its situation");
+                            step_list.remark(queued.step, "it waited for a state in vain, and missed its situation");
                             self.end(MoveStage::Misses, timeline);
                         }
                     }
@@ -160,8 +160,8 @@ impl MoveQueue {
         timeline.schedule(self.deadline, Item::Timeout(0, 0, 0));
     }
 
-    fn ignore(&mut self, queued: QueuedMove, reason: &str, script: &mut Script) {
-        script.report_ignored(queued.step, reason);
+    fn ignore(&mut self, queued: QueuedMove, reason: &str, step_list: &mut StepList) {
+        step_list.report_ignored(queued.step, reason);
         self.phase = Phase::Idle;
         // The other turns of `each-leads` would fare no better.
         self.queued.retain(|other| other.step != queued.step);
@@ -172,25 +172,25 @@ impl MoveQueue {
         queued: QueuedMove,
         leader: NodeId,
         servers: &Servers,
-        script: &mut Script,
+        step_list: &mut StepList,
         timeline: &mut Timeline,
     ) {
         let followers = servers.voters() - NodeSet::only(leader);
         let is_kept = followers.has(queued.follower) || self.is_healed;
         let Some(chosen) = (if is_kept { Some(queued.follower) } else { followers.after(leader) }) else {
-            return self.ignore(queued, "the cluster has no follower", script);
+            return self.ignore(queued, "the cluster has no follower", step_list);
         };
 
         let has_lever = |lever| servers.machine(leader).levers.has(lever);
         if !queued.what.levers().all(has_lever) {
-            return self.ignore(queued, "the Raft library lacks a lever for it", script);
+            return self.ignore(queued, "the Raft library lacks a lever for it", step_list);
         }
         let awaits_applying = queued
             .what
             .instructions()
             .any(|next| matches!(next, Instruction::Await(State::Applies(_) | State::AppliesMore(_))));
         if awaits_applying && !servers.reports_applying() {
-            return self.ignore(queued, "the servers report no fact `apply`", script);
+            return self.ignore(queued, "the servers report no fact `apply`", step_list);
         }
 
         timeline.apply(Operation::Move(MoveStage::Begins, queued.what.name).on(leader));
@@ -211,12 +211,12 @@ impl MoveQueue {
     }
 
     /// Ends all moves, and queues a turn of `each-leads` for each voter.
-    pub(super) fn end_fault_window(&mut self, servers: &Servers, script: &mut Script, timeline: &mut Timeline) {
+    pub(super) fn end_fault_window(&mut self, servers: &Servers, step_list: &mut StepList, timeline: &mut Timeline) {
         if let Phase::AwaitsSteadyCluster(queued) = self.phase {
             self.queued.push_front(queued);
         }
         for queued in self.queued.drain(..) {
-            script.report_skipped(queued.step, "the fault window ended before the move began");
+            step_list.report_skipped(queued.step, "the fault window ended before the move began");
         }
 
         // Healing repairs the faults. But the clients must go on in any case.

@@ -31,7 +31,7 @@ mod stages;
 use crate::scheduler::disks::Disks;
 use crate::scheduler::nodes::Nodes;
 use crate::scheduler::queue::Item;
-use crate::scheduler::script::{Script, StepId, Targets};
+use crate::scheduler::step_list::{StepId, StepList, Targets};
 use crate::scheduler::timeline::Timeline;
 use calls::{Call, Errand};
 use plan::Job;
@@ -57,7 +57,7 @@ const FIRST_CLIENT: NodeId = SERVERS_MAX + 1;
 pub(super) struct Context<'a> {
     pub(super) nodes: &'a mut Nodes,
     pub(super) disks: &'a Disks,
-    pub(super) script: &'a mut Script,
+    pub(super) step_list: &'a mut StepList,
     pub(super) timeline: &'a mut Timeline,
 }
 
@@ -293,25 +293,25 @@ impl Operator {
                 self.stages = stages.into();
                 context.timeline.apply(Operation::IsBusy(true).on(node));
             }
-            Err(reason) => context.script.report_ignored(step, &reason),
+            Err(reason) => context.step_list.report_ignored(step, &reason),
         }
         true
     }
 
     /// From now on the operator only finishes its current job, and checks the member lists.
-    pub(super) fn end_fault_window(&mut self, script: &mut Script, timeline: &mut Timeline) {
+    pub(super) fn end_fault_window(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
         self.is_healed = true;
-        self.drop_pending_tasks(script, timeline);
+        self.drop_pending_tasks(step_list, timeline);
     }
 
     /// Drops the jobs and errands that have not begun, because the fault window or the run is over.
-    pub(super) fn drop_pending_tasks(&mut self, script: &mut Script, timeline: &mut Timeline) {
+    pub(super) fn drop_pending_tasks(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
         let mut steps = Vec::from_iter(self.jobs.drain(..).map(|job| job.step));
         steps.extend(self.errands.drain(..).map(|errand| errand.step));
         // One step can have a job for each of several machines.
         steps.dedup();
         for step in steps {
-            script.report_skipped(step, "the operator was still busy when the fault window ended");
+            step_list.report_skipped(step, "the operator was still busy when the fault window ended");
         }
         self.poll_after(1, timeline);
     }

@@ -1,7 +1,7 @@
 //! The step `request` in a cluster of programs: an *order* for the built-in client, and the answer that it expects.
 
 use crate::scheduler::nodes::Nodes;
-use crate::scheduler::script::{Script, StepId, StepResult};
+use crate::scheduler::step_list::{StepId, StepList, StepResult};
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Access, ClientId, Endpoint, Event, NodeId, Operation, Order};
 use raftbox_observe::client_line::answer_in;
@@ -59,20 +59,20 @@ impl Orders {
         self.unanswered.push(step);
     }
 
-    pub(super) fn observe(&mut self, event: &Event<'_>, script: &mut Script) {
+    pub(super) fn observe(&mut self, event: &Event<'_>, step_list: &mut StepList) {
         if !self.unanswered.is_empty()
             && let Some((step, answer)) = answer_in(event)
             && let Some(index) = self.unanswered.iter().position(|open| *open == step)
         {
             self.unanswered.remove(index);
-            script.check_answer(step, answer);
+            step_list.check_answer(step, answer);
         }
     }
 
     /// At the end of the run, checks the expectations of the orders that have no answer.
-    pub(super) fn report_unanswered(&mut self, script: &mut Script) {
+    pub(super) fn report_unanswered(&mut self, step_list: &mut StepList) {
         for step in self.unanswered.drain(..) {
-            script.check_answer(step, "none");
+            step_list.check_answer(step, "none");
         }
     }
 }

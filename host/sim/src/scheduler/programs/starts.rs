@@ -8,7 +8,7 @@
 
 use crate::scheduler::nodes::Nodes;
 use crate::scheduler::queue::Item;
-use crate::scheduler::script::Targets;
+use crate::scheduler::step_list::Targets;
 use crate::scheduler::timeline::Timeline;
 use raftbox_check::programs::STABLE;
 use raftbox_event::{Micros, NodeId, is_client};
@@ -44,7 +44,7 @@ impl WaitingMachine {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Starts {
     waiting: Vec<WaitingMachine>,
-    /// The facts, while a machine waits. Those of the script do not serve, because they freeze after the fault window.
+    /// The facts, while a machine waits. Those of `StepList` do not serve, because they freeze after the fault window.
     facts: Option<Box<Facts>>,
     /// The machine of the setup, until that has succeeded.
     pending_setup: Option<NodeId>,

@@ -5,7 +5,7 @@
 
 use super::operations::{Recipient, register_index};
 use crate::compat::quirks::Quirks;
-use crate::scheduler::script::StepId;
+use crate::scheduler::step_list::StepId;
 use raftbox_abi::client::{Operation, Outcome};
 use raftbox_event::sorted::Set;
 use raftbox_event::{Cause, ClientId, Micros, NodeId};

@@ -5,7 +5,7 @@
 
 use super::stages::Stage;
 use super::{Context, Operator};
-use crate::scheduler::script::StepId;
+use crate::scheduler::step_list::StepId;
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Change, Effect, Event, LINE_BYTES_MAX, Micros, NodeId, Operation, Signal, excerpt};
 use raftbox_observe::members::NodeSet;
@@ -72,7 +72,7 @@ impl Operator {
     /// Chooses one of the candidates that are alive: a leader that it has not tried, or else the next one in turn.
     pub(super) fn choose_server(&mut self, candidates: NodeSet, context: &Context<'_>) -> Option<NodeId> {
         let alive = candidates.filter(|node| context.nodes[node].is_alive());
-        if let Some(leader) = context.script.logged_leader()
+        if let Some(leader) = context.step_list.logged_leader()
             && alive.has(leader)
             && self.last_called_leader != Some(leader)
         {
@@ -105,7 +105,7 @@ impl Operator {
             purpose,
             server,
             server_boot: context.nodes[server].boot,
-            is_at_leader: context.script.logged_leader() == Some(server),
+            is_at_leader: context.step_list.logged_leader() == Some(server),
             deadline: Some(context.timeline.now() + self.call_timeout()),
             output: Vec::new(),
         });
@@ -150,9 +150,9 @@ impl Operator {
         if let Some(server) = self.choose_server(candidates - errand.refused_by, context) {
             self.start_call(Purpose::Errand(errand.clone()), server, &errand.request, context);
         } else if let Some(server) = errand.server {
-            context.script.report_ignored(errand.step, &format!("S{server} is not running"));
+            context.step_list.report_ignored(errand.step, &format!("S{server} is not running"));
         } else {
-            context.script.report_ignored(errand.step, "no server accepted it");
+            context.step_list.report_ignored(errand.step, "no server accepted it");
         }
         true
     }

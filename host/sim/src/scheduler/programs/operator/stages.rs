@@ -188,7 +188,7 @@ impl Operator {
     }
 
     fn give_up_job(&mut self, reason: &str, context: &mut Context<'_>) {
-        context.script.report_skipped(self.job_step, reason);
+        context.step_list.report_skipped(self.job_step, reason);
         self.stages.clear();
     }
 
@@ -221,7 +221,7 @@ impl Operator {
 }
 
 fn shut_down(node: NodeId, context: &mut Context<'_>) {
-    context.nodes.cancel_pending_crash(node, context.script, context.timeline);
+    context.nodes.cancel_pending_crash(node, context.step_list, context.timeline);
     context.timeline.apply(Operation::ShutsDown.on(node));
     context.nodes.crash_if_up(node, context.timeline);
 }

@@ -1,8 +1,8 @@
 //! The steps of a run: when each one is due, what it expects, and what became of it.
 //!
-//! A *step* is one instruction, such as "crash S2". Its *author* is the scenario, chance or a person. It waits for a
-//! time, for a number of events, for the previous step, or for a *fact*: a condition on the run, such as a node's role.
-//! The script only decides when a step is due. The scheduler performs it, and reports here if it did nothing.
+//! A *step* is one instruction, such as "crash S2". Its *author* is the scenario, a random fault or a person. It waits
+//! for a time, for a number of events, for the previous step, or for a *fact*: a condition on the run, such as a node's
+//! role. [`StepList`] only decides when a step is due. The scheduler performs it, and reports here if it did nothing.
 //!
 //! All steps are in one list, and a step's id is its index there. People see a *number*, which counts the steps of one
 //! author. A *walk* draws random steps while the run goes on, and continues the numbers of the scenario:
@@ -13,13 +13,10 @@
 //! number   1 2        1 2 3           1               3 4
 //! ```
 //!
-//! The file `remarks` has the types of the reports.
-
-mod remarks;
-
-pub use remarks::{IGNORED, Miss, Origin, Remark};
+//! [`remarks`](super::remarks) has the types of the reports.
 
 use super::queue::Item;
+use super::remarks::{IGNORED, Miss, Origin, Remark};
 use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
 use raftbox_event::sorted::{SharedSort as _, set_of};
@@ -45,7 +42,7 @@ pub(super) fn require(condition: bool, reason: &str) -> StepResult {
     if condition { Ok(()) } else { Err(reason.into()) }
 }
 
-/// A point between two steps of the script.
+/// A point between two steps of the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Position {
     /// Before the first step of the scenario.
@@ -105,11 +102,13 @@ struct ExpectedReply {
 
 /// The steps of a run.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Script {
+pub(crate) struct StepList {
     steps: Vec<Step>,
+    // The ids at which the parts of the list begin.
     first_fault: StepId,
     first_intervention: StepId,
     first_walked: StepId,
+
     unperformed: BTreeSet<StepId>,
 
     /// The steps that wait for a time, sorted.
@@ -134,39 +133,39 @@ pub(crate) struct Script {
     outstanding_requests: Vec<(ClientId, StepId)>,
 
     expectations: Vec<Expectation>,
-    /// The fact of the first unmet one, with its actual value.
+    /// The fact of the first unmet expectation, with its actual value.
     first_unmet_fact: Option<(Fact, String)>,
     remarks: Vec<Remark>,
     misses: Vec<Miss>,
 }
 
-impl Script {
+impl StepList {
     /// Collects the steps of a plan and its random faults. `mixed` is its scenario with this seed's mix of faults.
     pub(super) fn new(plan: &Plan, mixed: &Scenario, faults: Vec<Step>, quirks: Quirks) -> Self {
-        let mut script = Self { steps: plan.scenario.step.clone(), ..Self::default() };
-        script.first_fault = script.next_id();
-        script.steps.extend(faults);
-        script.first_intervention = script.next_id();
-        script.steps.extend_from_slice(&plan.interventions);
-        script.first_walked = script.next_id();
-        script.unperformed = set_of(0..script.first_walked);
+        let mut list = Self { steps: plan.scenario.step.clone(), ..Self::default() };
+        list.first_fault = list.next_id();
+        list.steps.extend(faults);
+        list.first_intervention = list.next_id();
+        list.steps.extend_from_slice(&plan.interventions);
+        list.first_walked = list.next_id();
+        list.unperformed = set_of(0..list.first_walked);
 
-        for step in 0..script.first_walked {
-            match script.step(step).when {
-                When::At(Span(at)) => script.timed.push(TimedStep { author: script.origin(step), at, step }),
+        for step in 0..list.first_walked {
+            match list.step(step).when {
+                When::At(Span(at)) => list.timed.push(TimedStep { author: list.origin(step), at, step }),
                 When::After(events) => {
-                    script.awaiting_events.insert((events, step));
+                    list.awaiting_events.insert((events, step));
                 }
                 // These begin to wait when the previous step runs.
                 When::Then(_) | When::Once(_) => {}
             }
         }
-        script.timed.shared_sort();
+        list.timed.shared_sort();
 
-        script.fault_trigger = plan.scenario.faults.once.clone();
-        script.defers_faults = script.fault_trigger.is_some() || mixed.setup_machine().is_some();
-        script.facts = script.new_facts(plan, mixed, quirks);
-        script
+        list.fault_trigger = plan.scenario.faults.once.clone();
+        list.defers_faults = list.fault_trigger.is_some() || mixed.setup_machine().is_some();
+        list.facts = list.new_facts(plan, mixed, quirks);
+        list
     }
 
     /// Creates the facts if the run needs any. They cost time for every event.
@@ -426,7 +425,7 @@ impl Script {
         self.record_expectation(step, fact, wrong_value);
     }
 
-    /// Records whether the order of a step has the answer that the step expects, if it expects one.
+    /// Records whether a program's client got the answer that its step expects, if the step expects one.
     pub(super) fn check_answer(&mut self, step: StepId, answer: &str) {
         let act = &self.step(step).act;
         if let (Act::Request(_, ask, _), Some(fact)) = (act, act.expects()) {
