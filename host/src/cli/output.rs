@@ -15,14 +15,15 @@
 //! | `junit`, `annotation` | reports for CI |
 //! | `measure`, `cover` | measurements, and the lines that ran |
 //! | `waiting`, `cost` | progress |
-//! | `calm_run`, `homework`, `glossary` | the results of `init`, `lesson --check` and `help` |
-//! | `check`, `conformance`, `debug`, `edits`, `lesson`, `scenarios`, `workshop` | the results of these commands |
+//! | `calm_run`, `homework`, `glossary`, `test_run` | the results of `init`, `lesson --check`, `help` and a test |
+//! | each file with the name of a command | the result of that command |
 //! | `paint`, `screen`, `deferred` | colours, text that fits a screen, and an output that may fail |
 
 pub(crate) mod account;
 pub(crate) mod annotation;
 pub(crate) mod brief;
 pub(crate) mod bug_report;
+pub(crate) mod cache;
 pub(crate) mod calm_run;
 pub(crate) mod check;
 pub(crate) mod conformance;
@@ -41,9 +42,11 @@ pub(crate) mod hints;
 pub(crate) mod homework;
 pub(crate) mod json;
 pub(crate) mod junit;
+pub(crate) mod keep;
 pub(crate) mod lanes;
 pub(crate) mod lesson;
 pub(crate) mod measure;
+pub(crate) mod new;
 pub(crate) mod opened_link;
 pub(crate) mod paint;
 pub(crate) mod remarks;
@@ -55,8 +58,10 @@ pub(crate) mod search;
 pub(crate) mod search_printer;
 pub(crate) mod shrunk_run;
 pub(crate) mod shrunk_test;
+pub(crate) mod site;
 pub(crate) mod source_files;
 pub(crate) mod state;
+pub(crate) mod test_run;
 pub(crate) mod verbose;
 pub(crate) mod waiting;
 pub(crate) mod workshop;

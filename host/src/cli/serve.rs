@@ -322,10 +322,11 @@ impl Server {
             };
 
             let server = Arc::clone(self);
-            let converse = move || http::converse(&stream, |request| server.site.respond(request, server.address));
+            let serve_connection =
+                move || http::serve_connection(&stream, |request| server.site.respond(request, server.address));
             // The client may have gone, which is no error. If the system cannot start a thread, the client can try
             // again.
-            drop(thread::Builder::new().spawn(converse));
+            drop(thread::Builder::new().spawn(serve_connection));
         }
     }
 

@@ -1,52 +1,79 @@
-//! The command lines of `go test` and `cargo test`, which mix the flags of raftbox with those of another tool.
+//! Parses the command lines of `go test` and `cargo test`, which mix the flags of raftbox with those of that tool.
+//!
+//! A flag belongs to raftbox if it has two dashes and raftbox knows its name. All other words go to the tool:
+//!
+//! ```text
+//! raftbox go test ./queue --seeds 0..9 -run Pop -args --seeds 3
+//!
+//! for raftbox    --seeds 0..9
+//! for Go         ./queue -run Pop -args --seeds 3
+//! ```
 
 use super::collisions;
 use crate::Error;
 use raftbox_tools::error::wrong;
 use std::io::Write;
 
-/// Separates the flags of raftbox from those of the tool. Only the long form with two dashes is a flag of raftbox.
-fn parted(command: &clap::Command, words: &[String]) -> (Vec<String>, Vec<String>) {
-    let (mut ours, mut theirs) = (vec![command.get_name().to_owned()], Vec::new());
+/// Parses the words after `go` or `cargo`. Returns the flags of raftbox, and the words for the tool.
+///
+/// Returns `None` after it has printed the help.
+pub(crate) fn parse<T: clap::Parser>(words: &[String], out: &mut dyn Write) -> Result<Option<(T, Vec<String>)>, Error> {
+    let command = T::command();
+    let words = match words.split_first() {
+        Some((verb, rest)) if verb == "test" => rest,
+        Some((verb, _)) if ["help", "--help", "-h"].contains(&verb.as_str()) => &["--help".to_owned()],
+        _ => return Err(wrong(format!("expected `{0}`; see `{0} --help`", command.get_name()))),
+    };
+
+    let Divided { own_words, tool_words } = divide(&command, words);
+    match collisions::parse(own_words) {
+        Ok(own_flags) => Ok(Some((own_flags, tool_words))),
+        Err(error) if error.use_stderr() => Err(wrong(error.to_string().trim_start_matches("error: ").trim())),
+        // `clap` returns the help as an error too.
+        Err(help) => {
+            write!(out, "{}", help.render().ansi())?;
+            Ok(None)
+        }
+    }
+}
+
+/// The words of a command line, divided by their reader.
+struct Divided {
+    /// The words for the parser of raftbox. They begin with the name of the command.
+    own_words: Vec<String>,
+    tool_words: Vec<String>,
+}
+
+fn divide(command: &clap::Command, words: &[String]) -> Divided {
+    let mut own_words = vec![command.get_name().to_owned()];
+    let mut tool_words = Vec::new();
+
     let mut words = words.iter();
     while let Some(word) = words.next() {
-        let name = word.strip_prefix("--").unwrap_or_default().split('=').next().unwrap_or_default();
-        let is_help = ["--help", "-h", "-help"].contains(&word.as_str());
-        let is_ours = |arg: &&clap::Arg| {
-            arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|aliases| aliases.contains(&name))
-        };
-        let known = command.get_arguments().find(is_ours);
-        if is_help {
-            ours.push("--help".into());
-        } else if let Some(arg) = known {
-            ours.push(word.clone());
-            if arg.get_action().takes_values() && !word.contains('=') {
-                ours.extend(words.next().cloned());
+        if ["--help", "-h", "-help"].contains(&word.as_str()) {
+            own_words.push("--help".into());
+        } else if let Some(flag) = find_own_flag(command, word) {
+            own_words.push(word.clone());
+            if flag.get_action().takes_values() && !word.contains('=') {
+                own_words.extend(words.next().cloned());
             }
         } else {
-            theirs.push(word.clone());
+            tool_words.push(word.clone());
+            // The rest of the line is for the test program.
             if ["-args", "--args", "--"].contains(&word.as_str()) {
-                theirs.extend(words.by_ref().cloned());
+                tool_words.extend(words.by_ref().cloned());
             }
         }
     }
-    (ours, theirs)
+    Divided { own_words, tool_words }
 }
 
-/// Reads `test` and the flags of raftbox, and returns them with the other words. Returns `None` after it has printed
-/// the help.
-pub(crate) fn parse<T: clap::Parser>(words: &[String], out: &mut dyn Write) -> Result<Option<(T, Vec<String>)>, Error> {
-    let (command, verbs) = (T::command(), ["test", "help", "--help", "-h"]);
-    let Some((verb, words)) = words.split_first().filter(|(verb, _)| verbs.contains(&verb.as_str())) else {
-        return Err(wrong(format!("expected `{0}`; see `{0} --help`", command.get_name())));
-    };
-    let words = if verb == "test" { words } else { &["--help".to_owned()] };
-    let (ours, theirs) = parted(&command, words);
-    match collisions::parse(ours) {
-        Ok(parsed) => Ok(Some((parsed, theirs))),
-        Err(error) if error.use_stderr() => Err(wrong(error.to_string().trim_start_matches("error: ").trim())),
-        Err(help) => Ok(write!(out, "{}", help.render().ansi()).map(|()| None)?),
-    }
+/// Returns the flag that a word such as `--jobs` or `--jobs=2` names.
+fn find_own_flag<'a>(command: &'a clap::Command, word: &str) -> Option<&'a clap::Arg> {
+    let name = word.strip_prefix("--")?.split('=').next()?;
+    command.get_arguments().find(|flag| {
+        flag.get_long() == Some(name) || flag.get_all_aliases().is_some_and(|aliases| aliases.contains(&name))
+    })
 }
 
 #[cfg(test)]
@@ -58,8 +85,9 @@ mod tests {
     fn flags_with_two_dashes_are_ours_if_we_know_them() {
         let words = "./a --seed 9 -run X --v --twice -tags=b --jobs=2 -args --seeds 3";
         let command = <Options as clap::Args>::augment_args(clap::Command::new("test"));
-        let (ours, theirs) = parted(&command, &words.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        assert_eq!(ours[1..], ["--seed", "9", "--twice", "--jobs=2"]);
-        assert_eq!(theirs, ["./a", "-run", "X", "--v", "-tags=b", "-args", "--seeds", "3"]);
+        let Divided { own_words, tool_words } =
+            divide(&command, &words.split(' ').map(str::to_owned).collect::<Vec<_>>());
+        assert_eq!(own_words[1..], ["--seed", "9", "--twice", "--jobs=2"]);
+        assert_eq!(tool_words, ["./a", "-run", "X", "--v", "-tags=b", "-args", "--seeds", "3"]);
     }
 }

@@ -12,9 +12,9 @@ mod load;
 use crate::Error;
 use crate::cli::arguments::check::Args;
 use crate::cli::exit_code;
+use crate::cli::output::check;
 use crate::cli::output::deferred::output_if;
-use crate::cli::output::paint::{BAD, DOUBT, FAINT};
-use crate::cli::output::{check, paint};
+use crate::cli::results::history::Totals;
 use crate::cli::results::history::{LoadedHistory, Outcome, outcome};
 use crate::environment::Environment;
 use raftbox_check::history::judgement::Judgement;
@@ -22,7 +22,6 @@ use raftbox_check::history::linearizability::drawing::{self, PAGE_MARK, PICTURE_
 use raftbox_check::history::linearizability::{Counterexample, Initial, Options, Verdict};
 use raftbox_check::history::shown;
 use raftbox_event::units::{Size, Span};
-use raftbox_explain::event_lines::printable;
 use raftbox_tools::files;
 use std::io::Write;
 use std::path::Path;
@@ -55,29 +54,18 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     }
 
     let count = |outcome| results.iter().filter(|result| result.outcome == outcome).count();
-    let passed = count(Outcome::Linearizable);
-    let failed = count(Outcome::NotLinearizable);
-    let inconclusive = count(Outcome::Inconclusive);
-    if results.len() > 1 {
-        let millis = started.elapsed().as_millis();
-        let memory = Size(results.iter().map(|result| result.memory_bytes).max().unwrap_or(0));
-        writeln!(text_out, "{FAINT}speed       {FAINT:#}{millis} ms wall time, at most {memory} of memory")?;
-        writeln!(text_out, "{passed} linearizable, {failed} not linearizable, {inconclusive} inconclusive")?;
-    }
+    let totals = Totals {
+        linearizable: count(Outcome::Linearizable),
+        not_linearizable: count(Outcome::NotLinearizable),
+        inconclusive: count(Outcome::Inconclusive),
+        wall_time: started.elapsed(),
+        memory: Size(results.iter().map(|result| result.memory_bytes).max().unwrap_or(0)),
+    };
+    check::text::print_totals(&totals, args, text_out)?;
 
-    // The explanation of a failure can fill the screen, so the verdict and the next command follow it.
-    if failed > 0 {
-        if let [path] = &args.histories[..] {
-            writeln!(text_out, "{BAD}FAIL{BAD:#}\t{}", printable(&path.to_string_lossy()))?;
-        }
-        if args.svg.is_none() && args.html.is_none() && !args.quiet {
-            writeln!(text_out, "{FAINT}next        {FAINT:#}the same with --html why.html, for a picture")?;
-        }
-    }
-
-    if failed > 0 {
+    if totals.not_linearizable > 0 {
         Ok(exit_code::FAILURE)
-    } else if inconclusive > 0 {
+    } else if totals.inconclusive > 0 {
         Ok(exit_code::NO_RESULT)
     } else {
         Ok(exit_code::SUCCESS)
@@ -107,7 +95,7 @@ fn check_file(
 
     let is_text = args.format.is_text();
     if is_text && let Some(warning) = &loaded.warning {
-        writeln!(out, "{DOUBT}!{DOUBT:#} {}: {}", file.display(), printable(warning))?;
+        check::text::print_warning(file, warning, out)?;
     }
     let is_omitted = args.quiet && outcome == Outcome::Linearizable;
     if !is_omitted && is_text {
@@ -120,14 +108,11 @@ fn check_file(
     }
 
     if let Verdict::Not(counterexample) = &judgement.checked.report.verdict {
-        // Knossos, the checker of Jepsen, can accept the same history. The user should know why.
         if is_text
             && !loaded.is_from_run_file()
             && loaded.recorded.needs_empty_reads(counterexample, given_initial, options, &has_timed_out)
         {
-            let line = "Knossos lets a read of nil match any value. \
-                        Without those reads, this history has no contradiction.";
-            writeln!(out, "  {}", paint::wrap(line, 2, environment.width))?;
+            check::text::print_note_on_knossos(environment, out)?;
         }
         for picture in pending_pictures.drain(..) {
             picture.draw(&loaded, counterexample, &mut output_if(is_text, out))?;

@@ -1,6 +1,6 @@
 //! `cluster`: runs a cluster of programs, which are ordinary servers, with one seed or many.
 //!
-//! It shares its [flags](SearchFlags) and its search with `hunt`. But it prints its result as `go test` does, and a
+//! It shares its flags and its search with `hunt`. But it prints its result as `go test` does, and a
 //! single seed as `run` does. This file reads the cluster file into a `Recipe`, which describes a cluster before its
 //! build.
 

@@ -1,6 +1,6 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
 //!
-//! It shares its [flags](SearchFlags) and its search with `cluster`. This file reads the scenario into a [`Recipe`],
+//! It shares its flags and its search with `cluster`. This file reads the scenario into a [`Recipe`],
 //! which describes a cluster before its build.
 
 use super::search;

@@ -125,7 +125,7 @@ fn search(
     }
 
     // A printed run passes its outcome on to the search. Only `--twice`, `--ledger` and `--measure` run the seed again.
-    let printed_run = print_single_seed(request, built, explainer, out)?;
+    let printed_run = run_single_seed(request, built, explainer, out)?;
     let has_outcome =
         printed_run.is_some() && !execution.twice && execution.ledger.is_none() && !request.measuring.is_wanted();
     if has_outcome {
@@ -170,7 +170,7 @@ fn search(
 }
 
 /// Runs and prints the seed, if there is only one, and the output shows a run. A hunt shows only its events.
-fn print_single_seed(
+fn run_single_seed(
     request: &ClusterSearch<'_>,
     built: &Built,
     explainer: &mut Explainer<'_>,

@@ -16,6 +16,7 @@ use crate::cli::output::deferred::{DeferredErrors, output_if};
 use crate::cli::output::paint::{DOUBT, format_thousands, print_marked};
 use crate::cli::output::scope::status_line;
 use crate::cli::output::search_printer::{NO_TESTS, SearchPrinter};
+use crate::cli::output::test_run;
 use crate::cli::output::{annotation, brief, course, junit, search};
 use crate::cli::results::conclusion;
 use crate::cli::results::conclusion::{any_command_lacks_tests, ran_no_test};
@@ -25,13 +26,13 @@ use crate::cli::work::{last_failure, saved_files, seeds, shrink_test};
 use crate::cli::{exit_code, interrupts, work};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::test::judge::WHOLE_PROGRAM;
-use crate::test::{Binary, Compiled, FailureCondition, Language, RunObserver, Runner, Scheduling, count};
+use crate::test::{Binary, Compiled, Language, RunObserver, Runner, Scheduling, count};
 use crate::tool::Tool;
 use crate::{Error, Summary, pack};
 use raftbox_course::Report as LabReport;
 use raftbox_debug::cover::LineCounter;
 use raftbox_event::printable;
-use raftbox_programs::{Ending, Outcome as Run};
+use raftbox_programs::Outcome as Run;
 use raftbox_scenario::plan::sha256;
 use raftbox_toolchain::census::{Census, LeftOut};
 use raftbox_tools::error::wrong;
@@ -219,7 +220,7 @@ impl<'a> Session<'a> {
             search::print_summary(&printer, &summary, out)?;
         }
         if is_text && self.received_signal().is_none() {
-            print_schedule_notes(runner, &summary, out)?;
+            explain_schedules(runner, &summary, out)?;
         }
 
         let written_files = |seed| Ok(runner.capture_files(seed)?);
@@ -276,29 +277,13 @@ impl<'a> Session<'a> {
         let shows_steps = self.shrink.is_wanted() && self.options.execution.reports.is_brief() && !runner.is_lab();
         if (has_failed && !shows_steps) || runner.binary.is_verbose {
             let was_printed_live = runner.binary.is_verbose && self.seed_to_run_ahead().is_some();
-            if !was_printed_live {
-                out.write_all(&run.output)?;
-            }
-            if !run.output.is_empty() && !run.output.ends_with(b"\n") {
-                writeln!(out)?;
-            }
+            test_run::print_output(run, was_printed_live, out)?;
         }
 
-        // As in `go test`, exit code 1 after a last line `FAIL` is not printed.
-        if let Ending::Exit(code) = run.ending
-            && code != 0
-            && !(code == 1 && run.output.ends_with(b"FAIL\n"))
-        {
-            writeln!(out, "{}", describe_exit_code(code))?;
-        }
+        test_run::print_exit_code(run, out)?;
 
-        if has_failed
-            && self.options.save_files.is_none()
-            && let Some(file) = run.files.first()
-        {
-            let root = file.path.find('/').unwrap_or(0);
-            let path = printable(&file.path[root..]);
-            writeln!(out, "note: the run wrote {path} only in memory; --save-files FOLDER saves its files")?;
+        if has_failed && self.options.save_files.is_none() {
+            test_run::print_note_on_files(run, out)?;
         }
 
         let mut status = status_line(&runner.binary.name, summary.conclusion(), run.time.as_micros());
@@ -484,50 +469,21 @@ fn run_with_live_output(
     Ok(runner.run_with_live_output(seed, print, observe)?)
 }
 
-/// Prints a note for each failure that needs a late thread or a choice of `--vary`.
+/// Finds and prints the failures that need a late thread or a choice of `--vary`.
 ///
 /// An example is a test that relies on a short sleep.
-fn print_schedule_notes(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
+fn explain_schedules(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
     /// Each cause needs further runs.
     const CAUSES_MAX: usize = 20;
 
-    let thread = if runner.binary.language == Language::Go { "goroutine" } else { "thread" };
     let causes =
         summary.causes_by_frequency().into_iter().filter(|cause| cause.first.property != DETERMINISM).take(CAUSES_MAX);
     let failed_tests = BTreeSet::from_iter(causes.map(|cause| (cause.seed, &cause.first.property)));
 
     for (seed, test) in failed_tests {
-        for need in runner.find_failure_conditions(seed, test)? {
-            let finding = match need {
-                FailureCondition::Lateness => format!(
-                    "a {thread} was late in seed {seed}, which can happen on a busy machine; --shrink shows where. \
-                     With --late 0s"
-                ),
-                FailureCondition::Variation(kind, others) => {
-                    format!("in seed {seed}, {}. With --vary {others}", kind.describe())
-                }
-            };
-            writeln!(out, "note: {finding} this seed passes {}, but that can hide a real bug", printable(test))?;
+        for condition in runner.find_failure_conditions(seed, test)? {
+            test_run::print_condition(&condition, seed, test, runner.binary.language, out)?;
         }
     }
     Ok(())
-}
-
-/// Describes an exit code, as `go test` does. A killed program has the code 128 plus the number of its signal.
-fn describe_exit_code(code: u32) -> String {
-    const SIGNALS: [(u32, &str); 9] = [
-        (1, "hangup"),
-        (2, "interrupt"),
-        (3, "quit"),
-        (6, "aborted"),
-        (9, "killed"),
-        (10, "user defined signal 1"),
-        (12, "user defined signal 2"),
-        (14, "alarm clock"),
-        (15, "terminated"),
-    ];
-    match SIGNALS.iter().find(|(number, _)| code == 128 + number) {
-        Some((_, name)) => format!("signal: {name}"),
-        None => format!("exit status {code}"),
-    }
 }

@@ -18,8 +18,8 @@ pub(crate) fn print(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let style = paint::tone(line.tone);
-    let room = environment.width.map(|width| width.saturating_sub(10));
-    writeln!(out, "{FAINT}{number:>8}{FAINT:#}  {style}{}{style:#}", paint::cut(&line.to_string(), room))
+    let line_width = environment.width.map(|width| width.saturating_sub(10));
+    writeln!(out, "{FAINT}{number:>8}{FAINT:#}  {style}{}{style:#}", paint::cut(&line.to_string(), line_width))
 }
 
 /// Writes an event into `event_list`, the first value of a run's JSON object. `earlier_count` events are there already.

@@ -1,4 +1,7 @@
-//! Colours and line lengths. The text never relies on colour alone.
+//! The colours, the wrapping of lines and the formats of numbers that all printers share.
+//!
+//! The text never relies on colour alone. A `width` is that of the terminal. It is `None` for a pipe or a file, whose
+//! lines are neither wrapped nor cut.
 
 use anstyle::{AnsiColor, Color, Style};
 use raftbox_event::printable;
@@ -10,15 +13,16 @@ pub(crate) const BOLD: Style = Style::new().bold();
 
 pub(crate) const FAINT: Style = Style::new().dimmed();
 
-pub(crate) const GOOD: Style = fore(AnsiColor::Green);
+pub(crate) const GOOD: Style = foreground(AnsiColor::Green);
 
-pub(crate) const BAD: Style = fore(AnsiColor::Red);
+pub(crate) const BAD: Style = foreground(AnsiColor::Red);
 
-pub(crate) const DOUBT: Style = fore(AnsiColor::Yellow);
+/// The style of warnings, and of results that are neither a pass nor a failure.
+pub(crate) const DOUBT: Style = foreground(AnsiColor::Yellow);
 
-pub(crate) const ERROR: Style = fore(AnsiColor::Red).bold();
+pub(crate) const ERROR: Style = foreground(AnsiColor::Red).bold();
 
-/// The colours of terms, which repeat, as on the page. None of them is the colour for good or bad.
+/// The colours of Raft's terms, which repeat, as on the page. None of them is the colour for good or bad.
 const TERMS: [AnsiColor; 6] = [
     AnsiColor::Cyan,
     AnsiColor::Yellow,
@@ -28,16 +32,17 @@ const TERMS: [AnsiColor; 6] = [
     AnsiColor::BrightMagenta,
 ];
 
-const fn fore(color: AnsiColor) -> Style {
+const fn foreground(color: AnsiColor) -> Style {
     Style::new().fg_color(Some(Color::Ansi(color)))
 }
 
-/// Returns the colour of a term.
+/// Returns the colour of one of Raft's terms.
 pub(crate) fn term(term: u64) -> Style {
     let hue = term.saturating_sub(1) % TERMS.len() as u64;
-    fore(TERMS[usize::try_from(hue).expect("there are few hues")])
+    foreground(TERMS[usize::try_from(hue).expect("there are few hues")])
 }
 
+/// Returns the style of a line that describes an event.
 pub(crate) fn tone(tone: Tone) -> Style {
     match tone {
         Tone::Plain => Style::new(),
@@ -50,14 +55,19 @@ pub(crate) fn tone(tone: Tone) -> Style {
 
 /// Wraps a text at `width` columns. The first line starts at column `indent`, and the other lines are indented.
 pub(crate) fn wrap(text: &str, indent: usize, width: Option<usize>) -> String {
-    let Some(width) = width.filter(|width| *width >= indent + 20) else {
+    /// With less room than this, the text stays on one line.
+    const COLUMNS_MIN: usize = 20;
+
+    let Some(width) = width.filter(|width| *width >= indent + COLUMNS_MIN) else {
         return text.split_whitespace().collect::<Vec<_>>().join(" ");
     };
-    let (mut out, mut column) = (String::new(), indent);
+
+    let mut out = String::new();
+    let mut column = indent;
     for word in text.split_whitespace() {
         let len = word.chars().count();
         if column > indent && column + 1 + len > width {
-            write!(out, "\n{:indent$}", "").expect("a string takes everything");
+            write!(out, "\n{:indent$}", "").expect("writing to a string cannot fail");
             column = indent;
         }
         if column > indent {

@@ -9,11 +9,14 @@ use crate::Error;
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::shrunk_run::ShrunkRun;
 use crate::environment::Environment;
+use crate::environment::quoted;
 use raftbox_event::printable;
 use raftbox_tools::shrink::{Shrunk, told};
 use raftbox_tools::steps;
 use serde_json::json;
+use std::io;
 use std::io::Write;
+use std::path::Path;
 
 /// Returns the result as a scenario file.
 fn to_toml(shrunk_run: &ShrunkRun) -> String {
@@ -144,4 +147,18 @@ pub(crate) fn print_walk(
     } else {
         print_steps(shrunk_run, environment, out)
     }
+}
+
+/// Prints how far a run was shrunk, and the command that runs its cluster file.
+pub(crate) fn print_saved_cluster(
+    shrunk: &Shrunk,
+    is_interrupted: bool,
+    file: &Path,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut result = format!("{} steps shrunk to {} in {} runs", shrunk.before, shrunk.len(), shrunk.runs);
+    if is_interrupted {
+        result += ", then interrupted";
+    }
+    writeln!(out, "{result}: raftbox cluster {}", quoted(&file.to_string_lossy()))
 }

@@ -19,10 +19,11 @@ pub(crate) fn json(state: &NodeState) -> Value {
 pub(crate) fn print(state: &NodeState, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
     let NodeState { node, event, at, text } = state;
     writeln!(out, "\n{BOLD}state of S{node}{BOLD:#} {FAINT}after event {event}, at {}{FAINT:#}", seconds(*at))?;
+
     let lines: Vec<&str> = text.lines().collect();
+    let line_width = environment.width.map(|width| width.saturating_sub(2));
     for line in lines.iter().take(LINES_MAX) {
-        let room = environment.width.map(|width| width.saturating_sub(2));
-        writeln!(out, "  {}", cut(&printable(&line.replace('\t', "    ")), room))?;
+        writeln!(out, "  {}", cut(&printable(&line.replace('\t', "    ")), line_width))?;
     }
     if lines.len() > LINES_MAX {
         let more = lines.len() - LINES_MAX;

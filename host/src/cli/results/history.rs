@@ -7,6 +7,8 @@
 use raftbox_check::history::edn;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::Verdict;
+use raftbox_event::units::Size;
+use std::time::Duration;
 
 /// The result for a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,4 +50,14 @@ impl LoadedHistory {
     pub(crate) fn line(&self, position: u64) -> Option<u64> {
         if self.is_from_run_file() { None } else { self.recorded.line(position) }
     }
+}
+
+/// The numbers of histories with each outcome, and the cost of checking them.
+pub(crate) struct Totals {
+    pub(crate) linearizable: usize,
+    pub(crate) not_linearizable: usize,
+    pub(crate) inconclusive: usize,
+    pub(crate) wall_time: Duration,
+    /// The most memory that one history has needed.
+    pub(crate) memory: Size,
 }

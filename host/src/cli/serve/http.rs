@@ -4,7 +4,6 @@
 //! these connections. So each connection has its own thread, and ends with its response. A local connection costs
 //! little.
 
-use std::fmt::Write as _;
 use std::io::{self, Read, Write as _};
 use std::net::{Shutdown, TcpStream};
 use std::time::Duration;
@@ -12,14 +11,12 @@ use std::time::Duration;
 /// The maximum size of a request without its body.
 const HEAD_BYTES_MAX: usize = 32 * 1024;
 /// The timeout for a request, and for a response.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// The maximum size of a request's body. Unneeded bytes are read too: closing a connection with unread bytes loses the
-/// response.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum size of a request's body.
 const BODY_BYTES_MAX: u64 = 1 << 20;
 /// The timeout for the rest of a body that is not needed.
-const BODY_PATIENCE: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A request.
 pub(super) struct Request {
     pub(super) method: String,
     pub(super) target: String,
@@ -39,10 +36,11 @@ impl Request {
     fn parse(bytes: &[u8]) -> Result<Option<Self>, httparse::Error> {
         let mut headers = [httparse::EMPTY_HEADER; 64];
         let mut request = httparse::Request::new(&mut headers);
-        let httparse::Status::Complete(head) = request.parse(bytes)? else { return Ok(None) };
+        let httparse::Status::Complete(head_length) = request.parse(bytes)? else { return Ok(None) };
+
         let headers = request.headers.iter().map(|header| (header.name.to_owned(), header.value.to_vec())).collect();
         let text = |part: Option<&str>| part.unwrap_or_default().to_owned();
-        let body = bytes[head..].to_vec();
+        let body = bytes[head_length..].to_vec();
         Ok(Some(Self { method: text(request.method), target: text(request.path), headers, body }))
     }
 
@@ -56,7 +54,6 @@ impl Request {
     }
 }
 
-/// A response.
 pub(super) struct Response {
     pub(super) status: u16,
     pub(super) headers: Vec<(&'static str, String)>,
@@ -76,37 +73,70 @@ fn reason(status: u16) -> &'static str {
     }
 }
 
-/// Reads a request, and sends the response that `answer` returns. `answer` gets `None` if the request is invalid. A
-/// client that disconnects before the end of its request gets no response.
-pub(super) fn converse(mut stream: &TcpStream, answer: impl FnOnce(Option<&Request>) -> Response) -> io::Result<()> {
-    stream.set_read_timeout(Some(PATIENCE))?;
-    stream.set_write_timeout(Some(PATIENCE))?;
-    let (mut head, mut part) = (Vec::new(), [0; 4096]);
-    let request = loop {
-        let count = stream.read(&mut part)?;
-        head.extend_from_slice(&part[..count]);
-        match Request::parse(&head) {
-            Ok(None) if count == 0 => return Ok(()),
-            Ok(None) if head.len() < HEAD_BYTES_MAX => {}
+/// Reads one request, and sends the response that `respond` returns. `respond` gets `None` if the request is invalid.
+///
+/// A client that disconnects before the end of its request gets no response.
+pub(super) fn serve_connection(
+    stream: &TcpStream,
+    respond: impl FnOnce(Option<&Request>) -> Response,
+) -> io::Result<()> {
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
+
+    let request = match read_request(stream)? {
+        Received::Request(request) => Some(request),
+        Received::Invalid => None,
+        Received::Disconnected => return Ok(()),
+    };
+    let response = respond(request.as_ref());
+    let has_body = request.is_none_or(|request| request.method != "HEAD");
+    write_response(stream, &response, has_body)?;
+
+    // Closing a connection with unread bytes would lose the response, so read the rest.
+    stream.shutdown(Shutdown::Write)?;
+    stream.set_read_timeout(Some(DRAIN_TIMEOUT))?;
+    io::copy(&mut stream.take(BODY_BYTES_MAX), &mut io::sink())?;
+    Ok(())
+}
+
+enum Received {
+    Request(Request),
+    /// The bytes are no HTTP request, or its headers are too long.
+    Invalid,
+    Disconnected,
+}
+
+fn read_request(mut stream: &TcpStream) -> io::Result<Received> {
+    let mut bytes = Vec::new();
+    let mut buffer = [0; 4096];
+    loop {
+        let count = stream.read(&mut buffer)?;
+        bytes.extend_from_slice(&buffer[..count]);
+
+        match Request::parse(&bytes) {
             Ok(Some(mut request)) => {
                 request.read_body(stream)?;
-                break Some(request);
+                return Ok(Received::Request(request));
             }
-            Ok(None) | Err(_) => break None,
+            Ok(None) if count == 0 => return Ok(Received::Disconnected),
+            Ok(None) if bytes.len() < HEAD_BYTES_MAX => {}
+            Ok(None) | Err(_) => return Ok(Received::Invalid),
         }
-    };
-    let Response { status, headers, body } = answer(request.as_ref());
-    let mut text =
-        format!("HTTP/1.1 {status} {}\r\nConnection: close\r\nContent-Length: {}\r\n", reason(status), body.len());
+    }
+}
+
+fn write_response(mut stream: &TcpStream, response: &Response, has_body: bool) -> io::Result<()> {
+    let Response { status, headers, body } = response;
+    let mut head =
+        format!("HTTP/1.1 {status} {}\r\nConnection: close\r\nContent-Length: {}\r\n", reason(*status), body.len());
     for (name, value) in headers {
-        write!(text, "{name}: {value}\r\n").expect("a string takes everything");
+        head += &format!("{name}: {value}\r\n");
     }
-    text.push_str("\r\n");
-    stream.write_all(text.as_bytes())?;
-    if request.is_none_or(|request| request.method != "HEAD") {
-        stream.write_all(&body)?;
+    head += "\r\n";
+
+    stream.write_all(head.as_bytes())?;
+    if has_body {
+        stream.write_all(body)?;
     }
-    stream.shutdown(Shutdown::Write)?;
-    stream.set_read_timeout(Some(BODY_PATIENCE))?;
-    io::copy(&mut stream.take(BODY_BYTES_MAX), &mut io::sink()).map(drop)
+    Ok(())
 }

@@ -1,5 +1,11 @@
-//! `cluster --harm`: continues failing runs with aimed faults, and saves the first one in which a client gets a wrong
-//! answer.
+//! `cluster --harm`: shows that a broken rule of Raft can give a client a wrong answer.
+//!
+//! A server can break a rule, such as voting twice in a term, without any client noticing. The library continues such a
+//! run from that violation, a [`Breach`], and aims further faults at it. This file tries the failing seeds in turn, and
+//! writes the first harmful run as a cluster file.
+//!
+//! Servers report their steps of Raft as *facts*. A *failpoint* is a place in their code at which raftbox can inject a
+//! fault. A [`Header`] has all that determines a run.
 
 use super::explainer::Explainer;
 use super::shrinking::write_cluster;
@@ -23,8 +29,7 @@ pub(crate) fn check(file: &Path) -> Result<(), Error> {
     files::check_new("--harm", file, SHRUNK_MARK, "cluster with aimed faults")
 }
 
-/// Continues each seed from its first broken rule of Raft. Writes the first run in which a client sees harm as a
-/// cluster file.
+/// Searches for harm after the first broken rule of each seed, and writes the first run that has some.
 pub(crate) fn write(
     file: &Path,
     built: &Built,
@@ -32,41 +37,56 @@ pub(crate) fn write(
     explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
-    let (name, mut why) = (file.to_string_lossy(), "no seed has broken a rule of Raft in its facts");
+    let file_name = file.to_string_lossy();
+    let mut reason_for_no_file = "no seed has broken a rule of Raft in its facts";
+
     for (&seed, failures) in &summary.failures {
-        let Some(wrong) = failures.iter().filter_map(|one| one.breach.as_ref()).find(|it| it.is_from_facts()) else {
-            continue;
-        };
+        let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
+        let Some(breach) = breaches.find(|breach| breach.is_from_facts()) else { continue };
         if built.scenario.client_programs() == 0 {
-            why = "only a client can see harm, and the cluster has none";
+            reason_for_no_file = "only a client can see harm, and the cluster has none";
             break;
         }
-        let (header, wrong) = without_idle_failpoints(built, seed, wrong)?;
-        let mut waiting = Waiting::new(explainer.environment, explainer.err);
-        let progress = &mut |runs| waiting.update(|| format!("aiming faults in seed {seed}: {runs} tries"));
-        let harm = built.nodes.find_harm((&header, &wrong), explainer.threads, progress, interrupts::stop_flag());
-        drop(waiting);
-        let Some(Harm { found, runs, completed }) = harm? else {
-            why = "interrupted";
-            break;
-        };
-        let Some(found) = found else {
-            writeln!(out, "seed {seed}: no harm in {runs} tries, of which {completed} made all their faults")?;
-            why = "the bug can still do harm, but raftbox has found none";
-            continue;
-        };
-        let title = format!("Seed {seed} of {}, with aimed faults after it violates {}", built.name, wrong.property);
-        write_cluster("--harm", file, found.clone(), &title)?;
-        writeln!(out, "seed {seed} does harm with {} more steps: {}", found.before, printable(&found.what))?;
-        return Ok(writeln!(out, "to see it: raftbox cluster {}", quoted(&name))?);
+
+        let (header, breach) = without_idle_failpoints(built, seed, breach)?;
+        match find_harm(built, &header, &breach, explainer)? {
+            None => {
+                reason_for_no_file = "interrupted";
+                break;
+            }
+            Some(Harm { found: None, runs, completed }) => {
+                writeln!(out, "seed {seed}: no harm in {runs} tries, of which {completed} made all their faults")?;
+                reason_for_no_file = "the bug can still do harm, but raftbox has found none";
+            }
+            Some(Harm { found: Some(run), .. }) => {
+                let title =
+                    format!("Seed {seed} of {}, with aimed faults after it violates {}", built.name, breach.property);
+                write_cluster("--harm", file, run.clone(), &title)?;
+                writeln!(out, "seed {seed} does harm with {} more steps: {}", run.before, printable(&run.what))?;
+                return Ok(writeln!(out, "to see it: raftbox cluster {}", quoted(&file_name))?);
+            }
+        }
     }
-    Ok(writeln!(out, "{why}, so {name} was not written")?)
+    Ok(writeln!(out, "{reason_for_no_file}, so {file_name} was not written")?)
 }
 
-/// Returns the plan of a seed with its wrong step. If the programs have no failpoints, the plan asks for none.
+/// Tries many faults after one violation, and shows the progress. Returns `None` after an interrupt.
+fn find_harm(
+    built: &Built,
+    header: &Header,
+    breach: &Breach,
+    explainer: &mut Explainer<'_>,
+) -> Result<Option<Harm>, Error> {
+    let seed = header.plan.seed;
+    let mut waiting = Waiting::new(explainer.environment, explainer.err);
+    let progress = &mut |runs| waiting.update(|| format!("aiming faults in seed {seed}: {runs} tries"));
+    Ok(built.nodes.find_harm((header, breach), explainer.threads, progress, interrupts::stop_flag())?)
+}
+
+/// Returns the header of a seed with its violation. If the programs have no failpoints, the header asks for none.
 ///
 /// A cluster file that asks for them has no result after a fix. Leaving them out renumbers the events.
-fn without_idle_failpoints(built: &Built, seed: u64, wrong: &Breach) -> Result<(Header, Breach), Error> {
+fn without_idle_failpoints(built: &Built, seed: u64, breach: &Breach) -> Result<(Header, Breach), Error> {
     let original = built.header(seed);
     if built.nodes.lacks_failpoints() {
         let mut changed = original.clone();
@@ -74,9 +94,9 @@ fn without_idle_failpoints(built: &Built, seed: u64, wrong: &Breach) -> Result<(
 
         let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &changed))?.failures;
         let mut breaches = failures.into_iter().filter_map(|failure| failure.breach);
-        if let Some(same) = breaches.find(|breach| breach.property == wrong.property) {
+        if let Some(same) = breaches.find(|other| other.property == breach.property) {
             return Ok((changed, same));
         }
     }
-    Ok((original, wrong.clone()))
+    Ok((original, breach.clone()))
 }

@@ -30,21 +30,27 @@ impl InspectionPoint {
     pub(crate) fn of_violation<E: Engine<Turn>>(simulation: &mut Simulation<E>, steps: usize) -> Option<Self> {
         let record = simulation.record();
         let violation = record.checkers.first_breach()?;
-        let (events, at) = (record.trace.events(), violation.at);
-        let (event, world) = (violation.event, simulation.world());
+        let event_count = record.trace.events();
+        let violating_event = violation.event;
+        let at = violation.at;
+
+        // The bytes of the last step have the violating event, which names its node.
+        let world = simulation.world();
         let step = world.step();
-        let first = events - step.ends().len() as u64;
-        let index_in_step = usize::try_from(event.get().checked_sub(first)?).ok()?;
-        let node = Decoder::new(step.bytes(), 0).nth(index_in_step)?.ok()?.1.node()?;
+        let first_event_of_step = event_count - step.ends().len() as u64;
+        let index_in_step = usize::try_from(violating_event.get().checked_sub(first_event_of_step)?).ok()?;
+        let (_, event) = Decoder::new(step.bytes(), 0).nth(index_in_step)?.ok()?;
+        let node = event.node()?;
+
         let nodes = vec![node];
         if world.state(node) == Power::Down {
-            Some(Self { nodes, steps: steps - 1, event: EventNumber::new(first.saturating_sub(1)), at })
+            Some(Self { nodes, steps: steps - 1, event: EventNumber::new(first_event_of_step.saturating_sub(1)), at })
         } else {
-            Some(Self { nodes, steps, event: EventNumber::new(events - 1), at })
+            Some(Self { nodes, steps, event: EventNumber::new(event_count - 1), at })
         }
     }
 
-    /// Runs the plan up to this point again, and returns the states of the nodes.
+    /// Runs the scenario and its seed up to this point again, and returns the states of the nodes.
     pub(crate) fn inspect_in_plan<E: Engine<Turn>>(
         &self,
         engine: Rc<E>,
@@ -58,7 +64,7 @@ impl InspectionPoint {
         Ok(self.states(simulation.world()))
     }
 
-    /// Replays recorded causes up to this point, and returns the states of the nodes.
+    /// Replays recorded inputs up to this point, and returns the states of the nodes.
     pub(crate) fn inspect_in_replay<E: Engine<Turn>>(
         &self,
         engine: Rc<E>,
@@ -69,10 +75,14 @@ impl InspectionPoint {
     }
 
     fn states<E: Engine<Turn>>(&self, world: &mut World<E>) -> Vec<NodeState> {
-        let state = |node: &NodeId| {
-            let text = world.inspect(*node).filter(|text| !text.trim().is_empty())?;
-            Some(NodeState { node: *node, event: self.event, at: self.at, text })
-        };
-        self.nodes.iter().filter_map(state).collect()
+        let mut states = Vec::new();
+        for &node in &self.nodes {
+            if let Some(text) = world.inspect(node)
+                && !text.trim().is_empty()
+            {
+                states.push(NodeState { node, event: self.event, at: self.at, text });
+            }
+        }
+        states
     }
 }

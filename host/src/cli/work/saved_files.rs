@@ -1,4 +1,7 @@
-//! `--save-files`: saves the files that a failing seed wrote, in a new folder.
+//! `--save-files`: copies the files that a failing seed wrote from the simulated disks to a real folder.
+//!
+//! With `--save-files out`, the file `/data/wal` of a test's seed 7 becomes `out/seed-7/data/wal`. A file that the
+//! program has removed lies below `out/seed-7/removed`.
 
 use crate::Error;
 use crate::cli::interrupts;
@@ -14,53 +17,76 @@ use std::path::{Component, Path, PathBuf};
 /// The most files that the text names.
 const NAMED_MAX: usize = 5;
 
-/// Creates a folder for a seed. It never uses one that exists.
-fn new_folder(folder: &Path, seed: u64) -> io::Result<PathBuf> {
-    fs::create_dir_all(folder)?;
-    let mut new = folder.join(format!("seed-{seed}"));
+/// Saves the files of a failing seed, if the user wants that, and says where they are.
+///
+/// `capture_files` runs a seed again, and returns its files.
+pub(crate) fn save(
+    folder: Option<&Path>,
+    failed_seed: Option<u64>,
+    capture_files: &dyn Fn(u64) -> Result<Vec<WrittenFile>, Error>,
+    is_text: bool,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    if interrupts::received().is_some() {
+        return Ok(());
+    }
+    let (Some(folder), Some(seed)) = (folder, failed_seed) else { return Ok(()) };
+
+    let written_files = capture_files(seed)?;
+    if written_files.is_empty() {
+        return Ok(writeln!(output_if(is_text, out), "seed {seed} wrote no files, so there are none to save")?);
+    }
+
+    let to_error = |error| files::unwritten("--save-files", folder, &error);
+    let seed_folder = create_seed_folder(folder, seed).map_err(to_error)?;
+    let mut paths = Vec::new();
+    for file in &written_files {
+        let path = write(&seed_folder, file).map_err(to_error)?;
+        paths.push(path.to_string_lossy().into_owned());
+    }
+
+    if is_text {
+        Ok(print_paths(seed, &seed_folder, &paths, out)?)
+    } else {
+        Ok(json::Line::Kept { seed, kept: paths }.print(out)?)
+    }
+}
+
+/// Creates a folder for a seed. It never uses one that exists: `seed-7` is followed by `seed-7.2`.
+fn create_seed_folder(parent: &Path, seed: u64) -> io::Result<PathBuf> {
+    fs::create_dir_all(parent)?;
+
+    let mut folder = parent.join(format!("seed-{seed}"));
     for number in 2.. {
-        match fs::create_dir(&new) {
+        match fs::create_dir(&folder) {
+            Ok(()) => break,
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                new = folder.join(format!("seed-{seed}.{number}"));
+                folder = parent.join(format!("seed-{seed}.{number}"))
             }
-            made => return made.map(|()| new),
+            Err(error) => return Err(error),
         }
     }
-    Ok(new)
+    Ok(folder)
 }
 
 /// Writes a file below a folder. The root and each `..` of its path are dropped, so it cannot end up outside.
 fn write(folder: &Path, WrittenFile { path, bytes, is_removed }: &WrittenFile) -> io::Result<PathBuf> {
-    let own = Path::new(path).components().filter(|part| matches!(part, Component::Normal(_)));
-    let file = if *is_removed { folder.join("removed") } else { folder.to_owned() }.join(own.collect::<PathBuf>());
+    let names = Path::new(path).components().filter(|part| matches!(part, Component::Normal(_)));
+    let root = if *is_removed { folder.join("removed") } else { folder.to_owned() };
+    let file = root.join(PathBuf::from_iter(names));
+
     fs::create_dir_all(file.parent().unwrap_or(folder))?;
-    fs::write(&file, bytes).map(|()| file)
+    fs::write(&file, bytes)?;
+    Ok(file)
 }
 
-/// Saves the files of a failing seed, if the user wants that, and says where they are.
-pub(crate) fn save(
-    folder: Option<&Path>,
-    seed: Option<u64>,
-    written: &dyn Fn(u64) -> Result<Vec<WrittenFile>, Error>,
-    is_text: bool,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    let (Some(folder), Some(seed), None) = (folder, seed, interrupts::received()) else { return Ok(()) };
-    let written = written(seed)?;
-    if written.is_empty() {
-        return Ok(writeln!(output_if(is_text, out), "seed {seed} wrote no files, so there are none to save")?);
+fn print_paths(seed: u64, folder: &Path, paths: &[String], out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "saved the files of seed {seed} in {}:", folder.display())?;
+    for path in paths.iter().take(NAMED_MAX) {
+        writeln!(out, "  {}", printable(path))?;
     }
-    let unwritten = |error| files::unwritten("--save-files", folder, &error);
-    let own = new_folder(folder, seed).map_err(unwritten)?;
-    let saved = written.iter().map(|file| write(&own, file)).collect::<io::Result<Vec<_>>>().map_err(unwritten)?;
-    let saved = Vec::from_iter(saved.iter().map(|file| file.to_string_lossy().into_owned()));
-    if !is_text {
-        return Ok(json::Line::Kept { seed, kept: saved }.print(out)?);
-    }
-    writeln!(out, "saved the files of seed {seed} in {}:", own.display())?;
-    saved.iter().take(NAMED_MAX).try_for_each(|file| writeln!(out, "  {}", printable(file)))?;
-    if saved.len() > NAMED_MAX {
-        writeln!(out, "  and {} more", saved.len() - NAMED_MAX)?;
+    if paths.len() > NAMED_MAX {
+        writeln!(out, "  and {} more", paths.len() - NAMED_MAX)?;
     }
     Ok(())
 }

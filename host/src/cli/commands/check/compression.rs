@@ -7,9 +7,11 @@ use std::io::{ErrorKind, Read as _};
 /// The most bytes of an unpacked history. A small file can unpack to a thousand times its size.
 pub(crate) const UNPACKED_MAX: Size = Size(1 << 30);
 
+const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+
 /// The formats that raftbox does not read: the offset of their magic bytes, those bytes, and the command that unpacks
 /// them.
-const OTHERS: [(usize, &[u8], &str); 7] = [
+const OTHER_FORMATS: [(usize, &[u8], &str); 7] = [
     (0, b"\x28\xb5\x2f\xfd", "zstd -d"),
     (0, b"\xfd7zXZ\0", "xz -d"),
     (4, b"1AY&SY", "bzip2 -d"),
@@ -20,22 +22,28 @@ const OTHERS: [(usize, &[u8], &str); 7] = [
 ];
 
 /// Returns the content of a file, or the reason why it cannot be read.
-pub(crate) fn unpack(mut bytes: Vec<u8>, most: Size) -> Result<Vec<u8>, String> {
-    if bytes.starts_with(b"\x1f\x8b") {
+pub(crate) fn unpack(mut bytes: Vec<u8>, limit: Size) -> Result<Vec<u8>, String> {
+    if bytes.starts_with(GZIP_MAGIC) {
         let packed = std::mem::take(&mut bytes);
-        let read = MultiGzDecoder::new(&packed[..]).take(most.0 + 1).read_to_end(&mut bytes);
-        let why = |error: std::io::Error| match error.kind() {
-            ErrorKind::OutOfMemory => format!("this gzip file does not fit into memory; raftbox unpacks up to {most}"),
+
+        // One byte more than the limit shows that the file exceeds it.
+        let read = MultiGzDecoder::new(&packed[..]).take(limit.0 + 1).read_to_end(&mut bytes);
+        let unpacked_length = read.map_err(|error| match error.kind() {
+            ErrorKind::OutOfMemory => format!("this gzip file does not fit into memory; raftbox unpacks up to {limit}"),
             _ => format!("cannot unpack this gzip file: {error}"),
-        };
-        if read.map_err(why)? as u64 > most.0 {
-            return Err(format!("this gzip file holds more than {most}; unpack it with `gzip -d`"));
+        })?;
+        if unpacked_length as u64 > limit.0 {
+            return Err(format!("this gzip file holds more than {limit}; unpack it with `gzip -d`"));
         }
     }
-    match OTHERS.iter().find(|(at, mark, _)| bytes.get(*at..).is_some_and(|rest| rest.starts_with(mark))) {
-        Some((.., command)) => Err(format!("this file is compressed or an archive; unpack it with `{command}`")),
-        None => Ok(bytes),
+
+    // A gzip file can hold an archive, so this check comes after unpacking.
+    for (offset, magic, command) in OTHER_FORMATS {
+        if bytes.get(offset..).is_some_and(|rest| rest.starts_with(magic)) {
+            return Err(format!("this file is compressed or an archive; unpack it with `{command}`"));
+        }
     }
+    Ok(bytes)
 }
 
 #[cfg(test)]

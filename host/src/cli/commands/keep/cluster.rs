@@ -1,6 +1,12 @@
-//! Drafts the kept file of a cluster's violation, and checks the written file.
+//! Drafts the *kept file* of a cluster's violation, a regression test that survives edits, and checks the written file.
+//!
+//! A failing seed is no such test, because each edit of the code gives it another run. So the library searches for a
+//! *situation*: a mix of faults with which many seeds fail in the same way.
+//!
+//! A *walk* is a run of random *large steps*, such as "S2 times out until it leads". Those do not depend on timing, so
+//! the few steps of a shrunk walk are tried first. A [`Header`] has all that determines a run.
 
-use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, RUNS_OF_SERVERS, split};
+use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, RUNS_OF_SERVERS, split_off_candidate};
 use crate::cli::interrupts;
 use crate::cli::output::waiting::Waiting;
 use crate::cli::results::last_failure::PASSES_NOW;
@@ -19,24 +25,7 @@ use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Returns the folder in which `raftbox test` looks for the kept files of a cluster.
-fn project_folder(built: &Built) -> &Path {
-    match &built.changes.guest {
-        _ if built.scenario.has_programs() => folder_of(Path::new(&built.name)),
-        Some(guest) if guest.is_dir() => guest,
-        Some(guest) if is_script(guest) => folder_of(guest),
-        // A module mostly lies in a folder of builds, which no repository has.
-        _ => Path::new("."),
-    }
-}
-
-/// Runs a plan, and returns its violation of the property that has failed.
-fn violation_in(keeping: &Keeping<'_>, built: &Built, header: &Header) -> Result<Option<Breach>, Error> {
-    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, header))?.failures;
-    let mut breaches = failures.into_iter().filter_map(|failure| failure.breach);
-    Ok(breaches.find(|breach| breach.property == keeping.failure.property))
-}
-
+/// Builds the cluster of the last failure again, and searches for its kept file.
 pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending, Error> {
     let (built, header) = &last_failure::build(keeping.failure, keeping.environment, &mut io::sink())?;
     if built.name.is_empty() || pack::is_one(Path::new(&built.name)) {
@@ -53,12 +42,14 @@ pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending
 
     let default_runs = if built.scenario.has_programs() { RUNS_OF_SERVERS } else { RUNS_OF_OTHERS };
     let found = keeping.with_limits(default_runs, err, |limits| built.nodes.find_situation((header, &breach), limits));
-    Ending::of(found.map(|found| {
-        let Found::Best(measured) = found else { return None };
-        let (candidate, measured) = split(*measured);
-        let description = candidate.situation.to_string();
-        let kept = built.kept_scenario(folder_of(&path), candidate.situation);
-        Some(Draft { path, own_scenario: String::new(), kept, description, measured })
+    Ending::of(found.map(|found| match found {
+        Found::Best(measured) => {
+            let (candidate, measured) = split_off_candidate(*measured);
+            let description = candidate.situation.to_string();
+            let kept = built.kept_scenario(folder_of(&path), candidate.situation);
+            Some(Draft { path, own_scenario: String::new(), kept, description, measured })
+        }
+        Found::Nothing => None,
     }))
 }
 
@@ -75,17 +66,17 @@ fn draft_large_steps(
         return Ok(None);
     }
     let Some(shrunk) = shrink(keeping, built, header, err)?.filter(Shrunk::is_row) else { return Ok(None) };
-    let row = &shrunk_header(header, shrunk.plan.clone());
-    let Some(breach) = violation_in(keeping, built, row)? else { return Ok(None) };
+    let small_header = &shrunk_header(header, shrunk.plan.clone());
+    let Some(breach) = violation_in(keeping, built, small_header)? else { return Ok(None) };
 
-    let measure = |limits: Limits<'_>| built.nodes.measure_row((row, &breach), limits, keeping.environment);
+    let measure = |limits: Limits<'_>| built.nodes.measure_row((small_header, &breach), limits, keeping.environment);
     let measured = match keeping.with_limits(RUNS_OF_OTHERS, err, measure)? {
         Some(Ok(measured)) if measured.rate.seeds_needed().is_some() => measured,
         Some(Err(stop)) => return Ending::of(Err(stop)).map(Some),
         Some(Ok(_)) | None => return Ok(None),
     };
 
-    let (candidate, mut measured) = split(measured);
+    let (candidate, mut measured) = split_off_candidate(measured);
     measured.total_runs += shrunk.runs;
     Ok(Some(Ending::Drafted(Box::new(Draft {
         path: path.to_owned(),
@@ -121,5 +112,23 @@ pub(crate) fn check_file(keeping: &Keeping<'_>, path: &Path, seed: u64) -> Resul
             "seed {seed} failed in the measurement, but passes in {0}; raftbox has removed {0} again",
             path.display()
         ))),
+    }
+}
+
+/// Runs a plan, and returns its violation of the property that has failed.
+fn violation_in(keeping: &Keeping<'_>, built: &Built, header: &Header) -> Result<Option<Breach>, Error> {
+    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let mut breaches = failures.into_iter().filter_map(|failure| failure.breach);
+    Ok(breaches.find(|breach| breach.property == keeping.failure.property))
+}
+
+/// Returns the folder in which `raftbox test` looks for the kept files of a cluster.
+fn project_folder(built: &Built) -> &Path {
+    match &built.changes.guest {
+        _ if built.scenario.has_programs() => folder_of(Path::new(&built.name)),
+        Some(guest) if guest.is_dir() => guest,
+        Some(guest) if is_script(guest) => folder_of(guest),
+        // A module mostly lies in a folder of builds, which no repository has.
+        _ => Path::new("."),
     }
 }

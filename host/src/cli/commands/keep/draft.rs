@@ -100,7 +100,7 @@ impl Keeping<'_> {
 }
 
 /// Separates a measurement from its candidate.
-pub(crate) fn split<C>(measured: Measured<C>) -> (C, Measured<()>) {
+pub(crate) fn split_off_candidate<C>(measured: Measured<C>) -> (C, Measured<()>) {
     let Measured { candidate, rate, other_failures, witnesses, total_runs } = measured;
     (candidate, Measured { candidate: (), rate, other_failures, witnesses, total_runs })
 }

@@ -1,6 +1,10 @@
-//! Drafts the kept file of a Go or Rust test.
+//! Drafts the *kept file* of a Go or Rust test, a regression test that survives edits.
+//!
+//! A failing seed is no such test, because each edit of the code gives it another run. So the library searches for a
+//! *schedule*: the flags, such as `--interrupt sites`, with which many seeds fail. The file has those flags, and the
+//! command that runs only the failing test.
 
-use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split};
+use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split_off_candidate};
 use crate::Error;
 use crate::cli::results::last_failure::PASSES_NOW;
 use crate::cli::words::Words;
@@ -17,23 +21,23 @@ use std::path::Path;
 const REPLACED_FLAGS: [&str; 8] =
     ["--seeds", "--look", "--oversleep", "--late", "--loop-pause", "--order", "--interrupt", "--vary"];
 
+/// Builds the tests of the last failure again, and searches for their kept file.
 pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending, Error> {
     let failure = keeping.failure;
-    let LastTest { runner, seed, test, .. } =
-        LastTest::build(failure, None, keeping.environment)?.ok_or_else(|| {
-            wrong(format!("a kept file refers to sources in Go or Rust, and `{}` has none", failure.command))
-        })?;
+    let Some(LastTest { runner, seed, test, .. }) = LastTest::build(failure, None, keeping.environment)? else {
+        return Err(wrong(format!("a kept file refers to sources in Go or Rust, and `{}` has none", failure.command)));
+    };
     if test.as_ref() != Some(&failure.property) {
         return Err(wrong(PASSES_NOW));
     }
 
     let found =
         keeping.with_limits(RUNS_OF_OTHERS, err, |limits| runner.find_schedule(&failure.property, seed, limits));
-    Ending::of(found.map(|found| found.map(|found| draft_of(keeping, found))))
+    Ending::of(found.map(|schedule| Some(draft_of(keeping, schedule?))))
 }
 
 fn draft_of(keeping: &Keeping<'_>, KeptSchedule { measured, filter }: KeptSchedule) -> Draft {
-    let (overrides, measured) = split(measured);
+    let (overrides, measured) = split_off_candidate(measured);
     let current_folder = Path::new(".");
     let project_folder = Project::find().map_or(current_folder.to_owned(), |(_, folder)| folder);
     let path = keeping.choose_path(&project_folder);
@@ -88,7 +92,7 @@ mod tests {
             ("cargo test --seeds 7 -p q", "--exact a::pop", "cargo test -p q -- --exact a::pop"),
             ("cargo test --seeds 7 a::pop -- --exact", "--exact a::pop", "cargo test -- --exact a::pop"),
         ] {
-            let filter = Vec::from_iter(filter.split(' ').map(String::from));
+            let filter = Vec::from_iter(filter.split_off_candidate(' ').map(String::from));
             let words = command_with_filter(Words::of_printed(&format!("raftbox {command}")), &filter);
             assert_eq!(words.join(" "), expected);
         }

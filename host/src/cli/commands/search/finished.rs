@@ -72,7 +72,7 @@ impl FinishedSearch<'_> {
             // The short text prints the causes together with the walk.
             Vec::new()
         } else {
-            self.print_causes(explainer, out)?
+            self.explain_causes(explainer, out)?
         };
         if is_text
             && summary.first().is_some()
@@ -110,7 +110,7 @@ impl FinishedSearch<'_> {
         deferred_results.push(self.report_to_ci(&accounts, explainer.err));
         deferred_results.push(output_files.save(built, example.as_ref(), &accounts, &mut output_if(is_text, out)));
         deferred_results.push(self.save_written_files(out));
-        deferred_results.push(self.print_link(out));
+        deferred_results.push(self.share_link(out));
 
         if request.measuring.is_wanted() {
             let summaries = std::slice::from_ref(summary);
@@ -156,7 +156,7 @@ impl FinishedSearch<'_> {
     }
 
     /// Prints the causes, and returns their accounts. JSON and the verbose text also get the verdict here.
-    fn print_causes(&self, explainer: &mut Explainer<'_>, out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
+    fn explain_causes(&self, explainer: &mut Explainer<'_>, out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
         let Self { request, built, summary, printer, .. } = *self;
         let questions = request.questions;
 
@@ -268,7 +268,7 @@ impl FinishedSearch<'_> {
     }
 
     /// For `--share`: prints the link to the first failing run, or to the only one.
-    fn print_link(&self, out: &mut dyn Write) -> Result<(), Error> {
+    fn share_link(&self, out: &mut dyn Write) -> Result<(), Error> {
         let Self { request, built, summary, .. } = *self;
         if !request.sharing.share {
             return Ok(());

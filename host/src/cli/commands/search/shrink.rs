@@ -13,7 +13,6 @@ use crate::cli::work::explainer::Explainer;
 use crate::cli::work::shrinking;
 use crate::cli::work::shrinking::write_cluster;
 use crate::cluster::Built;
-use crate::environment::quoted;
 use crate::{Error, Summary};
 use raftbox_scenario::SHRUNK_MARK;
 use raftbox_tools::files;
@@ -41,7 +40,7 @@ pub(crate) fn run(
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     match destination {
-        Destination::Output => print_each_property(built, summary, is_text, explainer, out),
+        Destination::Output => shrink_each_property(built, summary, is_text, explainer, out),
         Destination::File(file) => {
             shrink_into_file(built, summary.first(), accounts, file, explainer, &mut output_if(is_text, out))
         }
@@ -49,7 +48,7 @@ pub(crate) fn run(
 }
 
 /// Shrinks the first run that violates each property, and prints the result.
-fn print_each_property(
+fn shrink_each_property(
     built: &Built,
     summary: &Summary,
     is_text: bool,
@@ -119,9 +118,5 @@ fn shrink_into_file(
         account::print(shrunk_account, "Account of the shrunk run", explainer.environment, out)?;
         writeln!(out)?;
     }
-    let mut result = format!("{} steps shrunk to {} in {} runs", shrunk.before, shrunk.len(), shrunk.runs);
-    if is_interrupted {
-        result += ", then interrupted";
-    }
-    Ok(writeln!(out, "{result}: raftbox cluster {}", quoted(&name))?)
+    Ok(shrunk_run::print_saved_cluster(&shrunk, is_interrupted, file, out)?)
 }

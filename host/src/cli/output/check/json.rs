@@ -1,4 +1,7 @@
 //! The result of `raftbox check` as JSON. The comments on the fields become the tables of docs/histories.md.
+//!
+//! A *history* lists the calls and the replies of all clients. It is linearizable if some order of its operations
+//! explains all replies.
 
 use super::scope::HistoryScope;
 use crate::cli::results::history::LoadedHistory;
@@ -6,7 +9,7 @@ use raftbox_check::LINEARIZABILITY;
 use raftbox_check::history::Operation;
 use raftbox_check::history::contrast::Contrast;
 use raftbox_check::history::judgement::Judgement;
-use raftbox_check::history::linearizability::{Verdict, explain, in_one_line};
+use raftbox_check::history::linearizability::{Counterexample, Verdict, explain, in_one_line};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -95,10 +98,10 @@ struct OperationJson {
 /// Returns the object of a history. `why` says why the result is inconclusive, if it is.
 pub(crate) fn object(
     file: &Path,
-    source: &LoadedHistory,
+    loaded: &LoadedHistory,
     judgement: &Judgement<'_>,
     why: Option<&str>,
-    is_unknown: bool,
+    infers_first_values: bool,
 ) -> Value {
     let report = &judgement.checked.report;
     let verdict = match (&report.verdict, &judgement.inconclusive_reason) {
@@ -107,11 +110,14 @@ pub(crate) fn object(
         (Verdict::Unknown(_), _) | (_, Some(_)) => "unknown",
         (Verdict::Linearizable, None) => "pass",
     };
-    let operations = &source.recorded.history.operations;
+
+    let operations = &loaded.recorded.history.operations;
     let acknowledged = operations.iter().filter(|operation| operation.answered.is_some()).count();
-    let (failed, unknown) = (source.recorded.failed().len(), operations.len() - acknowledged);
-    let (judged, left_out) = HistoryScope::new(judgement, source.recorded.left_out()).fields();
+    let failed = loaded.recorded.failed().len();
+    let unknown = operations.len() - acknowledged;
+    let (judged, left_out) = HistoryScope::new(judgement, loaded.recorded.left_out()).fields();
     let first_values = judgement.first_values.iter().map(|(key, value)| (text(key), text(value)));
+
     let mut checked = Checked {
         ok: verdict == "pass",
         history: file.to_string_lossy().into(),
@@ -121,34 +127,18 @@ pub(crate) fn object(
         keys: report.parts,
         judged,
         left_out,
-        warning: source.warning.clone(),
-        first_values: (verdict == "pass" && is_unknown).then(|| first_values.collect()),
+        warning: loaded.warning.clone(),
+        first_values: if verdict == "pass" && infers_first_values { Some(first_values.collect()) } else { None },
         why: why.map(str::to_owned),
         limit: None,
         violation: None,
     };
+
     match &report.verdict {
-        Verdict::Not(found) => {
-            let all =
-                |indices: &[usize]| indices.iter().map(|index| operation_json(source, &operations[*index])).collect();
-            let contrast = Contrast::of(&source.recorded.history, found);
-            let mut culprit = operation_json(source, &operations[found.culprit]);
-            if operations[found.culprit].on_collection().is_none() {
-                culprit.answer = Some(contrast.wrong);
-            }
-            checked.violation = Some(Violation {
-                what: in_one_line(&explain(&source.recorded.history, found, |position| {
-                    source.describe_position(position)
-                })),
-                culprit,
-                possible: contrast.possible,
-                conflict: all(&found.conflict),
-                written_by: all(&found.seen),
-            });
-        }
+        Verdict::Not(counterexample) => checked.violation = Some(violation_json(loaded, counterexample)),
         Verdict::Unknown(key) => {
             let reached = judgement.checked.reached;
-            let ordered_to = (reached > 0).then(|| source.describe_position(reached));
+            let ordered_to = if reached > 0 { Some(loaded.describe_position(reached)) } else { None };
             checked.limit = Some(Limit { key: text(key), decided_keys: judgement.checked.decided, ordered_to });
         }
         Verdict::Linearizable => {}
@@ -156,20 +146,41 @@ pub(crate) fn object(
     json!(checked)
 }
 
+fn violation_json(loaded: &LoadedHistory, counterexample: &Counterexample) -> Violation {
+    let history = &loaded.recorded.history;
+    let to_json = |index: &usize| operation_json(loaded, &history.operations[*index]);
+
+    // The contrast sets the impossible answer against the possible ones.
+    let contrast = Contrast::of(history, counterexample);
+    let mut culprit = to_json(&counterexample.culprit);
+    if history.operations[counterexample.culprit].on_collection().is_none() {
+        culprit.answer = Some(contrast.wrong);
+    }
+
+    let explanation = explain(history, counterexample, |position| loaded.describe_position(position));
+    Violation {
+        what: in_one_line(&explanation),
+        culprit,
+        possible: contrast.possible,
+        conflict: counterexample.conflict.iter().map(to_json).collect(),
+        written_by: counterexample.seen.iter().map(to_json).collect(),
+    }
+}
+
 fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into()
 }
 
-fn operation_json(source: &LoadedHistory, operation: &Operation) -> OperationJson {
+fn operation_json(loaded: &LoadedHistory, operation: &Operation) -> OperationJson {
     let answered = operation.answered.as_ref();
     OperationJson {
         key: text(&operation.key),
         process: operation.process,
         operation: operation.call.to_string(),
         answer: answered.map(|(_, answer)| answer.to_string()),
-        from: source.describe_position(operation.asked),
-        to: answered.map(|(position, _)| source.describe_position(*position)),
-        line: source.line(operation.asked),
-        answer_line: answered.and_then(|(position, _)| source.line(*position)),
+        from: loaded.describe_position(operation.asked),
+        to: answered.map(|(position, _)| loaded.describe_position(*position)),
+        line: loaded.line(operation.asked),
+        answer_line: answered.and_then(|(position, _)| loaded.line(*position)),
     }
 }

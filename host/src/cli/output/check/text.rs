@@ -6,14 +6,17 @@
 
 use super::scope::HistoryScope;
 use crate::Error;
+use crate::cli::arguments::check::Args;
 use crate::cli::output::paint;
 use crate::cli::output::paint::{BAD, DOUBT, FAINT, GOOD};
 use crate::cli::results::history::LoadedHistory;
+use crate::cli::results::history::Totals;
 use crate::environment::Environment;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::{Verdict, explain};
 use raftbox_check::history::{edn, shown};
 use raftbox_explain::event_lines::printable;
+use std::io;
 use std::io::Write;
 use std::path::Path;
 
@@ -86,5 +89,37 @@ pub(crate) fn print_first_values(
 
     let line = format!("assuming these values before the first operation: {list} (--initial nil if keys were absent)");
     writeln!(out, "  {}", paint::wrap(&printable(&line), 2, environment.width))?;
+    Ok(())
+}
+
+/// Prints a warning about the lines of a file.
+pub(crate) fn print_warning(file: &Path, warning: &str, out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "{DOUBT}!{DOUBT:#} {}: {}", file.display(), printable(warning))
+}
+
+/// Says why Knossos, the checker of Jepsen, accepts a history that raftbox refuses.
+pub(crate) fn print_note_on_knossos(environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    let line = "Knossos lets a read of nil match any value. Without those reads, this history has no contradiction.";
+    writeln!(out, "  {}", paint::wrap(line, 2, environment.width))
+}
+
+/// Prints the last lines of the command.
+pub(crate) fn print_totals(totals: &Totals, args: &Args, out: &mut dyn Write) -> io::Result<()> {
+    let Totals { linearizable, not_linearizable, inconclusive, wall_time, memory } = totals;
+    if args.histories.len() > 1 {
+        let millis = wall_time.as_millis();
+        writeln!(out, "{FAINT}speed       {FAINT:#}{millis} ms wall time, at most {memory} of memory")?;
+        writeln!(out, "{linearizable} linearizable, {not_linearizable} not linearizable, {inconclusive} inconclusive")?;
+    }
+
+    // The explanation of a failure can fill the screen, so the verdict and the next command follow it.
+    if *not_linearizable > 0 {
+        if let [path] = &args.histories[..] {
+            writeln!(out, "{BAD}FAIL{BAD:#}\t{}", printable(&path.to_string_lossy()))?;
+        }
+        if args.svg.is_none() && args.html.is_none() && !args.quiet {
+            writeln!(out, "{FAINT}next        {FAINT:#}the same with --html why.html, for a picture")?;
+        }
+    }
     Ok(())
 }
