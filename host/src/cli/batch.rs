@@ -1,6 +1,9 @@
 //! The state that the commands of one `raftbox test` share: the kept files, and then the searches.
 //!
 //! Any other command is a batch of its own.
+//!
+//! A *kept file* is a regression test from `raftbox keep`. A *search* runs many seeds. All these commands write one
+//! JUnit report, in which each search is a *suite*.
 
 use super::results::last_failure::LastFailure;
 use crate::kept::KeptFile;

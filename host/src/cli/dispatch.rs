@@ -1,19 +1,22 @@
 //! Parses a command line, and runs its subcommand.
+//!
+//! Some commands stand for other ones: a bare `raftbox` is `raftbox run`, and `run` with a range of seeds is `hunt`. A
+//! [`Batch`] joins the reports of the commands that one `raftbox test` stands for.
 
+use super::arguments::collisions;
 use super::arguments::command_line::{Cli, Command};
-use super::arguments::run::Seeds;
-use super::arguments::{collisions, run};
+use super::arguments::run::{Args as RunArgs, Seeds};
 use super::batch::Batch;
 use super::commands::nested::Dispatch;
 use super::commands::{
     cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, init, keep, lesson,
-    lint, merge, new, repeat, replay, scenarios, serve, show, shrink, site, test, test_program, workshop,
+    lint, merge, new, repeat, replay, run, scenarios, serve, show, shrink, site, test, test_program, workshop,
 };
+use super::exit_code;
 use super::output::deferred::DeferredErrors;
 use super::output::{frame, hints};
 use super::words::Words;
 use super::work::last_failure;
-use super::{commands, exit_code};
 use crate::Error;
 use crate::environment::Environment;
 use clap::error::ErrorKind;
@@ -147,7 +150,7 @@ fn run_command(
 
 /// Runs `run`, which leaves a range of seeds to `hunt`.
 fn run_seeds(
-    args: &run::Args,
+    args: &RunArgs,
     flags: &Words,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
@@ -160,7 +163,7 @@ fn run_seeds(
         return Dispatcher.execute_in_place(&hunt.with(flags), environment, out, err);
     }
 
-    let exit_code = commands::run::run(args, environment, out, err)?;
+    let exit_code = run::run(args, environment, out, err)?;
     if let Some(Seeds::One(seed)) = args.seed
         && flags.has_flag("--seeds")
         && let Some(note) = hints::only_seed_note(seed)

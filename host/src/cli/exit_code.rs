@@ -1,15 +1,13 @@
 //! The exit codes of the command. `EXIT_CODES` in `arguments/help_texts.rs` explains them to the user.
 
-use super::interrupts;
-use super::interrupts::Signal;
+use super::interrupts::{self, Signal};
 use raftbox_tools::search::Conclusion;
 
 pub(crate) const SUCCESS: u8 = 0;
-
+/// A property was violated, or a test has failed.
 pub(crate) const FAILURE: u8 = 1;
-
 pub(crate) const INVALID_INPUT: u8 = 2;
-
+/// Nothing has failed, but something that the user asked for was not tested.
 pub(crate) const NO_RESULT: u8 = 3;
 
 /// Returns the exit code of a run or a search.

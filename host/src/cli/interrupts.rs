@@ -30,10 +30,10 @@ impl Signal {
 }
 
 /// The exit code of the first signal, or 0 before any signal.
-static FIRST: AtomicU8 = AtomicU8::new(0);
+static FIRST_EXIT_CODE: AtomicU8 = AtomicU8::new(0);
 
 /// The number of signals.
-static COUNT: AtomicU8 = AtomicU8::new(0);
+static SIGNAL_COUNT: AtomicU8 = AtomicU8::new(0);
 
 /// Whether there was a signal.
 static IS_RECEIVED: AtomicBool = AtomicBool::new(false);
@@ -42,7 +42,7 @@ static IS_RECEIVED: AtomicBool = AtomicBool::new(false);
 static IS_HANDLED: AtomicBool = AtomicBool::new(false);
 
 /// Whether the first signal ends the running seeds.
-static IS_IMPATIENT: AtomicBool = AtomicBool::new(false);
+static FIRST_ENDS_SEEDS: AtomicBool = AtomicBool::new(false);
 
 /// Asks the command to stop, as Ctrl-C does. Returns `false` if the process must end at once.
 pub fn interrupt() -> bool {
@@ -52,23 +52,23 @@ pub fn interrupt() -> bool {
 /// Asks the command to stop. Returns `false` if the command does not handle signals, or was asked too often. The
 /// process must then end at once, with the [exit code](Signal::code) of the signal.
 pub fn signal(signal: Signal) -> bool {
-    let before = COUNT.fetch_add(1, Ordering::Relaxed);
-    if before == 0 {
-        FIRST.store(signal.code(), Ordering::Relaxed);
+    let earlier_count = SIGNAL_COUNT.fetch_add(1, Ordering::Relaxed);
+    if earlier_count == 0 {
+        FIRST_EXIT_CODE.store(signal.code(), Ordering::Relaxed);
         IS_RECEIVED.store(true, Ordering::Relaxed);
     }
-    if before > 0 || signal == Signal::Terminate || IS_IMPATIENT.load(Ordering::Relaxed) {
+    if earlier_count > 0 || signal == Signal::Terminate || FIRST_ENDS_SEEDS.load(Ordering::Relaxed) {
         ENDS_SEEDS.store(true, Ordering::Relaxed);
     }
-    before < 2 && IS_HANDLED.load(Ordering::Relaxed)
+    earlier_count < 2 && IS_HANDLED.load(Ordering::Relaxed)
 }
 
 /// Forgets the signals of an earlier command in this process.
 pub(crate) fn reset() {
-    for flag in [&IS_RECEIVED, &ENDS_SEEDS, &IS_HANDLED, &IS_IMPATIENT] {
+    for flag in [&IS_RECEIVED, &ENDS_SEEDS, &IS_HANDLED, &FIRST_ENDS_SEEDS] {
         flag.store(false, Ordering::Relaxed);
     }
-    for number in [&FIRST, &COUNT] {
+    for number in [&FIRST_EXIT_CODE, &SIGNAL_COUNT] {
         number.store(0, Ordering::Relaxed);
     }
 }
@@ -81,7 +81,7 @@ pub(crate) fn start_handling() {
 /// Returns the first signal, if there was one. A command that calls this must then stop.
 pub(crate) fn received() -> Option<Signal> {
     start_handling();
-    let first = FIRST.load(Ordering::Relaxed);
+    let first = FIRST_EXIT_CODE.load(Ordering::Relaxed);
     [Signal::Interrupt, Signal::Terminate].into_iter().find(|signal| signal.code() == first)
 }
 
@@ -94,7 +94,8 @@ pub(crate) fn stop_flag() -> &'static AtomicBool {
 
 /// Lets the first signal end the running seed, because there is only one.
 pub(crate) fn ends_seeds_at_once() {
-    [&IS_HANDLED, &IS_IMPATIENT].into_iter().for_each(|flag| flag.store(true, Ordering::Relaxed));
+    IS_HANDLED.store(true, Ordering::Relaxed);
+    FIRST_ENDS_SEEDS.store(true, Ordering::Relaxed);
 }
 
 /// Turns the errors of runs that a signal has ended into a warning, if the command has found a violation before.

@@ -7,7 +7,7 @@ use std::path::Path;
 pub(crate) const SCRIPT_FILES: [(&str, &str); 3] =
     [("raft.js", script::RAFT), ("raft.d.ts", script::TYPES), ("jsconfig.json", script::EDITOR_SETTINGS)];
 
-/// Whether a file has the name of one of these.
+/// Whether a file has the name of one of [`SCRIPT_FILES`].
 pub(crate) fn is_script_file(file: &Path) -> bool {
     SCRIPT_FILES.iter().any(|(name, _)| file.ends_with(name))
 }

@@ -1,4 +1,7 @@
 //! Command lines as words. Some commands stand for other ones, and pass their own flags on.
+//!
+//! For example, `raftbox replay --verbose` reads the command of the last failure, and adds `--verbose` to it. The
+//! *verb* of a line is its subcommand. A *switch* is a flag without a value.
 
 use crate::environment::quoted;
 use std::ffi::OsString;

@@ -1,4 +1,7 @@
 //! Refuses a command line in which two flags would write the same file.
+//!
+//! For example, `--out a --html ./a` is an error. The check finds such flags by their heading in the help, so a new
+//! flag needs no line here.
 
 use super::bug_report;
 use clap::error::ErrorKind;
@@ -21,12 +24,13 @@ pub(crate) fn parse<T: Parser>(args: impl IntoIterator<Item = impl Into<OsString
     }
 }
 
+/// Returns the message for the first file that two flags would write.
 fn collision(command: &Command, matches: &ArgMatches) -> Option<String> {
     if let Some((name, inner)) = matches.subcommand() {
         return collision(command.find_subcommand(name)?, inner);
     }
 
-    let mut writers = BTreeMap::new();
+    let mut flags_by_file = BTreeMap::new();
     for arg in command.get_arguments().filter(|arg| arg.get_help_heading() == Some(HEADING)) {
         let Ok(Some(path)) = matches.try_get_one::<PathBuf>(arg.get_id().as_str()) else { continue };
         let flag = arg.get_long().unwrap_or_default();
@@ -37,7 +41,7 @@ fn collision(command: &Command, matches: &ArgMatches) -> Option<String> {
 
         // Several outputs can share a device, such as `/dev/stdout`.
         for file in outputs.iter().filter(|file| !files::is_device(file)) {
-            if let Some(other) = writers.insert(resolved(file), flag).filter(|other| *other != flag) {
+            if let Some(other) = flags_by_file.insert(resolved(file), flag).filter(|other| *other != flag) {
                 return Some(format!(
                     "--{other} and --{flag} would both write {}; give them different names",
                     file.display()

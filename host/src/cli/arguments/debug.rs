@@ -77,19 +77,28 @@ pub(crate) struct RunChoice {
 impl RunChoice {
     /// Returns these flags for a further question, each with a leading space.
     pub(crate) fn flags(&self) -> String {
-        let path = |path: &PathBuf| path.to_string_lossy().into_owned();
-        let valued = [
-            ("run", self.run.as_ref().map(path)),
-            ("cluster", self.cluster.as_ref().map(path)),
-            ("seed", self.seed.map(|seed| seed.to_string())),
-            ("property", self.property.clone()),
-        ];
-        let included = self.included.iter().map(|text| ("in", Some(text.clone())));
-
         let mut flags = String::new();
-        for (name, value) in valued.into_iter().chain(included) {
-            flags.extend(value.map(|value| format!(" --{name} {}", quoted(&value))));
+        let mut add = |name: &str, value: &str| flags += &format!(" --{name} {}", quoted(value));
+
+        if let Some(file) = &self.run {
+            add("run", &file.to_string_lossy());
         }
-        flags + if self.optimised { " --optimised" } else { "" }
+        if let Some(file) = &self.cluster {
+            add("cluster", &file.to_string_lossy());
+        }
+        if let Some(seed) = self.seed {
+            add("seed", &seed.to_string());
+        }
+        if let Some(property) = &self.property {
+            add("property", property);
+        }
+        for text in &self.included {
+            add("in", text);
+        }
+
+        if self.optimised {
+            flags += " --optimised";
+        }
+        flags
     }
 }

@@ -40,13 +40,13 @@ impl Filter {
     }
 
     /// Whether the filter selects an event.
-    pub(crate) fn takes(&self, observed: &Observed<'_>) -> bool {
+    pub(crate) fn selects(&self, observed: &Observed<'_>) -> bool {
         self.is_in_range(observed)
             && (self.node.is_empty() || self.node.iter().any(|name| concerns(observed.event, *name)))
     }
 
     /// Whether the filter selects the lines that a node logs right after an event.
-    pub(crate) fn takes_lines(&self, observed: &Observed<'_>, node: NodeId) -> bool {
+    pub(crate) fn selects_log_of(&self, observed: &Observed<'_>, node: NodeId) -> bool {
         self.is_in_range(observed) && (self.node.is_empty() || self.node.contains(&Endpoint::of_node(node)))
     }
 
@@ -59,11 +59,13 @@ impl Filter {
 
     /// Returns the nodes that the user named.
     pub(crate) fn nodes(&self) -> Vec<NodeId> {
-        let node = |name: &Endpoint| match name {
-            Endpoint::Node(node) => Some(*node),
-            Endpoint::Client(_) => None,
-        };
-        self.node.iter().filter_map(node).collect()
+        let mut nodes = Vec::new();
+        for endpoint in &self.node {
+            if let Endpoint::Node(node) = endpoint {
+                nodes.push(*node);
+            }
+        }
+        nodes
     }
 }
 

@@ -1,4 +1,7 @@
 //! Finds and reads the scripts in the paths of `raftbox workshop`.
+//!
+//! A *script* is a student's Raft in JavaScript. A teacher names a folder with the work of a whole class, so each file
+//! that is no script is reported too.
 
 use crate::cli::script_files::is_script_file;
 use crate::cluster::scripts;

@@ -63,14 +63,19 @@ impl Args {
 
 fn parse_stage(text: &str) -> Result<&'static Stage, String> {
     let text = text.trim();
-    stages().iter().find(|stage| label(stage) == text).or_else(|| workshop::stage(text)).ok_or_else(|| {
-        let ids = Vec::from_iter(stages().iter().map(|stage| stage.id.as_str()));
-        format!("expected a number from 1 to {}, or one of {}, {BREAK_IT}", ids.len(), ids.join(", "))
-    })
+    let by_number = stages().iter().find(|stage| label(stage) == text);
+    if let Some(stage) = by_number.or_else(|| workshop::stage(text)) {
+        return Ok(stage);
+    }
+
+    let ids = Vec::from_iter(stages().iter().map(|stage| stage.id.as_str()));
+    Err(format!("expected a number from 1 to {}, or one of {}, {BREAK_IT}", ids.len(), ids.join(", ")))
 }
 
 /// Returns the number of a stage, or its ID if it has none.
 pub(crate) fn label(stage: &Stage) -> String {
-    let index = stages().iter().position(|other| other.id == stage.id);
-    index.map_or_else(|| stage.id.clone(), |index| (index + 1).to_string())
+    match stages().iter().position(|other| other.id == stage.id) {
+        Some(index) => (index + 1).to_string(),
+        None => stage.id.clone(),
+    }
 }

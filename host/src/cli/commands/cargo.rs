@@ -1,4 +1,6 @@
-//! `cargo test`: builds the tests of Rust packages with the user's cargo, and runs them.
+//! `cargo test`: builds the tests of Rust packages with the user's cargo, and runs them under one seed or many.
+//!
+//! A [`Session`] runs the seeds of each test program, as it does for `go test`.
 
 use super::session::Session;
 use crate::Error;
@@ -14,13 +16,6 @@ use raftbox_toolchain::debug::Variant;
 use std::io::Write;
 use std::path::Path;
 
-/// Always returns `None`. It remains for callers of release 0.1.2, in which cargo called `raftbox` in place of rustc.
-#[doc(hidden)]
-#[must_use]
-pub fn wrap_rustc() -> Option<i32> {
-    None
-}
-
 /// Runs the tests of Rust packages.
 pub(crate) fn run(
     args: &Args,
@@ -30,12 +25,15 @@ pub(crate) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let Some((Test { mut options, no_run, shrink, .. }, words)) = tool_flags::parse(&args.words, out)? else {
+        // The parser has printed the help.
         return Ok(exit_code::SUCCESS);
     };
     options.execution.reports.verbose |= args.verbose;
     options.join(batch);
 
     let mut session = Session::new(Tool::CargoTest, &options, &shrink, environment, err)?;
+
+    // `--cover` needs a second build, with line tables.
     let cargo_words = words.clone();
     let build_again =
         move |name: &str| build_cargo_test_for_debugger(&cargo_words, name, Variant::LinesOnly, environment);
@@ -43,6 +41,8 @@ pub(crate) fn run(
 
     let is_text = options.is_text();
     let built = build_cargo_tests(Path::new("."), &words, environment, &mut output_if(is_text, out));
+
+    // The command that repeats a seed has these words before that seed and after it.
     let command = ["cargo test".into(), spaced(&words)];
     let binaries = match built {
         Ok(_) if no_run && options.execution.pack.is_none() => return Ok(exit_code::SUCCESS),
@@ -54,4 +54,11 @@ pub(crate) fn run(
     };
     session.run_all(binaries, &command, out, err)?;
     session.finish(out)
+}
+
+/// Always returns `None`. It remains for callers of release 0.1.2, in which cargo called `raftbox` in place of rustc.
+#[doc(hidden)]
+#[must_use]
+pub fn wrap_rustc() -> Option<i32> {
+    None
 }

@@ -5,8 +5,7 @@
 //! build.
 
 use super::search;
-use super::search::request;
-use super::search::request::Destination;
+use super::search::request::{self, Destination};
 use crate::Error;
 use crate::cli::arguments::cluster::Args;
 use crate::cli::output::deferred::DeferredErrors;

@@ -37,49 +37,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-/// Returns the cases that `--only` selects, fitted to the guest and to `--arena`.
-fn selected_cases(args: &Args) -> Result<Vec<Case>, Error> {
-    let mut cases = cases(&args.seeds).map_err(|mistake| wrong(mistake.to_string()))?;
-
-    let selects = |name: &str, case: &Case| case.group == name || case.name == name;
-    for name in &args.only {
-        if !cases.iter().any(|case| selects(name, case)) {
-            return Err(unknown_name_error(name, &cases));
-        }
-    }
-    if !args.only.is_empty() {
-        cases.retain(|case| args.only.iter().any(|name| selects(name, case)));
-    }
-
-    let declaration = args.guest().map(|guest| declaration(guest)).transpose()?;
-    for case in &mut cases {
-        if let Some(declaration) = &declaration {
-            case.scenario.fit_guest(declaration);
-        }
-        if args.guest().is_some_and(|guest| is_script(guest)) {
-            case.scenario.fit_script();
-        }
-        if let Some(arena) = args.arena {
-            case.scenario.arena = arena;
-        }
-        // The message begins with the key `arena`, which the dashes turn into the flag.
-        case.scenario.check().map_err(|(_, message)| wrong(format!("--{message}")))?;
-    }
-    Ok(cases)
-}
-
-fn unknown_name_error(name: &str, cases: &[Case]) -> Error {
-    let groups = GROUPS.map(|(group, _)| group);
-    let known_names = groups.into_iter().chain(cases.iter().map(|case| case.name.as_str()));
-    let hint = match nearest(name, known_names) {
-        Some(known) => format!("did you mean {known}?"),
-        None => format!("groups: {}", groups.join(", ")),
-    };
-    wrong(format!("--only: there is no group or scenario {name:?}; {hint}"))
-}
-
 /// The engines of one thread, by the size of their arena.
 type Engines = BTreeMap<u64, Rc<Wasmtime<Turn>>>;
+
+struct JudgedCase {
+    index: usize,
+    verdict: Verdict,
+}
+
+/// The message of a worker thread. It has `None` if a signal has ended the case.
+type CaseResult = Result<Option<JudgedCase>, Abort>;
 
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(
@@ -139,13 +106,46 @@ pub(crate) fn run(
     Ok(results.exit_code())
 }
 
-struct JudgedCase {
-    index: usize,
-    verdict: Verdict,
+/// Returns the cases that `--only` selects, fitted to the guest and to `--arena`.
+fn selected_cases(args: &Args) -> Result<Vec<Case>, Error> {
+    let mut cases = cases(&args.seeds).map_err(|mistake| wrong(mistake.to_string()))?;
+
+    let selects = |name: &str, case: &Case| case.group == name || case.name == name;
+    for name in &args.only {
+        if !cases.iter().any(|case| selects(name, case)) {
+            return Err(unknown_name_error(name, &cases));
+        }
+    }
+    if !args.only.is_empty() {
+        cases.retain(|case| args.only.iter().any(|name| selects(name, case)));
+    }
+
+    let declaration = args.guest().map(|guest| declaration(guest)).transpose()?;
+    for case in &mut cases {
+        if let Some(declaration) = &declaration {
+            case.scenario.fit_guest(declaration);
+        }
+        if args.guest().is_some_and(|guest| is_script(guest)) {
+            case.scenario.fit_script();
+        }
+        if let Some(arena) = args.arena {
+            case.scenario.arena = arena;
+        }
+        // The message begins with the key `arena`, which the dashes turn into the flag.
+        case.scenario.check().map_err(|(_, message)| wrong(format!("--{message}")))?;
+    }
+    Ok(cases)
 }
 
-/// The message of a worker thread. It has `None` if a signal has ended the case.
-type CaseResult = Result<Option<JudgedCase>, Abort>;
+fn unknown_name_error(name: &str, cases: &[Case]) -> Error {
+    let groups = GROUPS.map(|(group, _)| group);
+    let known_names = groups.into_iter().chain(cases.iter().map(|case| case.name.as_str()));
+    let hint = match nearest(name, known_names) {
+        Some(known) => format!("did you mean {known}?"),
+        None => format!("groups: {}", groups.join(", ")),
+    };
+    wrong(format!("--only: there is no group or scenario {name:?}; {hint}"))
+}
 
 /// Takes all results, until the last case has ended. Returns the first error.
 fn receive_all(

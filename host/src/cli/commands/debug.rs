@@ -16,7 +16,7 @@ use crate::cli::arguments::output_options::FormatName;
 use crate::cli::exit_code;
 use crate::cli::output::debug;
 use crate::environment::Environment;
-use question::Asker;
+use question::Answerer;
 use raftbox_debug::{MomentName, dap};
 use raftbox_tools::error::wrong;
 use std::io::{self, Write};
@@ -40,10 +40,10 @@ pub(crate) fn run(
     let command = format!("raftbox debug{} ", args.run.flags());
     let printer = debug::Printer { width: environment.width, is_verbose: args.verbose, command };
     let current = session.resolve(MomentName::Failure).map_err(crate::debug::convert)?;
-    let mut asker = Asker { session: &session, printer, is_json: args.format == FormatName::Json, current };
+    let mut answerer = Answerer { session: &session, printer, is_json: args.format == FormatName::Json, current };
     match &args.command {
-        Some(Command::Question(question)) => asker.ask(question, out)?,
-        _ => prompt::run(asker, &mut io::stdin().lock(), out, err)?,
+        Some(Command::Question(question)) => answerer.answer(question, out)?,
+        _ => prompt::run(answerer, &mut io::stdin().lock(), out, err)?,
     }
     Ok(exit_code::SUCCESS)
 }

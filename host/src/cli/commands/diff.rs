@@ -5,8 +5,7 @@
 
 use crate::Error;
 use crate::cli::arguments::diff::Args;
-use crate::cli::output::difference;
-use crate::cli::output::difference::NO_DIFFERENCE;
+use crate::cli::output::difference::{self, NO_DIFFERENCE};
 use crate::cli::output::paint::{BOLD, GOOD, format_thousands};
 use crate::cli::work::difference::{first_different_event, with_all_events};
 use crate::cli::{exit_code, work};

@@ -1,4 +1,7 @@
 //! `edits`: lists raftbox's edits that miss a version of Go, of Rust, or of a library.
+//!
+//! raftbox changes copies of their sources by *edits*, so that programs run on its simulated machine. An edit *misses*
+//! if the sources lack the text that it changes.
 
 use crate::Error;
 use crate::cli::arguments::edits::Args;

@@ -27,6 +27,9 @@ use raftbox_tools::error::wrong;
 use std::io::Write;
 use std::rc::Rc;
 
+const BENCHMARK_WARNING: &str =
+    "warning: time is virtual here, so the times of benchmarks mean nothing; run `go test -bench` for them";
+
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(
     args: &Args,
@@ -136,6 +139,3 @@ fn flags_to_repeat(flags: &Flags, schedule: u8) -> String {
     }
     words + &spaced(&flags.words)
 }
-
-const BENCHMARK_WARNING: &str =
-    "warning: time is virtual here, so the times of benchmarks mean nothing; run `go test -bench` for them";

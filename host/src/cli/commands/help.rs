@@ -13,12 +13,41 @@ use raftbox_scenario::mistake::nearest;
 use raftbox_tools::error::wrong;
 use std::io::Write;
 
+/// Prints each meaning of a word.
+pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let asked = args.words.join(" ");
+    let name = normalized(&asked);
+    if name == "test" {
+        let is_long = true;
+        return test::help::print(&[], is_long, out);
+    }
+    if let Some(mut command) = find_command(&name) {
+        write!(out, "{}", command.render_long_help().ansi())?;
+        return Ok(exit_code::SUCCESS);
+    }
+
+    // The output names a key with its table, as in `faults.crash`, and often has a plural.
+    let key = name.rsplit('.').next().unwrap_or_default();
+    let forms = [key, key.strip_suffix('s').unwrap_or(key)];
+    let found =
+        Vec::from_iter(definitions().filter(|definition| forms.contains(&normalized(definition.word).as_str())));
+    if found.is_empty() {
+        return Err(wrong(format!("there is no help on {asked:?}; {}", suggest(&name))));
+    }
+
+    for definition in found {
+        definition.print(environment, out)?;
+    }
+    Ok(exit_code::SUCCESS)
+}
+
 /// Returns the same text for `Fault Window`, `fault-window` and `fault_window`.
 fn normalized(word: &str) -> String {
     word.to_lowercase().replace(['_', ' '], "-")
 }
 
-fn command(name: &str) -> Option<clap::Command> {
+/// Returns the definition of a command. The empty name stands for `raftbox` itself.
+fn find_command(name: &str) -> Option<clap::Command> {
     let mut all = Cli::command();
     all.build();
     match name {
@@ -29,38 +58,16 @@ fn command(name: &str) -> Option<clap::Command> {
     }
 }
 
-/// Prints each meaning of a word.
-pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let asked = args.words.join(" ");
-    let name = normalized(&asked);
-    if name == "test" {
-        let is_long = true;
-        return test::help::print(&[], is_long, out);
-    }
-    if let Some(mut command) = command(&name) {
-        write!(out, "{}", command.render_long_help().ansi())?;
-        return Ok(exit_code::SUCCESS);
+/// Returns the hint for an unknown word.
+fn suggest(name: &str) -> String {
+    let commands = Cli::command();
+    let mut known = Vec::from_iter(commands.get_subcommands().map(clap::Command::get_name));
+    for definition in definitions() {
+        known.push(definition.word);
     }
 
-    // The output names a key with its table, as in `faults.crash`, and often has a plural.
-    let key = name.rsplit('.').next().unwrap_or_default();
-    let forms = [key, key.strip_suffix('s').unwrap_or(key)];
-    let found = Vec::from_iter(definitions().filter(|one| forms.contains(&&*normalized(one.word))));
-    if found.is_empty() {
-        let commands = Cli::command();
-        let mut known = Vec::from_iter(commands.get_subcommands().map(clap::Command::get_name));
-        for definition in definitions() {
-            known.push(definition.word);
-        }
-        let hint = match nearest(&name, known) {
-            Some(word) => format!("did you mean {word}?"),
-            None => "expected a command, a property, a fault or a term, such as commit-rule".into(),
-        };
-        return Err(wrong(format!("there is no help on {asked:?}; {hint}")));
+    match nearest(name, known) {
+        Some(word) => format!("did you mean {word}?"),
+        None => "expected a command, a property, a fault or a term, such as commit-rule".into(),
     }
-
-    for definition in found {
-        definition.print(environment, out)?;
-    }
-    Ok(exit_code::SUCCESS)
 }

@@ -4,8 +4,7 @@
 //! which describes a cluster before its build.
 
 use super::search;
-use super::search::request;
-use super::search::request::Destination;
+use super::search::request::{self, Destination};
 use crate::Error;
 use crate::cli::arguments::hunt::Args;
 use crate::cli::output::deferred::DeferredErrors;

@@ -11,7 +11,7 @@ use crate::cli::{exit_code, interrupts};
 use crate::environment::Environment;
 use std::io::{self, Write};
 
-/// Runs its command with more flags. After an edit of a cluster, it also says where the events first differ.
+/// Runs the command of a failure with more flags. After an edit of a cluster, it says where the events first differ.
 pub(crate) fn run(
     failure: &LastFailure,
     flags: &Words,
@@ -28,7 +28,8 @@ pub(crate) fn run(
 
     // The command has printed the warnings of this build already.
     let has_result = exit_code != exit_code::INVALID_INPUT && interrupts::received().is_none();
-    if let Some(earlier_events) = earlier_events.filter(|_| has_result)
+    if has_result
+        && let Some(earlier_events) = earlier_events
         && let Some((built, header)) = build_cluster(&words, environment, &mut io::sink())?
         && (exit_code != exit_code::FAILURE || header.bytes() != earlier_events.identity())
     {

@@ -11,15 +11,14 @@
 use crate::cli::arguments::course::Course;
 use crate::cli::arguments::program_options::{Options, ShrinkFlags};
 use crate::cli::interrupts::Signal;
-use crate::cli::output::annotation::Place;
+use crate::cli::output::annotation::Location;
 use crate::cli::output::deferred::{DeferredErrors, output_if};
 use crate::cli::output::paint::{DOUBT, format_thousands, print_marked};
 use crate::cli::output::scope::status_line;
 use crate::cli::output::search_printer::{NO_TESTS, SearchPrinter};
 use crate::cli::output::test_run;
 use crate::cli::output::{annotation, brief, course, junit, search};
-use crate::cli::results::conclusion;
-use crate::cli::results::conclusion::{any_command_lacks_tests, ran_no_test};
+use crate::cli::results::conclusion::{self, any_command_lacks_tests, ran_no_test};
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::work::cover_tests::TestCoverage;
 use crate::cli::work::{last_failure, saved_files, seeds, shrink_test};
@@ -235,7 +234,7 @@ impl<'a> Session<'a> {
         }
 
         if execution.reports.annotate {
-            annotation::print(&summary, &|cause| Place::in_test(&cause.first, &runner.binary), err)?;
+            annotation::print(&summary, &|cause| Location::in_test(&cause.first, &runner.binary), err)?;
         }
 
         self.first_failure = self.first_failure.take().or_else(|| self.last_failure_of(runner, &summary));

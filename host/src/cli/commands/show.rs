@@ -2,6 +2,9 @@
 //!
 //! It writes the page if this raftbox has one. Otherwise it writes only the picture, because the page takes minutes to
 //! build.
+//!
+//! The *account* of a failure lists the few events that led to it. A *lab* is a student's Raft from a course. A *walk*
+//! is a run of random large steps, and a [`Header`] has all that determines a run.
 
 use super::nested::Dispatch;
 use crate::cli::arguments::bug_report::BugReport;

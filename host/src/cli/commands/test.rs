@@ -9,6 +9,8 @@
 //! | `kept_command` | the command of a kept file |
 //! | `artifacts` | the files that a CI job uploads |
 //! | `help` | the flags that apply to the project in this folder |
+//!
+//! A *kept file* is a regression test from `raftbox keep`. A *search* runs many seeds of the same code.
 
 mod artifacts;
 pub(crate) mod help;
@@ -197,14 +199,15 @@ impl Runner<'_, '_> {
     }
 
     fn run_kept_file(&mut self, file: &KeptFile, flags: &Words) -> Result<(), Error> {
-        let command = kept_command::of(file, flags)?;
+        let command = kept_command::build(file, flags)?;
         if file.kept.is_of_test() {
             // The command of a test does not name its file.
             self.out.flush()?;
             writeln!(self.err, "{FAINT}kept{FAINT:#} {}", printable(&file.path.to_string_lossy()))?;
         }
 
-        let exit_code = self.run_command(command, Some(file), true)?;
+        let is_printed = true;
+        let exit_code = self.run_command(command, Some(file), is_printed)?;
         if file.kept.is_of_test() && exit_code == exit_code::SUCCESS && !flags.has_seeds() {
             let seeds = format_seed_count(file.kept.seeds);
             let test = printable(&file.kept.property);

@@ -4,12 +4,13 @@
 //! command can print their rows later.
 
 use super::paint::{BAD, BOLD, FAINT, wrap};
+use super::screen::ROW_INDENT;
 use crate::cli::results::account::SeedAccount;
 use crate::environment::Environment;
 use raftbox_explain::failure::WRONG;
 use std::io::{self, Write};
 
-/// Prints the account with its trials, after an empty line.
+/// Prints an account with its trials, after an empty line.
 pub(crate) fn print(
     seed_account: &SeedAccount,
     title: &str,
@@ -18,30 +19,6 @@ pub(crate) fn print(
 ) -> io::Result<()> {
     print_heading(title, out)?;
     print_rows(seed_account.account.rows(), environment, out)
-}
-
-/// Returns the title of the account of a seed.
-pub(crate) fn title(seed: u64) -> String {
-    format!("Account of seed {seed}")
-}
-
-/// Prints rows of an account, and flushes them. A row has a label, such as a time, a mark and a sentence.
-pub(crate) fn print_rows(
-    rows: Vec<(String, char, String)>,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    for (label, mark, text) in rows {
-        let style = match (mark, label.as_str()) {
-            // The wrong step and the broken rule stand out. A row without a label adds to the one above it.
-            (WRONG, _) => BAD,
-            (_, "broken") => BOLD,
-            (_, "") => FAINT,
-            _ => anstyle::Style::new(),
-        };
-        writeln!(out, "{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
-    }
-    out.flush()
 }
 
 /// Prints the part of an account that is known before its trials.
@@ -70,4 +47,32 @@ pub(crate) fn print_trials(
 
 pub(crate) fn print_heading(heading: &str, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "\n{BOLD}{heading}{BOLD:#}")
+}
+
+/// Returns the title of the account of a seed.
+pub(crate) fn title(seed: u64) -> String {
+    format!("Account of seed {seed}")
+}
+
+/// Prints rows of an account, and flushes them. A row has a label, such as a time, a mark and a sentence.
+pub(crate) fn print_rows(
+    rows: Vec<(String, char, String)>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    for (label, mark, text) in rows {
+        let style = match (mark, label.as_str()) {
+            // The wrong step and the broken rule stand out. A row without a label adds to the one above it.
+            (WRONG, _) => BAD,
+            (_, "broken") => BOLD,
+            (_, "") => FAINT,
+            _ => anstyle::Style::new(),
+        };
+        writeln!(
+            out,
+            "{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}",
+            wrap(&text, ROW_INDENT, environment.width)
+        )?;
+    }
+    out.flush()
 }

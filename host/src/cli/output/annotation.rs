@@ -1,4 +1,11 @@
 //! `--annotate`: prints each cause as a workflow command of GitHub Actions, which shows it at its source line.
+//!
+//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one of
+//! them. An annotation looks like this:
+//!
+//! ```text
+//! ::error file=queue_test.go,line=51,title=raftbox%3A TestPop::the message
+//! ```
 
 use super::source_files::find_source;
 use crate::Summary;
@@ -16,12 +23,12 @@ use std::path::{Path, PathBuf};
 const WORKSPACE: &str = "GITHUB_WORKSPACE";
 
 /// The place of a failure in the user's files.
-pub(crate) struct Place {
+pub(crate) struct Location {
     file: PathBuf,
     line: Option<u32>,
 }
 
-impl Place {
+impl Location {
     /// Returns the source line in the account of a cause. Without one, returns the file of the cluster.
     pub(crate) fn in_cluster(cause: &Cause, accounts: &[SeedAccount], built: &Built) -> Option<Self> {
         let sources = built.sources();
@@ -70,12 +77,12 @@ pub(crate) fn print_no_result(command: &str, kept_file: Option<&Path>, out: &mut
 /// Prints an annotation for each cause of a search. One that is only undecided is a warning.
 pub(crate) fn print(
     summary: &Summary,
-    find_place: &dyn Fn(&Cause) -> Option<Place>,
+    find_location: &dyn Fn(&Cause) -> Option<Location>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
     for cause in summary.causes_by_frequency() {
         let mut properties = Vec::new();
-        if let Some(Place { file, line }) = find_place(cause) {
+        if let Some(Location { file, line }) = find_location(cause) {
             properties.push(file_property(&file));
             properties.extend(line.map(|line| format!("line={line}")));
         }

@@ -1,4 +1,10 @@
-//! Writes accounts for other people: as Markdown with pictures, and into the summary of a job of GitHub Actions.
+//! Writes the explanations of failures for other people: as Markdown with pictures, and into a job's summary on GitHub.
+//!
+//! The *account* of a failure lists the few events that led to it. `--report bug.md` gets all accounts, and each one
+//! gets an SVG picture beside that file.
+//!
+//! People add their own notes to a report, so raftbox must not overwrite a changed one. Therefore it *seals* each file:
+//! the last line has the hash of all other lines. Only a file that still has that hash is replaced.
 
 use super::source_files::read_source;
 use crate::Error;
@@ -17,45 +23,10 @@ use std::path::{Path, PathBuf};
 const FLAG: &str = "--report";
 
 /// The variable in which GitHub Actions names the file of a job's summary.
-const SUMMARY: &str = "GITHUB_STEP_SUMMARY";
-
-fn summary() -> Option<PathBuf> {
-    std::env::var_os(SUMMARY).filter(|file| !file.is_empty()).map(PathBuf::from)
-}
+const SUMMARY_VARIABLE: &str = "GITHUB_STEP_SUMMARY";
 
 /// The start of the last line of a report or a picture. The hash of all other lines follows.
 const SEAL: &str = "<!-- raftbox replaces this file only while it has the hash ";
-
-/// Git and editors convert line ends, which is no change of a report.
-fn with_unix_line_ends(text: &str) -> String {
-    Vec::from_iter(text.lines().map(|line| line.trim_end_matches('\r'))).join("\n")
-}
-
-fn sealed(text: &str) -> String {
-    let text = with_unix_line_ends(text.trim_end());
-    format!("{text}\n\n{SEAL}{} -->\n", short_hash(text.as_bytes()))
-}
-
-/// Checks that a file is new, or still has what raftbox wrote. People add their notes to a report.
-fn check_unchanged(file: &Path, mark: &str) -> Result<(), Error> {
-    files::check_new(FLAG, file, mark, if mark == REPORT_MARK { "report by raftbox" } else { "picture by raftbox" })?;
-    if !files::starts_with(file, mark) {
-        return Ok(());
-    }
-
-    let text = with_unix_line_ends(&files::read_text(file, "report")?);
-    if text.rsplit_once(SEAL).is_some_and(|(body, _)| sealed(body).trim_end() == text) {
-        return Ok(());
-    }
-    let why = "this file was changed, or comes from an earlier release; remove it, or use another name";
-    Err(wrong(format!("{FLAG} {}: {why}", file.display())))
-}
-
-/// Writes a report or a picture. It checks the file again, because a search can take hours.
-fn write_sealed(file: &Path, mark: &str, text: &str) -> Result<(), Error> {
-    check_unchanged(file, mark)?;
-    files::write_new(FLAG, file, sealed(text).as_bytes()).map(drop)
-}
 
 /// Checks before the run whether the files can be written.
 pub(crate) fn check_files(flags: &BugReport) -> Result<(), Error> {
@@ -72,7 +43,7 @@ pub(crate) fn check_files(flags: &BugReport) -> Result<(), Error> {
 
 /// Whether an account would be written anywhere.
 pub(crate) fn is_wanted(flags: &BugReport) -> bool {
-    flags.report.is_some() || summary().is_some()
+    flags.report.is_some() || job_summary_file().is_some()
 }
 
 /// Returns accounts with the parts that only the files have: the command of their seed, and the user's code.
@@ -103,7 +74,7 @@ pub(crate) fn write<'a>(
     accounts: impl Iterator<Item = &'a FailureAccount> + Clone,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
-    if let Some(file) = summary() {
+    if let Some(file) = job_summary_file() {
         // GitHub shows no SVG in a summary.
         let text = String::from_iter(accounts.clone().map(|account| account.markdown(None)));
         let written = fs::File::options()
@@ -113,8 +84,10 @@ pub(crate) fn write<'a>(
             .and_then(|mut file| file.write_all(text.as_bytes()));
         // This is only a note: a container can have the variable without the file, and the user did not ask for a
         // summary.
-        if let (Err(error), false) = (written, text.is_empty()) {
-            writeln!(out, "note: cannot add the report to {SUMMARY}, {}: {error}", file.display())?;
+        if let Err(error) = written
+            && !text.is_empty()
+        {
+            writeln!(out, "note: cannot add the report to {SUMMARY_VARIABLE}, {}: {error}", file.display())?;
         }
     }
     write_files(flags, accounts, out)
@@ -140,4 +113,40 @@ pub(crate) fn write_files<'a>(
     }
     write_sealed(file, REPORT_MARK, &text)?;
     Ok(writeln!(out, "saved the report in {}", file.display())?)
+}
+
+fn job_summary_file() -> Option<PathBuf> {
+    std::env::var_os(SUMMARY_VARIABLE).filter(|file| !file.is_empty()).map(PathBuf::from)
+}
+
+/// Writes a report or a picture. It checks the file again, because a search can take hours.
+fn write_sealed(file: &Path, mark: &str, text: &str) -> Result<(), Error> {
+    check_unchanged(file, mark)?;
+    files::write_new(FLAG, file, sealed(text).as_bytes()).map(drop)
+}
+
+/// Checks that a file is new, or still has what raftbox wrote. Such a file begins with `mark`.
+fn check_unchanged(file: &Path, mark: &str) -> Result<(), Error> {
+    let kind = if mark == REPORT_MARK { "report by raftbox" } else { "picture by raftbox" };
+    files::check_new(FLAG, file, mark, kind)?;
+    if !files::starts_with(file, mark) {
+        return Ok(());
+    }
+
+    let text = with_unix_line_ends(&files::read_text(file, "report")?);
+    if text.rsplit_once(SEAL).is_some_and(|(body, _)| sealed(body).trim_end() == text) {
+        return Ok(());
+    }
+    let why = "this file was changed, or comes from an earlier release; remove it, or use another name";
+    Err(wrong(format!("{FLAG} {}: {why}", file.display())))
+}
+
+fn sealed(text: &str) -> String {
+    let text = with_unix_line_ends(text.trim_end());
+    format!("{text}\n\n{SEAL}{} -->\n", short_hash(text.as_bytes()))
+}
+
+/// Git and editors convert line ends, which is no change of a report.
+fn with_unix_line_ends(text: &str) -> String {
+    Vec::from_iter(text.lines().map(|line| line.trim_end_matches('\r'))).join("\n")
 }

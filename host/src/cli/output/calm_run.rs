@@ -1,4 +1,12 @@
-//! Words the observations of a calm run: who listens where, who leads, and which requests succeed.
+//! Prints the report of `raftbox init` on a *calm run*: one seed of the user's servers without any faults.
+//!
+//! The report shows whether a new cluster file works. Each line is a [`Finding`]: who listens where, who leads, and
+//! which requests succeed.
+//!
+//! ```text
+//! ✓ S1, S2 and S3: listening on port 8080
+//! ✗ no server becomes the leader
+//! ```
 
 use super::paint::{BAD, DOUBT, GOOD, format_thousands, print_marked};
 use crate::environment::Environment;
@@ -7,21 +15,6 @@ use raftbox_event::units::seconds;
 use raftbox_event::{NodeId, excerpt, names};
 use std::io::{self, Write};
 use std::net::SocketAddr;
-
-/// Prints the findings of a run, and returns whether none is a problem.
-pub(crate) fn print(run: &CalmRun, environment: &Environment, out: &mut dyn Write) -> io::Result<bool> {
-    writeln!(out, "\nOne seed without faults, for {}:", seconds(run.duration))?;
-    let findings = findings(run);
-    for (state, sentence) in &findings {
-        let (mark, style) = match state {
-            State::Works => ('✓', GOOD),
-            State::Unknown => ('·', DOUBT),
-            State::Problem => ('✗', BAD),
-        };
-        print_marked(mark, style, sentence, environment.width, out)?;
-    }
-    Ok(findings.iter().all(|(state, _)| *state != State::Problem))
-}
 
 /// The most letters of a quoted line.
 const QUOTE_MAX: usize = 200;
@@ -39,7 +32,23 @@ pub(crate) enum State {
     Problem,
 }
 
+/// The meaning of a line, and its sentence.
 type Finding = (State, String);
+
+/// Prints the findings of a run, and returns whether none is a problem.
+pub(crate) fn print(run: &CalmRun, environment: &Environment, out: &mut dyn Write) -> io::Result<bool> {
+    writeln!(out, "\nOne seed without faults, for {}:", seconds(run.duration))?;
+    let findings = findings(run);
+    for (state, sentence) in &findings {
+        let (mark, style) = match state {
+            State::Works => ('✓', GOOD),
+            State::Unknown => ('·', DOUBT),
+            State::Problem => ('✗', BAD),
+        };
+        print_marked(mark, style, sentence, environment.width, out)?;
+    }
+    Ok(findings.iter().all(|(state, _)| *state != State::Problem))
+}
 
 fn findings(run: &CalmRun) -> Vec<Finding> {
     let mut findings = by_server(run, &listening);
@@ -77,8 +86,13 @@ fn by_server(run: &CalmRun, describe: &dyn Fn(&Server) -> Option<Finding>) -> Ve
             None => groups.push((finding, vec![node])),
         }
     }
-    let sentence = |nodes: Vec<NodeId>, text| format!("{}: {text}", names(nodes.iter().map(|node| format!("S{node}"))));
-    groups.into_iter().map(|((state, text), nodes)| (state, sentence(nodes, text))).collect()
+
+    let mut findings = Vec::new();
+    for ((state, text), nodes) in groups {
+        let server_names = names(nodes.iter().map(|node| format!("S{node}")));
+        findings.push((state, format!("{server_names}: {text}")));
+    }
+    findings
 }
 
 fn listening(server: &Server) -> Option<Finding> {
@@ -98,12 +112,14 @@ fn listening(server: &Server) -> Option<Finding> {
 
 fn refusals(server: &Server) -> Option<Finding> {
     let is_running = server.listeners.is_some();
-    let ports = names(&server.refused_ports);
-    (is_running && !server.refused_ports.is_empty())
-        .then(|| (State::Problem, format!("another machine tries port {ports}, and is refused")))
+    if !is_running || server.refused_ports.is_empty() {
+        return None;
+    }
+    Some((State::Problem, format!("another machine tries port {}, and is refused", names(&server.refused_ports))))
 }
 
 fn leadership(run: &CalmRun) -> Finding {
+    // A tap is code that raftbox adds to a Raft library, to report each of its steps.
     match (run.leader, run.has_tap) {
         (Some((node, at)), true) => {
             (State::Works, format!("S{node} becomes the leader at {}; raftbox sees each step of Raft", seconds(at)))

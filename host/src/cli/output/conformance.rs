@@ -13,13 +13,6 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::io::Write;
 
-/// The seeds of one scenario whose first failure has the same property. The first of them is the example.
-struct Violation<'a> {
-    case: &'a Case,
-    failure: &'a Failure,
-    seed_count: u64,
-}
-
 /// Prints the groups in their order, each when it is complete. So the number of threads does not change the text.
 pub(crate) struct Table<'a> {
     pub(crate) args: &'a Args,
@@ -154,6 +147,13 @@ impl Table<'_> {
         }
         line
     }
+}
+
+/// The seeds of one scenario whose first failure has the same property. The first of them is the example.
+struct Violation<'a> {
+    case: &'a Case,
+    failure: &'a Failure,
+    seed_count: u64,
 }
 
 fn failure_json(case: &Case, failure: &Failure) -> serde_json::Value {

@@ -1,4 +1,6 @@
-//! Writes the file of `--cover`, and prints the functions that never ran.
+//! `--cover`: prints which share of the user's code has run and which functions never did, and writes that to a file.
+//!
+//! The file has the format of lcov or of Go's profiles, which editors and CI services read.
 
 use super::json;
 use super::paint::{DOUBT, FAINT, format_thousands, print_marked};
@@ -91,8 +93,9 @@ pub(crate) fn print(
     }
 
     let permille = lines_ran * 1000 / lines;
-    let totals = [lines_ran, lines, functions - never_ran.len(), functions];
-    let [lines_ran, lines, functions_ran, functions] = totals.map(|count| format_thousands(count as u64));
+    let format_count = |count: usize| format_thousands(count as u64);
+    let functions_ran = format_count(functions - never_ran.len());
+    let [lines_ran, lines, functions] = [lines_ran, lines, functions].map(format_count);
     let sentence = format!(
         "coverage: {}.{}% of your lines ({lines_ran} of {lines}); {functions_ran} of {functions} functions ran",
         permille / 10,
@@ -100,12 +103,13 @@ pub(crate) fn print(
     );
     print_marked('·', FAINT, &sentence, environment.width, out)?;
 
+    // The linker drops unused functions, so no seed can reach those.
     let (with_code, without_code): (Vec<_>, Vec<_>) = never_ran.iter().partition(|function| function.has_code);
     if !with_code.is_empty() {
-        print_marked('!', DOUBT, &format!("never ran: {}", list(&with_code)), environment.width, out)?;
+        print_marked('!', DOUBT, &format!("never ran: {}", format_list(&with_code)), environment.width, out)?;
     }
     if !without_code.is_empty() {
-        let sentence = format!("not in the program (unused, or optimised away): {}", list(&without_code));
+        let sentence = format!("not in the program (unused, or optimised away): {}", format_list(&without_code));
         print_marked('!', DOUBT, &sentence, environment.width, out)?;
     }
     for hint in scenario.into_iter().flat_map(|scenario| hints(scenario, &with_code)) {
@@ -114,7 +118,7 @@ pub(crate) fn print(
     Ok(())
 }
 
-fn list(functions: &[&UnreachedFunction]) -> String {
+fn format_list(functions: &[&UnreachedFunction]) -> String {
     let here = std::env::current_dir().unwrap_or_default();
     let mut names = Vec::new();
     for UnreachedFunction { function, path, line, .. } in functions.iter().take(NAMED_MAX) {
@@ -128,7 +132,7 @@ fn list(functions: &[&UnreachedFunction]) -> String {
 
 /// Returns the changes of a cluster file that may reach some functions, as their names suggest.
 fn hints(scenario: &Scenario, unreached: &[&UnreachedFunction]) -> Vec<String> {
-    let named_with = |words: &[&str]| {
+    let find_name_with = |words: &[&str]| {
         let mut names = unreached.iter().map(|unreached| &unreached.function);
         names.find(|name| words.iter().any(|word| name.to_lowercase().contains(word)))
     };
@@ -137,13 +141,13 @@ fn hints(scenario: &Scenario, unreached: &[&UnreachedFunction]) -> Vec<String> {
         return hints;
     }
 
-    if let Some(name) = named_with(&["snapshot", "restore"]) {
+    if let Some(name) = find_name_with(&["snapshot", "restore"]) {
         hints.push(format!(
             "{name} may need a snapshot: run more seeds, or let your servers take one after fewer entries"
         ));
     }
     if scenario.operator.is_none()
-        && let Some(name) = named_with(&["member", "voter", "learner", "join", "confchange", "conf_change"])
+        && let Some(name) = find_name_with(&["member", "voter", "learner", "join", "confchange", "conf_change"])
     {
         hints.push(format!("{name} may need a change of the members, and the file has no [operator]"));
     }

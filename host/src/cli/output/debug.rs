@@ -1,4 +1,10 @@
-//! Prints the answers of the debugger for people.
+//! Prints the answers of `raftbox debug` as text. Each method of [`Printer`] takes one type of answer from the library.
+//!
+//! A *moment* is a point of a run inside a server, such as `@4711`. A [`Position`] adds its time, its node and its
+//! source line. A *task* is a goroutine, a thread or a task of tokio. A *turn* is all that a server does in response to
+//! one input.
+//!
+//! The debugger follows only code with *probes*: calls of the host that it has inserted before each statement.
 
 use super::frame::print_next;
 use super::paint::{BOLD, FAINT, cut, format_thousands};
@@ -26,30 +32,41 @@ pub(crate) struct Printer {
     pub(crate) command: String,
 }
 
+/// Tasks that wait at the same line for the same reason.
+struct TaskGroup<'a> {
+    first: &'a Task,
+    location: &'a Location,
+    size: usize,
+}
+
 impl Printer {
     /// Prints a moment with its line.
     pub(crate) fn position(&self, position: &Position, out: &mut dyn Write) -> io::Result<()> {
-        writeln!(out, "{}  {} {}", when(position), position.language.task_word(), position.task)?;
-        self.line(2, &with_function(&position.location), &position.location, out)
+        writeln!(out, "{}  {} {}", format_moment(position), position.language.task_word(), position.task)?;
+        self.line(2, &format_with_function(&position.location), &position.location, out)
     }
 
     pub(crate) fn values(&self, values: &[NamedValue], indent: usize, out: &mut dyn Write) -> io::Result<()> {
-        values.iter().try_for_each(|value| writeln!(out, "{:indent$}{}", "", assignment(value)))
+        for value in values {
+            writeln!(out, "{:indent$}{}", "", assignment(value))?;
+        }
+        Ok(())
     }
 
+    /// Prints each execution of a line with its values, and then their number.
     pub(crate) fn visits(&self, answer: &Visits, out: &mut dyn Write) -> io::Result<()> {
-        self.line(0, &with_function(&answer.location), &answer.location, out)?;
+        self.line(0, &format_with_function(&answer.location), &answer.location, out)?;
         for visit in &answer.visits {
             let values = visit.values.iter().map(|value| format!("  {}", assignment(value)));
-            writeln!(out, "{}{}", when(&visit.position), String::from_iter(values))?;
+            writeln!(out, "{}{}", format_moment(&visit.position), String::from_iter(values))?;
         }
 
-        let mut summary = format!("the line ran {}", times(answer.visit_count));
+        let mut summary = format!("the line ran {}", format_times(answer.visit_count));
         if answer.match_count != answer.visit_count {
-            summary += &format!(", and the condition was true {}", times(answer.match_count));
+            summary += &format!(", and the condition was true {}", format_times(answer.match_count));
         }
         if let Some(reason) = &answer.unknown_reason {
-            summary += &format!("; it had no value {} ({reason})", times(answer.unknown_count));
+            summary += &format!("; it had no value {} ({reason})", format_times(answer.unknown_count));
         }
         if answer.visits.len() < answer.match_count {
             summary += &format!("; these are the last {} (--last N)", answer.visits.len());
@@ -57,15 +74,16 @@ impl Printer {
         writeln!(out, "{FAINT}{summary}{FAINT:#}")
     }
 
+    /// Prints a value, and the lines that have changed it, the latest first.
     pub(crate) fn history(&self, answer: &History, out: &mut dyn Write) -> io::Result<()> {
-        writeln!(out, "{}  {BOLD}{}{BOLD:#}", when(&answer.position), assignment(&answer.value))?;
+        writeln!(out, "{}  {BOLD}{}{BOLD:#}", format_moment(&answer.position), assignment(&answer.value))?;
         for change in &answer.changes {
             self.change(change, "became", out)?;
         }
 
         let hidden_count = answer.change_count - answer.changes.len();
         if hidden_count > 0 {
-            return writeln!(out, "{FAINT}before that, it changed {} (--last N){FAINT:#}", times(hidden_count));
+            return writeln!(out, "{FAINT}before that, it changed {} (--last N){FAINT:#}", format_times(hidden_count));
         }
         match answer.origin {
             Origin::Process => writeln!(out, "it was {} when the process started", value_text(&answer.first.value)),
@@ -83,14 +101,19 @@ impl Printer {
                 change.seen_after
             );
         };
-        writeln!(out, "{}  {verb} {value}", when(writer))?;
+        writeln!(out, "{}  {verb} {value}", format_moment(writer))?;
 
-        let callers = change.callers.iter().take(CALLERS_MAX).map(|caller| format!(" ← {}", place(caller)));
-        self.line(4, &(with_function(&writer.location) + &String::from_iter(callers)), &writer.location, out)?;
+        let callers = change.callers.iter().take(CALLERS_MAX).map(|caller| format!(" ← {}", format_location(caller)));
+        self.line(4, &(format_with_function(&writer.location) + &String::from_iter(callers)), &writer.location, out)?;
         if let Some(other) = &change.other_writer {
             self.line(
                 4,
-                &format!("or in {} {}, at {}", other.language.task_word(), other.task, place(&other.location)),
+                &format!(
+                    "or in {} {}, at {}",
+                    other.language.task_word(),
+                    other.task,
+                    format_location(&other.location)
+                ),
                 &other.location,
                 out,
             )?;
@@ -98,9 +121,11 @@ impl Printer {
         Ok(())
     }
 
+    /// Prints the requested values at a moment. Without any, it prints the stack with its variables, and the other
+    /// tasks.
     pub(crate) fn state(&self, answer: &State, out: &mut dyn Write) -> io::Result<()> {
         let State { position, task, values, other_tasks } = answer;
-        writeln!(out, "{}  {}", when(position), task_name(task, position))?;
+        writeln!(out, "{}  {}", format_moment(position), task_name(task, position))?;
         if !values.is_empty() {
             return self.values(values, 2, out);
         }
@@ -108,15 +133,15 @@ impl Printer {
         let mut detailed_count = 0;
         for (number, StackFrame { location, variables }) in task.frames.iter().enumerate() {
             if !location.has_probes {
-                writeln!(out, "{FAINT}#{number:<2} {}{FAINT:#}", with_function(location))?;
+                writeln!(out, "{FAINT}#{number:<2} {}{FAINT:#}", format_with_function(location))?;
                 continue;
             }
-            self.line(0, &format!("#{number:<2} {}", with_function(location)), location, out)?;
+            self.line(0, &format!("#{number:<2} {}", format_with_function(location)), location, out)?;
             detailed_count += 1;
             if self.is_verbose || detailed_count <= DETAILED_FRAMES_MAX {
-                variables
-                    .iter()
-                    .try_for_each(|variable| writeln!(out, "      {}", self.shortened(&assignment(variable), 6)))?;
+                for variable in variables {
+                    writeln!(out, "      {}", self.shortened(&assignment(variable), 6))?;
+                }
             }
         }
 
@@ -137,51 +162,50 @@ impl Printer {
 
     /// Prints the tasks that are in code with probes. Those that wait at the same line share a row.
     fn other_tasks(&self, tasks: &[Task], position: &Position, out: &mut dyn Write) -> io::Result<()> {
-        let mut groups = Vec::<(&Task, &Location, usize)>::new();
-        let mut elsewhere_count = 0;
+        let mut groups = Vec::<TaskGroup<'_>>::new();
+        let mut hidden_count = 0;
         for task in tasks {
-            let locations = || task.frames.iter().map(|frame| &frame.location);
-            let Some(location) = locations()
-                .find(|location| location.has_probes)
-                .or(locations().next_back().filter(|_| self.is_verbose))
-            else {
-                elsewhere_count += 1;
+            let Some(location) = self.location_to_print(task) else {
+                hidden_count += 1;
                 continue;
             };
-            match groups
-                .iter_mut()
-                .find(|(first, own, _)| *own == location && first.waits_for == task.waits_for && !self.is_verbose)
-            {
-                Some((.., more_count)) => *more_count += 1,
-                None => groups.push((task, location, 0)),
+            let is_same =
+                |group: &&mut TaskGroup<'_>| group.location == location && group.first.waits_for == task.waits_for;
+            match groups.iter_mut().find(is_same) {
+                Some(group) if !self.is_verbose => group.size += 1,
+                _ => groups.push(TaskGroup { first: task, location, size: 1 }),
             }
         }
 
         let shown_count = if self.is_verbose { groups.len() } else { groups.len().min(TASK_GROUPS_MAX) };
-        for (task, location, more_count) in &groups[..shown_count] {
-            let more = if *more_count > 0 { format!(" and {more_count} more") } else { String::new() };
-            let reason = task.waits_for.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
-            writeln!(
-                out,
-                "{}",
-                self.shortened(
-                    &format!("{}{more} at {}{reason}", task_name(task, position), with_function(location)),
-                    0
-                )
-            )?;
+        for TaskGroup { first, location, size } in &groups[..shown_count] {
+            let more = if *size > 1 { format!(" and {} more", size - 1) } else { String::new() };
+            let reason = first.waits_for.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+            let row = format!("{}{more} at {}{reason}", task_name(first, position), format_with_function(location));
+            writeln!(out, "{}", self.shortened(&row, 0))?;
         }
 
-        let hidden_count =
-            elsewhere_count + groups[shown_count..].iter().map(|(.., more_count)| more_count + 1).sum::<usize>();
+        hidden_count += groups[shown_count..].iter().map(|group| group.size).sum::<usize>();
         if hidden_count > 0 {
             writeln!(out, "{FAINT}others: {hidden_count} (--verbose lists them, and --task N prints one){FAINT:#}")?;
         }
         Ok(())
     }
 
+    /// Returns the innermost line of a task that has probes. With `--verbose`, a task without one has its outermost
+    /// line.
+    fn location_to_print<'t>(&self, task: &'t Task) -> Option<&'t Location> {
+        match task.frames.iter().find(|frame| frame.location.has_probes) {
+            Some(frame) => Some(&frame.location),
+            None if self.is_verbose => task.frames.last().map(|frame| &frame.location),
+            None => None,
+        }
+    }
+
+    /// Prints the lines that ran in a turn, below the names of their tasks.
     pub(crate) fn turn(&self, answer: &Turn, out: &mut dyn Write) -> io::Result<()> {
         let cause = answer.cause.map(|cause| format!("  the turn of e{cause}")).unwrap_or_default();
-        writeln!(out, "{}{cause}", when(&answer.position))?;
+        writeln!(out, "{}{cause}", format_moment(&answer.position))?;
 
         let mut task = None;
         for line in &answer.lines {
@@ -190,7 +214,12 @@ impl Printer {
                 writeln!(out, "{} {}", language.task_word(), line.position.task)?;
             }
             let count = if line.count > 1 { format!(" ×{}", line.count) } else { String::new() };
-            self.line(2, &format!("{moment:<8} {}{}{count}", "  ".repeat(line.depth), place(location)), location, out)?;
+            self.line(
+                2,
+                &format!("{moment:<8} {}{}{count}", "  ".repeat(line.depth), format_location(location)),
+                location,
+                out,
+            )?;
         }
 
         if answer.hidden_count > 0 {
@@ -223,17 +252,21 @@ impl Printer {
 }
 
 /// Returns the time, the machine and the position of a moment.
-fn when(position: &Position) -> String {
+fn format_moment(position: &Position) -> String {
     let node = position.node.as_ref().map(|node| format!("  {node}")).unwrap_or_default();
     format!("{:>2}.{:06} s{node}  {}", position.time_us / 1_000_000, position.time_us % 1_000_000, position.moment)
 }
 
-fn place(location: &Location) -> String {
+fn format_location(location: &Location) -> String {
     format!("{}:{}", printable(&location.file), location.line)
 }
 
-fn with_function(location: &Location) -> String {
-    if location.function.is_empty() { place(location) } else { format!("{} in {}", place(location), location.function) }
+fn format_with_function(location: &Location) -> String {
+    if location.function.is_empty() {
+        format_location(location)
+    } else {
+        format!("{} in {}", format_location(location), location.function)
+    }
 }
 
 fn task_name(task: &Task, position: &Position) -> String {
@@ -248,6 +281,6 @@ fn value_text(value: &NamedValue) -> String {
     value.value.clone().unwrap_or_else(|| format!("({})", value.missing.as_deref().unwrap_or_default()))
 }
 
-fn times(count: usize) -> String {
+fn format_times(count: usize) -> String {
     if count == 1 { "once".into() } else { format!("{} times", format_thousands(count as u64)) }
 }

@@ -1,14 +1,9 @@
 //! An output that may fail without ending the command.
+//!
+//! For example, `raftbox hunt --junit report.xml | head` closes the pipe early. The search must still write its report.
 
 use crate::Error;
 use std::io::{self, ErrorKind, Write};
-
-/// Returns `out` if the condition holds, and otherwise a writer that discards everything.
-///
-/// Most callers use it to keep notes and warnings out of JSON, where every line must be an object.
-pub(crate) fn output_if(condition: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
-    if condition { Box::new(out) } else { Box::new(io::sink()) }
-}
 
 /// An output that may fail, because its reader closes the pipe or the disk is full. Later text is lost, but the command
 /// still writes its files, and its exit code still has the result.
@@ -57,6 +52,13 @@ impl Write for DeferredErrors<'_> {
         let result = if self.has_failed() { Ok(()) } else { self.out.flush() };
         self.defer(result, ())
     }
+}
+
+/// Returns `out` if the condition holds, and otherwise a writer that discards everything.
+///
+/// Most callers use it to keep notes and warnings out of JSON, where every line must be an object.
+pub(crate) fn output_if(condition: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
+    if condition { Box::new(out) } else { Box::new(io::sink()) }
 }
 
 #[cfg(test)]

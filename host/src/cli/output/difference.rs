@@ -11,12 +11,6 @@ use std::io::Write;
 /// The text for two runs that do not differ.
 pub(crate) const NO_DIFFERENCE: &str = "every event is the same";
 
-pub(crate) fn json(difference: &FirstDifference) -> Value {
-    let to_text = |line: &Option<Line>| line.as_ref().map(|line| line.to_string().trim_start().to_owned());
-    let lines = difference.line_in_each_run.as_ref().map(|lines| lines.each_ref().map(to_text));
-    json!({ "event": difference.event, "among": difference.candidate_count, "there": lines })
-}
-
 /// Prints the context, and then the event of each run behind the name of that run.
 pub(crate) fn print(
     difference: &FirstDifference,
@@ -48,4 +42,10 @@ pub(crate) fn print(
         writeln!(out, "{BOLD}{name:<name_width$}{BOLD:#}  {}", cut(&text, line_width))?;
     }
     Ok(())
+}
+
+pub(crate) fn json(difference: &FirstDifference) -> Value {
+    let to_text = |line: &Option<Line>| line.as_ref().map(|line| line.to_string().trim_start().to_owned());
+    let lines = difference.line_in_each_run.as_ref().map(|lines| lines.each_ref().map(to_text));
+    json!({ "event": difference.event, "among": difference.candidate_count, "there": lines })
 }

@@ -2,8 +2,7 @@
 //!
 //! Each event is printed when it happens, so a long run needs no more memory than a short one.
 
-use super::paint;
-use super::paint::FAINT;
+use super::paint::{self, FAINT};
 use crate::environment::Environment;
 use raftbox_event::EventNumber;
 use raftbox_explain::event_lines::Line;

@@ -16,10 +16,41 @@ use raftbox_event::printable;
 use std::io::{self, Write};
 use std::ops::Range;
 
+/// The commands at the end of the tour.
+pub(crate) const AFTER_TOUR: [(&str, &str); 3] = [
+    ("raftbox new my-raft", "creates a Raft node to test and to break"),
+    ("raftbox serve", "shows a cluster in your browser"),
+    ("raftbox --help", "lists the commands and the guides"),
+];
+
 /// Prints a command that the user's own one stands for. The line goes to `err`, because `out` can be JSON.
 pub(crate) fn print_command(words: &Words, out: &mut dyn Write, err: &mut dyn Write) -> io::Result<()> {
     out.flush()?;
     writeln!(err, "{FAINT}running{FAINT:#} {words}")
+}
+
+/// Prints the first line, which says what is tested.
+pub(crate) fn print_title(subject: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "{BOLD}testing{BOLD:#} {}", wrap(&printable(subject), 8, environment.width))?;
+    out.flush()
+}
+
+/// Describes some seeds, for a title.
+pub(crate) fn describe_seeds(seeds: &Range<u64>) -> String {
+    match seeds.end.saturating_sub(1) {
+        last if last <= seeds.start => format!("seed {}", seeds.start),
+        last => format!("seeds {} to {last}", seeds.start),
+    }
+}
+
+/// Prints the last lines: commands, each with its purpose.
+pub(crate) fn print_next(commands: &[(&str, &str)], out: &mut dyn Write) -> io::Result<()> {
+    let width = commands.iter().map(|(command, _)| command.chars().count()).max().unwrap_or(0);
+    for (index, (command, purpose)) in commands.iter().enumerate() {
+        let label = if index == 0 { "next" } else { "" };
+        writeln!(out, "{FAINT}{label:<12}{FAINT:#}{BOLD}{command:<width$}{BOLD:#}   {purpose}")?;
+    }
+    Ok(())
 }
 
 /// Prints the commands that take a failure which raftbox has stored.
@@ -46,35 +77,4 @@ pub(crate) fn print_next_after_failure(failure: &LastFailure, out: &mut dyn Writ
         next.push(("raftbox keep", "writes a regression test"));
     }
     print_next(&next, out)
-}
-
-/// The commands at the end of the tour.
-pub(crate) const AFTER_TOUR: [(&str, &str); 3] = [
-    ("raftbox new my-raft", "creates a Raft node to test and to break"),
-    ("raftbox serve", "shows a cluster in your browser"),
-    ("raftbox --help", "lists the commands and the guides"),
-];
-
-/// Describes some seeds, for a title.
-pub(crate) fn describe_seeds(seeds: &Range<u64>) -> String {
-    match seeds.end.saturating_sub(1) {
-        last if last <= seeds.start => format!("seed {}", seeds.start),
-        last => format!("seeds {} to {last}", seeds.start),
-    }
-}
-
-/// Prints the first line, which says what is tested.
-pub(crate) fn print_title(subject: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    writeln!(out, "{BOLD}testing{BOLD:#} {}", wrap(&printable(subject), 8, environment.width))?;
-    out.flush()
-}
-
-/// Prints the last lines: commands, each with its purpose.
-pub(crate) fn print_next(commands: &[(&str, &str)], out: &mut dyn Write) -> io::Result<()> {
-    let width = commands.iter().map(|(command, _)| command.chars().count()).max().unwrap_or(0);
-    for (index, (command, purpose)) in commands.iter().enumerate() {
-        let label = if index == 0 { "next" } else { "" };
-        writeln!(out, "{FAINT}{label:<12}{FAINT:#}{BOLD}{command:<width$}{BOLD:#}   {purpose}")?;
-    }
-    Ok(())
 }

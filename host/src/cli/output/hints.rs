@@ -3,8 +3,7 @@
 //! A *guest* is a Raft node written for raftbox. Most properties need its *notes*, in which it reports its state. A
 //! *trap* is a panic of a guest.
 
-use super::paint;
-use super::paint::DOUBT;
+use super::paint::{self, DOUBT};
 use crate::Summary;
 use crate::cluster::Changes;
 use crate::environment::Environment;

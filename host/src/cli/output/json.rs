@@ -1,6 +1,11 @@
 //! The JSON of runs and searches. The comments on the fields become the tables of docs/commands.md.
 //!
 //! The command prints each object through a [`Value`], which sorts the keys.
+//!
+//! A *search* runs many seeds of the same code. It prints a [`Line`] for each failing seed, and ends with one
+//! [`Search`]. The *scope* of a result counts the requested faults and checks. A *cause* is a group of failures that
+//! differ only in details. The *account* of a failure lists the few events that led to it. A *guest* is a Raft node
+//! written for raftbox. A *program* is an ordinary server or test.
 
 use super::{events, state};
 use crate::Summary;
@@ -117,6 +122,48 @@ pub(crate) struct Replayed {
     pub(crate) program: Option<String>,
 }
 
+/// Returns the fields that all runs have. The command adds its own.
+pub(crate) fn run(report: &Report<'_>, accounts: &[SeedAccount], conclusion: Conclusion) -> Run {
+    let Plan { scenario, seed, .. } = &report.header.plan;
+    let Tally { acknowledged, failed, unknown } = report.summary.timeline.tally();
+    Run {
+        ok: conclusion == Conclusion::Pass,
+        result: conclusion,
+        scope: Scope::of(&report.scope),
+        scenario: scenario.name.clone(),
+        nodes: scenario.nodes,
+        seed: *seed,
+        seed_text: seed.to_string(),
+        digest: report.digest().to_string(),
+        guest_sha256: report.header.guests.first().cloned(),
+        events: report.record.trace.events(),
+        turns: report.turns,
+        sim_us: report.record.trace.at(),
+        wall_us: report.wall_us,
+        operations: json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
+        // Of several violations of a property, the map gets the first one.
+        verdicts: report.rulings.iter().rev().map(Ruling::verdict).collect(),
+        failures: FailureJson::all(&report.failures(), Tested::of(scenario)),
+        accounts: accounts.to_vec(),
+        expectations: report.expectations.as_ref().map(Expectations::store),
+        remarks: report.remarks.clone(),
+        errors: report.logged_errors().collect(),
+        states: report.states.iter().map(state::json).collect(),
+        started: None,
+        replayed: None,
+        first_difference: None,
+    }
+}
+
+/// Prints a run as one JSON object. The events come first, if the user requested them.
+pub(crate) fn print_run(report: &Report<'_>, run: &Run, out: &mut dyn Write) -> io::Result<()> {
+    let object = &json!(run);
+    match report.json_event_count {
+        Some(event_count) => events::end_json(event_count, object, out),
+        None => writeln!(out, "{object:#}"),
+    }
+}
+
 #[derive(Serialize)]
 pub(crate) struct FailureJson {
     /// The property. In a Go or Rust test, the name of the test.
@@ -229,12 +276,7 @@ struct Totals {
 /// Returns the summary of a search.
 pub(crate) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
     let Summary { about, tally, .. } = summary;
-    let cause = |Cause { seed, first, seeds, later }: &Cause| {
-        let mut cause = json!(FailureJson::of(first, about.tested));
-        (cause["seeds"], cause["seed"], cause["later"]) = (json!(seeds), json!(seed), json!(later));
-        cause["command"] = about.reproduction_command(*seed).into();
-        cause
-    };
+
     let totals = || Totals {
         faults: tally.drawn.clone(),
         occurred: tally.befell.clone(),
@@ -250,7 +292,7 @@ pub(crate) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
         failed: summary.failures.len(),
         wanted: summary.wanted,
         stopped: summary.stopped,
-        causes: summary.causes_by_run_length().into_iter().map(cause).collect(),
+        causes: summary.causes_by_run_length().into_iter().map(|cause| cause_json(cause, about)).collect(),
         accounts: accounts.to_vec(),
         events: summary.events,
         wall_us: u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
@@ -258,6 +300,16 @@ pub(crate) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
         totals: (about.tested != Tested::Test).then(totals),
         coverage: (about.tested != Tested::Guests).then(|| tally.coverage.summary()),
     })
+}
+
+/// Returns the first failure of a cause, with the data of its seeds.
+fn cause_json(Cause { seed, first, seeds, later }: &Cause, about: &About) -> Value {
+    let mut object = json!(FailureJson::of(first, about.tested));
+    object["seeds"] = json!(seeds);
+    object["seed"] = json!(seed);
+    object["later"] = json!(later);
+    object["command"] = about.reproduction_command(*seed).into();
+    object
 }
 
 /// The lines of a search other than its summary.
@@ -382,47 +434,5 @@ impl Scope {
                 .collect(),
             gaps: scope.gaps(),
         }
-    }
-}
-
-/// Returns the fields that all runs have. The command adds its own.
-pub(crate) fn run(report: &Report<'_>, accounts: &[SeedAccount], conclusion: Conclusion) -> Run {
-    let Plan { scenario, seed, .. } = &report.header.plan;
-    let Tally { acknowledged, failed, unknown } = report.summary.timeline.tally();
-    Run {
-        ok: conclusion == Conclusion::Pass,
-        result: conclusion,
-        scope: Scope::of(&report.scope),
-        scenario: scenario.name.clone(),
-        nodes: scenario.nodes,
-        seed: *seed,
-        seed_text: seed.to_string(),
-        digest: report.digest().to_string(),
-        guest_sha256: report.header.guests.first().cloned(),
-        events: report.record.trace.events(),
-        turns: report.turns,
-        sim_us: report.record.trace.at(),
-        wall_us: report.wall_us,
-        operations: json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
-        // Of several violations of a property, the map gets the first one.
-        verdicts: report.rulings.iter().rev().map(Ruling::verdict).collect(),
-        failures: FailureJson::all(&report.failures(), Tested::of(scenario)),
-        accounts: accounts.to_vec(),
-        expectations: report.expectations.as_ref().map(Expectations::store),
-        remarks: report.remarks.clone(),
-        errors: report.logged_errors().collect(),
-        states: report.states.iter().map(state::json).collect(),
-        started: None,
-        replayed: None,
-        first_difference: None,
-    }
-}
-
-/// Writes it as one JSON object. The events come first, if the user requested them.
-pub(crate) fn print_run(report: &Report<'_>, run: &Run, out: &mut dyn Write) -> io::Result<()> {
-    let object = &json!(run);
-    match report.json_event_count {
-        Some(event_count) => events::end_json(event_count, object, out),
-        None => writeln!(out, "{object:#}"),
     }
 }

@@ -19,16 +19,6 @@ use crate::{Error, Summary};
 use quick_junit::{Report, TestSuite};
 use raftbox_tools::files;
 
-/// Returns the report of a command as XML.
-fn report(tool_name: &str, suites: Vec<TestSuite>) -> String {
-    let mut report = Report::new(format!("raftbox {tool_name}"));
-    report.add_test_suites(suites);
-    let xml = report.to_string().expect("a report of texts can be written");
-
-    // XML has no form for these two characters.
-    xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
-}
-
 /// Checks before the first seed whether the report can be written.
 pub(crate) fn check_file(reports: &ReportOptions) -> Result<(), Error> {
     if let Some(file) = &reports.junit {
@@ -37,12 +27,13 @@ pub(crate) fn check_file(reports: &ReportOptions) -> Result<(), Error> {
     Ok(())
 }
 
-/// Writes the JUnit report of some searches, if the user wants one. It also has the earlier commands of the batch.
+/// Writes the JUnit report of some searches, if the user wants one. In `raftbox test`, it also has the earlier
+/// commands.
 pub(crate) fn write(reports: &ReportOptions, tool_name: &str, summaries: &[Summary]) -> Result<(), Error> {
     write_with_accounts(reports, tool_name, summaries, &[])
 }
 
-/// Does the same with the accounts of the causes, as far as the form of the report has any.
+/// Writes the report with the accounts of the causes, the events that led to them. Only the form `by_cause` has those.
 pub(crate) fn write_with_accounts(
     reports: &ReportOptions,
     tool_name: &str,
@@ -56,4 +47,14 @@ pub(crate) fn write_with_accounts(
     };
     let xml = report(tool_name, reports.batch.set_suites(suites));
     files::write_new("--junit", file, xml.as_bytes()).map(drop)
+}
+
+/// Returns the report of a command as XML.
+fn report(tool_name: &str, suites: Vec<TestSuite>) -> String {
+    let mut report = Report::new(format!("raftbox {tool_name}"));
+    report.add_test_suites(suites);
+    let xml = report.to_string().expect("a report of texts can be written");
+
+    // XML has no form for these two characters.
+    xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }

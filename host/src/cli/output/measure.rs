@@ -2,6 +2,8 @@
 //!
 //! A *series* has the measurements of one search. A single one gets a row for each quantity. Several get a row each,
 //! with the details of one quantity, and then the medians of the others.
+//!
+//! A *quantity* is one measured value of each run, such as its time without a leader.
 
 use super::paint::{BOLD, DOUBT, FAINT, format_thousands, print_marked};
 use crate::cli::arguments::measuring::Measuring;
@@ -126,7 +128,8 @@ pub(crate) fn describe_growth(summary: &Summary) -> Option<String> {
     if parts.is_empty() { None } else { Some(format!("at the end, a server keeps up to {}", parts.join(", "))) }
 }
 
-/// Prints a column for each server of one series, or for each of several series.
+/// Prints the resources that servers hold at the end of a run. It has a column for each server of one series, or for
+/// each of several series.
 fn print_growth(all_series: &[Series], out: &mut dyn Write) -> io::Result<()> {
     let columns: Vec<(String, &Series, Option<NodeId>)> = match all_series {
         [series] => series.counted_servers().into_iter().map(|node| (format!("S{node}"), series, Some(node))).collect(),
@@ -210,7 +213,8 @@ fn remarks(summaries: &[Summary], all_series: &[Series]) -> Vec<String> {
 
         remarks.extend(series.describe_unrecovered().map(|sentence| format!("{prefix}{sentence}")));
         let seeds = summary.seeds + summary.skipped_seeds();
-        if let unmeasured @ 1.. = seeds.saturating_sub(runs) {
+        let unmeasured = seeds.saturating_sub(runs);
+        if unmeasured > 0 {
             remarks.push(format!(
                 "{prefix}{unmeasured} of {seeds} seeds are not measured: they are walks or tests, or an older raftbox wrote their ledger"
             ));
@@ -228,7 +232,8 @@ fn remarks(summaries: &[Summary], all_series: &[Series]) -> Vec<String> {
         let has_recovery = Distribution::new(series, Quantity::Recovery).is_some();
         for quantity in Quantity::ALL.into_iter().filter(|quantity| *quantity != Quantity::Recovery || has_recovery) {
             let present = Distribution::new(series, quantity).map_or(0, |distribution| distribution.points().len());
-            if let count @ 1.. = runs - present as u64 {
+            let count = runs - present as u64;
+            if count > 0 {
                 missing.entry((quantity.why_missing(), count)).or_default().push(quantity.name());
             }
         }

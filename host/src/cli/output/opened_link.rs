@@ -6,14 +6,6 @@ use crate::cli::results::opened_link::OpenedLink;
 use raftbox_tools::workshop::UNKNOWN_INTERPRETER;
 use std::io::Write;
 
-/// Prints the release that recorded a run, if it is an earlier one.
-pub(crate) fn print_release(release: Option<&str>, uses_current_node: bool, out: &mut dyn Write) -> Result<(), Error> {
-    let Some(release) = release else { return Ok(()) };
-    let hint =
-        if uses_current_node { "" } else { "; add --current to run the same plan with the current node, and compare" };
-    Ok(writeln!(out, "{FAINT}release     {FAINT:#}recorded by raftbox {release}{hint}")?)
-}
-
 pub(crate) fn print(opened_link: &OpenedLink, out: &mut dyn Write) -> Result<(), Error> {
     let (verdict, style) = match (opened_link.same, opened_link.same_guest) {
         _ if opened_link.uses_current_node => ("(the same plan, run with the current node)", FAINT),
@@ -30,4 +22,12 @@ pub(crate) fn print(opened_link: &OpenedLink, out: &mut dyn Write) -> Result<(),
         writeln!(out, "{FAINT}cursor      {FAINT:#}event {}", format_thousands(event.get()))?;
     }
     print_release(opened_link.release, opened_link.uses_current_node, out)
+}
+
+/// Prints the release that recorded a run, if it is an earlier one.
+pub(crate) fn print_release(release: Option<&str>, uses_current_node: bool, out: &mut dyn Write) -> Result<(), Error> {
+    let Some(release) = release else { return Ok(()) };
+    let hint =
+        if uses_current_node { "" } else { "; add --current to run the same plan with the current node, and compare" };
+    Ok(writeln!(out, "{FAINT}release     {FAINT:#}recorded by raftbox {release}{hint}")?)
 }

@@ -12,27 +12,6 @@ use raftbox_scenario::expectation::Expectations;
 use raftbox_sim::scheduler::script::Remark;
 use std::io::Write;
 
-/// Returns the remarks about steps, one line each. Equal remarks share a line.
-fn format_remarks(remarks: &[Remark]) -> Vec<String> {
-    let is_same = |first: &Remark, second: &Remark| first.origin == second.origin && first.why == second.why;
-
-    let mut lines = Vec::new();
-    for (index, remark) in remarks.iter().enumerate() {
-        if remarks[..index].iter().any(|earlier| is_same(earlier, remark)) {
-            continue;
-        }
-        let equal_remarks = remarks.iter().filter(|other| is_same(remark, other));
-        let step_numbers = Vec::from_iter(equal_remarks.map(|other| other.number.to_string()));
-        lines.push(match step_numbers.as_slice() {
-            [] | [_] => remark.to_string(),
-            [others @ .., last] => {
-                format!("{}s {} and {last}: {}", remark.origin.word(), others.join(", "), remark.why)
-            }
-        });
-    }
-    lines
-}
-
 /// Prints the results of the scenario's expectations, and the remarks about its steps.
 pub(crate) fn print_expectations(
     report: &Report<'_>,
@@ -58,6 +37,27 @@ pub(crate) fn print_expectations(
         print_marked('·', DOUBT, &remark, width, out)?;
     }
     Ok(())
+}
+
+/// Returns the remarks about steps, one line each. Equal remarks share a line.
+fn format_remarks(remarks: &[Remark]) -> Vec<String> {
+    let is_same = |first: &Remark, second: &Remark| first.origin == second.origin && first.why == second.why;
+
+    let mut lines = Vec::new();
+    for (index, remark) in remarks.iter().enumerate() {
+        if remarks[..index].iter().any(|earlier| is_same(earlier, remark)) {
+            continue;
+        }
+        let equal_remarks = remarks.iter().filter(|other| is_same(remark, other));
+        let step_numbers = Vec::from_iter(equal_remarks.map(|other| other.number.to_string()));
+        lines.push(match step_numbers.as_slice() {
+            [] | [_] => remark.to_string(),
+            [others @ .., last] => {
+                format!("{}s {} and {last}: {}", remark.origin.word(), others.join(", "), remark.why)
+            }
+        });
+    }
+    lines
 }
 
 /// Prints the errors that guests have logged, and the way to debug a trap.

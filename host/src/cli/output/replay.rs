@@ -19,18 +19,23 @@ use raftbox_tools::search::Conclusion;
 use std::io::{self, Write};
 use std::path::Path;
 
-pub(crate) fn json(comparison: &Comparison, scenario: &Scenario) -> Replayed {
-    let corrections = match &comparison.mode {
-        Mode::Diverged { correction: Some(correction), .. } => vec![correction.to_string()],
-        _ => Vec::new(),
-    };
-    Replayed {
-        same: comparison.is_same,
-        recorded_digest: comparison.recorded_digest.map(|digest| digest.to_string()),
-        recorded_release: comparison.recorded_release,
-        corrections,
-        program: if scenario.has_programs() { Some(scenario.name.clone()) } else { None },
+/// Prints the part of the text between the timeline and the digest.
+pub(crate) fn print_report(
+    report: &Report<'_>,
+    accounts: &[SeedAccount],
+    output: &OutputOptions,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    if output.is_brief() {
+        return brief::run::print_replay(report, accounts, environment, out);
     }
+
+    verbose::run::print_verdicts(report, output, environment, out)?;
+    for seed_account in accounts {
+        account::print(seed_account, &account::title(seed_account.seed), environment, out)?;
+    }
+    verbose::run::print_statistics(report, accounts, out)
 }
 
 /// Prints the digest of the printed run, and how that run differs from the recording.
@@ -71,25 +76,6 @@ pub(crate) fn print_comparison(
     Ok(())
 }
 
-/// Prints the part of the text between the timeline and the digest.
-pub(crate) fn print_report(
-    report: &Report<'_>,
-    accounts: &[SeedAccount],
-    output: &OutputOptions,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    if output.is_brief() {
-        return brief::run::print_replay(report, accounts, environment, out);
-    }
-
-    verbose::run::print_verdicts(report, output, environment, out)?;
-    for seed_account in accounts {
-        account::print(seed_account, &account::title(seed_account.seed), environment, out)?;
-    }
-    verbose::run::print_statistics(report, accounts, out)
-}
-
 /// Prints the verdict, and the next commands for the file.
 pub(crate) fn print_ending(
     path: &Path,
@@ -107,4 +93,18 @@ pub(crate) fn print_ending(
         next.push((&shrink, "prints a small scenario"));
     }
     frame::print_next(&next, out)
+}
+
+pub(crate) fn json(comparison: &Comparison, scenario: &Scenario) -> Replayed {
+    let corrections = match &comparison.mode {
+        Mode::Diverged { correction: Some(correction), .. } => vec![correction.to_string()],
+        _ => Vec::new(),
+    };
+    Replayed {
+        same: comparison.is_same,
+        recorded_digest: comparison.recorded_digest.map(|digest| digest.to_string()),
+        recorded_release: comparison.recorded_release,
+        corrections,
+        program: if scenario.has_programs() { Some(scenario.name.clone()) } else { None },
+    }
 }

@@ -1,7 +1,6 @@
 //! Prints the list of the built-in scenarios, and the guide to writing one.
 
-use super::paint;
-use super::paint::BOLD;
+use super::paint::{self, BOLD};
 use crate::Error;
 use crate::environment::Environment;
 use raftbox_scenario::{GUIDE, LIBRARY, PROFILES, Scenario, variants};

@@ -56,7 +56,7 @@ pub(crate) fn print_limits(
     Ok(())
 }
 
-/// Prints the `[[known]]` tables that accept the bugs of libraries among some failures. The verbose text has them too.
+/// If a library has caused some failures, prints the `[[known]]` tables with which a cluster file accepts them.
 pub(crate) fn print_acceptance<'a>(
     failures: impl IntoIterator<Item = &'a Failure>,
     environment: &Environment,
@@ -67,23 +67,23 @@ pub(crate) fn print_acceptance<'a>(
     screen.print(out)
 }
 
-/// Adds those tables. A full screen keeps them.
+/// Adds the text of [`print_acceptance`] to a screen, which never drops it.
 pub(crate) fn add_acceptance<'a>(screen: &mut Screen, failures: impl IntoIterator<Item = &'a Failure>) {
     if let Some(Acceptance { advice, tables }) = Acceptance::of(failures) {
         screen.add(screen.marked('·', DOUBT, &advice) + &tables);
     }
 }
 
-/// Adds the exceptions of a scope, and the gaps that `is_relevant` selects. A full screen drops their remedies, but
+/// Adds the excuses and the gaps that `is_relevant` selects to the short text. A full screen drops their remedies, but
 /// never their names.
 pub(crate) fn add_brief_limits(screen: &mut Screen, scope: &Scope, is_pass: bool, is_relevant: &dyn Fn(&Gap) -> bool) {
     let (blocking, warnings): (Vec<Gap>, Vec<Gap>) =
         scope.gaps().into_iter().filter(is_relevant).partition(|gap| gap.prevents_pass);
 
     // An excuse limits a pass. Below a failure, readers take it for a part of the cause.
-    let grounds = Vec::from_iter(scope.items(Topic::Excused).map(|(ground, _)| ground));
-    if is_pass && !grounds.is_empty() {
-        screen.add(screen.marked('·', DOUBT, &format!("excused: {}", grounds.join("; "))));
+    let excuses = Vec::from_iter(scope.items(Topic::Excused).map(|(excuse, _)| excuse));
+    if is_pass && !excuses.is_empty() {
+        screen.add(screen.marked('·', DOUBT, &format!("excused: {}", excuses.join("; "))));
     }
 
     for limit in scope.limits(&warnings) {

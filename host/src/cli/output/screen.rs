@@ -1,5 +1,15 @@
-//! Paragraphs that should fit a number of lines. The screen leaves out details until they do, the least important ones
-//! first.
+//! Fits a text into a number of lines, for the output without `--verbose`.
+//!
+//! A [`Screen`] is a list of paragraphs. Some have a shorter form that lacks one kind of [`Detail`]. [`Screen::fit`]
+//! takes the shorter forms, the least important detail first, until the text fits:
+//!
+//! ```text
+//! 4 lines             3 lines             as few as possible
+//! gap,                gap,                gap                  lacks Detail::Remedy
+//! and its remedy      and its remedy
+//! count                                                        is Detail::Statistics
+//! verdict             verdict             verdict
+//! ```
 
 use super::paint::{FAINT, cut, wrap};
 use anstream::adapter::strip_str;
@@ -7,12 +17,18 @@ use anstyle::Style;
 use raftbox_event::printable;
 use std::io::{self, Write};
 
+/// The lines that a failure with one cause should have at most.
+pub(crate) const FAILURE_LINES: usize = 40;
+
+/// The columns of the label and the mark of a [row](Screen::row).
+pub(crate) const ROW_INDENT: usize = 14;
+
 /// A kind of text that a full screen leaves out. The kind that is declared first goes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Detail {
     /// Counts and lists that do not limit the result.
     Statistics,
-    /// The way to close a gap.
+    /// The advice on a fault or a check that never happened.
     Remedy,
     /// The states of the nodes after a step.
     States,
@@ -49,9 +65,12 @@ impl Screen {
         format!("{style}{mark}{style:#} {}\n", wrap(&printable(sentence), 2, self.width))
     }
 
-    /// Returns a row of a story or an account. `label` is a time or a word.
+    /// Returns a row that describes an event. `label` is a time or a word.
     pub(crate) fn row(&self, label: &str, mark: char, style: Style, sentence: &str) -> String {
-        format!("{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}\n", wrap(&printable(sentence), 14, self.width))
+        format!(
+            "{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}\n",
+            wrap(&printable(sentence), ROW_INDENT, self.width)
+        )
     }
 
     /// Adds some lines of code. They are cut, because wrapped code is hard to read.
@@ -95,8 +114,14 @@ impl Screen {
         }
     }
 
+    pub(crate) fn drop_all_details(&mut self) {
+        self.fit(0);
+    }
+
     pub(crate) fn print(&self, out: &mut dyn Write) -> io::Result<()> {
-        self.paragraphs.iter().try_for_each(|paragraph| out.write_all(paragraph.text.as_bytes()))?;
+        for paragraph in &self.paragraphs {
+            out.write_all(paragraph.text.as_bytes())?;
+        }
         out.flush()
     }
 }
@@ -116,9 +141,6 @@ fn rows(text: &str, width: Option<usize>) -> usize {
     }
     rows
 }
-
-/// The lines that a failure with one cause should have at most.
-pub(crate) const FAILURE_LINES: usize = 40;
 
 #[cfg(test)]
 mod tests {

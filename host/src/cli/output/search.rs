@@ -6,9 +6,10 @@
 use super::paint::DOUBT;
 use super::search_printer::SearchPrinter;
 use super::{brief, frame, hints, json, verbose};
-use crate::cli::results::conclusion::{command_lacks_tests, exit_code};
+use crate::Summary;
+use crate::cli::exit_code;
+use crate::cli::results::conclusion::{self, command_lacks_tests};
 use crate::tool::Tool;
-use crate::{Summary, cli};
 use raftbox_event::printable;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::DETERMINISM;
@@ -18,38 +19,6 @@ use raftbox_tools::hunt::tally::Counts;
 use raftbox_tools::scope::{Scope, Topic};
 use raftbox_tools::search::About;
 use std::io::{self, Write};
-
-/// Prints the last lines of a command with test programs: the sum of all that they left out, and whether any test ran.
-pub(crate) fn print_test_totals(summaries: &[Summary], out: &mut dyn Write) -> io::Result<()> {
-    let test_searches = Vec::from_iter(summaries.iter().filter(|summary| summary.about.tested == Tested::Test));
-
-    let mut left_out = Counts::new();
-    let mut scope_without_tests = Scope::default();
-    for summary in &test_searches {
-        let scope = summary.scope();
-        for (name, item) in scope.items(Topic::LeftOut) {
-            *left_out.entry(name.to_owned()).or_default() += item.count;
-        }
-        if command_lacks_tests(summary, summaries) {
-            scope_without_tests.merge(&scope);
-        }
-    }
-
-    if test_searches.len() > 1 && !left_out.is_empty() {
-        let items = Vec::from_iter(left_out.iter().map(|(name, count)| format!("{name} ({count})")));
-        writeln!(out, "{DOUBT}·{DOUBT:#} left out in total: {}", items.join(", "))?;
-    }
-    if let Some(gap) = scope_without_tests.gaps().iter().find(|gap| gap.topic == Topic::Test) {
-        writeln!(out, "{DOUBT}?{DOUBT:#} {gap}")?;
-    }
-
-    // The real `go test` ends with this line too.
-    let tool = test_searches.first().and_then(|first| Tool::of(&first.about));
-    if tool == Some(Tool::GoTest) && exit_code(summaries) == cli::exit_code::FAILURE {
-        writeln!(out, "FAIL")?;
-    }
-    Ok(())
-}
 
 /// Prints the title of a search. A single run has its own.
 pub(crate) fn print_title(
@@ -120,6 +89,16 @@ pub(crate) fn print_summary_with_remark(
     }
 }
 
+/// Prints the result of a search. If it is one of several from `--compare`, the verdict names its value.
+pub(crate) fn print_compared_summary(
+    printer: &SearchPrinter<'_>,
+    summary: &Summary,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let Some((_, label)) = &summary.about.compared else { return print_summary(printer, summary, out) };
+    print_summary_with_remark(printer, summary, &format!(" with {}", printable(label)), out)
+}
+
 /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
 pub(crate) fn print_end_of_single_run(
     printer: &SearchPrinter<'_>,
@@ -164,12 +143,34 @@ pub(crate) fn print_end_of_single_run(
     Ok(())
 }
 
-/// Prints the failures, the limits and the verdict of one value.
-pub(crate) fn print_compared_summary(
-    printer: &SearchPrinter<'_>,
-    summary: &Summary,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let Some((_, label)) = &summary.about.compared else { return print_summary(printer, summary, out) };
-    print_summary_with_remark(printer, summary, &format!(" with {}", printable(label)), out)
+/// Prints the last lines of a command with test programs: the sum of all that they left out, and whether any test ran.
+pub(crate) fn print_test_totals(summaries: &[Summary], out: &mut dyn Write) -> io::Result<()> {
+    let test_searches = Vec::from_iter(summaries.iter().filter(|summary| summary.about.tested == Tested::Test));
+
+    let mut left_out = Counts::new();
+    let mut scope_without_tests = Scope::default();
+    for summary in &test_searches {
+        let scope = summary.scope();
+        for (name, item) in scope.items(Topic::LeftOut) {
+            *left_out.entry(name.to_owned()).or_default() += item.count;
+        }
+        if command_lacks_tests(summary, summaries) {
+            scope_without_tests.merge(&scope);
+        }
+    }
+
+    if test_searches.len() > 1 && !left_out.is_empty() {
+        let items = Vec::from_iter(left_out.iter().map(|(name, count)| format!("{name} ({count})")));
+        writeln!(out, "{DOUBT}·{DOUBT:#} left out in total: {}", items.join(", "))?;
+    }
+    if let Some(gap) = scope_without_tests.gaps().iter().find(|gap| gap.topic == Topic::Test) {
+        writeln!(out, "{DOUBT}?{DOUBT:#} {gap}")?;
+    }
+
+    // The real `go test` ends with this line too.
+    let tool = test_searches.first().and_then(|first| Tool::of(&first.about));
+    if tool == Some(Tool::GoTest) && conclusion::exit_code(summaries) == exit_code::FAILURE {
+        writeln!(out, "FAIL")?;
+    }
+    Ok(())
 }

@@ -14,13 +14,23 @@ use raftbox_event::printable;
 use raftbox_tools::shrink::{Shrunk, told};
 use raftbox_tools::steps;
 use serde_json::json;
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::Path;
 
-/// Returns the result as a scenario file.
-fn to_toml(shrunk_run: &ShrunkRun) -> String {
-    told(&shrunk_run.shrunk, &format!("Shrunk from {}, seed {}.", shrunk_run.scenario_name, shrunk_run.seed))
+/// Prints a shrunk walk as verbose text, or as JSON.
+pub(crate) fn print_walk(
+    shrunk_run: &ShrunkRun,
+    is_text: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    if !is_text {
+        Ok(json(shrunk_run).print(out)?)
+    } else if shrunk_run.rows.is_empty() {
+        print_scenario(shrunk_run, out)
+    } else {
+        print_steps(shrunk_run, environment, out)
+    }
 }
 
 /// Prints the result as a scenario file. All other lines are comments, so the user can redirect the output.
@@ -101,6 +111,20 @@ fn step_lines(shrunk_run: &ShrunkRun, width: Option<usize>) -> Vec<String> {
     lines
 }
 
+/// Prints how far a run was shrunk, and the command that runs its cluster file.
+pub(crate) fn print_saved_cluster(
+    shrunk: &Shrunk,
+    is_interrupted: bool,
+    file: &Path,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut result = format!("{} steps shrunk to {} in {} runs", shrunk.before, shrunk.len(), shrunk.runs);
+    if is_interrupted {
+        result += ", then interrupted";
+    }
+    writeln!(out, "{result}: raftbox cluster {}", quoted(&file.to_string_lossy()))
+}
+
 /// Returns the result as a line of JSON.
 pub(crate) fn json(shrunk_run: &ShrunkRun) -> Line {
     Line::ShrunkRun {
@@ -114,6 +138,11 @@ pub(crate) fn json(shrunk_run: &ShrunkRun) -> Line {
         accounts: Vec::from_iter(shrunk_run.seed_account.clone()),
         rows: shrunk_run.rows.iter().map(|row| json!({ "step": row.sentence(), "nodes": row.lines() })).collect(),
     }
+}
+
+/// Returns the result as a scenario file.
+fn to_toml(shrunk_run: &ShrunkRun) -> String {
+    told(&shrunk_run.shrunk, &format!("Shrunk from {}, seed {}.", shrunk_run.scenario_name, shrunk_run.seed))
 }
 
 /// Returns a text such as `4 steps of 60, 3 nodes, 1 client`.
@@ -131,34 +160,4 @@ pub(crate) fn describe_size(shrunk: &Shrunk) -> String {
 
 fn format_count(count: usize, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
-}
-
-/// Prints a shrunk walk as verbose text, or as JSON.
-pub(crate) fn print_walk(
-    shrunk_run: &ShrunkRun,
-    is_text: bool,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    if !is_text {
-        Ok(json(shrunk_run).print(out)?)
-    } else if shrunk_run.rows.is_empty() {
-        print_scenario(shrunk_run, out)
-    } else {
-        print_steps(shrunk_run, environment, out)
-    }
-}
-
-/// Prints how far a run was shrunk, and the command that runs its cluster file.
-pub(crate) fn print_saved_cluster(
-    shrunk: &Shrunk,
-    is_interrupted: bool,
-    file: &Path,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let mut result = format!("{} steps shrunk to {} in {} runs", shrunk.before, shrunk.len(), shrunk.runs);
-    if is_interrupted {
-        result += ", then interrupted";
-    }
-    writeln!(out, "{result}: raftbox cluster {}", quoted(&file.to_string_lossy()))
 }

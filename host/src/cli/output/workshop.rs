@@ -1,4 +1,15 @@
-//! Prints the results of `raftbox workshop` as text: a table, the failures of each script, and the verdict.
+//! Prints the text of `raftbox workshop`: its list of stages, or a table of results with the failures of each script.
+//!
+//! A *script* is a student's Raft in JavaScript. A *stage* is one task of the workshop, with a list of runs. The table
+//! has a row for each script, and a column for each stage:
+//!
+//! ```text
+//!              1  2  3  passed
+//! al/raft.js   ✓  ✓  ✗  2 of 3
+//! ```
+//!
+//! The *account* of a failure lists the few events that led to it. Its *duty* is a step that a node should have taken,
+//! such as a reply.
 
 use super::deferred::output_if;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, cut, print_marked, wrap};
@@ -10,12 +21,18 @@ use crate::cli::results::grade::{Grade, StageGrade};
 use crate::environment::{Environment, quoted};
 use anstyle::Style;
 use raftbox_event::{abridged, printable};
-use raftbox_explain::failure::{FailureAccount, RowKind};
+use raftbox_explain::failure::RowKind;
 use raftbox_scenario::judgement::EXPECTATION;
 use raftbox_tools::search::Conclusion;
 use raftbox_tools::workshop::Finding;
 use serde_json::json;
 use std::io::{self, Write};
+
+/// The most characters of a quoted line of code.
+const CODE_MAX: usize = 120;
+
+/// With this number of stages in a line, the key fits into 80 columns.
+const STAGES_PER_KEY_LINE: usize = 5;
 
 /// Lists the stages. Those of `--stage` come with their tasks.
 pub(crate) fn print_stages(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
@@ -42,12 +59,6 @@ pub(crate) fn print_stages(args: &Args, environment: &Environment, out: &mut dyn
     frame::print_next(&next, &mut output_if(args.format.is_text(), out))?;
     Ok(())
 }
-
-/// The most characters of a quoted line of code.
-const CODE_MAX: usize = 120;
-
-/// With this number of stages in a line, the key fits into 80 columns.
-const STAGES_PER_KEY_LINE: usize = 5;
 
 pub(crate) struct Table<'a> {
     pub(crate) args: &'a Args,
@@ -156,21 +167,13 @@ impl<'a> Table<'a> {
             writeln!(out, "  {FAINT}called from line {}, in {}{FAINT:#}", caller.line, caller.function)?;
         }
 
-        let mut rows = Vec::new();
-        let duty = finding.account.as_ref().and_then(|account| account.duty.as_ref());
-        rows.extend(duty.filter(|duty| duty.text != finding.sentence).map(|duty| ("missing", duty.text.clone())));
-        if let Some(function) = &finding.function {
-            let caveat = finding.stack.first().map(|frame| format!("; line {} itself can be correct", frame.line));
-            rows.push(("belongs in", format!("{}{}", printable(function), caveat.unwrap_or_default())));
-        }
-        rows.push(("rule", finding.rule.clone()));
-        rows.push(("run", finding.header.plan.scenario.about.clone()));
-        let mut rows = Vec::from_iter(rows.into_iter().map(|(label, text)| (label.to_owned(), ' ', text)));
-
-        // The rows above already have the missing step.
+        // The rows of advice have the missing step already.
+        let mut rows = advice_rows(finding);
         let shows_steps = self.submissions.scripts.len() == 1 || self.args.verbose;
-        let steps = finding.account.iter().filter(|_| shows_steps).flat_map(FailureAccount::brief_rows);
-        rows.extend(steps.filter(|row| row.kind != RowKind::Duty).map(|row| (row.label, row.mark, row.text)));
+        if shows_steps && let Some(account) = &finding.account {
+            let steps = account.brief_rows().into_iter().filter(|row| row.kind != RowKind::Duty);
+            rows.extend(steps.map(|row| (row.label, row.mark, row.text)));
+        }
         account::print_rows(rows, self.environment, out)?;
         if !shows_steps {
             writeln!(out, "  {FAINT}{}{FAINT:#}", stage_command(grade, stage))?;
@@ -182,6 +185,26 @@ impl<'a> Table<'a> {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns the rows on the missing step, the function that lacks it, the broken rule, and the run. None has a mark.
+fn advice_rows(finding: &Finding) -> Vec<(String, char, String)> {
+    let row = |label: &str, text: String| (label.to_owned(), ' ', text);
+    let mut rows = Vec::new();
+
+    if let Some(account) = &finding.account
+        && let Some(duty) = &account.duty
+        && duty.text != finding.sentence
+    {
+        rows.push(row("missing", duty.text.clone()));
+    }
+    if let Some(function) = &finding.function {
+        let caveat = finding.stack.first().map(|frame| format!("; line {} itself can be correct", frame.line));
+        rows.push(row("belongs in", format!("{}{}", printable(function), caveat.unwrap_or_default())));
+    }
+    rows.push(row("rule", finding.rule.clone()));
+    rows.push(row("run", finding.header.plan.scenario.about.clone()));
+    rows
 }
 
 fn describe_failure(grade: &Grade, stage: &StageGrade, finding: &Finding) -> String {

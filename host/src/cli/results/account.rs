@@ -34,9 +34,14 @@ impl SeedAccount {
     }
 }
 
-/// Returns the account of a cause, if it has one. That of a shrunk walk has another seed, but the same property.
+/// Returns the account of a cause, if it has one.
 pub(crate) fn account_of<'a>(cause: &Cause, accounts: &'a [SeedAccount]) -> Option<&'a FailureAccount> {
-    let of_property = || accounts.iter().filter(|one| one.account.property == cause.first.property);
-    let only = of_property().next().filter(|_| of_property().count() == 1 && accounts.len() == 1);
-    of_property().find(|one| one.seed == cause.seed).or(only).map(|one| &one.account)
+    // A search that has shrunk its example has only that account, which can have another seed than the cause.
+    let is_only_account = accounts.len() == 1;
+    for SeedAccount { seed, account, .. } in accounts {
+        if account.property == cause.first.property && (*seed == cause.seed || is_only_account) {
+            return Some(account);
+        }
+    }
+    None
 }

@@ -48,7 +48,7 @@ pub(crate) fn exit_code(summaries: &[Summary]) -> u8 {
 /// Whether the report of a search prints a gap. Most gaps only limit a pass, so they are left out if all seeds fail.
 pub(crate) fn is_relevant_gap(gap: &Gap, summary: &Summary) -> bool {
     let has_passing_seed = summary.failures.is_empty() || (summary.failures.len() as u64) < summary.seeds;
-    // A lack of tests counts only for the whole command, so `conclusion::print_test_totals` prints it.
+    // A lack of tests counts only for the whole command, so `print_test_totals` prints it.
     (has_passing_seed || gap.outlasts_failures()) && !ran_no_test(summary)
 }
 

@@ -3,41 +3,10 @@
 //! A [`Case`] is one scenario with one seed, and belongs to a group. It is *not applicable* if the node lacks a feature
 //! that it needs.
 
-use crate::cli::exit_code;
-use crate::cli::exit_code::of_conclusion;
+use crate::cli::exit_code::{self, of_conclusion};
 use raftbox_tools::conformance::{Case, Verdict};
 use raftbox_tools::scope::Scope;
 use raftbox_tools::search::Conclusion;
-
-/// A row of the table.
-#[derive(Default)]
-pub(crate) struct VerdictCounts {
-    pub(crate) passed: usize,
-    pub(crate) violated: usize,
-    pub(crate) not_applicable: usize,
-}
-
-impl VerdictCounts {
-    pub(crate) fn of<'a>(verdicts: impl Iterator<Item = &'a Verdict>) -> Self {
-        let mut counts = Self::default();
-        for verdict in verdicts {
-            match verdict {
-                Verdict::Passed => counts.passed += 1,
-                Verdict::Violated(_) => counts.violated += 1,
-                Verdict::NotApplicable(_) => counts.not_applicable += 1,
-            }
-        }
-        counts
-    }
-
-    pub(crate) fn runs(&self) -> usize {
-        self.passed + self.violated + self.not_applicable
-    }
-
-    pub(crate) fn has_tested_nothing(&self) -> bool {
-        self.passed == 0 && self.violated == 0
-    }
-}
 
 /// The results so far.
 pub(crate) struct Results<'a> {
@@ -82,5 +51,35 @@ impl Results<'_> {
         } else {
             exit_code::SUCCESS
         }
+    }
+}
+
+/// A row of the table.
+#[derive(Default)]
+pub(crate) struct VerdictCounts {
+    pub(crate) passed: usize,
+    pub(crate) violated: usize,
+    pub(crate) not_applicable: usize,
+}
+
+impl VerdictCounts {
+    pub(crate) fn of<'a>(verdicts: impl Iterator<Item = &'a Verdict>) -> Self {
+        let mut counts = Self::default();
+        for verdict in verdicts {
+            match verdict {
+                Verdict::Passed => counts.passed += 1,
+                Verdict::Violated(_) => counts.violated += 1,
+                Verdict::NotApplicable(_) => counts.not_applicable += 1,
+            }
+        }
+        counts
+    }
+
+    pub(crate) fn runs(&self) -> usize {
+        self.passed + self.violated + self.not_applicable
+    }
+
+    pub(crate) fn has_tested_nothing(&self) -> bool {
+        self.passed == 0 && self.violated == 0
     }
 }

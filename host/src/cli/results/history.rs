@@ -10,22 +10,6 @@ use raftbox_check::history::linearizability::Verdict;
 use raftbox_event::units::Size;
 use std::time::Duration;
 
-/// The result for a history.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
-    Linearizable,
-    NotLinearizable,
-    Inconclusive,
-}
-
-pub(crate) fn outcome(judgement: &Judgement<'_>) -> Outcome {
-    match &judgement.checked.report.verdict {
-        Verdict::Linearizable if judgement.inconclusive_reason.is_none() => Outcome::Linearizable,
-        Verdict::Not(_) => Outcome::NotLinearizable,
-        Verdict::Linearizable | Verdict::Unknown(_) => Outcome::Inconclusive,
-    }
-}
-
 /// A history that was read from a file.
 pub(crate) struct LoadedHistory {
     pub(crate) recorded: edn::Recorded,
@@ -49,6 +33,22 @@ impl LoadedHistory {
 
     pub(crate) fn line(&self, position: u64) -> Option<u64> {
         if self.is_from_run_file() { None } else { self.recorded.line(position) }
+    }
+}
+
+/// The result for a history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Linearizable,
+    NotLinearizable,
+    Inconclusive,
+}
+
+pub(crate) fn outcome(judgement: &Judgement<'_>) -> Outcome {
+    match &judgement.checked.report.verdict {
+        Verdict::Linearizable if judgement.inconclusive_reason.is_none() => Outcome::Linearizable,
+        Verdict::Not(_) => Outcome::NotLinearizable,
+        Verdict::Linearizable | Verdict::Unknown(_) => Outcome::Inconclusive,
     }
 }
 

@@ -21,6 +21,12 @@ use raftbox_tools::hunt::{Outcome, tally};
 use raftbox_tools::scope::{Gap, Scope};
 use raftbox_tools::search::Conclusion;
 
+/// The maximum number of guest errors to print.
+const ERRORS_MAX: usize = 5;
+
+/// The level of an error in a guest's log.
+const ERROR_LEVEL: u32 = 1;
+
 /// The report of a run.
 pub(crate) struct Report<'a> {
     pub(crate) header: &'a Header,
@@ -47,12 +53,6 @@ pub(crate) struct Report<'a> {
     /// The number of events that were printed as the start of its JSON, if the user asked for that.
     pub(crate) json_event_count: Option<u64>,
 }
-
-/// The maximum number of guest errors to print.
-const ERRORS_MAX: usize = 5;
-
-/// The level of an error in a guest's log.
-const ERROR_LEVEL: u32 = 1;
 
 impl Report<'_> {
     /// Adds the faults and checks that the scenario asks for to the scope. The run then passes only if they happened.

@@ -1,4 +1,6 @@
-//! Keeps each finished account in the cache, so that `show` need not repeat its runs and its trials.
+//! Keeps each finished *account*, the few events that led to a failure, in the cache.
+//!
+//! Building one needs many further runs, so `show` takes it from here. The key has all that determines the run.
 
 use crate::cli::results::account::SeedAccount;
 use crate::cluster::Nodes;
@@ -7,7 +9,8 @@ use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::plan::Header;
 use raftbox_toolchain::memo::Memo;
 
-/// The header has the hashes of the modules, and the key of programs has the files that they see.
+/// Returns the cache entry of a violation. The header has the hashes of the modules, and the key of servers has the
+/// files that they see.
 fn memo(nodes: &Nodes, header: &Header, property: &str, environment: &Environment) -> Option<Memo> {
     let programs = if let Nodes::Programs(servers) = nodes { servers.key() } else { String::new() };
     let key = format!("account {} {programs} {property}", String::from_utf8_lossy(&header.bytes()));

@@ -1,8 +1,10 @@
-//! Sums the lines of the test programs of one command, for `--cover`, and for `-cover` of Go.
+//! Sums the lines that ran in all test programs of one command, for `--cover`, and for `-cover` of Go.
+//!
+//! To count its lines, a program is built again with line tables. It then gets a *probe*, a call of the host, before
+//! each statement.
 
 use crate::Error;
-use crate::cli::output::cover;
-use crate::cli::output::cover::CoverFile;
+use crate::cli::output::cover::{self, CoverFile};
 use crate::debug::convert;
 use crate::environment::Environment;
 use crate::test::Runner;

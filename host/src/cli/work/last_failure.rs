@@ -21,11 +21,46 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-fn file(environment: &Environment) -> Option<PathBuf> {
-    Some(environment.cache.as_ref()?.join(format!("failure-{}.memo", folder_hash())))
+/// Stores a failure for the current folder, and prints the commands that take it.
+pub(crate) fn remember(failure: &LastFailure, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    last_events::forget(environment);
+    if let Some(file) = file(environment) {
+        cache::keep(&file, &serde_json::to_vec(failure)?);
+    }
+
+    // The cache can be missing or read-only. A bare command would then take nothing, or an older failure.
+    if !recall(environment).is_ok_and(|stored| stored.command == failure.command) {
+        return frame::print_next(&[(&failure.command, "repeats the failure")], out);
+    }
+    frame::print_next_after_failure(failure, out)
 }
 
-/// Builds the cluster of a command that runs one seed, and returns it with its plan. Returns `None` for other commands.
+/// Reads the last failure of the current folder.
+pub(crate) fn recall(environment: &Environment) -> Result<LastFailure, Error> {
+    let bytes = file(environment).and_then(|file| fs::read(file).ok()).unwrap_or_default();
+    let stored = cache::intact(&bytes).and_then(|json| serde_json::from_slice(json).ok());
+    stored.ok_or_else(|| wrong("raftbox knows no failure in this folder; `raftbox test` searches for one"))
+}
+
+/// Builds the cluster of a violation, and returns it with the header of the run that has failed.
+pub(crate) fn build(
+    failure: &LastFailure,
+    environment: &Environment,
+    err: &mut dyn Write,
+) -> Result<(Built, Header), Error> {
+    if failure.kind == FailureKind::Violation
+        && let Some(cluster) = build_cluster(&failure.words(), environment, err)?
+    {
+        return Ok(cluster);
+    }
+    Err(wrong(format!(
+        "the last failure ({}) violates no property, so it has no account; this repeats it:\n  {}",
+        failure.property, failure.command
+    )))
+}
+
+/// Builds the cluster of a command that runs one seed, and returns it with the header of that run. Returns `None` for
+/// other commands.
 pub(crate) fn build_cluster(
     words: &Words,
     environment: &Environment,
@@ -45,40 +80,6 @@ pub(crate) fn build_cluster(
     }
 }
 
-/// Stores it, and prints the commands that take it.
-pub(crate) fn remember(failure: &LastFailure, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    last_events::forget(environment);
-    if let Some(file) = file(environment) {
-        cache::keep(&file, &serde_json::to_vec(failure)?);
-    }
-
-    // The cache can be missing or read-only. A bare command would then take nothing, or an older failure.
-    if !recall(environment).is_ok_and(|stored| stored.command == failure.command) {
-        return frame::print_next(&[(&failure.command, "repeats the failure")], out);
-    }
-    frame::print_next_after_failure(failure, out)
-}
-
-/// Reads the one of the current folder.
-pub(crate) fn recall(environment: &Environment) -> Result<LastFailure, Error> {
-    let bytes = file(environment).and_then(|file| fs::read(file).ok()).unwrap_or_default();
-    let stored = cache::intact(&bytes).and_then(|json| serde_json::from_slice(json).ok());
-    stored.ok_or_else(|| wrong("raftbox knows no failure in this folder; `raftbox test` searches for one"))
-}
-
-/// Builds the cluster of a violation, and returns it with the plan that has failed.
-pub(crate) fn build(
-    failure: &LastFailure,
-    environment: &Environment,
-    err: &mut dyn Write,
-) -> Result<(Built, Header), Error> {
-    if failure.kind == FailureKind::Violation
-        && let Some(cluster) = build_cluster(&failure.words(), environment, err)?
-    {
-        return Ok(cluster);
-    }
-    Err(wrong(format!(
-        "the last failure ({}) violates no property, so it has no account; this repeats it:\n  {}",
-        failure.property, failure.command
-    )))
+fn file(environment: &Environment) -> Option<PathBuf> {
+    Some(environment.cache.as_ref()?.join(format!("failure-{}.memo", folder_hash())))
 }

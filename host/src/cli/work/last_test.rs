@@ -1,4 +1,7 @@
 //! Builds the Go or Rust tests of the last failure again, for `debug` and `keep`.
+//!
+//! The record of a failure is the command that repeats it, such as `raftbox go test ./queue --seeds 7`. This file
+//! parses that command as `go test` or `cargo test` would, and builds its programs from today's sources.
 
 use crate::Error;
 use crate::cli::arguments::{cargo, go, tool_flags};
@@ -48,6 +51,8 @@ impl<'a> LastTest<'a> {
                 candidates.push((test, runner));
             }
         }
+
+        // `false` sorts first.
         let best =
             candidates.into_iter().min_by_key(|(test, _)| (test.as_ref() != Some(&failure.property), test.is_none()));
         let (test, runner) = best.ok_or_else(|| wrong(format!("`{}` runs no test", failure.command)))?;

@@ -128,6 +128,7 @@ fn prepare_link(
     Ok(PreparedRun { built, header, link: Some(written), script })
 }
 
+/// Compares a run, which has this header and this digest, with the link from which it comes.
 pub(crate) fn compare_with_link(
     Written { link, format }: &Written,
     script: Option<&ScriptLink>,

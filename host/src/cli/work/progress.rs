@@ -1,4 +1,7 @@
 //! Follows a search while its seeds run: prints failures, shows a bar or lines for CI logs, and decides when to stop.
+//!
+//! The library calls [`Progress`] as its [`Observer`]. A search stops early after Ctrl-C, or if nobody reads its
+//! results.
 
 use crate::Summary;
 use crate::cli::arguments::execution::Execution;
@@ -21,23 +24,6 @@ use std::time::Duration;
 
 /// The first line comes after 30 s, and the pauses grow to 300 s. Some CI systems end a job after ten silent minutes.
 const PROGRESS_LINES: LineSchedule = LineSchedule::in_seconds(30, 300);
-
-fn seed_bar(seed_count: u64) -> ProgressBar {
-    let write_time_left = |state: &ProgressState, line: &mut dyn std::fmt::Write| {
-        let _ = line.write_str(&format_time_left(state.pos(), state.eta()));
-    };
-    let style = ProgressStyle::with_template("{bar:20} {pos} of {len} seeds, {msg}{time_left}")
-        .expect("the template is valid")
-        .with_key("time_left", write_time_left);
-
-    // The first frame appears before `show_progress` has set a status.
-    ProgressBar::new(seed_count).with_message("0 failed").with_style(style)
-}
-
-/// The end of the bar's line. An estimate needs at least one finished seed.
-fn format_time_left(finished_seeds: u64, estimate: Duration) -> String {
-    if finished_seeds == 0 { String::new() } else { format!(", {:#} left", HumanDuration(estimate)) }
-}
 
 /// Follows a search while it runs.
 ///
@@ -170,6 +156,23 @@ impl Progress<'_, '_> {
             self.bar.suspend(|| drop(writeln!(self.err, "{text}")));
         }
     }
+}
+
+fn seed_bar(seed_count: u64) -> ProgressBar {
+    let write_time_left = |state: &ProgressState, line: &mut dyn std::fmt::Write| {
+        let _ = line.write_str(&format_time_left(state.pos(), state.eta()));
+    };
+    let style = ProgressStyle::with_template("{bar:20} {pos} of {len} seeds, {msg}{time_left}")
+        .expect("the template is valid")
+        .with_key("time_left", write_time_left);
+
+    // The first frame appears before `show_progress` has set a status.
+    ProgressBar::new(seed_count).with_message("0 failed").with_style(style)
+}
+
+/// The end of the bar's line. An estimate needs at least one finished seed.
+fn format_time_left(finished_seeds: u64, estimate: Duration) -> String {
+    if finished_seeds == 0 { String::new() } else { format!(", {:#} left", HumanDuration(estimate)) }
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
 //! Finds the user's project in the current folder or above it, and chooses its searches for `test`.
+//!
+//! A *search* is a command that runs many seeds. A *guest* is a Raft node written for raftbox. It is a Rust crate, or a
+//! *script* in JavaScript.
 
 use crate::Error;
 use crate::cli::words::Words;
@@ -13,11 +16,6 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use toml::{Table, Value};
-
-/// Returns a name for the current folder, for files in the cache.
-pub(crate) fn folder_hash() -> String {
-    short_hash(std::env::current_dir().unwrap_or_default().as_os_str().as_encoded_bytes())
-}
 
 /// The name of the cluster file that `raftbox new` and `raftbox init` write.
 pub(crate) const CLUSTER_FILE: &str = "cluster.toml";
@@ -63,8 +61,13 @@ impl Project {
     pub(crate) fn searches(&self, flags: &Words) -> Vec<Words> {
         let has_seeds = flags.has_seeds();
         let search = |command: &[&str], defaults: &[[&str; 2]]| {
-            let defaults = defaults.iter().filter(|[flag, _]| !has_seeds && !flags.has_flag(flag));
-            defaults.fold(Words::new(command), |words, pair| words.with(&Words::new(pair))).with(flags)
+            let mut words = Words::new(command);
+            for [flag, value] in defaults {
+                if !has_seeds && !flags.has_flag(flag) {
+                    words = words.with(&Words::new(&[flag, value]));
+                }
+            }
+            words.with(flags)
         };
 
         // One seed of a test suite takes anything from a millisecond to minutes, so tests also get a budget.
@@ -166,4 +169,9 @@ pub(crate) fn warn_of_untested_guest(guests: Option<&Guests>, err: &mut dyn Writ
     }
     let Some(guest) = enclosing_guest() else { return Ok(()) };
     writeln!(err, "warning: this runs the built-in node, not your guest; add `--guest {}`", guest.display())
+}
+
+/// Returns a name for the current folder, for files in the cache.
+pub(crate) fn folder_hash() -> String {
+    short_hash(std::env::current_dir().unwrap_or_default().as_os_str().as_encoded_bytes())
 }

@@ -2,6 +2,8 @@
 //!
 //! `run` writes them from the run that it has just printed. A search keeps no events, so it runs its example again.
 //! A run file also contains the code of the nodes and the files that they read, so it replays on any machine.
+//!
+//! The *account* of a failure lists the few events that led to it. A [`Header`] has all that determines a run.
 
 use crate::Error;
 use crate::cli::arguments::run_files::OutputPaths;

@@ -61,7 +61,7 @@ fn create_seed_folder(parent: &Path, seed: u64) -> io::Result<PathBuf> {
         match fs::create_dir(&folder) {
             Ok(()) => break,
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                folder = parent.join(format!("seed-{seed}.{number}"))
+                folder = parent.join(format!("seed-{seed}.{number}"));
             }
             Err(error) => return Err(error),
         }

@@ -1,4 +1,7 @@
-//! Opens and makes the links of scripts for `run`. Unlike other links, such a *workshop link* contains its guest.
+//! Opens and makes the links of *scripts*, which are Rafts in JavaScript.
+//!
+//! A usual link has only the hash of its *guest*, the module that the nodes run. A *workshop link* contains the whole
+//! script, and the hash of its *interpreter*. Attached to that interpreter, the script becomes the guest.
 
 use crate::Error;
 use crate::cluster::guests::Guests;
@@ -21,7 +24,7 @@ pub(crate) struct ScriptLink {
 
 impl ScriptLink {
     pub(crate) fn open(link: WorkshopLink, environment: &Environment) -> Result<Self, Error> {
-        // A kept interpreter comes first, because the current one may need a build.
+        // The interpreter of an earlier release comes first, because the current one may need a build.
         let interpreter = match link.release().and_then(|_| kept_releases::guest(&link.interpreter)) {
             Some((_, kept)) => kept,
             None => scripts::interpreter(environment)?,

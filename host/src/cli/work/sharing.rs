@@ -3,8 +3,7 @@
 //! The link of *guests*, the Raft nodes written for raftbox, has their *plan* (a scenario with a seed) and their
 //! *digest* (a hash of all events). The page cannot run ordinary *programs*, so their link has all events.
 
-use super::script_link;
-use super::script_link::ScriptLink;
+use super::script_link::{self, ScriptLink};
 use crate::Error;
 use crate::cli::arguments::run::Args;
 use crate::cli::results::report::Report;
@@ -25,31 +24,6 @@ pub(crate) fn check_can_share(scenario: &Scenario) -> Result<(), Error> {
         Some(module) => Err(wrong(format!("--share: {}", Broken::Module(module.into())))),
         None => Ok(()),
     }
-}
-
-/// Returns a link to a run of guests. If one of them is a script, that is a workshop link.
-///
-/// If the run repeats a link, the new one keeps its cursor. It also keeps its format, on which the digest depends.
-fn link_of_guests(
-    guests: &Guests,
-    header: &Header,
-    digest: Digest,
-    repeated: Option<&Written>,
-    script: Option<&ScriptLink>,
-) -> Result<String, Broken> {
-    let guest_hash = header.guests.first().map_or("", String::as_str);
-    let mut link = ShareLink::new(header.plan.store(), guest_hash).with_digest(digest);
-    link.cursor = repeated.and_then(|repeated| repeated.link.cursor);
-    let format = repeated.map_or(share_link::FORMAT, |repeated| repeated.format);
-    let run = Written { link, format };
-
-    let stage = script.map_or("", |script| &script.link.stage);
-    for module in guests.modules() {
-        if let Some(link) = script_link::encode(module, stage, &run)? {
-            return Ok(link);
-        }
-    }
-    share_link::within_limit(run.encode())
 }
 
 /// Returns the link of `--share`. With `--site`, that is the URL which opens the run there.
@@ -77,6 +51,31 @@ pub(crate) fn link_of_run(nodes: &Nodes, header: &Header) -> Result<String, Erro
     let Some(guests) = nodes.guests() else { return link_of_programs(nodes, header) };
     let digest = nodes.run(header, &header.bytes(), &nodes.disk(), Keep::Nothing)?.trace.digest();
     link_of_guests(guests, header, digest, None, None).map_err(link_too_long)
+}
+
+/// Returns a link to a run of guests. If one of them is a script, that is a workshop link.
+///
+/// If the run repeats a link, the new one keeps its cursor. It also keeps its format, on which the digest depends.
+fn link_of_guests(
+    guests: &Guests,
+    header: &Header,
+    digest: Digest,
+    repeated: Option<&Written>,
+    script: Option<&ScriptLink>,
+) -> Result<String, Broken> {
+    let guest_hash = header.guests.first().map_or("", String::as_str);
+    let mut link = ShareLink::new(header.plan.store(), guest_hash).with_digest(digest);
+    link.cursor = repeated.and_then(|repeated| repeated.link.cursor);
+    let format = repeated.map_or(share_link::FORMAT, |repeated| repeated.format);
+    let run = Written { link, format };
+
+    let stage = script.map_or("", |script| &script.link.stage);
+    for module in guests.modules() {
+        if let Some(link) = script_link::encode(module, stage, &run)? {
+            return Ok(link);
+        }
+    }
+    share_link::within_limit(run.encode())
 }
 
 /// Runs programs again, and returns a link with all their events, because the page cannot run programs.

@@ -21,15 +21,6 @@ use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
 use raftbox_tools::{files, steps};
 use std::path::Path;
 
-/// Writes a run of programs as a cluster file, which finds them from its own folder.
-pub(crate) fn write_cluster(flag: &str, file: &Path, mut run: Shrunk, title: &str) -> Result<(), Error> {
-    let folder = file.parent().unwrap_or(Path::new(""));
-    run.plan.scenario.place_programs(folder)?;
-    let toml = told(&run, title);
-    files::write_new(flag, file, toml.as_bytes())?;
-    Ok(())
-}
-
 /// Shrinks a walk.
 pub(crate) fn shrink_walk(
     built: &Built,
@@ -51,7 +42,7 @@ pub(crate) fn shrink(
     shrink_and_save(explainer, header, property, guest, &mut |_| ())
 }
 
-/// Does the same, and passes each better result to `save`.
+/// Shrinks a run as [`shrink`] does, and passes each better result to `save`.
 pub(crate) fn shrink_and_save(
     explainer: &mut Explainer<'_>,
     header: &Header,
@@ -73,7 +64,7 @@ pub(crate) fn shrink_and_save(
     drop(waiting);
     let Some(shrunk) = shrunk else { return Ok(None) };
 
-    // The rows and the account need further runs, so an interrupt leaves them out.
+    // The states after each step and the account need further runs, so an interrupt leaves them out.
     let is_interrupted = interrupts::received().is_some();
     let mut rows = Vec::new();
     let mut seed_account = None;
@@ -117,4 +108,13 @@ fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Resul
     };
     account.needed = nodes.try_usual_choices(header, needed_faults, stop)?;
     Ok(Some(SeedAccount::new(header, account)))
+}
+
+/// Writes a run of programs as a cluster file, which finds them from its own folder.
+pub(crate) fn write_cluster(flag: &str, file: &Path, mut run: Shrunk, title: &str) -> Result<(), Error> {
+    let folder = file.parent().unwrap_or(Path::new(""));
+    run.plan.scenario.place_programs(folder)?;
+    let toml = told(&run, title);
+    files::write_new(flag, file, toml.as_bytes())?;
+    Ok(())
 }

@@ -261,11 +261,11 @@ impl<'a, 'h> Watch<'a, 'h> {
 
         // The formatter describes a message when a node sends it, so it must see every event.
         let line = formatter.line(observed);
-        if filter.takes(observed) {
+        if filter.selects(observed) {
             self.print_event_line(observed.number(), &line);
         }
         for LogLine { node, level, line } in log_lines {
-            if filter.takes_lines(observed, *node) {
+            if filter.selects_log_of(observed, *node) {
                 self.print_event_line(observed.number(), &Line::logged(observed.at, *node, *level, line));
             }
         }

@@ -2,7 +2,7 @@
 //!
 //! A *moment* is a point of a run inside a server. The prompt has a current one, which steps move in both directions.
 
-use super::question::{Question, VisitFlags, When, parse_expression};
+use super::question::{MomentArg, Question, VisitFlags, parse_expression};
 use raftbox_debug::Expression;
 
 /// `.` is the current moment, and the default of each question. Put an expression with spaces into single quotes.
@@ -18,7 +18,7 @@ pub(crate) enum Line {
         expressions: Vec<Expression>,
     },
     /// Go to a moment
-    Go { moment: When },
+    Go { moment: MomentArg },
     /// Go to the next line of this call (n)
     #[command(alias = "n")]
     Next,

@@ -29,7 +29,7 @@ pub(crate) enum Question {
     /// Print the lines that changed a value, the latest first
     Why {
         #[arg(value_name = "MOMENT", help = MOMENT)]
-        moment: When,
+        moment: MomentArg,
         /// The value, in the words of the function at that moment
         #[arg(value_name = "EXPR", value_parser = parse_expression)]
         expression: Expression,
@@ -42,7 +42,7 @@ pub(crate) enum Question {
     /// Print the stack with its variables, and the other goroutines or threads
     At {
         #[arg(value_name = "MOMENT", help = MOMENT, default_value = HERE, hide_default_value = true)]
-        moment: When,
+        moment: MomentArg,
         /// Values to print instead
         #[arg(value_name = "EXPR", value_parser = parse_expression)]
         expressions: Vec<Expression>,
@@ -52,7 +52,7 @@ pub(crate) enum Question {
     /// Print the lines that ran in the turn of a moment
     Turn {
         #[arg(value_name = "MOMENT", help = MOMENT, default_value = HERE, hide_default_value = true)]
-        moment: When,
+        moment: MomentArg,
         /// Print only the lines of files with this text in their names
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         only: String,
@@ -60,7 +60,7 @@ pub(crate) enum Question {
     /// Print the stack that sent the message whose arrival began the turn of a moment
     Sender {
         #[arg(value_name = "MOMENT", help = MOMENT, default_value = HERE, hide_default_value = true)]
-        moment: When,
+        moment: MomentArg,
         #[command(flatten)]
         focus: FocusFlags,
     },
@@ -71,9 +71,9 @@ const HERE: &str = ".";
 
 /// A moment, or `None` for the current one.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct When(pub(crate) Option<MomentName>);
+pub(crate) struct MomentArg(pub(crate) Option<MomentName>);
 
-impl std::str::FromStr for When {
+impl std::str::FromStr for MomentArg {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {

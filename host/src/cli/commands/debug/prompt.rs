@@ -1,6 +1,9 @@
 //! The prompt of `debug`. It takes the same questions, and has a current moment that steps move in both directions.
+//!
+//! A *moment* is a point of a run inside a server. The run is already recorded, so a breakpoint is just the set of all
+//! moments at which it would stop.
 
-use super::question::Asker;
+use super::question::Answerer;
 use crate::Error;
 use crate::cli::arguments::debug::prompt::{Line, Movement};
 use crate::cli::output::debug::Printer;
@@ -13,27 +16,27 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, Write};
 
 struct Prompt<'a> {
-    asker: Asker<'a>,
+    answerer: Answerer<'a>,
     /// The moments at which a breakpoint stops.
     stops: BTreeSet<Moment>,
 }
 
 /// Takes lines up to `quit` or to the end of the input. A wrong one only prints its error.
 pub(crate) fn run(
-    mut asker: Asker<'_>,
+    mut answerer: Answerer<'_>,
     input: &mut dyn BufRead,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
     writeln!(err, "`help` lists the commands, and an empty line repeats the last one")?;
-    asker.printer.command = String::new();
-    let mut prompt = Prompt { asker, stops: BTreeSet::new() };
-    prompt.go_to(prompt.asker.current, out)?;
+    answerer.printer.command = String::new();
+    let mut prompt = Prompt { answerer, stops: BTreeSet::new() };
+    prompt.go_to(prompt.answerer.current, out)?;
 
     let mut last_text = String::new();
     loop {
         out.flush()?;
-        write!(err, "({}) ", prompt.asker.current)?;
+        write!(err, "({}) ", prompt.answerer.current)?;
         let mut text = String::new();
         if input.read_line(&mut text)? == 0 {
             return Ok(writeln!(err)?);
@@ -46,7 +49,7 @@ pub(crate) fn run(
         words.retain(|word| !word.is_empty());
         match Line::try_parse_from(words) {
             Ok(Line::Quit) => return Ok(()),
-            Ok(line) => match prompt.take(line, out) {
+            Ok(line) => match prompt.execute(line, out) {
                 Err(error @ (Error::Input(_) | Error::File(_))) => writeln!(err, "error: {error}")?,
                 other => other?,
             },
@@ -56,24 +59,27 @@ pub(crate) fn run(
 }
 
 impl Prompt<'_> {
-    pub(crate) fn take(&mut self, line: Line, out: &mut dyn Write) -> Result<(), Error> {
-        let Asker { session, current, .. } = self.asker;
+    pub(crate) fn execute(&mut self, line: Line, out: &mut dyn Write) -> Result<(), Error> {
+        let Answerer { session, current, .. } = self.answerer;
         match line {
-            Line::Question(question) => self.asker.ask(&question, out),
+            Line::Question(question) => self.answerer.answer(&question, out),
             Line::Show { expressions } => {
                 let state = session.at(current, &expressions, Focus::default()).map_err(convert)?;
-                self.asker.print(&state.values, |printer, values, out| printer.values(values, 0, out), out)
+                self.answerer.print(&state.values, |printer, values, out| printer.values(values, 0, out), out)
             }
-            Line::Go { moment } => self.go_to(self.asker.resolve(moment)?, out),
+            Line::Go { moment } => self.go_to(self.answerer.resolve(moment)?, out),
             Line::Next => self.step(Movement::Next, Direction::Forward, out),
             Line::Step => self.step(Movement::Step, Direction::Forward, out),
             Line::Finish => self.step(Movement::Finish, Direction::Forward, out),
             Line::Continue => self.step(Movement::Continue, Direction::Forward, out),
             Line::Back { step } => self.step(step.unwrap_or(Movement::Next), Direction::Backward, out),
-            Line::Break(visits) => self
-                .add_stops(session.breakpoint_moments(&visits.line, &visits.filter(usize::MAX)).map_err(convert)?, out),
+            Line::Break(visits) => {
+                let stops = session.breakpoint_moments(&visits.line, &visits.filter(usize::MAX)).map_err(convert)?;
+                self.add_stops(stops, out)
+            }
             Line::Watch { expression } => {
-                self.add_stops(session.change_moments(current, &expression, Focus::default()).map_err(convert)?, out)
+                let stops = session.change_moments(current, &expression, Focus::default()).map_err(convert)?;
+                self.add_stops(stops, out)
             }
             Line::Clear | Line::Quit => {
                 self.stops.clear();
@@ -83,8 +89,8 @@ impl Prompt<'_> {
     }
 
     fn add_stops(&mut self, stops: Vec<Moment>, out: &mut dyn Write) -> Result<(), Error> {
-        let earlier_count = stops.iter().filter(|stop| **stop < self.asker.current).count();
-        if !self.asker.is_json {
+        let earlier_count = stops.iter().filter(|stop| **stop < self.answerer.current).count();
+        if !self.answerer.is_json {
             writeln!(out, "stops in the run: {}, and {earlier_count} of them are earlier", stops.len())?;
         }
         self.stops.extend(stops);
@@ -92,7 +98,7 @@ impl Prompt<'_> {
     }
 
     pub(crate) fn step(&mut self, step: Movement, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
-        let Asker { session, current, .. } = self.asker;
+        let Answerer { session, current, .. } = self.answerer;
         let side = if direction == Direction::Forward { "later" } else { "earlier" };
         let motion = match step {
             Movement::Next => Motion::Over,
@@ -109,7 +115,7 @@ impl Prompt<'_> {
     }
 
     fn go_to(&mut self, moment: Moment, out: &mut dyn Write) -> Result<(), Error> {
-        self.asker.current = moment;
-        self.asker.print(&self.asker.session.position(moment), Printer::position, out)
+        self.answerer.current = moment;
+        self.answerer.print(&self.answerer.session.position(moment), Printer::position, out)
     }
 }

@@ -3,7 +3,7 @@
 //! A *moment* is a point of a run inside a server. A *turn* is all that a server does in response to one input.
 
 use crate::Error;
-use crate::cli::arguments::debug::question::{Question, When};
+use crate::cli::arguments::debug::question::{MomentArg, Question};
 use crate::cli::output::debug::Printer;
 use crate::debug::convert;
 use raftbox_debug::{Moment, MomentName, Session};
@@ -14,7 +14,7 @@ use std::io::Write;
 const TURN_LINES_MAX: usize = 60;
 
 /// Answers questions about one run.
-pub(crate) struct Asker<'a> {
+pub(crate) struct Answerer<'a> {
     pub(crate) session: &'a Session,
     pub(crate) printer: Printer,
     pub(crate) is_json: bool,
@@ -22,9 +22,9 @@ pub(crate) struct Asker<'a> {
     pub(crate) current: Moment,
 }
 
-impl Asker<'_> {
+impl Answerer<'_> {
     /// Prints the answer to a question. `at` and `sender` make their moment the current one.
-    pub(crate) fn ask(&mut self, question: &Question, out: &mut dyn Write) -> Result<(), Error> {
+    pub(crate) fn answer(&mut self, question: &Question, out: &mut dyn Write) -> Result<(), Error> {
         let session = self.session;
         match question {
             Question::Print { visits, expressions, last, focus } => {
@@ -52,12 +52,12 @@ impl Asker<'_> {
         }
     }
 
-    pub(crate) fn name(&self, When(name): When) -> MomentName {
+    pub(crate) fn name(&self, MomentArg(name): MomentArg) -> MomentName {
         name.unwrap_or(MomentName::Position(self.current))
     }
 
-    pub(crate) fn resolve(&self, when: When) -> Result<Moment, Error> {
-        self.session.resolve(self.name(when)).map_err(convert)
+    pub(crate) fn resolve(&self, moment: MomentArg) -> Result<Moment, Error> {
+        self.session.resolve(self.name(moment)).map_err(convert)
     }
 
     /// Prints an answer as one line of JSON, or as text.

@@ -1,4 +1,8 @@
 //! Finds the run that the flags of `debug` mean, opens it, and tells the user which run and which build it is.
+//!
+//! The run comes from a run file, from a seed of a cluster file, or from the last failure in this folder. The debugger
+//! builds its sources again. It tries several [`Variant`]s of that build, the most detailed first, and takes one that
+//! gives the same run.
 
 use crate::Error;
 use crate::cli::arguments::debug::RunChoice;
@@ -20,7 +24,7 @@ use raftbox_tools::files;
 use std::io::{self, Write};
 use std::path::Path;
 
-/// A run with the words that describe it.
+/// A run, with the texts that describe it to the user.
 struct Found<'a> {
     target: Target<'a>,
     /// Its name and its result.
@@ -89,12 +93,14 @@ fn find_in_cluster<'a>(
     let warnings: &mut dyn Write = if failure.is_some() { &mut io::sink() } else { err };
     let (built, mut header) = build_cluster(words, environment, warnings)?
         .ok_or_else(|| wrong(format!("the debugger cannot repeat `{words}`")))?;
+
+    // With another seed, this is no longer the run of the last failure.
     let failure = failure.filter(|_| choice.seed.is_none_or(|seed| seed == header.plan.seed));
     header.plan.seed = choice.seed.unwrap_or(header.plan.seed);
 
-    let earlier_events = failure.and_then(|_| last_events::recall(environment));
-    let change =
-        earlier_events.filter(|events| events.head.header.guests != header.guests).map(|_| CHANGED_SINCE_FAILURE);
+    let has_changed = failure.is_some()
+        && last_events::recall(environment).is_some_and(|events| events.head.header.guests != header.guests);
+    let change = has_changed.then_some(CHANGED_SINCE_FAILURE);
 
     let name = format!("seed {} of {}", header.plan.seed, built.name);
     let property = choice.property.as_deref().or(failure.map(|failure| failure.property.as_str()));
@@ -116,7 +122,10 @@ fn find_in_tests<'a>(
     let name = runner.binary.name.clone();
     let program = sha256(&runner.binary.module);
     let has_changed = choice.seed.is_none() && failure.program.as_ref().is_some_and(|earlier| *earlier != program);
-    let result = test.as_ref().map_or("no test fails".into(), |test| format!("{test} fails"));
+    let result = match &test {
+        Some(test) => format!("{test} fails"),
+        None => "no test fails".into(),
+    };
     let title = format!("seed {seed} of {name}: {result}");
 
     let key = format!("{} {program} {:?} {title}", failure.command, runner.binary.settings.environment);

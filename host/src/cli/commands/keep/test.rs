@@ -92,7 +92,7 @@ mod tests {
             ("cargo test --seeds 7 -p q", "--exact a::pop", "cargo test -p q -- --exact a::pop"),
             ("cargo test --seeds 7 a::pop -- --exact", "--exact a::pop", "cargo test -- --exact a::pop"),
         ] {
-            let filter = Vec::from_iter(filter.split_off_candidate(' ').map(String::from));
+            let filter = Vec::from_iter(filter.split(' ').map(String::from));
             let words = command_with_filter(Words::of_printed(&format!("raftbox {command}")), &filter);
             assert_eq!(words.join(" "), expected);
         }

@@ -2,6 +2,9 @@
 //!
 //! A link has a student's moves, but no result that could be trusted. So each one runs again here, and
 //! `raftbox_tools::challenge` judges that run, as it does in the page.
+//!
+//! A *challenge* is a task in the page, and a *move* is an action of the student there, such as a crash of a node. A
+//! *plan* is a scenario with its seed and those moves.
 
 use crate::Error;
 use crate::cli::arguments::output_options::Format;

@@ -2,6 +2,9 @@
 //!
 //! Each value is a search of its own, with its own commands and its own lines in a ledger. So `merge` needs to know
 //! only its label, and those of the other values.
+//!
+//! For example, `--compare nodes=3,5,7` runs three searches. A *ledger* is a file with the result of each seed, and a
+//! [`Recipe`] describes a cluster before its build.
 
 use super::request::ClusterSearch;
 use crate::Error;
@@ -21,47 +24,6 @@ use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::search::About;
 use std::io::Write;
-
-fn read_recipe(comparison: &Comparison, value: &str, request: &ClusterSearch<'_>) -> Result<Recipe, Error> {
-    let mut scenario = request.name.to_owned();
-    let mut changes = request.changes.clone();
-
-    let is_fixed = changes.set.iter().any(|(name, _)| *name == comparison.name);
-    if is_fixed || (comparison.name == "nodes" && changes.nodes.is_some()) {
-        return Err(wrong(format!("--compare: another flag sets {} too; remove that one", comparison.name)));
-    }
-    match comparison.name.as_str() {
-        // An empty value is the scenario itself.
-        "variant" if value.is_empty() => {}
-        "variant" => scenario += &format!(":{value}"),
-        "nodes" => {
-            let error = |_| wrong(format!("--compare {}: expected a whole number", comparison.label(value)));
-            changes.nodes = Some(value.parse().map_err(error)?);
-        }
-        _ => changes.set.push((comparison.name.clone(), value.to_owned())),
-    }
-
-    let is_file = request.tool == Tool::Cluster || Recipe::is_file(&scenario);
-    Recipe::read(&scenario, is_file, &changes)
-}
-
-/// Builds one cluster for each value. A mistake in the last value must not wait for the searches of the others.
-fn build_clusters(
-    comparison: &Comparison,
-    request: &ClusterSearch<'_>,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<Vec<Built>, Error> {
-    let recipes = comparison.values.iter().map(|value| read_recipe(comparison, value, request));
-
-    let mut clusters = Vec::new();
-    for recipe in recipes.collect::<Result<Vec<_>, _>>()? {
-        let built = recipe.build(environment, out)?;
-        request.check_cluster(&built)?;
-        clusters.push(built);
-    }
-    Ok(clusters)
-}
 
 /// Runs one search for each value, and returns the exit code of the worst.
 pub(crate) fn run(
@@ -116,4 +78,46 @@ pub(crate) fn run(
 
     let exit_code = conclusion::exit_code(&summaries);
     Ok(if exit_code == exit_code::SUCCESS && !is_complete { exit_code::NO_RESULT } else { exit_code })
+}
+
+/// Builds one cluster for each value. A mistake in the last value must not wait for the searches of the others.
+fn build_clusters(
+    comparison: &Comparison,
+    request: &ClusterSearch<'_>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<Vec<Built>, Error> {
+    let recipes = comparison.values.iter().map(|value| read_recipe(comparison, value, request));
+
+    let mut clusters = Vec::new();
+    for recipe in recipes.collect::<Result<Vec<_>, _>>()? {
+        let built = recipe.build(environment, out)?;
+        request.check_cluster(&built)?;
+        clusters.push(built);
+    }
+    Ok(clusters)
+}
+
+/// Reads the scenario with one value of the compared setting.
+fn read_recipe(comparison: &Comparison, value: &str, request: &ClusterSearch<'_>) -> Result<Recipe, Error> {
+    let mut scenario = request.name.to_owned();
+    let mut changes = request.changes.clone();
+
+    let is_fixed = changes.set.iter().any(|(name, _)| *name == comparison.name);
+    if is_fixed || (comparison.name == "nodes" && changes.nodes.is_some()) {
+        return Err(wrong(format!("--compare: another flag sets {} too; remove that one", comparison.name)));
+    }
+    match comparison.name.as_str() {
+        // An empty value is the scenario itself.
+        "variant" if value.is_empty() => {}
+        "variant" => scenario += &format!(":{value}"),
+        "nodes" => {
+            let error = |_| wrong(format!("--compare {}: expected a whole number", comparison.label(value)));
+            changes.nodes = Some(value.parse().map_err(error)?);
+        }
+        _ => changes.set.push((comparison.name.clone(), value.to_owned())),
+    }
+
+    let is_file = request.tool == Tool::Cluster || Recipe::is_file(&scenario);
+    Recipe::read(&scenario, is_file, &changes)
 }

@@ -9,7 +9,7 @@
 use super::request::ClusterSearch;
 use super::shrink;
 use crate::cli::arguments::run_files::Questions;
-use crate::cli::output::annotation::Place;
+use crate::cli::output::annotation::Location;
 use crate::cli::output::cover::CoverFile;
 use crate::cli::output::deferred::output_if;
 use crate::cli::output::paint::FAINT;
@@ -17,8 +17,7 @@ use crate::cli::output::scope::status_line;
 use crate::cli::output::search_printer::SearchPrinter;
 use crate::cli::output::{annotation, brief, bug_report, cover, json, junit, measure, search, shrunk_run, verbose};
 use crate::cli::results::account::SeedAccount;
-use crate::cli::results::last_failure;
-use crate::cli::results::last_failure::LastFailure;
+use crate::cli::results::last_failure::{self, LastFailure};
 use crate::cli::results::shrunk_run::{FailingWalk, ShrunkExample};
 use crate::cli::work::explainer::{Explainer, cases_of_search};
 use crate::cli::work::run_files::OutputFiles;
@@ -240,7 +239,7 @@ impl FinishedSearch<'_> {
         let Self { request, built, summary, .. } = *self;
         let reports = &request.execution.reports;
         if reports.annotate {
-            annotation::print(summary, &|cause| Place::in_cluster(cause, accounts, built), err)?;
+            annotation::print(summary, &|cause| Location::in_cluster(cause, accounts, built), err)?;
         }
         if accounts.is_empty() || !reports.needs_accounts() {
             return Ok(());

@@ -123,7 +123,7 @@ impl ClusterSearch<'_> {
     }
 }
 
-/// Returns the search of a command. `name` is its scenario or file, as the user wrote it.
+/// Returns the search that the flags ask for. `name` is its scenario or file, as the user wrote it.
 pub(crate) fn of_flags<'a>(
     flags: &'a SearchFlags,
     tool: Tool,

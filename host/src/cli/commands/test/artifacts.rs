@@ -7,6 +7,9 @@
 //! | `failure.svg` | its picture |
 //! | `failure.md` | its account; a Go or Rust test has none |
 //! | `failure.run` | the run of a cluster, which repeats without any sources |
+//!
+//! A *kept file* is a regression test from `raftbox keep`. A *cause* is a group of failures that differ only in
+//! details. The *account* of a failure lists the few events that led to it.
 
 use crate::Error;
 use crate::cli::arguments::bug_report::BugReport;
@@ -65,9 +68,10 @@ pub(crate) fn write(
     err: &mut dyn Write,
 ) -> Result<(), Error> {
     // For a pull request, GitHub tests a merge that no branch has.
-    let commit = COMMIT_VARIABLES.iter().find_map(std::env::var_os);
-    let commit =
-        commit.map_or("the same commit".into(), |hash| format!("commit {}", printable(&hash.to_string_lossy())));
+    let commit = match COMMIT_VARIABLES.iter().find_map(std::env::var_os) {
+        Some(hash) => format!("commit {}", printable(&hash.to_string_lossy())),
+        None => "the same commit".into(),
+    };
     let version = env!("CARGO_PKG_VERSION");
     let advice = format!("Run this with raftbox {version} in the folder of the search, at {commit}.");
     let script = format!("#!/bin/sh\n# {advice}\n{}\n", failure.command);

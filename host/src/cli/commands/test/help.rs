@@ -1,4 +1,7 @@
 //! The help of `test`. It has the flags of the command that `test` stands for, as far as they apply to the project.
+//!
+//! For example, in the folder of a Go module it has the flags of `raftbox go test`. A *guest* is a Raft node written
+//! for raftbox.
 
 use super::target::Target;
 use crate::Error;

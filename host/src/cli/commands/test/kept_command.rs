@@ -1,4 +1,9 @@
-//! Builds the command that runs a kept file.
+//! Builds the command that runs a *kept file*, a regression test from `raftbox keep`.
+//!
+//! The file of a cluster is a scenario, so it runs as `cluster FILE --seeds 0..N` or `hunt FILE --seeds 0..N`. The file
+//! of a Go or Rust test has the words of its command, and the flags of its schedule.
+//!
+//! Of the user's flags, a kept file gets only those that do not change what it tests, such as `--jobs`.
 
 use crate::Error;
 use crate::cli::words::Words;
@@ -11,35 +16,8 @@ use std::path::Path;
 /// The flags that save the first failing run.
 pub(crate) const RUN_FILE_FLAGS: [&str; 6] = ["--out", "--history", "--html", "--perfetto", "--report", "--width"];
 
-/// Removes the flags that all kept files get too, and returns them.
-fn take_general_flags(flags: &mut Words) -> Words {
-    let switches = flags.take_switches(&["--verbose", "--twice", "--annotate"]);
-    switches.with(&flags.take_flags(&["--jobs", "--format", "--junit", "--junit-by"]))
-}
-
-/// Does the same for the further flags that those of clusters get.
-fn take_flags_of_clusters(flags: &mut Words) -> Words {
-    let switches = flags.take_switches(&["-v", "--quiet", "-q", "--no-source"]);
-    switches.with(&flags.take_flags(&RUN_FILE_FLAGS))
-}
-
-/// Returns those flags of a search that a kept file gets too. The others would change what it tests.
-pub(crate) fn shared_flags(file: &KeptFile, flags: &Words) -> Words {
-    let mut flags = flags.clone();
-    let general = take_general_flags(&mut flags);
-    if file.kept.is_of_test() { general } else { general.with(&take_flags_of_clusters(&mut flags)) }
-}
-
-/// Returns the flags that no kept file gets, as text.
-pub(crate) fn unshared_flags(flags: &Words) -> String {
-    let mut flags = flags.clone();
-    take_general_flags(&mut flags);
-    take_flags_of_clusters(&mut flags);
-    flags.to_strings().join(" ")
-}
-
 /// Returns the command of a kept file, with more flags.
-pub(crate) fn of(file: &KeptFile, flags: &Words) -> Result<Words, Error> {
+pub(crate) fn build(file: &KeptFile, flags: &Words) -> Result<Words, Error> {
     let mut command = if file.kept.is_of_test() {
         test_command(file, flags)?
     } else {
@@ -79,6 +57,35 @@ fn test_command(file: &KeptFile, flags: &Words) -> Result<Words, Error> {
     if command.has_flag(flag) || !path.exists() {
         return Err(wrong(format!("{}: run this kept file in the folder {}", file.path.display(), folder.display())));
     }
+
+    // The flag goes behind the two words `go test` or `cargo test`.
     command.0.splice(2..2, [flag.into(), path.into()]);
     Ok(command)
+}
+
+/// Returns those flags of a search that a kept file gets too. The others would change what it tests.
+pub(crate) fn shared_flags(file: &KeptFile, flags: &Words) -> Words {
+    let mut flags = flags.clone();
+    let general = take_flags_of_all_files(&mut flags);
+    if file.kept.is_of_test() { general } else { general.with(&take_flags_of_clusters(&mut flags)) }
+}
+
+/// Returns the flags that no kept file gets, as text.
+pub(crate) fn unshared_flags(flags: &Words) -> String {
+    let mut flags = flags.clone();
+    take_flags_of_all_files(&mut flags);
+    take_flags_of_clusters(&mut flags);
+    flags.to_strings().join(" ")
+}
+
+/// Removes the flags that all kept files get too, and returns them.
+fn take_flags_of_all_files(flags: &mut Words) -> Words {
+    let switches = flags.take_switches(&["--verbose", "--twice", "--annotate"]);
+    switches.with(&flags.take_flags(&["--jobs", "--format", "--junit", "--junit-by"]))
+}
+
+/// Removes the further flags that only the kept files of clusters get, and returns them.
+fn take_flags_of_clusters(flags: &mut Words) -> Words {
+    let switches = flags.take_switches(&["-v", "--quiet", "-q", "--no-source"]);
+    switches.with(&flags.take_flags(&RUN_FILE_FLAGS))
 }

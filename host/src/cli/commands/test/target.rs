@@ -1,8 +1,18 @@
 //! Finds the kept files and the searches that an argument of `test` stands for.
+//!
+//! A *kept file* is a regression test from `raftbox keep`. A *search* is a command that runs many seeds. A *guest* is a
+//! Raft node written for raftbox.
+//!
+//! | argument | search |
+//! |---|---|
+//! | none, or a folder | those of its project |
+//! | `cluster.toml` | `cluster cluster.toml --seeds 0..20` |
+//! | `chaos`, or a scenario of guests | `hunt chaos`, with the guest in this folder |
+//! | `app.wasm` | `test app.wasm` |
+//! | a kept file, or `raftbox-kept` | none |
 
 use crate::cli::words::Words;
-use crate::cli::work::project;
-use crate::cli::work::project::Project;
+use crate::cli::work::project::{self, Project};
 use crate::cluster::Recipe;
 use crate::cluster::scripts::is_script;
 use crate::init::packages::required_raft_library;

@@ -1,4 +1,8 @@
-//! Runs the stages of one script. The results are also the JSON of `raftbox workshop`.
+//! Runs the stages of one script for `raftbox workshop`, and returns its [`Grade`].
+//!
+//! A *script* is a student's Raft in JavaScript. Attached to the *interpreter*, it becomes a WebAssembly module that
+//! runs as a node. A *stage* is one task of the workshop. It has a list of *plans*, each a scenario with a seed, and
+//! the script must pass all of them.
 
 use crate::Error;
 use crate::cli::arguments::submissions::{Skipped, Submission};

@@ -1,8 +1,20 @@
-//! Prints each cause once: its message, the command that repeats it, and its account.
+//! Prints each cause of failure in the short text: its message, the command that repeats it, and its account.
+//!
+//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one
+//! of them. Its *trials* are further runs with fewer faults, whose results come later.
+//!
+//! ```text
+//! ✗ 12 seeds: commit-rule by event 411: S1 committed …       heading_in_search
+//!   raftbox run chaos --seed 7
+//!
+//! Account of seed 7 (! marks the wrong step)                 account
+//! ```
+//!
+//! Most functions return a [`Screen`], so that the caller can fit the whole text into the terminal.
 
 use crate::cli::arguments::bug_report::BugReport;
 use crate::cli::output::paint::{BAD, BOLD, DOUBT, FAINT, format_seed_count};
-use crate::cli::output::screen::{Detail, Screen};
+use crate::cli::output::screen::{Detail, ROW_INDENT, Screen};
 use crate::cli::output::search_printer::SearchPrinter;
 use crate::cli::output::{account, bug_report};
 use crate::cli::results::account::SeedAccount;
@@ -19,7 +31,7 @@ use std::io::{self, Write};
 /// The lines that an account leaves for the results of its trials.
 pub(crate) const TRIAL_LINES: usize = 3;
 
-/// The line in which `chaos` says how fast the servers replace a leader. It comes before the title.
+/// Returns the number of lines before the title. For servers, one line says how fast they replace a leader.
 pub(crate) fn pace_lines(tested: Tested) -> usize {
     usize::from(tested == Tested::Programs)
 }
@@ -88,7 +100,7 @@ pub(crate) fn heading(cause: &Cause, message: &str, environment: &Environment) -
     if !later.is_empty() {
         let names = screen.marked(' ', Style::new(), &format!("failed later: {}", later.join(", ")));
         screen.add_either(names, Detail::Statistics, format!("  failed later: {} other properties\n", later.len()));
-        screen.fit(0);
+        screen.drop_all_details();
     }
     screen
 }
@@ -99,30 +111,34 @@ pub(crate) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccoun
         .remove(0)
 }
 
-/// Returns an account in this height, if leaving out its details suffices.
+/// Returns an account, without as many of its details as are needed to fit `height` lines.
 ///
-/// It ends with the question for the debugger, unless its trials will follow right below it.
+/// It ends with the command for the debugger, unless its trials will follow right below it.
 pub(crate) fn account(
     seed_account: &SeedAccount,
     height: usize,
     trials_follow: bool,
     environment: &Environment,
 ) -> Screen {
-    let legend = match seed_account.account.chain.iter().any(Line::is_wrong) {
-        true => "! marks the wrong step",
-        false if seed_account.account.duty.is_some() => "a step is missing",
-        false => "raftbox cannot identify the wrong step",
+    let legend = if seed_account.account.chain.iter().any(Line::is_wrong) {
+        "! marks the wrong step"
+    } else if seed_account.account.duty.is_some() {
+        "a step is missing"
+    } else {
+        "raftbox cannot identify the wrong step"
     };
+
     let mut screen = Screen::new(environment.width);
     screen.add(format!("\n{BOLD}{}{BOLD:#} ({legend})\n", account::title(seed_account.seed)));
     add_rows(&mut screen, seed_account.account.brief_rows());
 
-    // The hint comes after the trials, and needs its room too.
-    let mut hint = Screen::new(environment.width);
-    add_rows(&mut hint, seed_account.account.brief_rows_of_trials());
-    let question = Vec::from_iter(seed_account.account.brief_row_of_debugger());
-    add_rows(if trials_follow { &mut hint } else { &mut screen }, question);
-    screen.fit(height.saturating_sub(hint.height()));
+    // The rows of the trials come later, but need their lines too.
+    let mut later_rows = Screen::new(environment.width);
+    add_rows(&mut later_rows, seed_account.account.brief_rows_of_trials());
+    let debugger_row = Vec::from_iter(seed_account.account.brief_row_of_debugger());
+    add_rows(if trials_follow { &mut later_rows } else { &mut screen }, debugger_row);
+
+    screen.fit(height.saturating_sub(later_rows.height()));
     screen
 }
 
@@ -134,7 +150,9 @@ pub(crate) fn print_trials(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let mut rows = seed_account.account.brief_rows_of_trials();
-    rows.extend(seed_account.account.brief_row_of_debugger().filter(|_| is_only_cause));
+    if is_only_cause {
+        rows.extend(seed_account.account.brief_row_of_debugger());
+    }
 
     let mut screen = Screen::new(environment.width);
     if !is_only_cause && !rows.is_empty() {
@@ -159,7 +177,7 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
         let row = screen.row(&label, mark, style, &text);
         match kind {
             RowKind::Step(clause) => screen.add_either(row, Detail::Clauses, screen.row(&label, mark, style, &clause)),
-            RowKind::Code => screen.add_code(&text, 14),
+            RowKind::Code => screen.add_code(&text, ROW_INDENT),
             RowKind::Source => screen.add_optional(row, Detail::Source),
             RowKind::Finding if label == previous_label => screen.add_optional(row, Detail::Repetition),
             RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Duty | RowKind::Finding => screen.add(row),

@@ -1,7 +1,13 @@
-//! Prints one seed: the outline of its story, its causes, its limits, and its verdict.
+//! Prints one seed in the short text: its story, its causes of failure, the limits of its result, and its verdict.
+//!
+//! The *story* has the main events of the run in sentences. A *cause* is a group of failures that differ only in
+//! details. Its *account* lists the few events that led to it, and its *trials* are further runs with fewer faults. The
+//! *limits* name all that the run has not tested.
+//!
+//! The whole text should fit [`FAILURE_LINES`]. The limits and the causes take their lines first, and the story gets
+//! the rest.
 
-use super::causes;
-use super::causes::TRIAL_LINES;
+use super::causes::{self, TRIAL_LINES};
 use crate::cli::output::paint::{DOUBT, FAINT, format_thousands, wrap};
 use crate::cli::output::scope::{Sign, add_acceptance, add_brief_limits};
 use crate::cli::output::screen::{FAILURE_LINES, Screen};
@@ -35,9 +41,53 @@ pub(crate) fn print_replay(
     print_limits(report, environment, out)
 }
 
-/// Prints everything between the causes and the digest.
-pub(crate) fn print_limits(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
-    Ok(limits(report, environment)?.print(out)?)
+/// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
+pub(crate) fn print_story_and_causes(
+    report: &Report<'_>,
+    accounts: &[SeedAccount],
+    trials_follow: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let frame_lines = causes::pace_lines(Tested::of(&report.header.plan.scenario)) + FRAME_LINES;
+    let free_lines = FAILURE_LINES.saturating_sub(frame_lines + TRIAL_LINES + limits(report, environment)?.height());
+
+    let mut screens = Vec::new();
+    for cause in causes_of(report) {
+        let seed_account =
+            accounts.iter().find(|seed_account| cause.first.breach.as_ref() == Some(&seed_account.account.breach));
+        let message = match seed_account {
+            Some(_) => causes::message_above_account(&cause.first),
+            None => cause.first.to_string(),
+        };
+        let heading = causes::heading(&cause, &message, environment);
+        let height = free_lines.saturating_sub(heading.height());
+        screens.push(heading);
+        if let Some(seed_account) = seed_account {
+            screens.push(causes::account(seed_account, height, trials_follow, environment));
+        }
+    }
+
+    let outline = &report.summary.outline;
+    if let Some(breach) = first_breach(&report.failures()) {
+        // Only the end of a run shows that an answer was wrong. The account knows the time of that answer.
+        let shown_at = accounts.first().map_or(breach.at, |seed_account| seed_account.account.shown_at());
+        let entries =
+            Vec::from_iter(outline.iter().filter(|entry| entry.event_number() <= breach.event && entry.at <= shown_at));
+        let height = free_lines.saturating_sub(screens.iter().map(Screen::height).sum());
+        print_end_of_story(&entries, height, environment, out)?;
+    } else if !outline.is_empty() {
+        let about = &report.header.plan.scenario.about;
+        if !about.is_empty() {
+            writeln!(out, "{}", wrap(&printable(about), 0, environment.width))?;
+        }
+        print_end_of_story(&Vec::from_iter(outline), free_lines, environment, out)?;
+    }
+
+    for screen in &screens {
+        screen.print(out)?;
+    }
+    Ok(())
 }
 
 /// Returns the causes of a run, the earliest first, and a library's bugs last. An unmet expectation has its own line
@@ -51,50 +101,6 @@ pub(crate) fn causes_of(report: &Report<'_>) -> Vec<Cause> {
     Summary::from_failures(about, 1, [(plan.seed, failures)]).causes_by_frequency().into_iter().cloned().collect()
 }
 
-/// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
-pub(crate) fn print_story_and_causes(
-    report: &Report<'_>,
-    accounts: &[SeedAccount],
-    trials_follow: bool,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    let frame = causes::pace_lines(Tested::of(&report.header.plan.scenario)) + FRAME_LINES;
-    let room = FAILURE_LINES.saturating_sub(frame + TRIAL_LINES + limits(report, environment)?.height());
-
-    let mut screens = Vec::new();
-    for cause in causes_of(report) {
-        let seed_account =
-            accounts.iter().find(|seed_account| cause.first.breach.as_ref() == Some(&seed_account.account.breach));
-        let message = match seed_account {
-            Some(_) => causes::message_above_account(&cause.first),
-            None => cause.first.to_string(),
-        };
-        let heading = causes::heading(&cause, &message, environment);
-        let height = room.saturating_sub(heading.height());
-        screens.push(heading);
-        screens
-            .extend(seed_account.map(|seed_account| causes::account(seed_account, height, trials_follow, environment)));
-    }
-
-    let outline = &report.summary.outline;
-    if let Some(breach) = first_breach(&report.failures()) {
-        // Only the end of a run shows that an answer was wrong. The account knows the time of that answer.
-        let shown_at = accounts.first().map_or(breach.at, |seed_account| seed_account.account.shown_at());
-        let before =
-            Vec::from_iter(outline.iter().filter(|entry| entry.event_number() <= breach.event && entry.at <= shown_at));
-        let height = room.saturating_sub(screens.iter().map(Screen::height).sum());
-        print_end_of_story(&before, height, environment, out)?;
-    } else if !outline.is_empty() {
-        let about = &report.header.plan.scenario.about;
-        if !about.is_empty() {
-            writeln!(out, "{}", wrap(&printable(about), 0, environment.width))?;
-        }
-        print_end_of_story(&Vec::from_iter(outline), room, environment, out)?;
-    }
-    Ok(screens.iter().try_for_each(|screen| screen.print(out))?)
-}
-
 /// Prints as many of the last entries of a story as fit a height.
 pub(crate) fn print_end_of_story(
     entries: &[&Entry],
@@ -105,12 +111,12 @@ pub(crate) fn print_end_of_story(
     let screen = Screen::new(environment.width);
     let mut rows = Vec::new();
     // An empty line and the count of the earlier entries come before the rows.
-    let mut used = 2;
+    let mut used_lines = 2;
     for entry in entries.iter().rev() {
         let style = if entry.mark == FAULT { DOUBT } else { paint::tone(entry.tone) };
         let row = screen.row(&seconds(entry.at), entry.mark, style, &entry.text);
-        used += row.lines().count();
-        if used > height {
+        used_lines += row.lines().count();
+        if used_lines > height {
             break;
         }
         rows.push(row);
@@ -123,7 +129,15 @@ pub(crate) fn print_end_of_story(
     if rows.len() < entries.len() {
         write!(out, "{}", screen.row("", '…', FAINT, "--verbose prints the earlier events"))?;
     }
-    rows.iter().rev().try_for_each(|row| write!(out, "{row}"))
+    for row in rows.iter().rev() {
+        write!(out, "{row}")?;
+    }
+    Ok(())
+}
+
+/// Prints everything between the causes and the digest.
+pub(crate) fn print_limits(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    Ok(limits(report, environment)?.print(out)?)
 }
 
 /// Returns everything between the causes and the digest: expectations, remarks, and what was not judged.
@@ -157,7 +171,7 @@ fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Erro
     screen.add(String::from_utf8_lossy(&errors).into_owned());
 
     if has_failed {
-        screen.fit(0);
+        screen.drop_all_details();
     }
     Ok(screen)
 }

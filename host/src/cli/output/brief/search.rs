@@ -1,4 +1,10 @@
-//! Prints the result of many seeds: the causes, the limits, and the verdict.
+//! Prints the result of a *search*, many seeds of the same code, in the short text: its causes, limits and verdict.
+//!
+//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one of
+//! them. The *scope* counts the requested faults and checks, and the *limits* name those that never happened.
+//!
+//! A *walk* is a run of random large steps, such as "S2 times out until it leads". A *kept file* is a regression test
+//! from `raftbox keep`.
 
 use super::causes::TRIAL_LINES;
 use super::{causes, walk};
@@ -31,13 +37,15 @@ const NAMED_MAX: usize = 3;
 
 /// Prints some causes without accounts.
 pub(crate) fn print_causes(printer: &SearchPrinter<'_>, causes: &[&Cause], out: &mut dyn Write) -> io::Result<()> {
-    causes.iter().try_for_each(|cause| {
-        causes::heading_in_search(cause, &printer.about.tested.describe(&cause.first), printer).print(out)
-    })
+    for cause in causes {
+        let message = printer.about.tested.describe(&cause.first);
+        causes::heading_in_search(cause, &message, printer).print(out)?;
+    }
+    Ok(())
 }
 
 /// Returns the lines that the rest of the output leaves for a cause.
-fn room_for_cause(printer: &SearchPrinter<'_>, summary: &Summary) -> usize {
+fn lines_for_cause(printer: &SearchPrinter<'_>, summary: &Summary) -> usize {
     let above = causes::pace_lines(printer.about.tested) + TITLE_LINES;
     FAILURE_LINES.saturating_sub(above + ending(printer, summary, "").height() + NEXT_LINES)
 }
@@ -71,7 +79,7 @@ pub(crate) fn print_account(
     heading_height: usize,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let height = room_for_cause(printer, summary).saturating_sub(heading_height + TRIAL_LINES);
+    let height = lines_for_cause(printer, summary).saturating_sub(heading_height + TRIAL_LINES);
     let is_only_cause = summary.causes_by_frequency().len() == 1;
     causes::account(&causes::with_code(seed_account, built), height, is_only_cause, printer.environment).print(out)
 }
@@ -103,7 +111,7 @@ pub(crate) fn print_walks(
         // The steps end with the message of the shrunk run, so the heading needs none.
         let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
         heading.print(out)?;
-        let height = room_for_cause(printer, summary).saturating_sub(heading.height());
+        let height = lines_for_cause(printer, summary).saturating_sub(heading.height());
         walk::print(shrunk_run, built, height, printer.environment, out)?;
     }
     causes::short_list(&others, printer).print(out)
@@ -119,6 +127,7 @@ pub(crate) fn print_ending(
     ending(printer, summary, remark).print(out)
 }
 
+/// Returns the text of [`print_ending`]. Its height also decides how many lines the causes get.
 fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Screen {
     let scope = summary.scope();
     let is_kept = scope.total(Topic::Situation).is_some();
@@ -129,18 +138,7 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
             screen.add(screen.marked('·', FAINT, &format!("{line}, and none failed")));
         }
     } else if summary.failures.is_empty() {
-        if let Some(evidence) = evidence(&scope).filter(|_| summary.about.compared.is_none()) {
-            screen.add(screen.marked('·', FAINT, &evidence));
-        }
-        if let Some(coverage) = summary.tally.coverage.summary() {
-            screen.add_optional(screen.marked('·', FAINT, &coverage.to_string()), Detail::Statistics);
-        }
-        if let Some(outages) = describe_outages(summary).filter(|_| !printer.has_table) {
-            screen.add_optional(screen.marked('·', FAINT, &outages), Detail::Statistics);
-        }
-        if let Some(growth) = describe_growth(summary) {
-            screen.add_optional(screen.marked('·', FAINT, &growth), Detail::Statistics);
-        }
+        add_statistics_of_pass(&mut screen, printer, summary, &scope);
     } else {
         screen.add("\n".into());
         add_acceptance(&mut screen, summary.failures.values().flatten());
@@ -158,26 +156,41 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
     }
 
     screen.add(printer.verdict_line(summary, remark) + "\n");
-    let seeds = &summary.about.seeds;
-    if summary.is_well()
-        && printer.subject.is_some()
-        && !is_kept
-        && !printer.has_table
-        && summary.stopped.is_none()
-        && summary.seeds > 1
-    {
-        let more = format!("--seeds {}..{}", seeds.end, seeds.end.saturating_add(summary.seeds.saturating_mul(9)));
-        screen.add_optional(
-            format!("{FAINT}next        {FAINT:#}the same with {more}, for rarer bugs\n"),
-            Detail::Statistics,
-        );
+
+    let is_complete_pass = summary.is_well() && summary.stopped.is_none() && summary.seeds > 1;
+    let is_plain_search_of_cluster = printer.subject.is_some() && !is_kept && !printer.has_table;
+    if is_complete_pass && is_plain_search_of_cluster {
+        screen.add_optional(suggest_more_seeds(summary), Detail::Statistics);
     }
+
     screen.fit(PASS_LINES - TITLE_LINES - causes::pace_lines(printer.about.tested));
     screen
 }
 
+/// Adds how much a search without failures has tested, and what it has measured.
+fn add_statistics_of_pass(screen: &mut Screen, printer: &SearchPrinter<'_>, summary: &Summary, scope: &Scope) {
+    if summary.about.compared.is_none()
+        && let Some(evidence) = describe_evidence(scope)
+    {
+        screen.add(screen.marked('·', FAINT, &evidence));
+    }
+
+    let coverage = summary.tally.coverage.summary().map(|coverage| coverage.to_string());
+    let outages = if printer.has_table { None } else { describe_outages(summary) };
+    for sentence in [coverage, outages, describe_growth(summary)].into_iter().flatten() {
+        screen.add_optional(screen.marked('·', FAINT, &sentence), Detail::Statistics);
+    }
+}
+
+/// Returns the line with the further seeds that make a search ten times as large.
+fn suggest_more_seeds(summary: &Summary) -> String {
+    let start = summary.about.seeds.end;
+    let end = start.saturating_add(summary.seeds.saturating_mul(9));
+    format!("{FAINT}next        {FAINT:#}the same with --seeds {start}..{end}, for rarer bugs\n")
+}
+
 /// Says how many faults happened, and how much was judged.
-fn evidence(scope: &Scope) -> Option<String> {
+fn describe_evidence(scope: &Scope) -> Option<String> {
     scope.total(Topic::Property)?;
     let judged = scope.judged_properties();
     let mut sentence = match judged.len() {
@@ -190,8 +203,9 @@ fn evidence(scope: &Scope) -> Option<String> {
         Some(1) => sentence += " under 1 random fault",
         Some(faults) => sentence += &format!(" under {} random faults", format_thousands(faults)),
     }
-    if let idle @ 1.. = scope.items(Topic::Property).count() - judged.len() {
-        sentence += &format!("; {idle} had nothing to examine");
+    let unexamined = scope.items(Topic::Property).count() - judged.len();
+    if unexamined > 0 {
+        sentence += &format!("; {unexamined} had nothing to examine");
     }
     Some(sentence)
 }

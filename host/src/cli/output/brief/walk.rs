@@ -1,4 +1,8 @@
-//! Prints a shrunk walk: its large steps, the nodes after each one, and the wrong step.
+//! Prints a shrunk walk in the short text: its numbered steps, the nodes after each one, and the violation.
+//!
+//! A *walk* is a run of random *large steps*, such as "S2 times out until it leads". Its *account* lists the few events
+//! that led to the violation. The steps replace most of the account, so only its *wrong step* is printed: the action of
+//! a node that breaks a rule.
 
 use super::causes;
 use crate::cli::output::paint::{BAD, BOLD, FAINT, wrap};
@@ -12,7 +16,7 @@ use raftbox_explain::failure::{BriefRow, RowKind, WRONG};
 use raftbox_tools::steps::LEGEND;
 use std::io::{self, Write};
 
-/// Prints it in this height, if leaving out the states after its first steps suffices.
+/// Prints a walk. To fit `height` lines, it leaves out the nodes after its first steps.
 pub(crate) fn print(
     shrunk_run: &ShrunkRun,
     built: &Built,
@@ -22,7 +26,11 @@ pub(crate) fn print(
 ) -> io::Result<()> {
     let ShrunkRun { shrunk, seed, rows, seed_account, .. } = shrunk_run;
     let seed_account = &seed_account.as_ref().map(|seed_account| causes::with_code(seed_account, built));
-    if let (true, Some(seed_account)) = (rows.is_empty(), seed_account) {
+
+    // A result with other steps than large ones has no rows, so it gets a usual account.
+    if rows.is_empty()
+        && let Some(seed_account) = seed_account
+    {
         let message = Screen::new(environment.width).marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
         write!(out, "{message}")?;
         return causes::account(seed_account, height.saturating_sub(message.lines().count()), false, environment)
@@ -46,15 +54,15 @@ pub(crate) fn print(
     for (index, row) in rows.iter().enumerate() {
         screen.add(format!("{:>2}. {}\n", index + 1, wrap(&printable(&row.sentence()), 4, width)));
 
-        let has_cause = index == first_violated.unwrap_or(rows.len() - 1);
+        let is_first_violation = index == first_violated.unwrap_or(rows.len() - 1);
         let states = String::from_iter(row.lines().iter().map(|line| format!("      {line}\n")));
-        if has_cause || !row.violations.is_empty() {
+        if is_first_violation || !row.violations.is_empty() {
             screen.add(states);
         } else {
             screen.add_optional(states, Detail::States);
         }
 
-        if has_cause {
+        if is_first_violation {
             let mark = if account.iter().any(|row| row.mark == WRONG) { WRONG } else { '✗' };
             screen.add(screen.marked(mark, BAD, &format!("{}: {}", shrunk.property, shrunk.what)));
             add_marked_step(&mut screen, &account, width);

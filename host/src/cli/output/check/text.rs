@@ -7,8 +7,7 @@
 use super::scope::HistoryScope;
 use crate::Error;
 use crate::cli::arguments::check::Args;
-use crate::cli::output::paint;
-use crate::cli::output::paint::{BAD, DOUBT, FAINT, GOOD};
+use crate::cli::output::paint::{self, BAD, DOUBT, FAINT, GOOD};
 use crate::cli::results::history::LoadedHistory;
 use crate::cli::results::history::Totals;
 use crate::environment::Environment;
@@ -16,8 +15,7 @@ use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::{Verdict, explain};
 use raftbox_check::history::{edn, shown};
 use raftbox_explain::event_lines::printable;
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::Path;
 
 /// Prints the verdict on a history, its counterexample, and the parts that were not judged.

@@ -3,10 +3,12 @@
 //! | case | status |
 //! |---|---|
 //! | the path of a kept file | a failure with its causes; an error if it has no result |
-//! | `search` | as the case `seeds 0..100` of the other form |
+//! | `search` | an error if the search as a whole has no result |
 //! | the property or test of each cause | a failure with its command and its account |
 //!
-//! Known failures and passed tests have the same cases as in the other form.
+//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one of
+//! them. A *kept file* is a regression test from `raftbox keep`. Known failures and passed tests get the cases of
+//! `cases.rs`.
 
 use super::cases::{cases_without_failures, search_case, test_suite};
 use crate::Summary;

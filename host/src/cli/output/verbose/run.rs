@@ -25,53 +25,6 @@ use std::io::{self, Write};
 const HEADINGS: [&str; 11] =
     ["node", "role", "term", "vote", "leader", "log", "durable", "commit", "applied", "boots", "crashes"];
 
-/// Returns the row of a node in the table.
-fn table_row(number: u32, node: &Node) -> [String; HEADINGS.len()] {
-    // Nodes count from 1, so 0 stands for no vote or no leader.
-    let name = |node: u32| if node == 0 { "-".to_owned() } else { format!("S{node}") };
-    let role = node.role.map_or("-", raftbox_abi::note::Role::word);
-    let log = match (node.log.first(), node.log.last()) {
-        (first, last) if last < first => "empty".into(),
-        (first, last) => format!("{first}..{last}"),
-    };
-    [
-        name(number),
-        match node.state {
-            Power::Up => role.into(),
-            Power::Paused => format!("{role}, paused"),
-            Power::Down | Power::Halted | Power::Trapped => node.state.word().into(),
-        },
-        node.term.to_string(),
-        name(node.vote()),
-        name(node.leader),
-        log,
-        node.durable.to_string(),
-        node.commit.to_string(),
-        node.applied.to_string(),
-        node.boots.to_string(),
-        node.crashes.to_string(),
-    ]
-}
-
-/// Prints the result of one property with its reason.
-fn print_ruling(ruling: &Ruling, width: Option<usize>, out: &mut dyn Write) -> io::Result<()> {
-    const NAME_WIDTH: usize = 25;
-    /// The columns of the mark and the name, with their spaces.
-    const INDENT: usize = NAME_WIDTH + 4;
-
-    let inconclusive = || format!("inconclusive: {}", ruling.inconclusive().unwrap_or_default());
-    let (mark, style, sentence) = match &ruling.status {
-        Status::Held => ('✓', GOOD, String::new()),
-        Status::Violated(breach) => {
-            ('✗', BAD, format!("violated at {} by event {}: {breach}", seconds(breach.at), breach.event))
-        }
-        Status::Unobserved(_) => ('·', FAINT, inconclusive()),
-        Status::Unknown(_) => ('?', DOUBT, inconclusive()),
-    };
-    let sentence = wrap(&printable(&sentence), INDENT, width);
-    writeln!(out, "{style}{mark} {:<NAME_WIDTH$}{style:#}  {sentence}", ruling.property)
-}
-
 /// Prints the part of the verbose text before the accounts.
 pub(crate) fn print_verdicts(
     report: &Report<'_>,
@@ -120,6 +73,34 @@ fn print_node_table(report: &Report<'_>, environment: &Environment, out: &mut dy
         writeln!(out, "{style}{}{style:#}", format_row(row))?;
     }
     Ok(())
+}
+
+/// Returns the row of a node in the table.
+fn table_row(number: u32, node: &Node) -> [String; HEADINGS.len()] {
+    // Nodes count from 1, so 0 stands for no vote or no leader.
+    let name = |node: u32| if node == 0 { "-".to_owned() } else { format!("S{node}") };
+    let role = node.role.map_or("-", raftbox_abi::note::Role::word);
+    let log = match (node.log.first(), node.log.last()) {
+        (first, last) if last < first => "empty".into(),
+        (first, last) => format!("{first}..{last}"),
+    };
+    [
+        name(number),
+        match node.state {
+            Power::Up => role.into(),
+            Power::Paused => format!("{role}, paused"),
+            Power::Down | Power::Halted | Power::Trapped => node.state.word().into(),
+        },
+        node.term.to_string(),
+        name(node.vote()),
+        name(node.leader),
+        log,
+        node.durable.to_string(),
+        node.commit.to_string(),
+        node.applied.to_string(),
+        node.boots.to_string(),
+        node.crashes.to_string(),
+    ]
 }
 
 /// Prints the verdict on each property. Only problems get lines of their own, and the others share a list.
@@ -179,6 +160,25 @@ fn matters_on_its_own(report: &Report<'_>, ruling: &Ruling) -> bool {
     let is_expected = scenario.expected_violations().iter().any(|expected| expected == ruling.property);
     let is_from_program_output = scenario.has_programs() && !ruling.breach().is_some_and(Breach::is_from_facts);
     is_expected || is_from_program_output || is_seen_by_clients(ruling.property) || ruling.property == TRAP
+}
+
+/// Prints the result of one property with its reason.
+fn print_ruling(ruling: &Ruling, width: Option<usize>, out: &mut dyn Write) -> io::Result<()> {
+    const NAME_WIDTH: usize = 25;
+    /// The columns of the mark and the name, with their spaces.
+    const INDENT: usize = NAME_WIDTH + 4;
+
+    let inconclusive = || format!("inconclusive: {}", ruling.inconclusive().unwrap_or_default());
+    let (mark, style, sentence) = match &ruling.status {
+        Status::Held => ('✓', GOOD, String::new()),
+        Status::Violated(breach) => {
+            ('✗', BAD, format!("violated at {} by event {}: {breach}", seconds(breach.at), breach.event))
+        }
+        Status::Unobserved(_) => ('·', FAINT, inconclusive()),
+        Status::Unknown(_) => ('?', DOUBT, inconclusive()),
+    };
+    let sentence = wrap(&printable(&sentence), INDENT, width);
+    writeln!(out, "{style}{mark} {:<NAME_WIDTH$}{style:#}  {sentence}", ruling.property)
 }
 
 /// Prints the part of the verbose text between the accounts and the digest. Only guests have statistics.

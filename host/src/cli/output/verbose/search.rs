@@ -63,6 +63,24 @@ pub(crate) fn print_long_title(
     out.flush()
 }
 
+/// Prints the failures of a seed, and the command that repeats it.
+pub(crate) fn print_failed_seed(
+    printer: &SearchPrinter<'_>,
+    seed: u64,
+    failures: &[Failure],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut printed_causes = BTreeSet::new();
+    for failure in failures {
+        // Programs can exit several times in one run for the same cause.
+        let is_repetition = failure.exit.is_some() && !printed_causes.insert(&failure.cause);
+        if !is_repetition {
+            print_failure(printer, &format!("seed {seed}"), failure, out)?;
+        }
+    }
+    print_repeat_command(printer, seed, out)
+}
+
 fn print_failure(printer: &SearchPrinter<'_>, prefix: &str, failure: &Failure, out: &mut dyn Write) -> io::Result<()> {
     // A failure without an event is a property that could not be judged.
     let (mark, style) = if failure.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
@@ -230,22 +248,4 @@ fn format_nonzero_counts(counts: &Counts) -> Option<String> {
     let nonzero = counts.iter().filter(|(_, count)| **count > 0);
     let items = Vec::from_iter(nonzero.map(|(name, count)| format!("{name} {}", format_thousands(*count))));
     if items.is_empty() { None } else { Some(items.join(", ")) }
-}
-
-/// Prints the failures of a seed, and the command that repeats it.
-pub(crate) fn print_failed_seed(
-    printer: &SearchPrinter<'_>,
-    seed: u64,
-    failures: &[Failure],
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let mut printed_causes = BTreeSet::new();
-    for failure in failures {
-        // Programs can exit several times in one run for the same cause.
-        let is_repetition = failure.exit.is_some() && !printed_causes.insert(&failure.cause);
-        if !is_repetition {
-            print_failure(printer, &format!("seed {seed}"), failure, out)?;
-        }
-    }
-    print_repeat_command(printer, seed, out)
 }

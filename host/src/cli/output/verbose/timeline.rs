@@ -2,8 +2,8 @@
 //!
 //! `work/watch.rs` calls these functions while the run goes on.
 
-use crate::cli::output::paint;
-use crate::cli::output::paint::{BOLD, FAINT};
+use crate::cli::output::paint::{self, BOLD, FAINT};
+use crate::cli::output::screen::ROW_INDENT;
 use crate::environment::Environment;
 use raftbox_explain::event_lines::printable;
 use raftbox_explain::timeline::{Entry, seconds};
@@ -47,12 +47,9 @@ pub(crate) fn print_title(
 }
 
 pub(crate) fn print_entry(entry: &Entry, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    /// The columns of the time and the mark.
-    const INDENT: usize = 14;
-
     let Entry { at, mark, tone, text, .. } = entry;
     let style = paint::tone(*tone);
-    let text = paint::wrap(&printable(text), INDENT, environment.width);
+    let text = paint::wrap(&printable(text), ROW_INDENT, environment.width);
     writeln!(out, "{FAINT}{:>10}{FAINT:#}  {style}{mark} {text}{style:#}", seconds(*at))
 }
 
