@@ -1,4 +1,15 @@
-//! The sockets of a machine, as the calls of a program use them. A program without a cluster reaches only its own machine.
+//! The network stack of a machine: TCP, UDP and Unix sockets. The system calls reach it through [`Network`].
+//!
+//! In a cluster, the simulator carries its datagrams to other machines. A test reaches only its own machine. A
+//! [`SocketId`] belongs to one of three tables, and its highest bits say to which:
+//!
+//! | module | sockets |
+//! |---|---|
+//! | `tcp` | listeners and connections, each created in one step |
+//! | `udp` | bound UDP sockets |
+//! | `sockets` | those from Linux's `socket` call. Each wraps one of the above, or a socket of `unix` |
+//!
+//! `ip` has the addresses of a machine, and `freed` the reuse of ports.
 
 mod freed;
 mod ip;
@@ -30,7 +41,7 @@ pub struct Host {
 /// The sockets of a machine.
 pub(crate) trait Network {
     /// Listens at an address. Port 0 means a free one.
-    fn listen(&mut self, at: Address) -> SyscallResult<SocketId>;
+    fn listen(&mut self, address: Address) -> SyscallResult<SocketId>;
     /// Connects to an address, from a free port unless `from` has one. The answer comes later.
     fn dial(&mut self, from: Address, to: Address, now: Nanos) -> SyscallResult<SocketId>;
     /// Returns the result of `dial`.
@@ -45,8 +56,8 @@ pub(crate) trait Network {
     fn is_stream(&mut self, _socket: SocketId) -> bool {
         true
     }
-    /// Takes up to `most` bytes that have arrived.
-    fn receive(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>>;
+    /// Takes up to `max_len` bytes that have arrived.
+    fn receive(&mut self, socket: SocketId, max_len: usize, now: Nanos) -> SyscallResult<Vec<u8>>;
     /// Sends bytes, as far as there is room.
     fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize>;
     /// Ends one direction, or both.
@@ -73,7 +84,7 @@ pub(crate) trait Network {
 
 /// The TCP and the UDP of a machine, and the sockets of Linux above them.
 pub(crate) struct Stack {
-    own: Ip,
+    own_ip: Ip,
     pub(crate) tcp: Sockets,
     pub(crate) udp: Udp,
     table: Table,
@@ -81,14 +92,14 @@ pub(crate) struct Stack {
 
 impl Stack {
     /// Creates the sockets of a machine with an address, in one of its boots.
-    pub(crate) fn new(own: Ip, boot: u32) -> Self {
-        Self { own, tcp: Sockets::new(own, boot), udp: Udp::new(own), table: Table::default() }
+    pub(crate) fn new(own_ip: Ip, boot: u32) -> Self {
+        Self { own_ip, tcp: Sockets::new(own_ip, boot), udp: Udp::new(own_ip), table: Table::default() }
     }
 
     /// Returns the addresses at which the machine accepts TCP connections, by their ports.
     pub(crate) fn listeners(&self) -> Vec<SocketAddr> {
-        let shown = |Address { ip, port }| SocketAddr::new(ip::shown(ip, ip == ip::LOCALHOST_6), port);
-        let mut addresses = Vec::from_iter(self.tcp.listening_addresses().map(shown));
+        let to_socket_addr = |Address { ip, port }| SocketAddr::new(ip::to_ip_addr(ip, ip == ip::LOCALHOST_V6), port);
+        let mut addresses = Vec::from_iter(self.tcp.listening_addresses().map(to_socket_addr));
         addresses.sort_by_key(SocketAddr::port);
         addresses.dedup();
         addresses
@@ -96,10 +107,14 @@ impl Stack {
 
     /// Fails if a machine without a cluster wants to reach another one.
     fn check_reach(&self, to: Address) -> SyscallResult {
-        if self.own == LOCALHOST && to.ip != 0 && !is_loopback(to.ip) { Err(Errno::Unreachable.into()) } else { Ok(()) }
+        if self.own_ip == LOCALHOST && to.ip != 0 && !is_loopback(to.ip) {
+            Err(Errno::Unreachable.into())
+        } else {
+            Ok(())
+        }
     }
 
-    /// Closes everything: the program has ended, and the machine goes on.
+    /// Closes all sockets at the exit of the program. The machine stays up, and finishes their connections.
     pub(crate) fn close_all(&mut self, now: Nanos) {
         self.tcp.close_all(now);
         self.udp.close_all();
@@ -107,20 +122,20 @@ impl Stack {
     }
 }
 
-/// Returns the option with a number, as the changed copies of Go's files have it. Times are in nanoseconds.
+/// Decodes an option by raftbox's own numbers, which its copies of Go's and Rust's libraries use. Times are in nanoseconds.
 fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
-    let size = || usize::try_from(value).unwrap_or(usize::MAX);
-    let small = || u32::try_from(value).unwrap_or(u32::MAX);
+    let as_usize = || usize::try_from(value).unwrap_or(usize::MAX);
+    let as_u32 = || u32::try_from(value).unwrap_or(u32::MAX);
     Some(match option {
         1 => SocketOption::Keepalive(value != 0),
         2 => SocketOption::KeepaliveIdle(Nanos::new(value)),
         3 => SocketOption::KeepaliveInterval(Nanos::new(value)),
-        4 => SocketOption::KeepaliveCount(small()),
+        4 => SocketOption::KeepaliveCount(as_u32()),
         // 0 is the default, and other values are one more than the number of seconds.
-        5 => SocketOption::Linger(small().checked_sub(1)),
+        5 => SocketOption::Linger(as_u32().checked_sub(1)),
         6 => SocketOption::NoDelay(value != 0),
-        7 => SocketOption::ReadBuffer(size()),
-        8 => SocketOption::WriteBuffer(size()),
+        7 => SocketOption::ReadBuffer(as_usize()),
+        8 => SocketOption::WriteBuffer(as_usize()),
         9 => SocketOption::UserTimeout(Nanos::new(value)),
         10 => SocketOption::RefusesConnections(value != 0),
         _ => return None,
@@ -128,8 +143,8 @@ fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
 }
 
 impl Network for Stack {
-    fn listen(&mut self, at: Address) -> SyscallResult<SocketId> {
-        self.tcp.listen(at)
+    fn listen(&mut self, address: Address) -> SyscallResult<SocketId> {
+        self.tcp.listen(address)
     }
 
     fn dial(&mut self, from: Address, to: Address, now: Nanos) -> SyscallResult<SocketId> {
@@ -146,16 +161,20 @@ impl Network for Stack {
     }
 
     fn address(&mut self, socket: SocketId, is_remote: bool) -> SyscallResult<Address> {
-        let ends = if Udp::owns(socket) { self.udp.addresses(socket) } else { self.tcp.addresses(socket) };
-        Ok(ends?[usize::from(is_remote)])
+        let [local, remote] =
+            if Udp::owns(socket) { self.udp.addresses(socket)? } else { self.tcp.addresses(socket)? };
+        Ok(if is_remote { remote } else { local })
     }
 
     fn is_ready(&self, socket: SocketId, writes: bool) -> bool {
-        match (Udp::owns(socket), writes) {
-            _ if Table::owns(socket) => self.is_socket_ready(socket, writes),
-            (true, _) => writes || self.udp.is_readable(socket),
-            (false, true) => self.tcp.is_writable(socket),
-            (false, false) => self.tcp.is_readable(socket),
+        if Table::owns(socket) {
+            self.is_socket_ready(socket, writes)
+        } else if Udp::owns(socket) {
+            writes || self.udp.is_readable(socket)
+        } else if writes {
+            self.tcp.is_writable(socket)
+        } else {
+            self.tcp.is_readable(socket)
         }
     }
 
@@ -167,11 +186,11 @@ impl Network for Stack {
         }
     }
 
-    fn receive(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
+    fn receive(&mut self, socket: SocketId, max_len: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
         if Table::owns(socket) {
-            return Ok(self.receive_from(socket, most, false, now)?.1);
+            return Ok(self.receive_from(socket, max_len, false, now)?.1);
         }
-        if Udp::owns(socket) { Ok(self.udp.read(socket, most)?.1) } else { self.tcp.read(socket, most, now) }
+        if Udp::owns(socket) { Ok(self.udp.read(socket, max_len)?.1) } else { self.tcp.read(socket, max_len, now) }
     }
 
     fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize> {

@@ -1,4 +1,7 @@
-//! Reuses the last port that a test has freed, in some seeds. Linux chooses ports at random, so the next socket can get the same one.
+//! Lets a new socket get the port that another one has just closed, in some seeds.
+//!
+//! Tests often find a free port by listening at port 0 and closing that listener. Linux chooses ports at random, so the
+//! next socket can then take the same one. That is legal but rare, and so one of the [`Variation`]s that a seed draws.
 
 use crate::random::unusual::Unusual;
 use raftbox_scenario::schedule::Variation;
@@ -9,6 +12,7 @@ pub(super) const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 
 #[derive(Debug, Default)]
 pub(crate) struct FreedPorts {
+    /// Draws whether a port is reused.
     pub(crate) unusual: Unusual,
     last: Option<u16>,
 }

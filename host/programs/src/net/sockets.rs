@@ -1,5 +1,18 @@
-//! Sockets as Linux has them: a program creates one, sets its options, and then binds, listens or connects. Each gets a socket of TCP or
-//! of UDP when it needs one, or is a Unix socket.
+//! Sockets as Linux has them, behind the system calls from `socket` to `close`. `calls::socket_calls` uses them.
+//!
+//! A program creates such a socket first, sets its options, and only then binds, listens or connects. But `tcp` and
+//! `udp` create a socket with its address in one step. So a [`Socket`] of this table collects the options and the
+//! address, and gets an *underlying* socket when it needs one:
+//!
+//! ```text
+//! TCP    New ──bind──▶ Bound ──listen──▶ Listening
+//!         └────────────┴─connect──▶ Connecting ──▶ Connected
+//! UDP    New ──bind, connect or send──▶ Udp
+//! Unix   has its underlying socket from the start
+//! ```
+//!
+//! A socket's address is its [`Name`], as in `getsockname`. A *parcel* is the number of the descriptors that travel
+//! with a message on a Unix socket.
 //!
 //! | file | contents |
 //! |---|---|
@@ -22,10 +35,10 @@ use options::Key;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-/// The number of the first socket. TCP has the lower ones.
-const FIRST: u32 = 1 << 30;
-/// The bit in the number of a socket that is not one of TCP.
-const NOT_TCP: u32 = 1 << 29;
+/// The bit in the id of each socket of this table. Those of `tcp` have lower ids, and those of `udp` higher ones.
+const TABLE_BIT: u32 = 1 << 30;
+/// The further bit in the id of a UDP or Unix socket of this table.
+const NOT_TCP_BIT: u32 = 1 << 29;
 /// The virtual time that a test takes to send a byte.
 const TIME_PER_BYTE: Nanos = Nanos::new(1);
 
@@ -51,16 +64,17 @@ enum State {
     /// A socket of TCP that has only an address.
     Bound(Address),
     Listening(SocketId),
-    /// The program has not heard the result yet.
-    Dialling(SocketId),
+    /// The program has not been given the result of its `connect` yet.
+    Connecting(SocketId),
     Connected(SocketId),
     Udp(SocketId),
     Unix(UnixId),
 }
 
 impl State {
+    /// Returns the underlying TCP socket.
     fn tcp(self) -> Option<SocketId> {
-        if let Self::Listening(id) | Self::Dialling(id) | Self::Connected(id) = self { Some(id) } else { None }
+        if let Self::Listening(id) | Self::Connecting(id) | Self::Connected(id) = self { Some(id) } else { None }
     }
 }
 
@@ -82,14 +96,14 @@ impl Socket {
     }
 
     fn name(&self, Address { ip, port }: Address) -> Name {
-        Name::Ip(SocketAddr::new(super::ip::shown(ip, self.family == Family::Ip6), port))
+        Name::Ip(SocketAddr::new(super::ip::to_ip_addr(ip, self.family == Family::Ip6), port))
     }
 }
 
 /// All of these sockets on a machine.
 #[derive(Debug, Default)]
 pub(super) struct Table {
-    opened: u32,
+    last_number: u32,
     sockets: BTreeMap<SocketId, Socket>,
     /// The socket of this table that owns each underlying TCP socket.
     owners: BTreeMap<SocketId, SocketId>,
@@ -102,7 +116,7 @@ impl Table {
         socket.0 >> 30 == 1
     }
 
-    /// Replaces the sockets of TCP by their owners.
+    /// Replaces each underlying TCP socket by the socket of this table that owns it.
     pub(super) fn owners_of(&self, sockets: BTreeSet<SocketId>) -> BTreeSet<SocketId> {
         if self.owners.is_empty() {
             return sockets;
@@ -113,7 +127,7 @@ impl Table {
 
 /// Whether a socket is one of TCP, which reports when it may have become ready.
 pub(crate) fn is_tcp(socket: SocketId) -> bool {
-    socket.0 < FIRST | NOT_TCP
+    socket.0 < (TABLE_BIT | NOT_TCP_BIT)
 }
 
 fn unix_name(text: Vec<u8>) -> Name {
@@ -126,12 +140,14 @@ impl Stack {
     }
 
     fn add(&mut self, socket: Socket) -> SocketId {
-        let first = if socket.is_stream() && !socket.is_unix() { FIRST } else { FIRST | NOT_TCP };
+        let high_bits = if socket.is_stream() && !socket.is_unix() { TABLE_BIT } else { TABLE_BIT | NOT_TCP_BIT };
         loop {
-            self.table.opened = (self.table.opened + 1) % NOT_TCP;
-            let id = SocketId(first | self.table.opened);
+            self.table.last_number = (self.table.last_number + 1) % NOT_TCP_BIT;
+            let id = SocketId(high_bits | self.table.last_number);
             if !self.table.sockets.contains_key(&id) {
-                self.table.owners.extend(socket.state.tcp().map(|tcp| (tcp, id)));
+                if let Some(tcp) = socket.state.tcp() {
+                    self.table.owners.insert(tcp, id);
+                }
                 self.table.sockets.insert(id, socket);
                 return id;
             }
@@ -160,7 +176,8 @@ impl Stack {
             _ if listener.kind == Kind::Datagram => return Err(Errno::WrongOperation.into()),
             State::Listening(tcp) => {
                 let tcp = self.tcp.accept(tcp)?;
-                (State::Connected(tcp), listener.name(self.tcp.addresses(tcp)?[1]))
+                let [_local, remote] = self.tcp.addresses(tcp)?;
+                (State::Connected(tcp), listener.name(remote))
             }
             State::Unix(unix) => {
                 let unix = self.table.unix.accept(unix)?;
@@ -169,34 +186,36 @@ impl Stack {
             }
             _ => return Err(Errno::Invalid.into()),
         };
+
+        // The connection inherits the options of its listener.
         let mut socket = Socket { state, ..listener };
-        socket.options.remove(&options::LISTENS);
+        socket.options.remove(&options::SO_ACCEPTCONN);
         Ok((self.add(socket), peer))
     }
 
-    /// Returns the address of one end.
+    /// Implements `getpeername` for the remote end, and `getsockname` for the local one.
     pub(crate) fn name(&mut self, id: SocketId, is_remote: bool) -> SyscallResult<Name> {
-        let ends = match self.socket(id)?.state {
+        let [local, remote] = match self.socket(id)?.state {
             State::Unix(unix) => {
                 let end = self.table.unix.end(unix);
                 let text = if is_remote { &end.peer.as_ref().ok_or(Errno::NotConnected)?.name } else { &end.name };
                 return Ok(unix_name(text.clone()));
             }
             State::New => Default::default(),
-            State::Bound(at) => [at, Address::default()],
+            State::Bound(address) => [address, Address::default()],
             State::Udp(udp) => self.udp.addresses(udp)?,
-            State::Listening(tcp) | State::Dialling(tcp) | State::Connected(tcp) => {
+            State::Listening(tcp) | State::Connecting(tcp) | State::Connected(tcp) => {
                 let [own, other] = self.tcp.addresses(tcp)?;
                 [own, if self.tcp.is_open(tcp) { other } else { Address::default() }]
             }
         };
-        if is_remote && ends[1].port == 0 {
+        if is_remote && remote.port == 0 {
             return Err(Errno::NotConnected.into());
         }
-        Ok(self.socket(id)?.name(ends[usize::from(is_remote)]))
+        Ok(self.socket(id)?.name(if is_remote { remote } else { local }))
     }
 
-    /// Whether any socket gets no more bytes (`POLLRDHUP`).
+    /// Whether a socket gets no more bytes (`POLLRDHUP`). It can also be a plain one of `tcp`.
     pub(crate) fn has_hung_up(&mut self, id: SocketId) -> bool {
         match self.table.sockets.get(&id).map(|socket| socket.state) {
             Some(State::Unix(unix)) => self.table.unix.end(unix).has_stopped_reading,
@@ -210,17 +229,17 @@ impl Stack {
             State::New | State::Bound(_) => writes || socket.is_stream(),
             State::Unix(unix) => self.table.unix.is_ready(unix, writes),
             State::Listening(_) if writes => false,
-            State::Listening(id) | State::Dialling(id) | State::Connected(id) | State::Udp(id) => {
+            State::Listening(id) | State::Connecting(id) | State::Connected(id) | State::Udp(id) => {
                 super::Network::is_ready(self, id, writes)
             }
         }
     }
 
-    /// Returns the next message with its sender, or up to `most` bytes of a stream. A peek leaves them there.
+    /// Returns the next message with its sender, or up to `max_len` bytes of a stream. A peek leaves them there.
     pub(crate) fn receive_from(
         &mut self,
         id: SocketId,
-        most: usize,
+        max_len: usize,
         peeks: bool,
         now: Nanos,
     ) -> SyscallResult<(Option<Name>, Vec<u8>)> {
@@ -228,15 +247,16 @@ impl Stack {
         match socket.state {
             State::New if !socket.is_stream() => Err(Errno::Again.into()),
             State::New | State::Bound(_) | State::Listening(_) => Err(Errno::NotConnected.into()),
-            State::Dialling(tcp) | State::Connected(tcp) if peeks => Ok((None, self.tcp.peek(tcp, most, now)?)),
-            State::Dialling(tcp) | State::Connected(tcp) => Ok((None, self.tcp.read(tcp, most, now)?)),
+            State::Connecting(tcp) | State::Connected(tcp) if peeks => Ok((None, self.tcp.peek(tcp, max_len, now)?)),
+            State::Connecting(tcp) | State::Connected(tcp) => Ok((None, self.tcp.read(tcp, max_len, now)?)),
             State::Udp(udp) => {
                 let (sender, bytes) = if peeks { self.udp.peek(udp) } else { self.udp.read(udp, usize::MAX) }?;
                 Ok((Some(self.socket(id)?.name(sender)), bytes))
             }
             State::Unix(unix) => {
-                let (sender, bytes) = self.table.unix.receive(unix, most, peeks)?;
-                Ok(((!sender.is_empty()).then(|| unix_name(sender)), bytes))
+                let (sender, bytes) = self.table.unix.receive(unix, max_len, peeks)?;
+                let sender = if sender.is_empty() { None } else { Some(unix_name(sender)) };
+                Ok((sender, bytes))
             }
         }
     }
@@ -250,15 +270,15 @@ impl Stack {
         parcel: Option<u64>,
         clock: &mut Clock,
     ) -> SyscallResult<usize> {
-        let count = self.pass_on(id, to, bytes, parcel, clock.now)?;
+        let count = self.send_to_underlying(id, to, bytes, parcel, clock.now)?;
         // Without a cluster nothing else takes time, so an endless stream would never meet its deadline.
-        if self.own == LOCALHOST {
+        if self.own_ip == LOCALHOST {
             clock.now += count as u64 * TIME_PER_BYTE;
         }
         Ok(count)
     }
 
-    fn pass_on(
+    fn send_to_underlying(
         &mut self,
         id: SocketId,
         to: Option<&Name>,
@@ -271,7 +291,7 @@ impl Stack {
             (State::Unix(unix), Some(Name::Unix(path))) => self.table.unix.send(unix, Some(path), bytes, parcel),
             (State::Unix(unix), None) => self.table.unix.send(unix, None, bytes, parcel),
             (State::Unix(_), Some(_)) => Err(Errno::Invalid.into()),
-            (State::Dialling(tcp) | State::Connected(tcp), _) => self.tcp.write(tcp, bytes, now),
+            (State::Connecting(tcp) | State::Connected(tcp), _) => self.tcp.write(tcp, bytes, now),
             _ if socket.is_stream() => Err(Errno::BrokenPipe.into()),
             _ => {
                 let udp = self.bound_udp(id)?;
@@ -283,7 +303,7 @@ impl Stack {
 
     /// Returns a parcel whose message was read or dropped.
     pub(crate) fn take_parcel(&mut self) -> Option<u64> {
-        self.table.unix.arrived.pop()
+        self.table.unix.arrived_parcels.pop()
     }
 
     /// Ends one direction, or both. Fails with `NotSupported` for UDP and for listeners of TCP.
@@ -291,7 +311,7 @@ impl Stack {
         match self.socket(id)?.state {
             State::New | State::Bound(_) => Err(Errno::NotConnected.into()),
             State::Listening(_) | State::Udp(_) => Err(Errno::NotSupported.into()),
-            State::Dialling(tcp) | State::Connected(tcp) => self.tcp.shut_down(tcp, reading, writing, now),
+            State::Connecting(tcp) | State::Connected(tcp) => self.tcp.shut_down(tcp, reading, writing, now),
             State::Unix(unix) => {
                 self.table.unix.shut_down(unix, reading, writing);
                 Ok(())
@@ -299,13 +319,13 @@ impl Stack {
         }
     }
 
-    /// Closes the socket below one of this table.
-    fn end(&mut self, state: State, now: Nanos) {
+    /// Closes the underlying socket.
+    fn close_underlying(&mut self, state: State, now: Nanos) {
         match state {
             State::New | State::Bound(_) => {}
             State::Udp(udp) => self.udp.close(udp),
             State::Unix(unix) => self.table.unix.close(unix),
-            State::Listening(tcp) | State::Dialling(tcp) | State::Connected(tcp) => {
+            State::Listening(tcp) | State::Connecting(tcp) | State::Connected(tcp) => {
                 self.table.owners.remove(&tcp);
                 self.tcp.close(tcp, now);
             }
@@ -314,7 +334,7 @@ impl Stack {
 
     pub(super) fn release(&mut self, id: SocketId, now: Nanos) {
         if let Some(socket) = self.table.sockets.remove(&id) {
-            self.end(socket.state, now);
+            self.close_underlying(socket.state, now);
         }
     }
 }

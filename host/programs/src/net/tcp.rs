@@ -1,6 +1,6 @@
 //! The TCP of a machine, as a state machine: datagrams and calls of the program go in, datagrams come out.
 //!
-//! The network may lose, double, reorder, delay and damage datagrams. TCP numbers, acknowledges and repeats the bytes,
+//! The network may lose, duplicate, reorder, delay and damage datagrams. TCP numbers, acknowledges and retransmits the bytes,
 //! with the default settings of Linux. It has no clock of its own: each call says what time it is, in nanoseconds of
 //! the machine's steady clock.
 //!
@@ -10,7 +10,7 @@
 //!
 //! Some things differ from Linux, so that a run needs few datagrams:
 //!
-//! - Segments have up to 64 KiB, unless the seed cuts them. A repeated one is never cut. The writes of one turn travel
+//! - Segments have up to 64 KiB, unless the seed cuts them. A retransmitted one is never cut. The writes of one turn travel
 //!   together.
 //! - An acknowledgement waits up to 150 ms for data that it can travel with.
 //! - A sign of life from the other end puts off the next keepalive probe, whoever sent the first one.
@@ -23,10 +23,10 @@
 //! | `segment` | the binary form of a datagram, and its description |
 //! | `connection` | one end of a connection: what the program does, and what arrives |
 //! | `connection/sending` | what it sends, and when |
-//! | `remnant` | a closed connection that still answers late segments, as in `TIME_WAIT` |
+//! | `time_wait` | a closed connection that still answers late segments |
 //! | `options` | the settings of a socket |
 //! | `outgoing`, `incoming` | the bytes of its two directions |
-//! | `timers` | when it repeats, and when it gives up |
+//! | `timers` | when it retransmits, and when it gives up |
 //! | `ports` | which addresses and ports are free |
 //! | `network` | delivers datagrams to their connection, sends their segments, and runs their timers |
 
@@ -36,10 +36,10 @@ mod network;
 mod options;
 mod outgoing;
 mod ports;
-mod remnant;
 mod segment;
 #[cfg(test)]
 mod tests;
+mod time_wait;
 mod timers;
 
 pub(crate) use super::ip::{Ip, LOCALHOST};
@@ -50,11 +50,11 @@ use segment::describe;
 use crate::errno::{Errno, SyscallResult};
 use crate::nanos::Nanos;
 use crate::random::unusual::SegmentSizes;
-use connection::{Connection, Stage};
+use connection::{Connection, State};
 use options::Options;
-use remnant::Remnant;
 use segment::Segment;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use time_wait::TimeWait;
 
 /// The most connections that wait to be accepted (`somaxconn`). More are not answered.
 pub(super) const BACKLOG: usize = 4096;
@@ -139,8 +139,8 @@ pub(crate) struct Sockets {
     routes: BTreeMap<Route, SocketId>,
 
     /// The connections that were closed lately.
-    remnants: BTreeMap<Route, Remnant>,
-    /// The times at which the remnants are forgotten.
+    time_waits: BTreeMap<Route, TimeWait>,
+    /// The times at which those are forgotten.
     expiries: VecDeque<(Nanos, Route)>,
     /// The next timer of each connection that has one.
     timers: BTreeSet<(Nanos, SocketId)>,
@@ -277,7 +277,7 @@ impl Sockets {
 
     /// Whether a socket is a connection that has completed its handshake, and has not ended.
     pub(super) fn is_open(&self, socket: SocketId) -> bool {
-        self.connections.get(&socket).is_some_and(|entry| entry.connection.stage == Stage::Open)
+        self.connections.get(&socket).is_some_and(|entry| entry.connection.state == State::Established)
     }
 
     /// Whether a read or an accept returns at once, with bytes, a connection, the end or an error.
@@ -361,7 +361,7 @@ impl Sockets {
         // Connections in their handshake are not in the queue yet.
         let mut unaccepted = listener.accept_queue;
         for (socket, entry) in &self.connections {
-            if entry.listener == Some(id) && entry.connection.stage == Stage::Answering {
+            if entry.listener == Some(id) && entry.connection.state == State::SynReceived {
                 unaccepted.push_back(*socket);
             }
         }
@@ -369,7 +369,7 @@ impl Sockets {
         for socket in unaccepted {
             if let Some(entry) = self.connections.get_mut(&socket) {
                 // The program will never close it, so the tables can drop it as soon as it is over.
-                entry.connection.is_released = true;
+                entry.connection.is_orphan = true;
                 entry.connection.abort();
             }
             self.propagate_change(socket, now);
@@ -378,7 +378,7 @@ impl Sockets {
 
     /// Closes the sockets that the program still has at its exit.
     pub(crate) fn close_all(&mut self, now: Nanos) {
-        let unclosed = self.connections.iter().filter(|(_, entry)| !entry.connection.is_released);
+        let unclosed = self.connections.iter().filter(|(_, entry)| !entry.connection.is_orphan);
         let mut sockets = Vec::from_iter(self.listeners.keys().copied());
         sockets.extend(unclosed.map(|(id, _)| *id));
         for socket in sockets {

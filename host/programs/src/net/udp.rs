@@ -1,4 +1,7 @@
-//! The UDP of a machine. The network may lose, duplicate and reorder its datagrams. A damaged datagram is dropped.
+//! The UDP sockets of a machine. The network may lose, duplicate and reorder their datagrams, and damage them.
+//!
+//! A datagram for this machine is delivered at once. Others wait in an outbox, which the machine empties when its
+//! program waits. A damaged datagram is dropped. One for a closed port is answered with a report, as ICMP does.
 //!
 //! | bytes | content of a datagram |
 //! |---|---|
@@ -15,8 +18,8 @@ use crate::net::tcp::{Address, Ip, LOCALHOST, SocketId};
 use raftbox_event::datagram::wire::UDP as PROTOCOL;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The number of the first socket. TCP has the lower ones.
-const FIRST: u32 = 1 << 31;
+/// The id of the first socket. Other kinds of sockets have lower ones.
+const FIRST_ID: u32 = 1 << 31;
 /// The most data in a datagram of IP version 4.
 const DATA_BYTES_MAX: usize = 65_507;
 /// The size of the receive buffer (`rmem_default`). A datagram that finds it full is dropped.
@@ -26,7 +29,7 @@ const OVERHEAD_BYTES: usize = 768;
 
 #[derive(Debug, Default)]
 struct Socket {
-    at: Address,
+    local: Address,
     /// The only address that it talks to, if it is connected.
     peer: Option<Address>,
     unread: VecDeque<(Address, Vec<u8>)>,
@@ -38,8 +41,8 @@ struct Socket {
 /// All UDP sockets of a machine.
 #[derive(Debug, Default)]
 pub(crate) struct Udp {
-    own: Ip,
-    opened: u32,
+    own_ip: Ip,
+    open_count: u32,
     pub(crate) freed: super::freed::FreedPorts,
     sockets: BTreeMap<SocketId, Socket>,
     outbox: Vec<(Ip, Vec<u8>)>,
@@ -51,17 +54,17 @@ fn checksum(bytes: &[u8]) -> [u8; 4] {
 }
 
 impl Udp {
-    pub(crate) fn new(own: Ip) -> Self {
-        Self { own, ..Self::default() }
+    pub(crate) fn new(own_ip: Ip) -> Self {
+        Self { own_ip, ..Self::default() }
     }
 
     /// Whether a socket is one of UDP.
     pub(crate) fn owns(socket: SocketId) -> bool {
-        socket.0 >= FIRST
+        socket.0 >= FIRST_ID
     }
 
     fn is_own(&self, ip: Ip) -> bool {
-        ip == 0 || ip == self.own || is_loopback(ip)
+        ip == 0 || ip == self.own_ip || is_loopback(ip)
     }
 
     fn socket(&mut self, id: SocketId) -> SyscallResult<&mut Socket> {
@@ -69,93 +72,109 @@ impl Udp {
     }
 
     /// Returns a socket, or the error that it has not reported yet.
-    fn healthy(&mut self, id: SocketId) -> SyscallResult<&mut Socket> {
+    fn checked_socket(&mut self, id: SocketId) -> SyscallResult<&mut Socket> {
         let socket = self.socket(id)?;
         if std::mem::take(&mut socket.is_refused) { Err(Errno::Refused.into()) } else { Ok(socket) }
     }
 
     /// Opens a socket. IP 0 means all addresses of the machine, and port 0 a free port.
-    pub(crate) fn open(&mut self, at: Address) -> SyscallResult<SocketId> {
-        if !self.is_own(at.ip) {
+    pub(crate) fn open(&mut self, local: Address) -> SyscallResult<SocketId> {
+        if !self.is_own(local.ip) {
             return Err(Errno::AddressNotAvailable.into());
         }
-        let is_free = |port: &u16| !self.sockets.values().any(|one| one.at.port == *port && overlap(one.at.ip, at.ip));
-        let port = match at.port {
+        let is_free = |port: &u16| {
+            !self.sockets.values().any(|socket| socket.local.port == *port && overlap(socket.local.ip, local.ip))
+        };
+        let port = match local.port {
             0 => {
-                let next = EPHEMERAL_PORTS.skip(self.opened as usize % EPHEMERAL_PORTS.len()).chain(EPHEMERAL_PORTS);
-                self.freed.take().into_iter().chain(next).find(is_free)
+                // Each socket begins its search one port later than the last one did.
+                let start = self.open_count as usize % EPHEMERAL_PORTS.len();
+                let ports = EPHEMERAL_PORTS.skip(start).chain(EPHEMERAL_PORTS);
+                self.freed.take().into_iter().chain(ports).find(is_free)
             }
             port => Some(port).filter(is_free),
         };
-        let at = Address { port: port.ok_or(Errno::AddressInUse)?, ..at };
-        let id = SocketId(FIRST | self.opened);
-        self.opened = self.opened.wrapping_add(1);
-        self.sockets.insert(id, Socket { at, ..Socket::default() });
+        let local = Address { port: port.ok_or(Errno::AddressInUse)?, ..local };
+        let id = SocketId(FIRST_ID | self.open_count);
+        self.open_count = self.open_count.wrapping_add(1);
+        self.sockets.insert(id, Socket { local, ..Socket::default() });
         Ok(id)
     }
 
-    /// Returns the addresses of the sender and the receiver of a datagram, with none left open.
-    fn route(&self, from: Address, to: Address) -> [Address; 2] {
-        let or = |address: Address, ip| if is_wildcard(address.ip) { Address { ip, ..address } } else { address };
-        let to = or(to, LOCALHOST);
-        [or(from, if is_loopback(to.ip) { localhost_of(to.ip) } else { self.own }), to]
+    /// Returns the addresses of the sender and the receiver of a datagram, with a real address for each wildcard.
+    fn route(&self, mut from: Address, mut to: Address) -> [Address; 2] {
+        if is_wildcard(to.ip) {
+            to.ip = LOCALHOST;
+        }
+        if is_wildcard(from.ip) {
+            from.ip = if is_loopback(to.ip) { localhost_of(to.ip) } else { self.own_ip };
+        }
+        [from, to]
     }
 
     /// Lets a socket talk to one address only.
     pub(crate) fn connect(&mut self, id: SocketId, to: Address) -> SyscallResult {
-        let at = self.socket(id)?.at;
-        let [at, peer] = self.route(at, to);
+        let local = self.socket(id)?.local;
+        let [local, peer] = self.route(local, to);
         let socket = self.socket(id)?;
-        (socket.at, socket.peer) = (at, Some(peer));
+        socket.local = local;
+        socket.peer = Some(peer);
         Ok(())
     }
 
     /// Returns the address of a socket, and that of its peer.
     pub(crate) fn addresses(&self, id: SocketId) -> SyscallResult<[Address; 2]> {
         let socket = self.sockets.get(&id).ok_or(Errno::BadDescriptor)?;
-        Ok([socket.at, socket.peer.unwrap_or_default()])
+        Ok([socket.local, socket.peer.unwrap_or_default()])
     }
 
-    /// Fails with the error that the program has not heard of.
+    /// Takes the pending error of a socket, as `SO_ERROR` does.
     pub(super) fn take_failure(&mut self, id: SocketId) -> SyscallResult {
-        self.healthy(id).map(drop)
+        self.checked_socket(id).map(drop)
     }
 
     /// Returns the next datagram with its sender, and leaves it there.
     pub(super) fn peek(&mut self, id: SocketId) -> SyscallResult<(Address, Vec<u8>)> {
-        Ok(self.healthy(id)?.unread.front().ok_or(Errno::Again)?.clone())
+        Ok(self.checked_socket(id)?.unread.front().ok_or(Errno::Again)?.clone())
     }
 
     pub(crate) fn is_readable(&self, id: SocketId) -> bool {
         self.sockets.get(&id).is_none_or(|socket| socket.is_refused || !socket.unread.is_empty())
     }
 
-    /// Takes a datagram, with its sender. Bytes beyond `most` are lost.
-    pub(crate) fn read(&mut self, id: SocketId, most: usize) -> SyscallResult<(Address, Vec<u8>)> {
-        let socket = self.healthy(id)?;
+    /// Takes a datagram, with its sender. Bytes beyond `max_len` are lost.
+    pub(crate) fn read(&mut self, id: SocketId, max_len: usize) -> SyscallResult<(Address, Vec<u8>)> {
+        let socket = self.checked_socket(id)?;
         let (from, mut data) = socket.unread.pop_front().ok_or(Errno::Again)?;
         socket.used_bytes -= data.len() + OVERHEAD_BYTES;
-        data.truncate(most);
+        data.truncate(max_len);
         Ok((from, data))
     }
 
     /// Sends a datagram to an address, or to the peer.
     pub(crate) fn write(&mut self, id: SocketId, to: Option<Address>, data: &[u8]) -> SyscallResult<usize> {
-        let socket = self.healthy(id)?;
-        let (from, to) = (socket.at, to.or(socket.peer).ok_or(Errno::NoDestination)?);
+        let socket = self.checked_socket(id)?;
+        let from = socket.local;
+        let to = to.or(socket.peer).ok_or(Errno::NoDestination)?;
         if data.len() > DATA_BYTES_MAX {
             return Err(Errno::MessageSize.into());
         }
+
         let [from, to] = self.route(from, to);
-        match self.is_own(to.ip) {
-            false if self.own == LOCALHOST => return Err(Errno::Unreachable.into()),
-            false if is_loopback(from.ip) => return Err(Errno::Invalid.into()),
-            _ => self.send(from, to, Some(data)),
+        if !self.is_own(to.ip) {
+            // The machine of a test has no network.
+            if self.own_ip == LOCALHOST {
+                return Err(Errno::Unreachable.into());
+            }
+            if is_loopback(from.ip) {
+                return Err(Errno::Invalid.into());
+            }
         }
+        self.send(from, to, Some(data));
         Ok(data.len())
     }
 
-    /// Sends data, or the report that the port `from` is closed.
+    /// Sends data, or with `None` the report that the port `from` is closed.
     fn send(&mut self, from: Address, to: Address, data: Option<&[u8]>) {
         if self.is_own(to.ip) {
             return self.deliver(from, to, data);
@@ -168,14 +187,16 @@ impl Udp {
     }
 
     fn deliver(&mut self, from: Address, to: Address, data: Option<&[u8]>) {
-        let takes = |one: &&mut Socket| {
-            one.at.port == to.port && overlap(one.at.ip, to.ip) && one.peer.is_none_or(|peer| peer == from)
+        let is_receiver = |socket: &&mut Socket| {
+            let Socket { local, peer, .. } = socket;
+            local.port == to.port && overlap(local.ip, to.ip) && peer.is_none_or(|peer| peer == from)
         };
-        match (self.sockets.values_mut().find(takes), data) {
+        match (self.sockets.values_mut().find(is_receiver), data) {
             (Some(socket), Some(data)) if socket.used_bytes < BUFFER_BYTES => {
                 socket.used_bytes += data.len() + OVERHEAD_BYTES;
                 socket.unread.push_back((from, data.to_vec()));
             }
+            // Only a connected socket learns of a closed port.
             (Some(socket), None) => socket.is_refused = socket.peer.is_some(),
             (None, Some(_)) => self.send(to, from, None),
             _ => {}
@@ -183,14 +204,17 @@ impl Udp {
     }
 
     /// Takes a datagram of another machine. It is dropped if it is damaged, or no UDP.
-    pub(crate) fn receive(&mut self, from: Ip, datagram: &[u8]) {
-        if let Some((content @ [PROTOCOL, is_closed, a, b, c, d, data @ ..], sum)) = datagram.split_last_chunk()
-            && *sum == checksum(content)
-        {
-            let from = Address { ip: from, port: u16::from_be_bytes([*a, *b]) };
-            let to = Address { ip: self.own, port: u16::from_be_bytes([*c, *d]) };
-            self.deliver(from, to, (*is_closed == 0).then_some(data));
+    pub(crate) fn receive(&mut self, from_ip: Ip, datagram: &[u8]) {
+        let Some((content, sum)) = datagram.split_last_chunk() else { return };
+        let Some((header, data)) = content.split_first_chunk() else { return };
+        let [PROTOCOL, is_report, from_high, from_low, to_high, to_low] = *header else { return };
+        if *sum != checksum(content) {
+            return;
         }
+
+        let from = Address { ip: from_ip, port: u16::from_be_bytes([from_high, from_low]) };
+        let to = Address { ip: self.own_ip, port: u16::from_be_bytes([to_high, to_low]) };
+        self.deliver(from, to, if is_report == 0 { Some(data) } else { None });
     }
 
     /// Returns the datagrams to send, with the addresses of their receivers.
@@ -200,7 +224,7 @@ impl Udp {
 
     pub(crate) fn close(&mut self, id: SocketId) {
         if let Some(socket) = self.sockets.remove(&id) {
-            self.freed.add(socket.at.port);
+            self.freed.add(socket.local.port);
         }
     }
 
@@ -217,7 +241,7 @@ mod tests {
     const SERVER: Address = Address { ip: 0x0a00_0002, port: 53 };
 
     fn carry(from: &mut Udp, to: &mut Udp) {
-        from.take_datagrams().iter().for_each(|(_, datagram)| to.receive(from.own, datagram));
+        from.take_datagrams().iter().for_each(|(_, datagram)| to.receive(from.own_ip, datagram));
     }
 
     #[test]
@@ -226,16 +250,16 @@ mod tests {
         let (client, server) = (one.open(Address::default()).unwrap(), other.open(SERVER).unwrap());
         one.write(client, Some(SERVER), b"hello").unwrap();
         let (_, datagram) = one.take_datagrams().remove(0);
-        for place in 0..datagram.len() {
+        for offset in 0..datagram.len() {
             let mut damaged = datagram.clone();
-            damaged[place] ^= 1;
-            other.receive(one.own, &damaged);
+            damaged[offset] ^= 1;
+            other.receive(one.own_ip, &damaged);
         }
         assert_eq!(other.read(server, 9), Err(Errno::Again.into()));
-        (0..1000).for_each(|_| other.receive(one.own, &datagram));
+        (0..1000).for_each(|_| other.receive(one.own_ip, &datagram));
         assert_eq!(
             other.read(server, 4),
-            Ok((Address { ip: one.own, port: *EPHEMERAL_PORTS.start() }, b"hell".to_vec()))
+            Ok((Address { ip: one.own_ip, port: *EPHEMERAL_PORTS.start() }, b"hell".to_vec()))
         );
         assert_eq!(std::iter::from_fn(|| other.read(server, 9).ok()).count(), 275, "the buffer was full");
     }

@@ -1,4 +1,10 @@
-//! The Unix sockets of a machine. A message is in the buffer of its receiver as soon as it is sent.
+//! The Unix domain sockets of a machine, with the results and errors of Linux (`unix(7)`). `sockets` calls them.
+//!
+//! Each socket is an [`End`]. Nothing travels: a send puts its bytes into the receiver's buffer at once, and a
+//! `connect` creates the listener's end at once. No call waits: it fails with `EAGAIN` instead.
+//!
+//! A message can carry descriptors (`SCM_RIGHTS`). The kernel keeps those, and the message has only the number of that
+//! *parcel*.
 
 use crate::errno::{Errno, SyscallResult};
 use std::collections::{BTreeMap, VecDeque};
@@ -7,6 +13,8 @@ use std::collections::{BTreeMap, VecDeque};
 pub(super) const BUFFER_BYTES: usize = 212_992;
 /// The room that a message takes in the buffer beside its data.
 const OVERHEAD_BYTES: usize = 768;
+/// The longest message is this much shorter than the sender's buffer.
+const RESERVED_BYTES: usize = 32;
 
 /// The type of a socket, with its number on Linux.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -14,7 +22,7 @@ pub(crate) enum Kind {
     #[default]
     Stream = 1,
     Datagram = 2,
-    /// A connection that keeps the borders of messages.
+    /// A connection that keeps the boundaries of messages.
     SeqPacket = 5,
 }
 
@@ -27,7 +35,7 @@ pub(crate) struct Path {
     pub(crate) inode: Option<usize>,
 }
 
-/// The place at which others find a socket. A file keeps its socket when it gets another name.
+/// Identifies a bound socket: the inode of its file, which survives a rename, or its abstract name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Key {
     File(usize),
@@ -66,9 +74,9 @@ pub(super) struct End {
     pub(super) name: Vec<u8>,
     key: Option<Key>,
     pub(super) peer: Option<Peer>,
-    /// The most connections that wait, if it listens.
+    /// The most connections in `accept_queue`, if it listens.
     backlog: Option<usize>,
-    waiting: VecDeque<UnixId>,
+    accept_queue: VecDeque<UnixId>,
     /// A stream appends to the last message, unless that message or the new bytes carry descriptors.
     unread: VecDeque<Message>,
     used_bytes: usize,
@@ -78,7 +86,7 @@ pub(super) struct End {
     receiver: Option<UnixId>,
     pub(super) has_stopped_reading: bool,
     has_stopped_writing: bool,
-    /// The error that the program has not heard of.
+    /// The error that the program has not been given yet.
     pub(super) failure: Option<Errno>,
 }
 
@@ -91,11 +99,11 @@ impl End {
 /// All Unix sockets of a machine.
 #[derive(Debug, Default)]
 pub(super) struct Unix {
-    opened: u64,
+    last_id: u64,
     ends: BTreeMap<UnixId, End>,
     bound: BTreeMap<Key, UnixId>,
     /// The parcels of messages that were read or dropped. The kernel takes them.
-    pub(super) arrived: Vec<u64>,
+    pub(super) arrived_parcels: Vec<u64>,
 }
 
 impl Unix {
@@ -104,9 +112,9 @@ impl Unix {
     }
 
     pub(super) fn open(&mut self, kind: Kind, pid: u32) -> UnixId {
-        self.opened += 1;
-        self.ends.insert(UnixId(self.opened), End { kind, pid, capacity: BUFFER_BYTES, ..End::default() });
-        UnixId(self.opened)
+        self.last_id += 1;
+        self.ends.insert(UnixId(self.last_id), End { kind, pid, capacity: BUFFER_BYTES, ..End::default() });
+        UnixId(self.last_id)
     }
 
     /// Gives a socket a name. The machine chooses an abstract one in place of an empty one.
@@ -120,7 +128,8 @@ impl Unix {
         }
         self.bound.insert(key.clone(), id);
         let end = self.end(id);
-        (end.name, end.key) = (path.text, Some(key));
+        end.name = path.text;
+        end.key = Some(key);
         Ok(())
     }
 
@@ -138,44 +147,48 @@ impl Unix {
         if self.ends[&id].kind == kind { Ok(id) } else { Err(Errno::WrongType.into()) }
     }
 
-    fn point(&mut self, from: UnixId, to: UnixId) {
+    fn set_peer(&mut self, from: UnixId, to: UnixId) {
         let End { name, pid, .. } = &self.ends[&to];
         self.end(from).peer = Some(Peer { id: to, name: name.clone(), pid: *pid });
     }
 
     /// Connects two sockets with each other.
     pub(super) fn join(&mut self, one: UnixId, other: UnixId) {
-        self.point(one, other);
-        self.point(other, one);
+        self.set_peer(one, other);
+        self.set_peer(other, one);
     }
 
     pub(super) fn connect(&mut self, id: UnixId, path: &Path) -> SyscallResult {
         let kind = self.end(id).kind;
         let found = self.find(path, kind)?;
         if kind == Kind::Datagram {
-            self.point(id, found);
+            self.set_peer(id, found);
             return Ok(());
         }
-        let (own, listener) = (&self.ends[&id], &self.ends[&found]);
+
+        let own = &self.ends[&id];
+        let listener = &self.ends[&found];
         match listener.backlog.filter(|_| !listener.has_stopped_reading) {
             None => return Err(Errno::Refused.into()),
-            Some(backlog) if listener.waiting.len() > backlog => return Err(Errno::Again.into()),
+            Some(backlog) if listener.accept_queue.len() > backlog => return Err(Errno::Again.into()),
             _ if own.peer.is_some() => return Err(Errno::IsConnected.into()),
             _ if own.backlog.is_some() => return Err(Errno::Invalid.into()),
             _ => {}
         }
+
+        // The new end has the name and the process of its listener.
         let name = listener.name.clone();
         let accepted = self.open(kind, listener.pid);
         self.end(accepted).name = name;
         self.join(id, accepted);
-        self.end(found).waiting.push_back(accepted);
+        self.end(found).accept_queue.push_back(accepted);
         Ok(())
     }
 
     pub(super) fn accept(&mut self, id: UnixId) -> SyscallResult<UnixId> {
         let end = self.end(id);
-        let waits = end.backlog.is_some() && !end.has_stopped_reading;
-        Ok(end.waiting.pop_front().ok_or(if waits { Errno::Again } else { Errno::Invalid })?)
+        let is_listening = end.backlog.is_some() && !end.has_stopped_reading;
+        Ok(end.accept_queue.pop_front().ok_or(if is_listening { Errno::Again } else { Errno::Invalid })?)
     }
 
     /// Whether a read, an accept or a write returns at once.
@@ -185,30 +198,33 @@ impl Unix {
             let receiver = end.receiver.and_then(|receiver| self.ends.get(&receiver));
             return end.has_stopped_writing || receiver.is_none_or(|receiver| receiver.used_bytes < end.capacity);
         }
-        end.has_stopped_reading || end.failure.is_some() || !end.unread.is_empty() || !end.waiting.is_empty()
+        end.has_stopped_reading || end.failure.is_some() || !end.unread.is_empty() || !end.accept_queue.is_empty()
     }
 
-    /// Returns the name of the sender and the next message, or up to `most` bytes of a stream.
-    pub(super) fn receive(&mut self, id: UnixId, most: usize, peeks: bool) -> SyscallResult<(Vec<u8>, Vec<u8>)> {
+    /// Returns the name of the sender and the next message, or up to `max_len` bytes of a stream.
+    pub(super) fn receive(&mut self, id: UnixId, max_len: usize, peeks: bool) -> SyscallResult<(Vec<u8>, Vec<u8>)> {
         let end = self.end(id);
-        let (overhead, is_stream) = (end.overhead(), end.kind == Kind::Stream);
+        let overhead = end.overhead();
+        let is_stream = end.kind == Kind::Stream;
         let Some(Message { sender, bytes, parcel }) = end.unread.front_mut() else {
             return match end.failure.take() {
                 Some(failure) => Err(failure.into()),
                 None if end.peer.is_none() && is_stream => Err(Errno::Invalid.into()),
                 None if end.peer.is_none() && end.kind == Kind::SeqPacket => Err(Errno::NotConnected.into()),
+                // No bytes mean the end of the stream.
                 None if end.has_stopped_reading => Ok(Default::default()),
                 None => Err(Errno::Again.into()),
             };
         };
-        let count = if is_stream { most.min(bytes.len()) } else { bytes.len() };
+
+        let count = if is_stream { max_len.min(bytes.len()) } else { bytes.len() };
         let message = (sender.clone(), bytes.make_contiguous()[..count].to_vec());
         if !peeks {
             bytes.drain(..count);
             let parcel = parcel.take();
             end.used_bytes -= count + overhead;
             end.unread.pop_front_if(|message| message.bytes.is_empty());
-            self.arrived.extend(parcel);
+            self.arrived_parcels.extend(parcel);
         }
         Ok(message)
     }
@@ -224,6 +240,7 @@ impl Unix {
             (Kind::Datagram, Some(path), _) => self.find(path, end.kind),
             (_, _, None) => Err(Errno::NotConnected.into()),
             (_, _, Some(peer)) if self.ends.contains_key(&peer) => Ok(peer),
+            // The peer of a datagram socket has closed.
             _ => {
                 self.end(id).peer = None;
                 Err(Errno::Refused.into())
@@ -242,25 +259,29 @@ impl Unix {
         let receiver = self.receiver(id, to)?;
         let end = self.end(id);
         end.receiver = Some(receiver);
-        let (name, capacity, is_stream) = (end.name.clone(), end.capacity, end.kind == Kind::Stream);
+        let name = end.name.clone();
+        let capacity = end.capacity;
+        let is_stream = end.kind == Kind::Stream;
+
         let other = self.end(receiver);
-        let room = capacity.saturating_sub(other.used_bytes);
+        let space = capacity.saturating_sub(other.used_bytes);
         match bytes.len() {
             0 if is_stream => {
-                self.arrived.extend(parcel);
+                self.arrived_parcels.extend(parcel);
                 return Ok(0);
             }
-            len if !is_stream && len > capacity - 32 => return Err(Errno::MessageSize.into()),
+            len if !is_stream && len > capacity - RESERVED_BYTES => return Err(Errno::MessageSize.into()),
             _ if other.peer.as_ref().is_some_and(|peer| peer.id != id) => return Err(Errno::NotPermitted.into()),
             _ if other.has_stopped_reading => return Err(Errno::BrokenPipe.into()),
-            _ if room == 0 => return Err(Errno::Again.into()),
+            _ if space == 0 => return Err(Errno::Again.into()),
             _ => {}
         }
-        let bytes = if is_stream { &bytes[..room.min(bytes.len())] } else { bytes };
+
+        let bytes = if is_stream { &bytes[..space.min(bytes.len())] } else { bytes };
         other.used_bytes += bytes.len() + other.overhead();
-        match other.unread.back_mut().filter(|last| is_stream && last.parcel.or(parcel).is_none()) {
-            Some(last) => last.bytes.extend(bytes),
-            None => other.unread.push_back(Message { sender: name, bytes: bytes.to_vec().into(), parcel }),
+        match other.unread.back_mut() {
+            Some(last) if is_stream && last.parcel.is_none() && parcel.is_none() => last.bytes.extend(bytes),
+            _ => other.unread.push_back(Message { sender: name, bytes: bytes.to_vec().into(), parcel }),
         }
         Ok(bytes.len())
     }
@@ -282,23 +303,27 @@ impl Unix {
         }
     }
 
-    /// Closes a socket. Its peer gets a reset if it has not read everything.
+    /// Closes a socket. If it has unread bytes, its peer gets a reset.
     pub(super) fn close(&mut self, id: UnixId) {
-        self.release(id, false);
+        self.close_end(id, false);
     }
 
-    fn release(&mut self, id: UnixId, resets: bool) {
+    fn close_end(&mut self, id: UnixId, always_resets: bool) {
         self.shut_down(id, true, true);
-        if (resets || !self.end(id).unread.is_empty())
+        if (always_resets || !self.end(id).unread.is_empty())
             && let Some(other) = self.other_end(id)
         {
             other.failure = Some(Errno::Reset);
         }
-        let End { key, waiting, unread, .. } = self.ends.remove(&id).expect("a socket is closed once");
-        self.arrived.extend(unread.iter().filter_map(|message| message.parcel));
+        let End { key, accept_queue, unread, .. } = self.ends.remove(&id).expect("a socket is closed once");
+        self.arrived_parcels.extend(unread.iter().filter_map(|message| message.parcel));
         if let Some(key) = key {
             self.bound.remove(&key);
         }
-        waiting.into_iter().for_each(|connection| self.release(connection, true));
+
+        // The connections that nobody has accepted are reset.
+        for connection in accept_queue {
+            self.close_end(connection, true);
+        }
     }
 }

@@ -1,10 +1,14 @@
-//! Implements `bind`, `listen` and `connect` for the sockets of Linux.
+//! Implements `bind`, `listen` and `connect` for the sockets that a program has created with Linux's `socket` call.
+//!
+//! Such a [`Socket`] begins without an address. These calls give it one, and create the *underlying* socket of `tcp` or
+//! `udp` that does its work. Its [`State`] has the id of that one. A [`Name`] is an address as the program sees it, and
+//! an [`Address`] has the IP address as one of the numbers in [`ip`].
 
-use super::options::{IPV6_ONLY, LISTENS, REUSES_ADDRESS, REUSES_PORT};
+use super::options::{IPV6_V6ONLY, SO_ACCEPTCONN, SO_REUSEADDR, SO_REUSEPORT};
 use super::{Family, Kind, Name, Socket, State};
 use crate::errno::{Errno, SyscallResult};
 use crate::nanos::Nanos;
-use crate::net::ip::{self, ALL_4, ALL_6, is_wildcard, localhost_of, overlap};
+use crate::net::ip::{self, ANY, ANY_V4, ANY_V6, is_wildcard, localhost_of, overlap};
 use crate::net::tcp::{Address, BACKLOG, SocketId};
 use crate::net::{Network, Stack};
 
@@ -12,18 +16,19 @@ impl Socket {
     /// Returns the wildcard that covers all addresses that it can have.
     fn wildcard(&self) -> ip::Ip {
         match self.family {
-            Family::Ip6 if self.is_on(IPV6_ONLY) => ALL_6,
-            Family::Ip6 => 0,
-            _ => ALL_4,
+            Family::Ip6 if self.is_on(IPV6_V6ONLY) => ANY_V6,
+            Family::Ip6 => ANY,
+            _ => ANY_V4,
         }
     }
 
-    /// Returns an address as a number. `otherwise` is the error if no machine has it.
-    fn address(&self, name: &Name, otherwise: Errno) -> SyscallResult<Address> {
+    /// Converts a name. Fails with `if_unreachable` for an IP address that this socket cannot use.
+    fn parse_name(&self, name: &Name, if_unreachable: Errno) -> SyscallResult<Address> {
         match name {
-            Name::Ip(at) if at.is_ipv6() == (self.family == Family::Ip6) => {
-                let ip = ip::number(at.ip()).filter(|ip| overlap(*ip, self.wildcard())).ok_or(otherwise)?;
-                Ok(Address { ip, port: at.port() })
+            Name::Ip(address) if address.is_ipv6() == (self.family == Family::Ip6) => {
+                let ip =
+                    ip::from_ip_addr(address.ip()).filter(|ip| overlap(*ip, self.wildcard())).ok_or(if_unreachable)?;
+                Ok(Address { ip, port: address.port() })
             }
             _ => Err(Errno::WrongFamily.into()),
         }
@@ -31,40 +36,50 @@ impl Socket {
 }
 
 impl Stack {
-    fn own_address(&self, socket: &Socket) -> Option<Address> {
+    fn local_address(&self, socket: &Socket) -> Option<Address> {
         match socket.state {
             State::New | State::Unix(_) => None,
-            State::Bound(at) => Some(at),
-            State::Udp(udp) => self.udp.addresses(udp).ok().map(|[own, _]| own),
-            state => self.tcp.addresses(state.tcp()?).ok().map(|[own, _]| own),
+            State::Bound(address) => Some(address),
+            State::Udp(udp) => self.udp.addresses(udp).ok().map(|[local, _]| local),
+            state => self.tcp.addresses(state.tcp()?).ok().map(|[local, _]| local),
         }
     }
 
     /// Fails if another socket has an address, and the two may not share it. Fails with `NotSupported` if Linux would spread the
     /// connections or datagrams over both.
-    fn check_sharing(&self, socket: &Socket, at: Address) -> SyscallResult {
-        let has_it = |own: Address| own.port == at.port && overlap(own.ip, at.ip);
-        let others = self.table.sockets.values().filter(|other| at.port != 0 && other.kind == socket.kind);
-        for other in others.filter(|other| self.own_address(other).is_some_and(has_it)) {
-            let both = |option| socket.is_on(option) && other.is_on(option);
+    fn check_sharing(&self, socket: &Socket, address: Address) -> SyscallResult {
+        if address.port == 0 {
+            return Ok(());
+        }
+
+        let collides = |local: Address| local.port == address.port && overlap(local.ip, address.ip);
+        for other in self.table.sockets.values() {
+            if other.kind != socket.kind || !self.local_address(other).is_some_and(collides) {
+                continue;
+            }
+            let both_have = |option| socket.is_on(option) && other.is_on(option);
             match other.state {
-                State::Bound(_) if !both(REUSES_ADDRESS) && !both(REUSES_PORT) => {
+                State::Bound(_) if !both_have(SO_REUSEADDR) && !both_have(SO_REUSEPORT) => {
                     return Err(Errno::AddressInUse.into());
                 }
-                State::Listening(_) | State::Udp(_) if both(REUSES_PORT) => return Err(Errno::NotSupported.into()),
-                State::Udp(_) if both(REUSES_ADDRESS) => return Err(Errno::NotSupported.into()),
+                State::Listening(_) | State::Udp(_) if both_have(SO_REUSEPORT) => {
+                    return Err(Errno::NotSupported.into());
+                }
+                State::Udp(_) if both_have(SO_REUSEADDR) => return Err(Errno::NotSupported.into()),
                 _ => {}
             }
         }
         Ok(())
     }
 
-    fn bind_ip(&mut self, id: SocketId, at: Address) -> SyscallResult<State> {
+    fn bind_ip(&mut self, id: SocketId, address: Address) -> SyscallResult<State> {
         let socket = self.socket(id)?.clone();
-        self.check_sharing(&socket, at)?;
+        self.check_sharing(&socket, address)?;
         let state = match socket.kind {
-            Kind::Datagram => State::Udp(self.udp.open(at)?),
-            _ => State::Bound(self.tcp.address_to_bind(at, socket.is_on(REUSES_ADDRESS) || socket.is_on(REUSES_PORT))?),
+            Kind::Datagram => State::Udp(self.udp.open(address)?),
+            _ => State::Bound(
+                self.tcp.address_to_bind(address, socket.is_on(SO_REUSEADDR) || socket.is_on(SO_REUSEPORT))?,
+            ),
         };
         self.socket(id)?.state = state;
         Ok(state)
@@ -84,31 +99,32 @@ impl Stack {
         match (socket.state, name) {
             (State::Unix(unix), Name::Unix(path)) => self.table.unix.bind(unix, path),
             (State::New, name) => {
-                let at = socket.address(&name, Errno::AddressNotAvailable)?;
-                let ip = if at.ip == ALL_6 { socket.wildcard() } else { at.ip };
-                self.bind_ip(id, Address { ip, ..at }).map(drop)
+                let address = socket.parse_name(&name, Errno::AddressNotAvailable)?;
+                let ip = if address.ip == ANY_V6 { socket.wildcard() } else { address.ip };
+                self.bind_ip(id, Address { ip, ..address }).map(drop)
             }
             _ => Err(Errno::Invalid.into()),
         }
     }
 
-    /// Returns the state of a socket, after it has got a free port if it had none.
-    fn bound(&mut self, id: SocketId) -> SyscallResult<State> {
+    /// Binds a socket to a free port, unless it has an address. Returns its state.
+    fn ensure_bound(&mut self, id: SocketId) -> SyscallResult<State> {
         let socket = self.socket(id)?;
-        let (state, ip) = (socket.state, socket.wildcard());
+        let state = socket.state;
+        let ip = socket.wildcard();
         if state == State::New { self.bind_ip(id, Address { ip, port: 0 }) } else { Ok(state) }
     }
 
     pub(super) fn bound_udp(&mut self, id: SocketId) -> SyscallResult<SocketId> {
-        let State::Udp(udp) = self.bound(id)? else { unreachable!("only a socket of UDP is asked") };
+        let State::Udp(udp) = self.ensure_bound(id)? else { unreachable!("only a socket of UDP is asked") };
         Ok(udp)
     }
 
     /// Returns the address that a socket reaches with a name. A wildcard stands for the machine itself.
     pub(super) fn destination(&mut self, id: SocketId, name: &Name) -> SyscallResult<Address> {
-        let to = self.socket(id)?.address(name, Errno::NetworkUnreachable)?;
-        match self.own_address(&self.table.sockets[&id]) {
-            Some(own) if own.ip != 0 && ip::wildcard_of(own.ip) != ip::wildcard_of(to.ip) => {
+        let to = self.socket(id)?.parse_name(name, Errno::NetworkUnreachable)?;
+        match self.local_address(&self.table.sockets[&id]) {
+            Some(local) if local.ip != ANY && ip::wildcard_of(local.ip) != ip::wildcard_of(to.ip) => {
                 Err(Errno::NetworkUnreachable.into())
             }
             _ if is_wildcard(to.ip) => Ok(Address { ip: localhost_of(to.ip), ..to }),
@@ -116,10 +132,12 @@ impl Stack {
         }
     }
 
-    /// Gives a socket the one of TCP that does its work from now on.
+    /// Gives a socket its underlying TCP socket.
     fn attach(&mut self, id: SocketId, state: State) -> SyscallResult {
         self.socket(id)?.state = state;
-        self.table.owners.extend(state.tcp().map(|tcp| (tcp, id)));
+        if let Some(tcp) = state.tcp() {
+            self.table.owners.insert(tcp, id);
+        }
         self.apply_options(id)
     }
 
@@ -128,17 +146,17 @@ impl Stack {
             return Err(Errno::WrongOperation.into());
         }
         let backlog = backlog.min(BACKLOG);
-        match self.bound(id)? {
+        match self.ensure_bound(id)? {
             State::Unix(unix) => self.table.unix.listen(unix, backlog)?,
             State::Listening(tcp) => self.tcp.set_backlog(tcp, backlog),
-            State::Bound(at) => {
-                let tcp = self.tcp.listen(at)?;
+            State::Bound(address) => {
+                let tcp = self.tcp.listen(address)?;
                 self.tcp.set_backlog(tcp, backlog);
                 self.attach(id, State::Listening(tcp))?;
             }
             _ => return Err(Errno::Invalid.into()),
         }
-        self.socket(id)?.options.insert(LISTENS, 1_u32.to_le_bytes().into());
+        self.socket(id)?.options.insert(SO_ACCEPTCONN, 1_u32.to_le_bytes().into());
         Ok(())
     }
 
@@ -149,13 +167,14 @@ impl Stack {
             (State::Unix(unix), Name::Unix(path)) => return self.table.unix.connect(unix, path),
             (State::Unix(_), _) => return Err(Errno::Invalid.into()),
             (State::Connected(_) | State::Listening(_), _) => return Err(Errno::IsConnected.into()),
-            (State::Dialling(_), _) => {
+            (State::Connecting(_), _) => {
                 self.take_failure(id, now)?;
                 let is_open = self.socket(id)?.state != state;
                 return if is_open { Ok(()) } else { Err(Errno::Already.into()) };
             }
             _ if kind == Kind::Datagram => {
-                let (to, udp) = (self.destination(id, name)?, self.bound_udp(id)?);
+                let to = self.destination(id, name)?;
+                let udp = self.bound_udp(id)?;
                 return self.udp.connect(udp, to);
             }
             (State::Bound(from), _) => {
@@ -168,24 +187,32 @@ impl Stack {
                 self.dial(Address::default(), to, now)?
             }
         };
-        self.attach(id, State::Dialling(tcp))?;
+        self.attach(id, State::Connecting(tcp))?;
         Err(Errno::InProgress.into())
     }
 
-    /// Fails with the error that the program has not heard of. After a failed `connect`, the socket can try again.
+    /// Takes the pending error of a socket, as `SO_ERROR` does. After a failed `connect`, the socket can try again.
     pub(super) fn take_failure(&mut self, id: SocketId, now: Nanos) -> SyscallResult {
         match self.socket(id)?.state {
             State::New | State::Bound(_) | State::Listening(_) => Ok(()),
             State::Connected(tcp) => self.tcp.connected(tcp),
             State::Udp(udp) => self.udp.take_failure(udp),
-            State::Unix(unix) => self.table.unix.end(unix).failure.take().map_or(Ok(()), |errno| Err(errno.into())),
-            State::Dialling(tcp) => {
+            State::Unix(unix) => match self.table.unix.end(unix).failure.take() {
+                Some(errno) => Err(errno.into()),
+                None => Ok(()),
+            },
+            State::Connecting(tcp) => {
                 let result = self.tcp.connected(tcp);
                 if result == Err(Errno::Again.into()) {
                     return Ok(());
                 }
-                self.socket(id)?.state = if result.is_ok() { State::Connected(tcp) } else { State::New };
-                result.inspect_err(|_| self.end(State::Dialling(tcp), now))
+                if result.is_ok() {
+                    self.socket(id)?.state = State::Connected(tcp);
+                } else {
+                    self.socket(id)?.state = State::New;
+                    self.close_underlying(State::Connecting(tcp), now);
+                }
+                result
             }
         }
     }

@@ -1,15 +1,23 @@
-//! Delivers a machine's datagrams to their TCP connections, collects the segments that these send, and runs their timers.
+//! The network side of a machine's TCP: it delivers segments to their connections, collects the segments that these
+//! send, and runs their timers.
+//!
+//! The machine calls `receive` for each arriving datagram, and `tick` when a timer is due. Before the program waits, it
+//! calls `take_datagrams`. A changed connection is only *marked* until then, and is *flushed* at that call: it builds
+//! its segments. A connection within this machine is flushed at once, so its other end sees each change immediately.
+//!
+//! An arriving segment goes to the connection with its [`Route`], the addresses of both ends. Without one, it goes to
+//! a [`TimeWait`] entry, or else to a listener. If there is none either, it is answered with a reset.
 
-use super::connection::{Connection, Stage};
-use super::remnant::Remnant;
+use super::connection::{Connection, State};
 use super::segment::{ACK, RESET, SYN, Segment};
+use super::time_wait::TimeWait;
 use super::{Address, Change, Entry, Ip, Route, SocketId, Sockets};
 use crate::errno::Errno;
 use crate::nanos::Nanos;
-use crate::net::ip::wildcard_of;
+use crate::net::ip::{ANY, wildcard_of};
 
 /// The most closed connections that are remembered.
-const REMNANTS: usize = 4096;
+const TIME_WAITS_MAX: usize = 4096;
 
 impl Sockets {
     /// Takes a datagram of another machine. It is dropped if it is damaged, or makes no sense.
@@ -19,12 +27,12 @@ impl Sockets {
         }
     }
 
-    /// The network says that an address does not exist. Connections that are being opened fail, and others go on trying.
+    /// Fails each `connect` to an address that no machine has. Established connections go on trying.
     pub(crate) fn unreachable(&mut self, to: Ip, now: Nanos) {
-        let is_dialling = |entry: &Entry| entry.connection.stage == Stage::Dialling;
+        let is_connecting = |entry: &Entry| entry.connection.state == State::SynSent;
         let entries = self.connections.iter_mut().filter(|(_, entry)| entry.connection.route.remote.ip == to);
         let mut failed = Vec::new();
-        for (id, entry) in entries.filter(|(_, entry)| is_dialling(entry)) {
+        for (id, entry) in entries.filter(|(_, entry)| is_connecting(entry)) {
             entry.connection.fail(Errno::Unreachable);
             failed.push(*id);
         }
@@ -39,7 +47,7 @@ impl Sockets {
         self.timers.first().map(|(time, _)| *time)
     }
 
-    /// Does what is due.
+    /// Fires the timers that are due.
     pub(crate) fn tick(&mut self, now: Nanos) {
         let due: Vec<_> = self.timers.range(..=(now, SocketId(u32::MAX))).map(|(_, id)| *id).collect();
         for id in due {
@@ -54,7 +62,7 @@ impl Sockets {
     /// Returns the datagrams to send, in order, with the addresses of their receivers. Call it at the end of each turn, so that
     /// one acknowledgement can cover several segments and travel with data.
     pub(crate) fn take_datagrams(&mut self, now: Nanos) -> Vec<(Ip, Vec<u8>)> {
-        self.run_inside(now);
+        self.deliver_local_segments(now);
         for id in std::mem::take(&mut self.remote_to_flush) {
             self.flush(id, now);
         }
@@ -81,30 +89,31 @@ impl Sockets {
         self.connections.insert(id, Entry { connection, listener, timer: None, needs_flush: false });
     }
 
-    /// A connection has changed. If both of its ends are here, the other one learns of it at once, as on Linux.
+    /// Follows up on a change of a connection. If both of its ends are here, the other one learns of it at once, as on Linux.
     pub(super) fn propagate_change(&mut self, id: SocketId, now: Nanos) {
-        self.touch(id, now);
-        self.run_inside(now);
+        self.mark_changed(id, now);
+        self.deliver_local_segments(now);
     }
 
-    /// Remembers that a connection may have something to send.
-    fn touch(&mut self, id: SocketId, now: Nanos) {
+    /// Marks a connection that may have something to send, or may be ready. Also records its event.
+    fn mark_changed(&mut self, id: SocketId, now: Nanos) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
         self.maybe_ready.insert(id);
         if let Some(event) = entry.connection.event.take().filter(|_| !entry.connection.is_local) {
             let Route { local, remote } = entry.connection.route;
-            let port = if entry.connection.is_dialled { remote.port } else { local.port };
+            let port = if entry.connection.is_outgoing { remote.port } else { local.port };
             self.changes.push(Change { peer: remote.ip, port, event });
         }
         if !std::mem::replace(&mut entry.needs_flush, true) {
-            if entry.connection.is_local { &mut self.local_to_flush } else { &mut self.remote_to_flush }.push(id);
+            let queue = if entry.connection.is_local { &mut self.local_to_flush } else { &mut self.remote_to_flush };
+            queue.push(id);
         }
         self.update_timer(id);
-        self.retire(id, now);
+        self.remove_if_ended(id, now);
     }
 
     /// Delivers the segments of this machine to itself, until there are none.
-    fn run_inside(&mut self, now: Nanos) {
+    fn deliver_local_segments(&mut self, now: Nanos) {
         loop {
             if let Some((from, to, segment)) = self.loopback_queue.pop_front() {
                 self.deliver(from, to, &segment, now);
@@ -124,7 +133,7 @@ impl Sockets {
             self.send(route.local.ip, route.remote.ip, segment);
         }
         self.update_timer(id);
-        self.retire(id, now);
+        self.remove_if_ended(id, now);
     }
 
     fn send(&mut self, from: Ip, to: Ip, segment: Segment) {
@@ -144,47 +153,49 @@ impl Sockets {
                 let was_set = self.timers.remove(&(time, id));
                 assert!(was_set, "the machine has the timer of each connection");
             }
-            self.timers.extend(timer.map(|time| (time, id)));
+            if let Some(time) = timer {
+                self.timers.insert((time, id));
+            }
             entry.timer = timer;
         }
     }
 
-    /// Forgets a connection that is over, as far as the program has closed it.
-    fn retire(&mut self, id: SocketId, now: Nanos) {
+    /// Removes the route of a connection that is over. The connection itself stays until the program has closed it.
+    fn remove_if_ended(&mut self, id: SocketId, now: Nanos) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
-        let Some(remnant) = entry.connection.ended(now) else { return };
+        let Some(time_wait) = entry.connection.ended(now) else { return };
         let route = entry.connection.route;
-        entry.connection.stage = Stage::Over;
+        entry.connection.state = State::Closed;
         self.maybe_ready.insert(id);
-        let is_released = entry.connection.is_released;
+        let is_orphan = entry.connection.is_orphan;
         if self.routes.get(&route) == Some(&id) {
             self.routes.remove(&route);
-            if let Some(remnant) = remnant {
-                self.remember(route, remnant, now);
+            if let Some(time_wait) = time_wait {
+                self.add_time_wait(route, time_wait, now);
             }
         }
         self.update_timer(id);
-        if is_released {
+        if is_orphan {
             let timer = self.connections.remove(&id).and_then(|entry| entry.timer);
             assert_eq!(timer, None, "a forgotten connection has no timer");
             self.maybe_ready.remove(&id);
         }
     }
 
-    fn remember(&mut self, route: Route, remnant: Remnant, now: Nanos) {
-        self.expiries.push_back((remnant.expires, route));
-        self.remnants.insert(route, remnant);
-        self.forget(now);
+    fn add_time_wait(&mut self, route: Route, time_wait: TimeWait, now: Nanos) {
+        self.expiries.push_back((time_wait.expires, route));
+        self.time_waits.insert(route, time_wait);
+        self.expire_time_waits(now);
     }
 
     /// Forgets closed connections after a minute, and the oldest ones if there are too many.
-    fn forget(&mut self, now: Nanos) {
+    fn expire_time_waits(&mut self, now: Nanos) {
         while let Some((time, route)) = self.expiries.front().copied()
-            && (time <= now || self.expiries.len() > REMNANTS)
+            && (time <= now || self.expiries.len() > TIME_WAITS_MAX)
         {
             self.expiries.pop_front();
-            if self.remnants.get(&route).is_some_and(|remnant| remnant.expires == time) {
-                self.remnants.remove(&route);
+            if self.time_waits.get(&route).is_some_and(|time_wait| time_wait.expires == time) {
+                self.time_waits.remove(&route);
             }
         }
     }
@@ -192,65 +203,78 @@ impl Sockets {
     fn deliver(&mut self, from: Ip, to: Ip, segment: &Segment, now: Nanos) {
         let route =
             Route { local: Address { port: segment.to, ip: to }, remote: Address { port: segment.from, ip: from } };
-        let is_first = segment.has(SYN) && !segment.has(ACK) && !segment.has(RESET);
+        let is_initial_syn = segment.has(SYN) && !segment.has(ACK) && !segment.has(RESET);
         if let Some(id) = self.routes.get(&route) {
-            return self.deliver_to(*id, segment, now);
+            return self.deliver_to_connection(*id, segment, now);
         }
-        self.forget(now);
-        if let Some(remnant) = self.remnants.get_mut(&route) {
-            let is_new = is_first && segment.sequence != remnant.start;
-            if !is_new && !segment.has(RESET) {
-                let expires = remnant.expires;
-                let answer = remnant.receive(segment, now);
-                if remnant.expires != expires {
-                    self.expiries.push_back((remnant.expires, route));
+
+        // A reset, or a new connection between the same ports, ends the wait of a closed one.
+        self.expire_time_waits(now);
+        if let Some(time_wait) = self.time_waits.get_mut(&route) {
+            let is_new_connection = is_initial_syn && segment.sequence != time_wait.peer_syn_sequence;
+            if !is_new_connection && !segment.has(RESET) {
+                let old_expiry = time_wait.expires;
+                let answer = time_wait.receive(segment, now);
+                if time_wait.expires != old_expiry {
+                    self.expiries.push_back((time_wait.expires, route));
                 }
-                return answer.into_iter().for_each(|answer| self.send(to, from, answer));
+                if let Some(answer) = answer {
+                    self.send(to, from, answer);
+                }
+                return;
             }
-            self.remnants.remove(&route);
+            self.time_waits.remove(&route);
         }
-        match [to, 0, wildcard_of(to)]
-            .into_iter()
-            .find_map(|ip| self.listener_by_address.get(&Address { ip, ..route.local }))
-            .filter(|listener| !self.listeners[listener].options.refuses_connections)
-        {
-            Some(listener) if is_first => self.answer(*listener, route, segment, now),
+
+        match self.find_listener(route.local) {
+            Some(listener) if is_initial_syn => self.answer_syn(listener, route, segment, now),
             _ if segment.has(RESET) => {}
             _ => self.send(to, from, segment.reset()),
         }
     }
 
-    /// Answers the first segment of a connection to a listener.
-    fn answer(&mut self, id: SocketId, route: Route, segment: &Segment, now: Nanos) {
-        let Some(listener) = self.listeners.get(&id).filter(|listener| listener.accept_queue.len() <= listener.backlog)
-        else {
+    /// Returns the listener that takes connections at an address, either by that address or by a wildcard.
+    fn find_listener(&self, local: Address) -> Option<SocketId> {
+        let candidates = [local.ip, ANY, wildcard_of(local.ip)];
+        let id = candidates.into_iter().find_map(|ip| self.listener_by_address.get(&Address { ip, ..local }))?;
+        if self.listeners[id].options.refuses_connections { None } else { Some(*id) }
+    }
+
+    /// Begins a handshake for a listener. If its queue is full, the `SYN` is dropped, and the other end repeats it.
+    fn answer_syn(&mut self, id: SocketId, route: Route, segment: &Segment, now: Nanos) {
+        let Some(listener) = self.listeners.get(&id) else { return };
+        if listener.accept_queue.len() > listener.backlog {
             return;
-        };
+        }
+
         let options = listener.options;
         let connection = self.next_id();
         let start = self.first_sequence(connection);
         let is_local = self.is_own(route.remote.ip);
         self.insert(connection, Connection::new(route, is_local, Some(segment), start, options, now), Some(id));
-        self.touch(connection, now);
+        self.mark_changed(connection, now);
     }
 
-    fn deliver_to(&mut self, id: SocketId, segment: &Segment, now: Nanos) {
+    fn deliver_to_connection(&mut self, id: SocketId, segment: &Segment, now: Nanos) {
         let entry = self.connections.get_mut(&id).expect("a route leads to a connection");
-        let was_answering = entry.connection.stage == Stage::Answering;
+        let was_in_handshake = entry.connection.state == State::SynReceived;
         let listener = entry.listener.and_then(|listener| self.listeners.get_mut(&listener));
-        if was_answering && listener.as_ref().is_some_and(|listener| listener.accept_queue.len() > listener.backlog) {
+        // The handshake cannot end while the listener's queue is full.
+        if was_in_handshake && listener.as_ref().is_some_and(|listener| listener.accept_queue.len() > listener.backlog)
+        {
             return;
         }
         let route = entry.connection.route;
-        let is_refused = entry.connection.receive(segment, now);
-        if was_answering && entry.connection.stage == Stage::Open {
-            entry.connection.is_released = false;
+
+        let needs_reset = entry.connection.receive(segment, now);
+        if was_in_handshake && entry.connection.state == State::Established {
+            entry.connection.is_orphan = false;
             listener.expect("a listener that closes resets its new connections").accept_queue.push_back(id);
             self.maybe_ready.extend(entry.listener);
         }
-        if is_refused {
+        if needs_reset {
             self.send(route.local.ip, route.remote.ip, segment.reset());
         }
-        self.touch(id, now);
+        self.mark_changed(id, now);
     }
 }

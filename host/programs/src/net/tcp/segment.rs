@@ -15,12 +15,12 @@
 //! | 4, 4 | the clock of the sender, and the latest one that it has received, in microseconds |
 //! | 4 | checksum over everything else |
 
-pub(super) use raftbox_event::datagram::wire::{ACK, END, PROBE, RESET, SYN};
+pub(super) use raftbox_event::datagram::wire::{ACK, END as FIN, PROBE, RESET, SYN};
 use raftbox_event::datagram::wire::{HEADER, PROTOCOL};
 use xxhash_rust::xxh3::Xxh3;
 
-/// The place of the checksum.
-const CHECKSUM: usize = HEADER - 4;
+/// The offset of the checksum.
+const CHECKSUM_OFFSET: usize = HEADER - 4;
 
 /// A TCP segment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -50,19 +50,19 @@ impl Segment {
         self.flags & flag != 0
     }
 
-    /// Returns how far the segment moves the sequence number. The start and the end of a connection count as a byte.
+    /// Returns how far the segment moves the sequence number. A `SYN` and a `FIN` each count as a byte.
     pub(super) fn length(&self) -> u64 {
-        self.bytes.len() as u64 + u64::from(self.has(SYN)) + u64::from(self.has(END))
+        self.bytes.len() as u64 + u64::from(self.has(SYN)) + u64::from(self.has(FIN))
     }
 
     /// Returns the reset that answers this segment, because its connection does not exist.
     pub(super) fn reset(&self) -> Self {
-        let ends = Self { from: self.to, to: self.from, ..Self::default() };
+        let swapped_ports = Self { from: self.to, to: self.from, ..Self::default() };
         if self.has(ACK) {
-            Self { flags: RESET, sequence: self.expected, ..ends }
+            Self { flags: RESET, sequence: self.expected, ..swapped_ports }
         } else {
             let flags = RESET | ACK | (self.flags & SYN);
-            Self { flags, expected: self.sequence.wrapping_add(self.length()), ..ends }
+            Self { flags, expected: self.sequence.wrapping_add(self.length()), ..swapped_ports }
         }
     }
 
@@ -79,14 +79,14 @@ impl Segment {
         }
         datagram.extend(&self.bytes);
         let sum = checksum(&datagram);
-        datagram[CHECKSUM..HEADER].copy_from_slice(&sum);
+        datagram[CHECKSUM_OFFSET..HEADER].copy_from_slice(&sum);
         datagram
     }
 
     /// Decodes a datagram. Returns nothing if it is damaged, or no segment.
     pub(super) fn decode(datagram: &[u8]) -> Option<Self> {
         let (header, bytes) = datagram.split_at_checked(HEADER)?;
-        if header[0] != PROTOCOL || header[CHECKSUM..] != checksum(datagram) {
+        if header[0] != PROTOCOL || header[CHECKSUM_OFFSET..] != checksum(datagram) {
             return None;
         }
         let mut rest = &header[2..];
@@ -115,7 +115,7 @@ fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
 /// Returns the checksum of a datagram, whatever its own checksum is.
 fn checksum(datagram: &[u8]) -> [u8; 4] {
     let mut sum = Xxh3::new();
-    sum.update(&datagram[..CHECKSUM]);
+    sum.update(&datagram[..CHECKSUM_OFFSET]);
     sum.update(&datagram[HEADER..]);
     let [_, _, _, _, last @ ..] = sum.digest().to_be_bytes();
     last
@@ -131,13 +131,13 @@ pub(super) fn describe(datagram: &[u8]) -> Option<(String, bool)> {
         0 if segment.has(RESET) => "reset".into(),
         _ if segment.has(SYN) && segment.has(ACK) => format!("accept :{}", segment.from),
         _ if segment.has(SYN) => format!("connect :{}", segment.to),
-        0 if segment.has(END) => "end".into(),
+        0 if segment.has(FIN) => "end".into(),
         0 => return Some((if segment.has(PROBE) { "probe" } else { "ok" }.into(), false)),
         count => {
             let plural = if count == 1 { "" } else { "s" };
             let end = match segment.flags {
                 flags if flags & RESET != 0 => ", reset",
-                flags if flags & END != 0 => ", end",
+                flags if flags & FIN != 0 => ", end",
                 _ => "",
             };
             format!("{count} byte{plural}{end}")
@@ -152,7 +152,7 @@ mod tests {
 
     fn example() -> Segment {
         Segment {
-            flags: ACK | END,
+            flags: ACK | FIN,
             from: 40_000,
             to: 7000,
             sequence: u64::MAX - 3,
@@ -169,11 +169,11 @@ mod tests {
     fn a_segment_survives_its_binary_form_and_each_damage_is_noticed() {
         let datagram = example().encode();
         assert_eq!(Segment::decode(&datagram), Some(example()));
-        for place in 0..datagram.len() {
+        for offset in 0..datagram.len() {
             let mut damaged = datagram.clone();
-            damaged[place] ^= 0x10;
-            assert_eq!(Segment::decode(&damaged), None, "byte {place}");
-            assert_eq!(Segment::decode(&datagram[..place]), None, "the first {place} bytes");
+            damaged[offset] ^= 0x10;
+            assert_eq!(Segment::decode(&damaged), None, "byte {offset}");
+            assert_eq!(Segment::decode(&datagram[..offset]), None, "the first {offset} bytes");
         }
     }
 
@@ -186,9 +186,9 @@ mod tests {
         assert_eq!(describe(SYN, b""), matters("connect :7000"));
         assert_eq!(describe(SYN | ACK, b""), matters("accept :40000"));
         assert_eq!(describe(ACK, b"x"), matters("1 byte"));
-        assert_eq!(describe(ACK | END, b"xy"), matters("2 bytes, end"));
+        assert_eq!(describe(ACK | FIN, b"xy"), matters("2 bytes, end"));
         assert_eq!(describe(ACK | RESET, b"xy"), matters("2 bytes, reset"));
-        assert_eq!(describe(ACK | END, b""), matters("end"));
+        assert_eq!(describe(ACK | FIN, b""), matters("end"));
         assert_eq!(describe(RESET, b""), matters("reset"));
         assert_eq!(describe(ACK, b""), Some(("ok".to_owned(), false)));
         assert_eq!(describe(ACK | PROBE, b""), Some(("probe".to_owned(), false)));

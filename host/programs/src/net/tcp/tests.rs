@@ -1,4 +1,8 @@
-//! Machines that talk over a small network, which loses, doubles, reorders, delays and damages datagrams.
+//! Tests of TCP, and the small network that they run on. It can lose, duplicate, reorder, delay and damage datagrams.
+//!
+//! A [`Network`] has two machines, [`SERVER`] and [`CLIENT`], and a virtual clock. A test calls their sockets, and lets
+//! time pass with `run`. The network logs each datagram behind the index of its sender. So `"1 connect :7000"` is the
+//! client's `SYN`, and `"0 ok"` a plain acknowledgement of the server.
 
 mod addresses;
 mod chaos;
@@ -9,10 +13,14 @@ use super::ports::mix;
 use super::timers::{MILLISECOND, SECOND};
 use super::*;
 use crate::errno::SyscallError;
+use crate::net::ip::ANY;
 
 const MINUTE: Nanos = Nanos::from_secs(60);
-const SERVER: Ip = 0x0a00_0001;
-const CLIENT: Ip = 0x0a00_0002;
+/// The indexes of the two machines.
+const SERVER: usize = 0;
+const CLIENT: usize = 1;
+const SERVER_IP: Ip = 0x0a00_0001;
+const CLIENT_IP: Ip = 0x0a00_0002;
 
 fn at(ip: Ip, port: u16) -> Address {
     Address { port, ip }
@@ -30,6 +38,18 @@ impl Random {
         self.0 = self.0.wrapping_add(1);
         mix(self.0) % end
     }
+
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[usize::try_from(self.below(choices.len() as u64)).unwrap()]
+    }
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Fault {
+    Loss,
+    Duplicate,
+    Damage,
+    Delay,
 }
 
 /// The server, the client, and the network between them.
@@ -38,12 +58,12 @@ struct Network {
     now: Nanos,
     random: Random,
     /// The datagrams on their way, by the time of their arrival and their number: the receiver's index, and the bytes.
-    on_way: BTreeMap<(Nanos, usize), (usize, Vec<u8>)>,
+    in_flight: BTreeMap<(Nanos, usize), (usize, Vec<u8>)>,
     /// Everything that was sent: the time, the sender's index, and the description.
     log: Vec<(Nanos, usize, String)>,
     is_cut: bool,
-    /// The chance that something happens to a datagram, in percent.
-    trouble: u64,
+    /// The chance that a fault hits a datagram, in percent.
+    fault_percent: u64,
     /// The least and the most time that a datagram needs.
     latency: (Nanos, Nanos),
 }
@@ -51,39 +71,49 @@ struct Network {
 impl Network {
     fn new(seed: u64) -> Self {
         Self {
-            machines: [Sockets::new(SERVER, 0), Sockets::new(CLIENT, 0)],
+            machines: [Sockets::new(SERVER_IP, 0), Sockets::new(CLIENT_IP, 0)],
             now: SECOND,
             random: Random(mix(seed)),
-            on_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             log: Vec::new(),
             is_cut: false,
-            trouble: 0,
+            fault_percent: 0,
             latency: (MILLISECOND, MILLISECOND),
         }
     }
 
-    /// Ends the turn of all machines.
+    /// Takes the datagrams that the machines want to send, and puts them on their way.
     fn send(&mut self) {
         for sender in 0..2 {
             for (to, datagram) in self.machines[sender].take_datagrams(self.now) {
-                let receiver = usize::from(to == CLIENT);
-                assert_eq!((receiver, [SERVER, CLIENT].contains(&to)), (1 - sender, true), "sent to {to:x}");
+                let receiver = usize::from(to == CLIENT_IP);
+                assert_eq!((receiver, [SERVER_IP, CLIENT_IP].contains(&to)), (1 - sender, true), "sent to {to:x}");
                 self.log.push((self.now, sender, describe(&datagram).unwrap().0));
-                let fate = if self.random.below(100) < self.trouble { self.random.below(4) } else { 9 };
-                let copies = if self.is_cut || fate == 0 { 0 } else { 1 + usize::from(fate == 1) };
+                let fault = self.draw_fault();
+                let copies = match fault {
+                    _ if self.is_cut => 0,
+                    Some(Fault::Loss) => 0,
+                    Some(Fault::Duplicate) => 2,
+                    _ => 1,
+                };
                 for copy in 0..copies {
                     let mut datagram = datagram.clone();
-                    if fate == 2 {
-                        let place = self.random.below(datagram.len() as u64);
-                        datagram[usize::try_from(place).unwrap()] ^= 1 << self.random.below(8);
+                    if fault == Some(Fault::Damage) {
+                        let offset = self.random.below(datagram.len() as u64);
+                        datagram[usize::try_from(offset).unwrap()] ^= 1 << self.random.below(8);
                     }
                     let (least, most) = self.latency;
-                    let late = if fate == 3 { 50 * most } else { Nanos::ZERO };
+                    let late = if fault == Some(Fault::Delay) { 50 * most } else { Nanos::ZERO };
                     let time = self.now + least + Nanos::new(self.random.below((most - least).as_nanos() + 1)) + late;
-                    self.on_way.insert((time, 2 * self.log.len() + copy), (receiver, datagram));
+                    self.in_flight.insert((time, 2 * self.log.len() + copy), (receiver, datagram));
                 }
             }
         }
+    }
+
+    fn draw_fault(&mut self) -> Option<Fault> {
+        let faults = [Fault::Loss, Fault::Duplicate, Fault::Damage, Fault::Delay];
+        if self.random.below(100) < self.fault_percent { Some(self.random.pick(&faults)) } else { None }
     }
 
     /// Lets time pass.
@@ -91,15 +121,17 @@ impl Network {
         let end = self.now + time;
         self.send();
         loop {
-            let arrival = self.on_way.keys().next().map(|(time, _)| *time);
+            let arrival = self.in_flight.keys().next().map(|(time, _)| *time);
             let timers = self.machines.iter().filter_map(Sockets::next_timer);
             let Some(next) = timers.chain(arrival).min().filter(|next| *next <= end) else { break };
             self.now = self.now.max(next);
             if arrival == Some(next) {
-                let (_, (receiver, datagram)) = self.on_way.pop_first().unwrap();
-                self.machines[receiver].receive([CLIENT, SERVER][receiver], &datagram, self.now);
+                let (_, (receiver, datagram)) = self.in_flight.pop_first().unwrap();
+                self.machines[receiver].receive([CLIENT_IP, SERVER_IP][receiver], &datagram, self.now);
             } else {
-                self.machines.iter_mut().for_each(|machine| machine.tick(self.now));
+                for machine in &mut self.machines {
+                    machine.tick(self.now);
+                }
             }
             self.send();
         }
@@ -107,20 +139,21 @@ impl Network {
     }
 
     fn reboot_server(&mut self) {
-        let boot = self.machines[0].boot + 1;
-        self.machines[0] = Sockets::new(SERVER, boot);
+        let boot = self.machines[SERVER].boot + 1;
+        self.machines[SERVER] = Sockets::new(SERVER_IP, boot);
     }
 
     /// Connects the client to port 7000 of the server. Returns the socket of the server, that of the client, and the listener.
     fn connect(&mut self) -> [SocketId; 3] {
-        let listener = self.machines[0].listen(at(0, 7000)).unwrap();
-        let client = self.machines[1].dial(None, at(SERVER, 7000), self.now).unwrap();
-        assert_eq!(self.machines[1].connected(client), failed(Errno::Again));
+        let listener = self.machines[SERVER].listen(at(ANY, 7000)).unwrap();
+        let client = self.machines[CLIENT].dial(None, at(SERVER_IP, 7000), self.now).unwrap();
+        assert_eq!(self.machines[CLIENT].connected(client), failed(Errno::Again));
         self.run(5 * MILLISECOND);
-        assert_eq!(self.machines[1].connected(client), Ok(()));
-        [self.machines[0].accept(listener).unwrap(), client, listener]
+        assert_eq!(self.machines[CLIENT].connected(client), Ok(()));
+        [self.machines[SERVER].accept(listener).unwrap(), client, listener]
     }
 
+    /// Writes to a socket, and lets the bytes arrive.
     fn write(&mut self, machine: usize, socket: SocketId, bytes: &[u8]) -> SyscallResult<usize> {
         let count = self.machines[machine].write(socket, bytes, self.now);
         self.run(5 * MILLISECOND);
@@ -137,7 +170,8 @@ impl Network {
         log.map(|(time, _, text)| ((time - since).as_nanos() / MILLISECOND.as_nanos(), text)).collect()
     }
 
-    fn texts(&mut self) -> Vec<String> {
+    /// Returns the datagrams since the last call, such as `"1 8 bytes"`.
+    fn take_log(&mut self) -> Vec<String> {
         std::mem::take(&mut self.log).into_iter().map(|(_, sender, text)| format!("{sender} {text}")).collect()
     }
 }
@@ -146,24 +180,24 @@ impl Network {
 fn a_request_and_its_answer_need_few_datagrams() {
     let mut network = Network::new(1);
     let [server, client, listener] = network.connect();
-    assert_eq!(network.texts(), ["1 connect :7000", "0 accept :7000", "1 ok"]);
+    assert_eq!(network.take_log(), ["1 connect :7000", "0 accept :7000", "1 ok"]);
     for _ in 0..2 {
-        assert_eq!(network.machines[1].write(client, b"ques", network.now), Ok(4));
-        assert_eq!(network.write(1, client, b"tion"), Ok(4));
-        assert_eq!(network.read(0, server).unwrap(), b"question");
-        assert_eq!(network.write(0, server, b"answer"), Ok(6));
-        assert_eq!(network.read(1, client).unwrap(), b"answer");
-        assert_eq!(network.read(1, client), failed(Errno::Again));
+        assert_eq!(network.machines[CLIENT].write(client, b"ques", network.now), Ok(4));
+        assert_eq!(network.write(CLIENT, client, b"tion"), Ok(4));
+        assert_eq!(network.read(SERVER, server).unwrap(), b"question");
+        assert_eq!(network.write(SERVER, server, b"answer"), Ok(6));
+        assert_eq!(network.read(CLIENT, client).unwrap(), b"answer");
+        assert_eq!(network.read(CLIENT, client), failed(Errno::Again));
     }
     network.run(SECOND);
-    assert_eq!(network.texts(), ["1 8 bytes", "0 6 bytes", "1 8 bytes", "0 6 bytes", "1 ok"]);
-    network.machines[1].close(client, network.now);
+    assert_eq!(network.take_log(), ["1 8 bytes", "0 6 bytes", "1 8 bytes", "0 6 bytes", "1 ok"]);
+    network.machines[CLIENT].close(client, network.now);
     network.run(5 * MILLISECOND);
-    assert_eq!(network.read(0, server).unwrap(), b"");
-    network.machines[0].close(server, network.now);
+    assert_eq!(network.read(SERVER, server).unwrap(), b"");
+    network.machines[SERVER].close(server, network.now);
     network.run(MINUTE);
-    assert_eq!(network.texts(), ["1 end", "0 ok", "0 end", "1 ok"]);
-    assert_eq!(network.machines[0].accept(listener), failed(Errno::Again));
+    assert_eq!(network.take_log(), ["1 end", "0 ok", "0 end", "1 ok"]);
+    assert_eq!(network.machines[SERVER].accept(listener), failed(Errno::Again));
     assert_eq!(network.machines.each_ref().map(Sockets::next_timer), [None, None]);
     assert_eq!(network.machines.each_ref().map(|machine| machine.connections.len()), [0, 0]);
 }
@@ -172,25 +206,25 @@ fn a_request_and_its_answer_need_few_datagrams() {
 fn a_slow_reader_stops_its_writer() {
     let mut network = Network::new(1);
     let [server, client, _] = network.connect();
-    let bytes: Vec<u8> = (0..8 << 20).map(|place: u32| (place / 3).to_le_bytes()[0]).collect();
+    let bytes: Vec<u8> = (0..8 << 20).map(|offset: u32| (offset / 3).to_le_bytes()[0]).collect();
     let mut written = 0;
-    while let Ok(count) = network.write(1, client, &bytes[written..]) {
+    while let Ok(count) = network.write(CLIENT, client, &bytes[written..]) {
         written += count;
     }
     assert!((100_000..1 << 20).contains(&written), "{written} bytes fit");
-    assert!(!network.machines[1].is_writable(client));
+    assert!(!network.machines[CLIENT].is_writable(client));
     network.run(MINUTE);
-    assert_eq!(network.write(1, client, b"x"), failed(Errno::Again));
+    assert_eq!(network.write(CLIENT, client, b"x"), failed(Errno::Again));
 
     // The reader says that it has room again, but that is lost. A probe finds out.
-    let mut arrived = network.read(0, server).unwrap();
+    let mut arrived = network.read(SERVER, server).unwrap();
     network.is_cut = true;
     network.run(5 * MILLISECOND);
     network.is_cut = false;
     network.run(2 * MINUTE);
     while arrived.len() < bytes.len() {
-        written += network.write(1, client, &bytes[written..]).unwrap_or(0);
-        arrived.extend(network.read(0, server).unwrap_or_default());
+        written += network.write(CLIENT, client, &bytes[written..]).unwrap_or(0);
+        arrived.extend(network.read(SERVER, server).unwrap_or_default());
     }
     assert!(arrived == bytes);
 }
@@ -200,10 +234,11 @@ fn many_bytes_need_few_datagrams() {
     let mut network = Network::new(1);
     let [server, client, _] = network.connect();
     network.log.clear();
-    let (mut written, mut arrived) = (0, 0);
+    let mut written = 0;
+    let mut arrived = 0;
     while arrived < 4 << 20 {
-        written += network.write(1, client, &vec![1; (4 << 20) - written]).unwrap_or(0);
-        arrived += network.read(0, server).map_or(0, |bytes| bytes.len());
+        written += network.write(CLIENT, client, &vec![1; (4 << 20) - written]).unwrap_or(0);
+        arrived += network.read(SERVER, server).map_or(0, |bytes| bytes.len());
     }
     let count = network.log.len();
     assert!(count < 160, "{count} datagrams for 64 times 64 KiB");
@@ -215,18 +250,18 @@ fn heartbeats_that_nobody_answers_share_acknowledgements() {
     let [_, client, _] = network.connect();
     network.log.clear();
     for _ in 0..20 {
-        network.write(1, client, b"beat").unwrap();
+        network.write(CLIENT, client, b"beat").unwrap();
         network.run(95 * MILLISECOND);
     }
-    assert_eq!(network.texts().iter().filter(|text| *text == "0 ok").count(), 10);
+    assert_eq!(network.take_log().iter().filter(|text| *text == "0 ok").count(), 10);
 }
 
 #[test]
 fn a_program_can_change_the_settings_of_its_sockets() {
     let mut network = Network::new(1);
-    let listener = network.machines[0].listen(at(0, 7000)).unwrap();
-    network.machines[0].set(listener, SocketOption::ReadBuffer(8192)).unwrap();
-    let client = network.machines[1].dial(None, at(SERVER, 7000), network.now).unwrap();
+    let listener = network.machines[SERVER].listen(at(ANY, 7000)).unwrap();
+    network.machines[SERVER].set(listener, SocketOption::ReadBuffer(8192)).unwrap();
+    let client = network.machines[CLIENT].dial(None, at(SERVER_IP, 7000), network.now).unwrap();
     for option in [
         SocketOption::WriteBuffer(65_536),
         SocketOption::NoDelay(false),
@@ -236,25 +271,25 @@ fn a_program_can_change_the_settings_of_its_sockets() {
         SocketOption::KeepaliveInterval(2 * SECOND),
         SocketOption::KeepaliveCount(2),
     ] {
-        network.machines[1].set(client, option).unwrap();
+        network.machines[CLIENT].set(client, option).unwrap();
     }
     network.run(5 * MILLISECOND);
-    let server = network.machines[0].accept(listener).unwrap();
+    let server = network.machines[SERVER].accept(listener).unwrap();
     network.log.clear();
     for bytes in [b"a", b"b", b"c"] {
-        network.write(1, client, bytes).unwrap();
+        network.write(CLIENT, client, bytes).unwrap();
     }
     network.run(200 * MILLISECOND);
-    assert_eq!(network.texts(), ["1 1 byte", "0 ok", "1 2 bytes"], "small writes wait for the first one");
-    assert_eq!(network.read(0, server).unwrap(), b"abc");
-    let fits = (0..4).map(|_| network.write(1, client, &[0; 100_000]).unwrap_or(0)).sum::<usize>();
+    assert_eq!(network.take_log(), ["1 1 byte", "0 ok", "1 2 bytes"], "small writes wait for the first one");
+    assert_eq!(network.read(SERVER, server).unwrap(), b"abc");
+    let fits = (0..4).map(|_| network.write(CLIENT, client, &[0; 100_000]).unwrap_or(0)).sum::<usize>();
     assert_eq!(fits, 8192 - 3 + 65_536, "the client does not know yet that the first 3 bytes have been read");
 
     network.is_cut = true;
     let start = network.now;
-    while !network.machines[1].is_readable(client) {
+    while !network.machines[CLIENT].is_readable(client) {
         network.run(SECOND);
     }
-    assert_eq!(network.read(1, client), failed(Errno::TimedOut));
+    assert_eq!(network.read(CLIENT, client), failed(Errno::TimedOut));
     assert!((8..=10).contains(&((network.now - start).as_nanos() / SECOND.as_nanos())));
 }

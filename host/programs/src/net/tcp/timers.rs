@@ -1,31 +1,35 @@
-//! When a connection sends again, and when it gives up. The numbers are the defaults of Linux, and Go's for keepalive.
+//! The timers of a TCP connection: when it retransmits, when it probes an idle peer, and when it gives up.
+//!
+//! The numbers are the defaults of Linux, and Go's for keepalive. The retransmission timeout (RTO) follows RFC 6298. It
+//! is the mean round trip plus a margin, and doubles with each retry. With a round trip of 2 ms, lost bytes are sent
+//! again after 202 ms, then after 404 ms more, and so on.
 
 use crate::nanos::Nanos;
 
 pub(super) const MILLISECOND: Nanos = Nanos::from_millis(1);
 pub(super) const SECOND: Nanos = Nanos::from_secs(1);
 
-/// The time until the first repetition, before the round trip is known.
-const FIRST: Nanos = Nanos::from_secs(1);
-/// The least time until a repetition, beyond the round trip.
-const LEAST: Nanos = Nanos::from_millis(200);
-/// The most time between two repetitions.
-const MOST: Nanos = Nanos::from_secs(120);
+/// The time until the first retransmission, before the round trip is known.
+const RTO_INITIAL: Nanos = Nanos::from_secs(1);
+/// The least time until a retransmission, beyond the round trip.
+const RTO_MARGIN_MIN: Nanos = Nanos::from_millis(200);
+/// The most time between two retransmissions.
+const RTO_MAX: Nanos = Nanos::from_secs(120);
 
-/// The repetitions of a `SYN` (`tcp_syn_retries`): it gives up after 127 s.
-pub(super) const DIAL_TRIES: u32 = 6;
-/// The repetitions of the answer to a `SYN` (`tcp_synack_retries`).
-pub(super) const ANSWER_TRIES: u32 = 5;
-/// The repetitions of data (`tcp_retries2`): it gives up after some 15 minutes.
-pub(super) const DATA_TRIES: u32 = 15;
-/// The repetitions of data after the program has closed the connection (`tcp_orphan_retries`).
-pub(super) const CLOSED_TRIES: u32 = 8;
+/// The retransmissions of a `SYN` (`tcp_syn_retries`): it gives up after 127 s.
+pub(super) const SYN_RETRIES: u32 = 6;
+/// The retransmissions of the answer to a `SYN` (`tcp_synack_retries`).
+pub(super) const SYNACK_RETRIES: u32 = 5;
+/// The retransmissions of data (`tcp_retries2`): it gives up after some 15 minutes.
+pub(super) const DATA_RETRIES: u32 = 15;
+/// The retransmissions of data after the program has closed the connection (`tcp_orphan_retries`).
+pub(super) const ORPHAN_RETRIES: u32 = 8;
 
 /// An acknowledgement waits this time for data that it can travel with. Linux waits from 40 to 200 ms. In this time two
-/// heartbeats of a usual cluster arrive, and the other end repeats nothing yet: see [`LEAST`].
-pub(super) const ACKNOWLEDGE: Nanos = Nanos::from_millis(150);
+/// heartbeats of a usual cluster arrive, and the other end retransmits nothing yet: see [`RTO_MARGIN_MIN`].
+pub(super) const ACK_DELAY: Nanos = Nanos::from_millis(150);
 /// A closed connection is remembered for this time (`TCP_TIMEWAIT_LEN`, `tcp_fin_timeout`).
-pub(super) const REMEMBER: Nanos = Nanos::from_secs(60);
+pub(super) const TIME_WAIT_DURATION: Nanos = Nanos::from_secs(60);
 
 #[derive(Clone, Copy, Debug)]
 struct RoundTrip {
@@ -33,17 +37,17 @@ struct RoundTrip {
     deviation: Nanos,
 }
 
-/// The round trip of a connection, and the tries since the other end last answered (RFC 6298).
+/// The round trip of a connection, and the retries since the other end last answered (RFC 6298).
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct RetransmitTimer {
     measured: Option<RoundTrip>,
-    /// The repetitions without an answer.
-    pub(super) tries: u32,
-    /// How often the pause has been doubled.
-    pub(super) doubled: u32,
+    /// The retransmissions without an answer.
+    pub(super) retries: u32,
+    /// How often the timeout has been doubled.
+    pub(super) backoff: u32,
 }
 
-impl Pace {
+impl RetransmitTimer {
     /// Takes a measured round trip.
     pub(super) fn measure(&mut self, time: Nanos) {
         self.measured = Some(match self.measured {
@@ -59,16 +63,23 @@ impl Pace {
         self.measured.map_or(Nanos::ZERO, |measured| measured.mean)
     }
 
-    /// Returns the time until the next repetition.
-    pub(super) fn pause(&self) -> Nanos {
-        let pause = self.measured.map_or(FIRST, |RoundTrip { mean, deviation }| mean + LEAST.max(4 * deviation));
-        pause.saturating_mul(1 << self.doubled.min(20)).min(MOST)
+    /// Returns the time until the next retransmission.
+    pub(super) fn timeout(&self) -> Nanos {
+        let timeout =
+            self.measured.map_or(RTO_INITIAL, |RoundTrip { mean, deviation }| mean + RTO_MARGIN_MIN.max(4 * deviation));
+        timeout.saturating_mul(1 << self.backoff.min(20)).min(RTO_MAX)
     }
 
-    /// Counts a repetition.
-    pub(super) fn count(&mut self) {
-        self.tries += 1;
-        self.doubled += 1;
+    /// Notes that the other end has acknowledged something new.
+    pub(super) fn reset_backoff(&mut self) {
+        self.retries = 0;
+        self.backoff = 0;
+    }
+
+    /// Counts a retransmission.
+    pub(super) fn count_retry(&mut self) {
+        self.retries += 1;
+        self.backoff += 1;
     }
 }
 

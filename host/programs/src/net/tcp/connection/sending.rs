@@ -1,57 +1,77 @@
-//! Sends segments, and repeats lost ones.
+//! The sending half of a TCP [`Connection`]: its timers, and the segments that it builds.
+//!
+//! Calls of the program, arriving segments and timers only note what is due, in fields such as `must_ack`. The machine
+//! later calls [`Connection::take_segments`], which sends all of that in as few segments as possible.
+//!
+//! | timer | when it fires, the connection |
+//! |---|---|
+//! | `retransmit_at` | sends unacknowledged bytes again, or probes a closed window, or gives up |
+//! | `delayed_ack_at` | acknowledges bytes although it has no data to send |
+//! | `report_gap_at` | tells the other end which bytes are missing |
+//! | `keepalive_at()` | probes an idle peer, or gives up |
+//!
+//! A *position* is a sequence number relative to the `SYN`, so the first byte has position 1.
 
-use super::{Connection, Stage, microseconds};
+use super::{Connection, State, WHOLE_SEGMENT, to_timestamp};
 use crate::errno::Errno;
 use crate::nanos::Nanos;
 use crate::net::tcp::outgoing::Chunk;
-use crate::net::tcp::remnant::Remnant;
-use crate::net::tcp::segment::{ACK, END, PROBE, RESET, SYN, Segment};
-use crate::net::tcp::timers::{ANSWER_TRIES, CLOSED_TRIES, DATA_TRIES, DIAL_TRIES, REMEMBER};
+use crate::net::tcp::segment::{ACK, FIN, PROBE, RESET, SYN, Segment};
+use crate::net::tcp::time_wait::TimeWait;
+use crate::net::tcp::timers::{DATA_RETRIES, ORPHAN_RETRIES, SYN_RETRIES, SYNACK_RETRIES, TIME_WAIT_DURATION};
 use crate::random::unusual::SegmentSizes;
 
 impl Connection {
     /// Returns when [`Connection::tick`] must be called.
     pub(in crate::net::tcp) fn next_timer(&self) -> Option<Nanos> {
-        if self.stage == Stage::Over {
+        if self.state == State::Closed {
             return None;
         }
-        [self.repeat_at, self.acknowledge_at, self.gap_at, self.probe_at()].into_iter().flatten().min()
+        [self.retransmit_at, self.delayed_ack_at, self.report_gap_at, self.keepalive_at()].into_iter().flatten().min()
     }
 
-    fn probe_at(&self) -> Option<Nanos> {
+    fn keepalive_at(&self) -> Option<Nanos> {
         let keepalive = self.options.keepalive;
-        let is_idle = !self.outgoing.is_in_flight() && !self.outgoing.is_waiting();
-        let is_on = keepalive.is_on && self.stage == Stage::Open && is_idle && !self.is_local && !self.is_released;
-        is_on.then(|| match self.probes {
-            0 => self.heard.saturating_add(keepalive.idle),
-            _ => self.probed.saturating_add(keepalive.interval),
+        let is_idle = !self.outgoing.is_in_flight() && !self.outgoing.has_unsent();
+        let is_on = keepalive.is_on && self.state == State::Established && is_idle && !self.is_local && !self.is_orphan;
+        if !is_on {
+            return None;
+        }
+        Some(match self.unanswered_probes {
+            0 => self.last_heard_at.saturating_add(keepalive.idle),
+            _ => self.last_probe_at.saturating_add(keepalive.interval),
         })
     }
 
-    /// Does what is due.
+    /// Fires the timers that are due.
     pub(in crate::net::tcp) fn tick(&mut self, now: Nanos) {
         let is_due = |time: Option<Nanos>| time.is_some_and(|time| time <= now);
-        self.must_answer |= is_due(self.acknowledge_at) || is_due(self.gap_at);
-        self.acknowledge_at.take_if(|time| *time <= now);
-        self.gap_at.take_if(|time| *time <= now);
-        if is_due(self.probe_at()) {
-            let is_late =
-                self.options.user_timeout > Nanos::ZERO && now.saturating_sub(self.heard) >= self.options.user_timeout;
-            if self.probes >= self.options.keepalive.count || (is_late && self.probes > 0) {
+        self.must_ack |= is_due(self.delayed_ack_at) || is_due(self.report_gap_at);
+        self.delayed_ack_at.take_if(|time| *time <= now);
+        self.report_gap_at.take_if(|time| *time <= now);
+
+        if is_due(self.keepalive_at()) {
+            let is_user_timeout_over = self.options.user_timeout > Nanos::ZERO
+                && now.saturating_sub(self.last_heard_at) >= self.options.user_timeout;
+            if self.unanswered_probes >= self.options.keepalive.count
+                || (is_user_timeout_over && self.unanswered_probes > 0)
+            {
                 self.abort();
                 return self.fail(Errno::TimedOut);
             }
-            (self.probes, self.probed) = (self.probes + 1, now);
+            self.unanswered_probes += 1;
+            self.last_probe_at = now;
             self.must_probe = true;
         }
-        if is_due(self.repeat_at) {
-            self.repeat_at = None;
+
+        if is_due(self.retransmit_at) {
+            self.retransmit_at = None;
             if self.gives_up(now) {
                 return self.fail(Errno::TimedOut);
             }
-            self.pace.count();
+            self.retransmit_timer.count_retry();
             if self.outgoing.is_in_flight() {
-                self.repeats = Some(u64::MAX);
+                self.retransmit_len = Some(WHOLE_SEGMENT);
                 self.lost_until = self.outgoing.next;
             } else {
                 self.must_probe = true;
@@ -60,47 +80,47 @@ impl Connection {
     }
 
     fn gives_up(&self, now: Nanos) -> bool {
-        let tries = match self.stage {
-            Stage::Dialling => DIAL_TRIES,
-            Stage::Answering => ANSWER_TRIES,
-            _ if self.is_released => CLOSED_TRIES,
-            _ => DATA_TRIES,
+        let retries = match self.state {
+            State::SynSent => SYN_RETRIES,
+            State::SynReceived => SYNACK_RETRIES,
+            _ if self.is_orphan => ORPHAN_RETRIES,
+            _ => DATA_RETRIES,
         };
         match self.options.user_timeout {
-            Nanos::ZERO => self.pace.tries >= tries,
+            Nanos::ZERO => self.retransmit_timer.retries >= retries,
             limit => self.silent_since.is_some_and(|since| now.saturating_sub(since) >= limit),
         }
     }
 
-    /// Creates a segment with the present state.
-    fn segment(&mut self, flags: u8, place: u64, bytes: Vec<u8>, now: Nanos) -> Segment {
-        let has_told_gap = self.gap_at.is_none();
+    /// Creates a segment at a position, with the current acknowledgement and window.
+    fn segment(&mut self, flags: u8, position: u64, bytes: Vec<u8>, now: Nanos) -> Segment {
+        let reports_gap = self.report_gap_at.is_none();
         Segment {
             flags,
             from: self.route.local.port,
             to: self.route.remote.port,
-            sequence: self.outgoing.start.wrapping_add(place),
+            sequence: self.outgoing.start.wrapping_add(position),
             expected: self.incoming.start.wrapping_add(self.incoming.next),
-            window: self.incoming.promise(),
-            missing: if has_told_gap { u32::try_from(self.incoming.missing()).unwrap_or(u32::MAX) } else { 0 },
-            clock: microseconds(now),
-            echo: self.peer_clock.wrapping_add(microseconds(now.saturating_sub(self.heard))),
+            window: self.incoming.advertise_window(),
+            missing: if reports_gap { u32::try_from(self.incoming.gap_len()).unwrap_or(u32::MAX) } else { 0 },
+            clock: to_timestamp(now),
+            echo: self.peer_clock.wrapping_add(to_timestamp(now.saturating_sub(self.last_heard_at))),
             bytes,
         }
     }
 
-    fn data(&mut self, chunk: Chunk, now: Nanos) -> Segment {
-        self.segment(if chunk.ends { ACK | END } else { ACK }, chunk.place, chunk.bytes, now)
+    fn data_segment(&mut self, chunk: Chunk, now: Nanos) -> Segment {
+        self.segment(if chunk.has_fin { ACK | FIN } else { ACK }, chunk.position, chunk.bytes, now)
     }
 
     /// Returns the segments to send.
     pub(in crate::net::tcp) fn take_segments(&mut self, now: Nanos) -> Vec<Segment> {
         let mut segments = Vec::new();
-        let repeats = self.repeats.take();
-        match self.stage {
-            Stage::Over => {
+        let retransmit_len = self.retransmit_len.take();
+        match self.state {
+            State::Closed => {
                 if std::mem::take(&mut self.must_reset) {
-                    // What the program wrote before has left the machine, and the reset travels with it.
+                    // On Linux, the program's last writes would have left before the reset. So it travels with them.
                     self.send_new(&mut segments, now);
                     let last = segments.pop();
                     let mut last = last.unwrap_or_else(|| self.segment(ACK, self.outgoing.next, Vec::new(), now));
@@ -109,88 +129,101 @@ impl Connection {
                 }
                 return segments;
             }
-            Stage::Dialling | Stage::Answering => {
-                if self.outgoing.next == 0 || repeats.is_some() {
+            State::SynSent | State::SynReceived => {
+                if self.outgoing.next == 0 || retransmit_len.is_some() {
                     self.outgoing.next = 1;
-                    let flags = if self.stage == Stage::Dialling { SYN } else { SYN | ACK };
+                    let flags = if self.state == State::SynSent { SYN } else { SYN | ACK };
                     segments.push(self.segment(flags, 0, Vec::new(), now));
                 }
             }
-            Stage::Open => {
-                if let Some(most) = repeats.filter(|_| self.outgoing.is_in_flight()) {
-                    let chunk = self.outgoing.repeat(most);
-                    segments.push(self.data(chunk, now));
+            State::Established => {
+                if let Some(max_len) = retransmit_len.filter(|_| self.outgoing.is_in_flight()) {
+                    let chunk = self.outgoing.retransmit(max_len);
+                    segments.push(self.data_segment(chunk, now));
                 }
                 self.send_new(&mut segments, now);
             }
         }
-        if segments.is_empty() && (self.must_answer || self.must_probe) {
+
+        // Each segment acknowledges, so an empty one is needed only if there is no other.
+        if segments.is_empty() && (self.must_ack || self.must_probe) {
             let flags = if self.must_probe { ACK | PROBE } else { ACK };
             segments.push(self.segment(flags, self.outgoing.next, Vec::new(), now));
         }
         if !segments.is_empty() {
-            (self.must_answer, self.must_probe) = (false, false);
-            (self.acknowledge_at, self.acknowledged) = (None, self.incoming.next);
+            self.must_ack = false;
+            self.must_probe = false;
+            self.delayed_ack_at = None;
+            self.last_ack_sent = self.incoming.next;
         }
-        self.schedule_repeat(now);
-        self.outgoing.check();
-        assert!(self.acknowledged <= self.incoming.next, "only received bytes are acknowledged");
-        assert!(!self.outgoing.is_in_flight() || self.repeat_at.is_some(), "a timer watches all unconfirmed bytes");
+        self.schedule_retransmit(now);
+
+        self.outgoing.check_invariants();
+        assert!(self.last_ack_sent <= self.incoming.next, "only received bytes are acknowledged");
+        assert!(!self.outgoing.is_in_flight() || self.retransmit_at.is_some(), "a timer watches all unconfirmed bytes");
         assert!(
-            !self.outgoing.is_waiting() || self.is_local || self.repeat_at.is_some(),
+            !self.outgoing.has_unsent() || self.is_local || self.retransmit_at.is_some(),
             "a timer probes a closed window"
         );
         segments
     }
 
-    /// Sends what the program has written. While the other end does not answer, only old bytes are repeated.
+    /// Sends the new bytes of the program. After a timeout, they wait until the other end answers again.
     fn send_new(&mut self, segments: &mut Vec<Segment>, now: Nanos) {
-        if self.outgoing.is_in_flight() && self.pace.tries > 0 {
+        if self.outgoing.is_in_flight() && self.retransmit_timer.retries > 0 {
             return;
         }
         let was_idle = !self.outgoing.is_in_flight();
         let sizes = if self.is_local { SegmentSizes::default() } else { self.options.segment_sizes };
-        while let Some(chunk) = self.outgoing.send(!self.options.collects, sizes) {
-            segments.push(self.data(chunk, now));
+        while let Some(chunk) = self.outgoing.send(self.options.uses_nagle, sizes) {
+            segments.push(self.data_segment(chunk, now));
         }
         if was_idle && self.outgoing.is_in_flight() {
-            (self.pace.tries, self.pace.doubled) = (0, 0);
-            (self.repeat_at, self.silent_since) = (None, None);
+            self.retransmit_timer.reset_backoff();
+            self.stop_retransmit_timer();
         }
     }
 
-    fn schedule_repeat(&mut self, now: Nanos) {
-        let waits_for_room = self.outgoing.is_waiting() && !self.is_local;
-        if !self.outgoing.is_in_flight() && !waits_for_room {
-            (self.repeat_at, self.silent_since) = (None, None);
+    /// Starts the retransmission timer if something needs it, and stops it otherwise.
+    fn schedule_retransmit(&mut self, now: Nanos) {
+        let waits_for_window = self.outgoing.has_unsent() && !self.is_local;
+        if !self.outgoing.is_in_flight() && !waits_for_window {
+            self.stop_retransmit_timer();
             return;
         }
         let since = *self.silent_since.get_or_insert(now);
-        let mut at = now.saturating_add(self.pace.pause());
+        let mut deadline = now.saturating_add(self.retransmit_timer.timeout());
         if self.options.user_timeout > Nanos::ZERO {
-            at = at.min(since.saturating_add(self.options.user_timeout));
+            deadline = deadline.min(since.saturating_add(self.options.user_timeout));
         }
-        self.repeat_at.get_or_insert(at);
+        self.retransmit_at.get_or_insert(deadline);
     }
 
-    /// Returns `Some` if the connection is over, and has nothing left to send. It holds a remnant if late segments still need answers.
-    pub(in crate::net::tcp) fn ended(&self, now: Nanos) -> Option<Option<Remnant>> {
-        if self.stage == Stage::Over {
-            return (!self.must_reset).then_some(None);
+    /// Returns `Some` if the connection is over, and has nothing left to send.
+    ///
+    /// The inner value is the entry that must answer late segments, if this end has closed first.
+    pub(in crate::net::tcp) fn ended(&self, now: Nanos) -> Option<Option<TimeWait>> {
+        if self.state == State::Closed {
+            return if self.must_reset { None } else { Some(None) };
         }
-        let has_ended = self.incoming.has_ended();
-        if self.must_answer || !self.outgoing.is_complete() || !(has_ended || self.is_released) {
+
+        let has_peer_fin = self.incoming.has_ended();
+        let can_get_bytes = !has_peer_fin && !self.is_orphan;
+        if self.must_ack || !self.outgoing.is_fin_acked() || can_get_bytes {
             return None;
         }
-        assert!(!self.outgoing.is_in_flight() && !self.outgoing.is_waiting(), "an orderly close delivers all bytes");
-        let remnant = Remnant {
-            start: self.incoming.start,
+        assert!(!self.outgoing.is_in_flight() && !self.outgoing.has_unsent(), "an orderly close delivers all bytes");
+        if self.is_passive_close {
+            return Some(None);
+        }
+
+        Some(Some(TimeWait {
+            peer_syn_sequence: self.incoming.start,
             sequence: self.outgoing.start.wrapping_add(self.outgoing.next),
             expected: self.incoming.start.wrapping_add(self.incoming.next),
-            has_ended,
-            is_dialled: self.is_dialled,
-            expires: now.saturating_add(REMEMBER),
-        };
-        Some((!self.is_passive).then_some(remnant))
+            has_peer_fin,
+            is_outgoing: self.is_outgoing,
+            expires: now.saturating_add(TIME_WAIT_DURATION),
+        }))
     }
 }
