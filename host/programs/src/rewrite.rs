@@ -1,4 +1,7 @@
-//! Rewrites modules before they are compiled.
+//! Rewrites the WebAssembly modules of programs before they are compiled.
+//!
+//! A Go module gets small changes, for speed and for readable stacks. A Rust module with threads gets large ones: the
+//! host must decide where its threads switch. No rewrite may depend on the compiler that runs the result.
 //!
 //! | file | contents |
 //! |---|---|
@@ -27,10 +30,11 @@ pub(crate) fn prepare_go(module: &[u8]) -> Vec<u8> {
     jumps::direct(go_stacks::expose(module))
 }
 
-/// Writes an empty loop, which costs no fuel. Both compilers check the fuel at the start of a loop.
+/// Writes an empty loop, at whose start both compilers check the *fuel*, wasmtime's budget of instructions.
 ///
-/// Cranelift also checks it where a program copies, fills or grows its memory by a variable length, and Winch does not. With this loop
-/// behind such an instruction, an endless loop ends with the same stack in the code of both.
+/// Cranelift also checks it where a program copies, fills or grows its memory by a variable length, and Winch does not.
+/// With this loop behind such an instruction, an endless loop ends with the same stack in the code of both. The empty
+/// loop itself costs no fuel.
 pub(crate) fn check_fuel(sink: &mut InstructionSink<'_>) {
     sink.loop_(BlockType::Empty).end();
 }

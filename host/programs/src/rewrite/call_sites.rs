@@ -1,4 +1,14 @@
-//! The call sites of a Rust program, with their lines. The rewrite stores them in the module.
+//! The table of a Rust program's call sites, from which the host gets source lines without debug information.
+//!
+//! `lower` builds the table, and stores it as JSON in a custom section of the module. It has the calls in the user's
+//! own code, and each call of a library at which a thread can be [interrupted](crate::schedule::interrupt). A site
+//! has a file, a line, and an *action*: the short name of the called function, such as `Mutex::lock`.
+//!
+//! At an interruption, the program passes the number of its site. For a stack, the host looks up each frame in `calls`:
+//!
+//! ```text
+//! frame   function 812, offset 96   ──calls──▶   site 7   ──sites──▶   src/store.rs:41, Mutex::lock
+//! ```
 
 use super::origins::path_of;
 use raftbox_observe::source::Frame;
@@ -15,9 +25,9 @@ pub(crate) const AFTER: u32 = 1 << 31;
 /// The most lines of a stack.
 const LINES_MAX: usize = 12;
 /// The packages whose functions a stack leaves out.
-const HIDDEN: [&str; 5] = ["alloc", "core", "raftbox_libc", "std", "test"];
+const HIDDEN_PACKAGES: [&str; 5] = ["alloc", "core", "raftbox_libc", "std", "test"];
 
-/// A call site. Its file and its action are numbers of texts.
+/// A call site. Its file and its action are indexes for [`CallSites::text`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "Fields", into = "Fields")]
 pub(crate) struct Site {
@@ -30,6 +40,7 @@ pub(crate) struct Site {
     pub(crate) is_own: bool,
 }
 
+/// The stored form of a [`Site`], which is shorter without the names of its fields.
 type Fields = (u64, usize, u32, usize, bool);
 
 impl From<Fields> for Site {
@@ -46,12 +57,13 @@ impl From<Site> for Fields {
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CallSites {
+    /// The paths and names that the sites refer to, each once.
     texts: Vec<String>,
     #[serde(skip)]
-    numbers: BTreeMap<String, usize>,
+    text_indexes: BTreeMap<String, usize>,
     /// The first one has the number 1.
     sites: Vec<Site>,
-    /// The function of each site, as the number of a text. Modules of release 0.1.3 have none.
+    /// The function of each site, as the index of a text. Modules of release 0.1.3 have none.
     #[serde(default)]
     functions: Vec<usize>,
     /// The calls in the user's own code, sorted: a function, an offset in it, and a site.
@@ -59,13 +71,13 @@ pub(crate) struct CallSites {
     /// Whether the module has the loops of [`check_fuel`](super::check_fuel). Those of releases up to 0.1.5 have none.
     #[serde(default)]
     pub(crate) checks_fuel_after_copies: bool,
-    /// Whether its runs end with a census. Those of releases up to 0.1.6 do not.
+    /// Whether its runs end with a [census](raftbox_observe::census). Those of releases up to 0.1.6 do not.
     #[serde(default)]
     pub(crate) takes_census: bool,
 }
 
 impl CallSites {
-    /// Reads those of a module. Only a program with threads has some.
+    /// Reads the table of a module. Only a Rust program with threads has one.
     pub(crate) fn of(module: &[u8]) -> Option<Self> {
         Parser::new(0).parse_all(module).flatten().find_map(|payload| match payload {
             Payload::CustomSection(section) if section.name() == SECTION => serde_json::from_slice(section.data()).ok(),
@@ -77,9 +89,9 @@ impl CallSites {
         serde_json::to_vec(self).expect("texts and numbers are JSON")
     }
 
-    /// Returns the number of a text.
+    /// Returns the index of a text, which is added if it is new.
     pub(crate) fn intern(&mut self, text: &str) -> usize {
-        *self.numbers.entry(text.into()).or_insert_with(|| {
+        *self.text_indexes.entry(text.into()).or_insert_with(|| {
             self.texts.push(text.into());
             self.texts.len() - 1
         })
@@ -107,19 +119,21 @@ impl CallSites {
     }
 
     /// Returns the number of the site of a call in the user's own code.
-    fn number(&self, frame: &FrameInfo) -> Option<u32> {
+    fn site_number(&self, frame: &FrameInfo) -> Option<u32> {
         let wanted = [frame.func_index(), u32::try_from(frame.func_offset()?).ok()?];
-        Some(self.calls[self.calls.binary_search_by(|call| call[..2].cmp(&wanted)).ok()?][2])
+        let index = self.calls.binary_search_by(|&[function, offset, _]| [function, offset].cmp(&wanted)).ok()?;
+        let [_, _, site_number] = self.calls[index];
+        Some(site_number)
     }
 
-    fn call(&self, frame: &FrameInfo) -> Option<Site> {
-        self.site(self.number(frame)?)
+    fn site_of_frame(&self, frame: &FrameInfo) -> Option<Site> {
+        self.site(self.site_number(frame)?)
     }
 
     /// Returns the calls of a stack in the user's own code.
     pub(crate) fn frames(&self, stack: &WasmBacktrace) -> impl Iterator<Item = Frame> {
         stack.frames().iter().filter_map(|frame| {
-            let number = self.number(frame)?;
+            let number = self.site_number(frame)?;
             let Site { file, line, .. } = self.site(number).filter(|site| site.line > 0)?;
             let known = self.functions.get(number as usize - 1).map(|name| self.text(*name).into());
             Some(Frame {
@@ -133,30 +147,46 @@ impl CallSites {
 
     /// Returns the innermost call in the user's own code.
     pub(crate) fn own_call(&self, stack: &WasmBacktrace) -> Option<Site> {
-        stack.frames().iter().find_map(|frame| self.call(frame))
+        stack.frames().iter().find_map(|frame| self.site_of_frame(frame))
     }
 
-    /// Returns the lines of a stack. If it has calls in the user's own code, it has only those.
+    /// Formats the frames of a stack. If it has calls in the user's own code, only those are shown, and otherwise only
+    /// the innermost function of a dependency.
     pub(crate) fn lines(&self, stack: &WasmBacktrace) -> Vec<String> {
-        let has_own = self.own_call(stack).is_some();
-        let line = |frame: &FrameInfo| {
-            let name = path_of(frame.func_name()?);
-            let is_shown = name.split_once("::").is_some_and(|(first, _)| first.len() > 1 && !HIDDEN.contains(&first));
-            match self.call(frame) {
-                Some(site) if is_shown => Some(format!("{} in {name}", self.line(site))),
-                Some(site) => Some(self.line(site)),
-                None => (is_shown && !has_own).then_some(name),
+        let has_own_call = self.own_call(stack).is_some();
+        let frames = stack.frames();
+        let mut lines = Vec::new();
+        for (index, frame) in frames.iter().enumerate() {
+            // `#[test]` puts a closure around its function.
+            let is_test_wrapper = index > 0 && is_closure_of(frame, &frames[index - 1]);
+            if !is_test_wrapper {
+                lines.extend(self.format_frame(frame, has_own_call));
             }
-        };
-        // `#[test]` puts a closure around its function.
-        let is_around = |inner: &FrameInfo, outer: &FrameInfo| {
-            let names = [inner, outer].map(|frame| format!("{:#}", demangle(frame.func_name().unwrap_or_default())));
-            !names[0].contains('{') && names[1].strip_prefix(&names[0]).is_some_and(|rest| rest.starts_with("::{"))
-        };
-        let outer = stack.frames().windows(2).filter(|pair| !is_around(&pair[0], &pair[1])).map(|pair| &pair[1]);
-        let mut lines: Vec<String> = stack.frames().first().into_iter().chain(outer).filter_map(line).collect();
+        }
+
         lines.dedup();
-        lines.truncate(if has_own { LINES_MAX } else { 1 });
+        lines.truncate(if has_own_call { LINES_MAX } else { 1 });
         lines
     }
+
+    /// Returns a line such as `src/store.rs:41 in kv::Store::put`, unless the frame is left out.
+    fn format_frame(&self, frame: &FrameInfo, stack_has_own_call: bool) -> Option<String> {
+        let name = path_of(frame.func_name()?);
+        let shows_name =
+            name.split_once("::").is_some_and(|(package, _)| package.len() > 1 && !HIDDEN_PACKAGES.contains(&package));
+        match self.site_of_frame(frame) {
+            Some(site) if shows_name => Some(format!("{} in {name}", self.line(site))),
+            Some(site) => Some(self.line(site)),
+            None if shows_name && !stack_has_own_call => Some(name),
+            None => None,
+        }
+    }
+}
+
+/// Whether a frame is a closure that the function of another frame defines, as `a::f::{{closure}}` is for `a::f`.
+fn is_closure_of(closure: &FrameInfo, function: &FrameInfo) -> bool {
+    let name = |frame: &FrameInfo| format!("{:#}", demangle(frame.func_name().unwrap_or_default()));
+    let function_name = name(function);
+    !function_name.contains('{')
+        && name(closure).strip_prefix(&function_name).is_some_and(|rest| rest.starts_with("::{"))
 }

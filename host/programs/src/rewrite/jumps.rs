@@ -1,71 +1,111 @@
-//! Makes the usual path through a Go function short and straight. That changes no run, except where it follows the count of instructions.
+//! Speeds up Go programs: makes the jumps in their functions direct, and marks their rare branches.
 //!
-//! Go compiles a function to nested blocks, with a table that picks a block by the number in a local. A call picks the first block, so
-//! that one gets a test before the table. A function with jumps has a loop around the blocks: a jump sets the local and repeats the
-//! loop. If the picked block is still open, a branch to its end does the same.
+//! WebAssembly has no `goto`. So Go cuts a function into *parts*, and puts a *dispatch* at its start: a table that
+//! picks a part by the number in a local. A jump sets that local, and returns to the dispatch through a loop:
 //!
-//! Go programs are far larger than the processor's caches. So hints tell the compiler which code to move out of the way: the table, and
-//! each `if` with a call, which grows the stack or panics.
+//! ```text
+//! loop
+//!   block block block
+//!     local.get $part                            added: if $part is 0, skip the table
+//!     br_table 0 1 2
+//!   end   part 0
+//!     i32.const 2, local.set $part, br $loop     becomes a `br` to the end of the block before part 2
+//!   end   part 1
+//!   end   part 2
+//! end
+//! ```
+//!
+//! A new call begins with part 0, so that one gets a test before the table. A jump can be direct only if it goes
+//! forward, because then the block before its target is still open.
+//!
+//! Go programs are far larger than the processor's caches. So *branch hints* tell the compiler which code to move out
+//! of the way: the table, and each `if` with a call, which grows the stack or panics.
+//!
+//! The rewrite changes no run, except where that depends on the count of instructions.
 
 use wasm_encoder::{BranchHint, BranchHints, CodeSection, InstructionSink, Module, RawSection};
-use wasmparser::{BlockType, FunctionBody, Operator, Parser, Payload, TypeRef};
+use wasmparser::{BlockType, BrTable, FunctionBody, Operator, Parser, Payload, TypeRef};
 
-/// The loop of a function.
+/// The dispatch of a function that has a loop. A *depth* is the number of blocks around something.
 struct Dispatch {
-    /// The number of blocks around the loop.
-    depth: u32,
+    loop_depth: u32,
+    /// The local with the number of the part.
     local: u32,
-    /// The number of blocks around each target of the table.
-    targets: Vec<u32>,
-    /// The fewest blocks that have been open since the table. Those beyond have ended.
-    open: u32,
+    /// For each part, the depth of the block that ends before it.
+    target_depths: Vec<u32>,
+    /// The lowest depth of any instruction since the table. The table's blocks at or beyond it have ended.
+    min_depth: u32,
+}
+
+impl Dispatch {
+    /// Returns the label of a direct branch that can replace a `br label` at `depth`, after `local` was set to `part`.
+    fn direct_label(&self, local: u32, part: i32, label: u32, depth: u32) -> Option<u32> {
+        let goes_to_dispatch = depth.checked_sub(label) == Some(self.loop_depth + 1);
+        if local != self.local || !goes_to_dispatch {
+            return None;
+        }
+        let target_depth = *self.target_depths.get(usize::try_from(part).ok()?)?;
+        let is_still_open = (self.loop_depth + 1..self.min_depth).contains(&target_depth);
+        if is_still_open { Some(depth - 1 - target_depth) } else { None }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Likelihood {
+    Rare = 0,
+    Usual = 1,
 }
 
 /// The branches of a function that are almost always or never taken.
 #[derive(Default)]
 struct Hints {
-    all: Vec<BranchHint>,
-    /// The place of the last `if`, while no branch or end has followed it.
+    branches: Vec<BranchHint>,
+    /// The offset of the last `if`, while no branch or end has followed it.
     open_if: Option<usize>,
 }
 
 impl Hints {
-    fn add(&mut self, place: usize, is_taken: bool) {
-        let branch_func_offset = u32::try_from(place).expect("a function is smaller than its module");
-        self.all.push(BranchHint { branch_func_offset, branch_hint_value: is_taken.into() });
+    fn add(&mut self, offset: usize, likelihood: Likelihood) {
+        let branch_func_offset = u32::try_from(offset).expect("a function is smaller than its module");
+        self.branches.push(BranchHint { branch_func_offset, branch_hint_value: likelihood as u32 });
     }
 
-    /// Takes the next operator, with its place in the changed function.
-    fn follow(&mut self, operator: &Operator<'_>, place: usize) {
+    /// Takes the next operator, with its offset in the rewritten function.
+    fn follow(&mut self, operator: &Operator<'_>, offset: usize) {
         match operator {
-            Operator::If { blockty: BlockType::Empty } => self.open_if = Some(place),
-            Operator::Call { .. } if let Some(place) = self.open_if.take() => self.add(place, false),
+            Operator::If { blockty: BlockType::Empty } => self.open_if = Some(offset),
+            Operator::Call { .. } if let Some(if_offset) = self.open_if.take() => self.add(if_offset, Likelihood::Rare),
             Operator::End | Operator::Else | Operator::If { .. } | Operator::BrIf { .. } => self.open_if = None,
             _ => {}
         }
     }
 }
 
-/// Returns the changed module. An invalid one stays as it is, for the compiler to report.
+/// Returns the rewritten module. An invalid one stays as it is, for the compiler to report.
 pub(crate) fn direct(module: Vec<u8>) -> Vec<u8> {
-    change_module(&module).unwrap_or(module)
+    rewrite_module(&module).unwrap_or(module)
 }
 
-fn change_module(bytes: &[u8]) -> Option<Vec<u8>> {
-    let (mut module, mut code, mut hints) = (Module::new(), CodeSection::new(), BranchHints::new());
-    let (mut imports, mut functions) = (0, 0);
+fn rewrite_module(bytes: &[u8]) -> Option<Vec<u8>> {
+    let mut module = Module::new();
+    let mut code = CodeSection::new();
+    let mut hints = BranchHints::new();
+    let mut import_count = 0;
+    let mut body_count = 0;
+
     for payload in Parser::new(0).parse_all(bytes) {
         let payload = payload.ok()?;
-        if let Payload::ImportSection(all) = &payload {
-            let all = all.clone().into_imports().flatten();
-            imports = all.map(|import| u32::from(matches!(import.ty, TypeRef::Func(_)))).sum();
+        if let Payload::ImportSection(imports) = &payload {
+            let imports = imports.clone().into_imports().flatten();
+            import_count = imports.map(|import| u32::from(matches!(import.ty, TypeRef::Func(_)))).sum();
         }
         match payload {
-            Payload::CodeSectionStart { count, .. } => functions = count,
+            Payload::CodeSectionStart { count, .. } => body_count = count,
             Payload::CodeSectionEntry(body) => {
-                let (changed, Hints { all, .. }) = change_function(&body, bytes).ok()?;
-                hints.function_hints(imports + code.len(), all);
-                if code.raw(&changed).len() == functions {
+                let (new_body, function_hints) = rewrite_function(&body, bytes).ok()?;
+                hints.function_hints(import_count + code.len(), function_hints.branches);
+                code.raw(&new_body);
+                if code.len() == body_count {
                     module.section(&hints).section(&code);
                 }
             }
@@ -78,60 +118,81 @@ fn change_module(bytes: &[u8]) -> Option<Vec<u8>> {
     Some(module.finish())
 }
 
-fn change_function(body: &FunctionBody<'_>, module: &[u8]) -> wasmparser::Result<(Vec<u8>, Hints)> {
-    let (mut operators, mut depth) = (body.get_operators_reader()?, 0);
-    let mut changed = module[body.range().start..operators.original_position()].to_vec();
-    // The depth of the last loop, while only blocks have followed it.
-    let (mut head, mut dispatch) = (None, None::<Dispatch>);
-    let (mut before, mut hints) = ([Operator::Nop, Operator::Nop], Hints::default());
+fn rewrite_function(body: &FunctionBody<'_>, module: &[u8]) -> wasmparser::Result<(Vec<u8>, Hints)> {
+    let mut operators = body.get_operators_reader()?;
+    let mut output = module[body.range().start..operators.original_position()].to_vec();
+    let mut hints = Hints::default();
+    let mut last_two = [Operator::Nop, Operator::Nop];
+    let mut depth = 0;
+    // The depth of the last loop, while only the start of a dispatch has followed it.
+    let mut loop_depth = None;
+    let mut dispatch: Option<Dispatch> = None;
+
     while !operators.eof() {
         let start = operators.original_position();
         let operator = operators.read()?;
-        let mut rest = &module[start..operators.original_position()];
-        match (&before, &operator, &dispatch) {
+        let mut kept_bytes = &module[start..operators.original_position()];
+        match (&last_two, &operator, &dispatch) {
+            // The table of the dispatch.
             ([Operator::Block { .. }, Operator::LocalGet { local_index }], Operator::BrTable { targets }, None) => {
-                if let Some(first) = targets.targets().next() {
-                    InstructionSink::new(&mut changed).i32_eqz();
-                    hints.add(changed.len(), true);
-                    InstructionSink::new(&mut changed).br_if(first?).local_get(*local_index);
-                }
-                let targets = targets.targets().map(|target| Ok(depth - (target? + 1).min(depth)));
-                let targets = targets.collect::<wasmparser::Result<_>>()?;
-                dispatch = head.map(|head| Dispatch { depth: head, local: *local_index, targets, open: depth });
+                let local = *local_index;
+                write_test_for_first_part(&mut output, &mut hints, targets, local)?;
+                let target_depths = targets.targets().map(|label| Ok(depth - (label? + 1).min(depth)));
+                let target_depths = target_depths.collect::<wasmparser::Result<_>>()?;
+                dispatch = loop_depth.map(|loop_depth| Dispatch { loop_depth, local, target_depths, min_depth: depth });
             }
+            // A jump.
             (
                 [Operator::I32Const { value }, Operator::LocalSet { local_index }],
                 Operator::Br { relative_depth },
                 Some(dispatch),
-            ) if *local_index == dispatch.local && depth.checked_sub(*relative_depth) == Some(dispatch.depth + 1) => {
-                let target = usize::try_from(*value).ok().and_then(|place| dispatch.targets.get(place));
-                if let Some(target) = target.filter(|target| (dispatch.depth + 1..dispatch.open).contains(target)) {
-                    InstructionSink::new(&mut changed).br(depth - 1 - target);
-                    rest = &[];
+            ) => {
+                if let Some(label) = dispatch.direct_label(*local_index, *value, *relative_depth, depth) {
+                    InstructionSink::new(&mut output).br(label);
+                    kept_bytes = &[];
                 }
             }
             _ => {}
         }
-        hints.follow(&operator, changed.len());
-        changed.extend_from_slice(rest);
-        head = match (&before[1], &operator) {
+        hints.follow(&operator, output.len());
+        output.extend_from_slice(kept_bytes);
+
+        loop_depth = match (&last_two[1], &operator) {
             (_, Operator::Loop { blockty: BlockType::Empty }) => Some(depth),
             (Operator::LocalGet { .. }, _) => None,
-            (_, Operator::Block { blockty: BlockType::Empty } | Operator::LocalGet { .. }) => head,
+            (_, Operator::Block { blockty: BlockType::Empty } | Operator::LocalGet { .. }) => loop_depth,
             _ => None,
         };
         match operator {
             Operator::Block { .. } | Operator::Loop { .. } | Operator::If { .. } => depth += 1,
+            // Go emits no exceptions, so this is not its code.
             Operator::Try { .. } | Operator::TryTable { .. } => {
                 return Ok((body.as_bytes().to_vec(), Hints::default()));
             }
             Operator::End => depth = depth.saturating_sub(1),
             _ => {}
         }
-        dispatch.iter_mut().for_each(|dispatch| dispatch.open = dispatch.open.min(depth));
-        before = [std::mem::replace(&mut before[1], Operator::Nop), operator];
+        if let Some(dispatch) = &mut dispatch {
+            dispatch.min_depth = dispatch.min_depth.min(depth);
+        }
+        last_two = [std::mem::replace(&mut last_two[1], Operator::Nop), operator];
     }
-    Ok((changed, hints))
+    Ok((output, hints))
+}
+
+/// Writes a branch to the first target of a table. The number of the part is on the stack, and is there again after it.
+fn write_test_for_first_part(
+    output: &mut Vec<u8>,
+    hints: &mut Hints,
+    table: &BrTable<'_>,
+    local: u32,
+) -> wasmparser::Result<()> {
+    if let Some(first_label) = table.targets().next() {
+        InstructionSink::new(output).i32_eqz();
+        hints.add(output.len(), Likelihood::Usual);
+        InstructionSink::new(output).br_if(first_label?).local_get(local);
+    }
+    Ok(())
 }
 
 #[cfg(test)]

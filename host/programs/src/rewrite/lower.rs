@@ -1,6 +1,17 @@
-//! Rewrites a Rust program with threads and unwinding into plain WebAssembly, which both compilers accept.
+//! *Lowers* a Rust program: rewrites its threads and exceptions into plain WebAssembly, which both compilers accept.
 //!
-//! New types, functions and globals come after the old ones, so nothing changes its number.
+//! The toolchain calls [`lower`] after it has linked the program. The host then runs one thread at a time, and switches
+//! at *points*: where the user's code calls a library that uses an atomic instruction. A thread that never waits is
+//! also paused after each *slice*: a fixed number of atomic instructions and polls of files or sockets.
+//!
+//! | original | lowered |
+//! |---|---|
+//! | an atomic instruction | the call of a helper function, which can let the host switch threads |
+//! | a call that is a point | first stores the number of its call site in a global, for that helper |
+//! | a call that can throw | then checks a global for a pending exception |
+//! | the allocation of a stack frame | then checks for a stack overflow |
+//!
+//! New types, functions and globals come after the old ones, so nothing changes its index.
 //!
 //! | file | contents |
 //! |---|---|
@@ -18,16 +29,16 @@ use crate::ending::ProgramError;
 use crate::guide::{Role, STEP_SITE};
 use crate::rewrite::call_sites::{self, CallSites};
 use std::collections::BTreeMap;
-use survey::{ATOMIC, FENCE, Mark, Survey, Weight};
+use survey::{ATOMIC_PREFIX, FENCE, MarkedCall, Preemptible, Survey};
 use unwinding::Blocks;
 use wasm_encoder::reencode::{Error, Reencode, utils};
 use wasm_encoder::{
     BlockType, CodeSection, ConstExpr, CustomSection, ExportKind, ExportSection, Function, FunctionSection,
-    GlobalSection, GlobalType, Instruction as I, MemoryType, Module, SectionId, TypeSection, ValType,
+    GlobalSection, GlobalType, MemoryType, Module, SectionId, TypeSection, ValType,
 };
 use wasmparser::{FunctionBody, Operator, Parser};
 
-type Done<T = ()> = Result<T, Error<&'static str>>;
+type LowerResult<T = ()> = Result<T, Error<&'static str>>;
 
 /// The sources of the rewrite, for the keys of cached results.
 #[doc(hidden)]
@@ -49,13 +60,13 @@ pub(crate) const STACK_MARGIN: i32 = 1 << 15;
 /// The linker gives the stack pointer this number.
 const STACK_POINTER: u32 = 0;
 
-/// The numbers of the new globals. Each thread has its own.
+/// The indexes of the new globals. Each thread has its own.
 #[derive(Clone, Copy)]
 struct Globals {
     /// The call site that the next atomic instruction reports to the host as a point of interruption, or 0.
     site: u32,
-    /// The number of atomic instructions in this slice of time.
-    used: u32,
+    /// The number of atomic instructions and polls in the current slice.
+    slice_used: u32,
     /// The panic that unwinds the stack, or 0.
     exception: u32,
     stack_end: u32,
@@ -64,9 +75,9 @@ struct Globals {
 struct Lowering<'a> {
     survey: &'a Survey<'a>,
     globals: Globals,
-    places: CallSites,
-    /// The number of the function that is rewritten next.
-    next: u32,
+    call_sites: CallSites,
+    /// The index of the function that is being rewritten.
+    function_index: u32,
     /// For some instructions, by their offsets in the old module: their offsets in the new bodies of their functions.
     new_offsets: &'a mut BTreeMap<usize, usize>,
     /// The role of a debugger's build, if it has a [guide](crate::guide).
@@ -74,25 +85,64 @@ struct Lowering<'a> {
 }
 
 impl Lowering<'_> {
-    /// Writes a call, with the site that it passes to the library, and with its place for stacks.
-    fn call(&mut self, function: &mut Function, from: usize, write: impl FnOnce(&mut Function)) {
-        let mark = self.survey.mark(from);
-        let pass = |function: &mut Function, site: u32| {
-            function.instructions().i32_const(site.cast_signed()).global_set(self.globals.site);
+    /// Writes the call at `old_offset` by means of `write_call`, with the code around it that a point needs.
+    fn lower_call(&mut self, function: &mut Function, old_offset: usize, write_call: impl FnOnce(&mut Function)) {
+        let Some(MarkedCall { site, is_point }) = self.survey.marked_call(old_offset) else {
+            return write_call(function);
         };
-        mark.iter().filter(|mark| mark.is_point).for_each(|mark| pass(function, mark.site));
-        let own = mark.filter(|mark| self.places.site(mark.site).is_some_and(|site| site.is_own));
-        if let Some(mark) = own {
-            self.places.calls.push([self.next, u32::try_from(function.byte_len()).unwrap_or(0), mark.site]);
+        let is_own = self.call_sites.site(site).is_some_and(|site| site.is_own);
+
+        if is_point {
+            self.set_site(function, site);
         }
-        write(function);
-        // If the user's function returns to a library next, the library's next step is a point too.
-        let after = |mark: &Mark| if own.is_some() { mark.site | call_sites::AFTER } else { 0 };
-        mark.iter().filter(|mark| mark.is_point).for_each(|mark| pass(function, after(mark)));
+        if is_own {
+            let new_offset = u32::try_from(function.byte_len()).unwrap_or(0);
+            self.call_sites.calls.push([self.function_index, new_offset, site]);
+        }
+        write_call(function);
+
+        // If the user's function returns to a library next, the library's next atomic instruction is a point too.
+        if is_point {
+            self.set_site(function, if is_own { site | call_sites::AFTER } else { 0 });
+        }
+    }
+
+    fn set_site(&self, function: &mut Function, site: u32) {
+        function.instructions().i32_const(site.cast_signed()).global_set(self.globals.site);
+    }
+
+    /// Writes the call of the helper for the atomic instruction at `old_offset`.
+    fn lower_atomic(
+        &mut self,
+        function: &mut Function,
+        old_offset: usize,
+        opcode: u8,
+        memory_offset: &[u8],
+    ) -> LowerResult {
+        // The allocator takes a lock in C, and an optimiser removes some allocations. So those are no steps.
+        let mut preemptible = self.survey.preemptible(old_offset);
+        if self.survey.is_rust(self.function_index) || preemptible != Preemptible::Never {
+            self.report_step(function)?;
+        }
+        if !self.has_own_preemptions() {
+            preemptible = Preemptible::Never;
+        }
+
+        atomics::write_extra_operands(function, memory_offset, preemptible)?;
+        let helper = self.survey.function_count() + atomics::helper_index(opcode)?;
+        self.lower_call(function, old_offset, |function| _ = function.instructions().call(helper));
+        Ok(())
+    }
+
+    /// Writes the code that counts a poll of a file or a socket against the slice.
+    fn count_poll(&self, function: &mut Function) -> LowerResult {
+        self.report_step(function)?;
+        let cost = i32::from(self.has_own_preemptions());
+        atomics::add_to_slice(function.instructions().i32_const(cost), self.globals.slice_used, self.survey)
     }
 
     /// Writes the call that reports a step to the guide, if the build has one.
-    fn report_step(&self, function: &mut Function) -> Done {
+    fn report_step(&self, function: &mut Function) -> LowerResult {
         if self.role.is_some() {
             let point = self.survey.export("raftbox_point")?;
             function.instructions().i32_const(0).i32_const(STEP_SITE.cast_signed()).call(point);
@@ -105,7 +155,7 @@ impl Lowering<'_> {
         self.role != Some(Role::Follows)
     }
 
-    fn check_stack(&self, function: &mut Function) -> Done {
+    fn check_stack(&self, function: &mut Function) -> LowerResult {
         let mut code = function.instructions();
         code.global_get(STACK_POINTER).global_get(self.globals.stack_end).i32_lt_u().if_(BlockType::Empty);
         code.call(self.survey.export("raftbox_overflow")?).end();
@@ -116,35 +166,44 @@ impl Lowering<'_> {
 impl Reencode for Lowering<'_> {
     type Error = &'static str;
 
-    fn memory_type(&mut self, memory: wasmparser::MemoryType) -> Done<MemoryType> {
+    fn memory_type(&mut self, memory: wasmparser::MemoryType) -> LowerResult<MemoryType> {
         Ok(MemoryType { shared: false, ..utils::memory_type(self, memory) })
     }
 
-    fn val_type(&mut self, kind: wasmparser::ValType) -> Done<ValType> {
+    fn val_type(&mut self, kind: wasmparser::ValType) -> LowerResult<ValType> {
         if kind == wasmparser::ValType::EXNREF { Ok(ValType::I32) } else { utils::val_type(self, kind) }
     }
 
-    fn parse_type_section(&mut self, types: &mut TypeSection, old: wasmparser::TypeSectionReader<'_>) -> Done {
+    fn parse_type_section(&mut self, types: &mut TypeSection, old: wasmparser::TypeSectionReader<'_>) -> LowerResult {
         utils::parse_type_section(self, types, old)?;
-        atomics::codes().map(atomics::signature).for_each(|(operands, result)| types.ty().function(operands, result));
+        for opcode in atomics::opcodes() {
+            let (operands, result) = atomics::signature(opcode);
+            types.ty().function(operands, result);
+        }
         Ok(())
     }
 
     fn parse_function_section(
         &mut self,
-        all: &mut FunctionSection,
+        section: &mut FunctionSection,
         old: wasmparser::FunctionSectionReader<'_>,
-    ) -> Done {
-        utils::parse_function_section(self, all, old)?;
-        (self.survey.types()..).zip(atomics::codes()).for_each(|(number, _)| _ = all.function(number));
+    ) -> LowerResult {
+        utils::parse_function_section(self, section, old)?;
+        for (type_index, _) in (self.survey.type_count()..).zip(atomics::opcodes()) {
+            section.function(type_index);
+        }
         Ok(())
     }
 
-    fn parse_global_section(&mut self, all: &mut GlobalSection, old: wasmparser::GlobalSectionReader<'_>) -> Done {
-        utils::parse_global_section(self, all, old)?;
-        // The stack of the main thread ends at address 0.
+    fn parse_global_section(
+        &mut self,
+        section: &mut GlobalSection,
+        old: wasmparser::GlobalSectionReader<'_>,
+    ) -> LowerResult {
+        utils::parse_global_section(self, section, old)?;
+        // These are the fields of `Globals`, in order. The stack of the main thread ends at address 0.
         for value in [0, 0, 0, STACK_MARGIN] {
-            all.global(
+            section.global(
                 GlobalType { val_type: ValType::I32, mutable: true, shared: false },
                 &ConstExpr::i32_const(value),
             );
@@ -152,52 +211,59 @@ impl Reencode for Lowering<'_> {
         Ok(())
     }
 
-    fn parse_export_section(&mut self, all: &mut ExportSection, old: wasmparser::ExportSectionReader<'_>) -> Done {
-        all.export(STACK_END, ExportKind::Global, self.globals.stack_end);
-        utils::parse_export_section(self, all, old)
+    fn parse_export_section(
+        &mut self,
+        section: &mut ExportSection,
+        old: wasmparser::ExportSectionReader<'_>,
+    ) -> LowerResult {
+        section.export(STACK_END, ExportKind::Global, self.globals.stack_end);
+        utils::parse_export_section(self, section, old)
     }
 
-    fn parse_code_section(&mut self, code: &mut CodeSection, old: wasmparser::CodeSectionReader<'_>) -> Done {
+    fn parse_code_section(&mut self, code: &mut CodeSection, old: wasmparser::CodeSectionReader<'_>) -> LowerResult {
         utils::parse_code_section(self, code, old)?;
-        for one in atomics::codes() {
-            code.function(&atomics::helper(one, self.globals, self.survey)?);
+        for opcode in atomics::opcodes() {
+            code.function(&atomics::helper(opcode, self.globals, self.survey)?);
         }
         Ok(())
     }
 
-    fn parse_function_body(&mut self, code: &mut CodeSection, body: FunctionBody<'_>) -> Done {
-        let (start, bytes, survey) = (body.range().start, body.as_bytes(), self.survey);
-        let (mut function, mut reader) = (self.new_function_with_parsed_locals(&body)?, body.get_operators_reader()?);
-        let (mut blocks, mut has_frame) = (Blocks::new(self.globals.exception, survey.results(self.next)), false);
+    fn parse_function_body(&mut self, code: &mut CodeSection, body: FunctionBody<'_>) -> LowerResult {
+        let survey = self.survey;
+        let body_start = body.range().start;
+        let mut function = self.new_function_with_parsed_locals(&body)?;
+        let mut reader = body.get_operators_reader()?;
+        let mut blocks = Blocks::new(self.globals.exception, survey.results(self.function_index));
+        let mut has_frame = false;
+
         while !reader.eof() {
-            let (operator, from) = reader.read_with_offset()?;
-            if let Some(new_offset) = self.new_offsets.get_mut(&from) {
+            let (operator, old_offset) = reader.read_with_offset()?;
+            if let Some(new_offset) = self.new_offsets.get_mut(&old_offset) {
                 *new_offset = function.byte_len();
             }
-            let same = &bytes[from - start..reader.original_position() - start];
-            let copy = |function: &mut Function| _ = function.raw(same.iter().copied());
-            match (&operator, same) {
-                (_, [ATOMIC, FENCE, ..]) => {}
-                (_, [ATOMIC, which, _align, offset @ ..]) => {
-                    // The allocator takes a lock in C, and an optimiser removes some allocations.
-                    if survey.is_rust(self.next) || survey.weight(from) != Weight::Quiet {
-                        self.report_step(&mut function)?;
-                    }
-                    let weight = if self.has_own_preemptions() { survey.weight(from) } else { Weight::Quiet };
-                    let helper = atomics::call(&mut function, *which, offset, weight)?;
-                    self.call(&mut function, from, |to| _ = to.instruction(&I::Call(survey.functions() + helper)));
+            let encoded = &body.as_bytes()[old_offset - body_start..reader.original_position() - body_start];
+            let copy = |function: &mut Function| _ = function.raw(encoded.iter().copied());
+
+            match (&operator, encoded) {
+                // One thread runs at a time, so a fence has no effect.
+                (_, [ATOMIC_PREFIX, FENCE, ..]) => {}
+                (_, [ATOMIC_PREFIX, opcode, _alignment, memory_offset @ ..]) => {
+                    self.lower_atomic(&mut function, old_offset, *opcode, memory_offset)?;
                 }
-                (Operator::Call { .. } | Operator::CallIndirect { .. }, _) => {
-                    if matches!(operator, Operator::Call { function_index } if survey.polls.contains(&function_index)) {
-                        self.report_step(&mut function)?;
-                        let cost = i32::from(self.has_own_preemptions());
-                        atomics::spend(function.instructions().i32_const(cost), self.globals.used, survey)?;
+                (Operator::Call { function_index: callee }, _) => {
+                    if survey.polls.contains(callee) {
+                        self.count_poll(&mut function)?;
                     }
-                    self.call(&mut function, from, copy);
-                    if !matches!(operator, Operator::Call { function_index } if !survey.can_throw(function_index)) {
-                        blocks.after_call(&mut function);
+                    self.lower_call(&mut function, old_offset, copy);
+                    if survey.can_throw(*callee) {
+                        blocks.check_for_exception(&mut function);
                     }
                 }
+                (Operator::CallIndirect { .. }, _) => {
+                    self.lower_call(&mut function, old_offset, copy);
+                    blocks.check_for_exception(&mut function);
+                }
+                // A function's first change of the stack pointer allocates its frame.
                 (Operator::GlobalSet { global_index: STACK_POINTER }, _) if !has_frame => {
                     has_frame = true;
                     copy(&mut function);
@@ -207,16 +273,25 @@ impl Reencode for Lowering<'_> {
                     copy(&mut function);
                     super::check_fuel(&mut function.instructions());
                 }
-                _ if blocks.rewrite(self, &operator, &mut function)? => {}
-                _ => copy(&mut function),
+                _ => {
+                    let is_written = blocks.rewrite(self, &operator, &mut function)?;
+                    if !is_written {
+                        copy(&mut function);
+                    }
+                }
             }
         }
+
         code.function(&function);
-        self.next += 1;
+        self.function_index += 1;
         Ok(())
     }
 
-    fn parse_custom_section(&mut self, module: &mut Module, section: wasmparser::CustomSectionReader<'_>) -> Done {
+    fn parse_custom_section(
+        &mut self,
+        module: &mut Module,
+        section: wasmparser::CustomSectionReader<'_>,
+    ) -> LowerResult {
         if section.name() == "name" {
             module.section(&CustomSection { name: "name".into(), data: section.data().into() });
         }
@@ -229,22 +304,27 @@ fn rewrite(
     workspace: &Workspace,
     role: Option<Role>,
     new_offsets: &mut BTreeMap<usize, usize>,
-) -> Done<Vec<u8>> {
-    let (survey, mut places) = Survey::new(bytes, workspace)?;
-    places.checks_fuel_after_copies = true;
-    places.takes_census = true;
-    let [site, used, exception, stack_end] = [0, 1, 2, 3].map(|number| survey.globals + number);
-    let globals = Globals { site, used, exception, stack_end };
-    let (mut lowering, mut whole) =
-        (Lowering { survey: &survey, globals, places, next: survey.imports, new_offsets, role }, Module::new());
-    lowering.parse_core_module(&mut whole, Parser::new(0), bytes)?;
-    let (whole, mut module) = (whole.finish(), Module::new());
-    for (id, range) in Parser::new(0).parse_all(&whole).flatten().filter_map(|payload| payload.as_section()) {
+) -> LowerResult<Vec<u8>> {
+    let (survey, mut call_sites) = Survey::new(bytes, workspace)?;
+    call_sites.checks_fuel_after_copies = true;
+    call_sites.takes_census = true;
+    let [site, slice_used, exception, stack_end] = [0, 1, 2, 3].map(|number| survey.global_count + number);
+    let globals = Globals { site, slice_used, exception, stack_end };
+
+    let function_index = survey.import_count;
+    let mut lowering = Lowering { survey: &survey, globals, call_sites, function_index, new_offsets, role };
+    let mut lowered = Module::new();
+    lowering.parse_core_module(&mut lowered, Parser::new(0), bytes)?;
+    let lowered = lowered.finish();
+
+    // Drop the section that declares the exceptions, and add the table of call sites.
+    let mut module = Module::new();
+    for (id, range) in Parser::new(0).parse_all(&lowered).flatten().filter_map(|payload| payload.as_section()) {
         if id != u8::from(SectionId::Tag) {
-            module.section(&wasm_encoder::RawSection { id, data: &whole[range] });
+            module.section(&wasm_encoder::RawSection { id, data: &lowered[range] });
         }
     }
-    module.section(&CustomSection { name: call_sites::SECTION.into(), data: lowering.places.encode().into() });
+    module.section(&CustomSection { name: call_sites::SECTION.into(), data: lowering.call_sites.encode().into() });
     Ok(module.finish())
 }
 

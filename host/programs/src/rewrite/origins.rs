@@ -1,4 +1,14 @@
-//! Tells the user's code from libraries by the paths of its files, and gives functions short names.
+//! Tells the user's Rust code from libraries by the paths of its files, and gives functions short names.
+//!
+//! The scheduler interrupts a thread only at a *point*: where code calls a library for threads, such as `Mutex::lock`.
+//! So `lower` must know the [`Origin`] of each source file:
+//!
+//! | path | origin | its calls of a library are |
+//! |---|---|---|
+//! | `kv-0.1.0/src/store.rs`, in the user's workspace | `Own` | points |
+//! | `h2-0.4.0/src/lib.rs` | `Dependency` | points |
+//! | `tokio-1.55.0/src/lib.rs`, and the standard library | `Library` | a part of the call into it |
+//! | `log-0.4.2/src/lib.rs`, and C code | `Quiet` | ignored |
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -61,45 +71,56 @@ pub struct Workspace {
 pub(crate) enum Origin {
     /// Code without points.
     Quiet,
+    /// Code for threads and tasks. A call into it is a point.
     Library,
     /// Any other dependency. It has points, as the user's code does.
     Dependency,
+    /// The user's code.
     Own,
 }
 
 /// Returns the name in `NAME-VERSION`.
-fn package(folder: &str) -> Option<&str> {
+fn package_name(folder: &str) -> Option<&str> {
     let is_version = |rest: &str| rest.split('.').take(2).all(|part| part.parse::<u32>().is_ok()) && rest.contains('.');
-    folder.match_indices('-').find(|(at, _)| is_version(&folder[at + 1..])).map(|(at, _)| &folder[..at])
+    folder.match_indices('-').find(|(dash, _)| is_version(&folder[dash + 1..])).map(|(dash, _)| &folder[..dash])
+}
+
+fn matches_any(patterns: &[&str], name: &str) -> bool {
+    patterns.iter().any(|pattern| match pattern.strip_suffix('*') {
+        Some(prefix) => name.starts_with(prefix),
+        None => *pattern == name,
+    })
 }
 
 impl Workspace {
     /// Returns the origin of a file, and its path without the parts that depend on the machine.
     pub(crate) fn origin(&self, path: &str) -> (Origin, String) {
         let path = path.replace('\\', "/");
-        let inside = path.strip_prefix(&self.folder.replace('\\', "/")).and_then(|rest| rest.strip_prefix('/'));
-        let parts: Vec<&str> = inside.unwrap_or(&path).split('/').collect();
-        let from = |place: usize| parts[place..].join("/");
-        let has = |names: &[&str], name: &str| {
-            names.iter().any(|one| one.strip_suffix('*').map_or(*one == name, |start| name.starts_with(start)))
-        };
-        match parts.iter().enumerate().rev().find_map(|(place, part)| Some((place, package(part)?))) {
-            _ if std::path::Path::new(&path).extension().is_none_or(|end| end != "rs") => (Origin::Quiet, path),
-            _ if path.starts_with("/rustc/") => (
-                if QUIET_FILES.iter().any(|file| path.ends_with(file)) { Origin::Quiet } else { Origin::Library },
-                path,
-            ),
-            Some((place, _)) if self.packages.contains(parts[place]) => (Origin::Own, from(place + 1)),
-            Some((place, name)) if has(&QUIET_PACKAGES, name) => (Origin::Quiet, from(place)),
-            Some((place, name)) if has(&LIBRARIES, name) => (Origin::Library, from(place)),
-            Some((place, _)) => (Origin::Dependency, from(place)),
-            None if inside.is_some() => (Origin::Own, from(0)),
-            None => (Origin::Library, from(parts.len() - 1)),
+        if std::path::Path::new(&path).extension().is_none_or(|extension| extension != "rs") {
+            return (Origin::Quiet, path);
         }
+        if path.starts_with("/rustc/") {
+            let is_quiet = QUIET_FILES.iter().any(|file| path.ends_with(file));
+            return (if is_quiet { Origin::Quiet } else { Origin::Library }, path);
+        }
+
+        // The innermost folder of the form `NAME-VERSION` is the file's package.
+        let in_workspace = path.strip_prefix(&self.folder.replace('\\', "/")).and_then(|rest| rest.strip_prefix('/'));
+        let parts: Vec<&str> = in_workspace.unwrap_or(&path).split('/').collect();
+        let package = parts.iter().enumerate().rev().find_map(|(index, part)| Some((index, package_name(part)?)));
+        let (origin, first_shown) = match package {
+            Some((index, _)) if self.packages.contains(parts[index]) => (Origin::Own, index + 1),
+            Some((index, name)) if matches_any(&QUIET_PACKAGES, name) => (Origin::Quiet, index),
+            Some((index, name)) if matches_any(&LIBRARIES, name) => (Origin::Library, index),
+            Some((index, _)) => (Origin::Dependency, index),
+            None if in_workspace.is_some() => (Origin::Own, 0),
+            None => (Origin::Library, parts.len() - 1),
+        };
+        (origin, parts[first_shown..].join("/"))
     }
 }
 
-/// Removes the arguments of generics.
+/// Removes the arguments of generics: `Mutex<Vec<u8>>::lock` becomes `Mutex::lock`.
 fn without_generics(name: &str) -> String {
     let mut depth = 0_u32;
     let is_outside = |letter: &char| {
@@ -124,25 +145,27 @@ pub(super) fn bare_name(name: &str) -> Cow<'_, str> {
 #[must_use]
 pub fn path_of(symbol: &str) -> String {
     let mut name = format!("{:#}", rustc_demangle::demangle(symbol));
+    // `<a::Kind as Trait>::f` becomes `a::Kind::f`.
     if let Some(rest) = name.strip_prefix('<') {
-        let kind = without_generics(rest.trim_start_matches('&').trim_start_matches("mut ").trim_start_matches("dyn "));
-        let kind = kind.split([' ', '>']).next().unwrap_or_default();
-        name = kind.to_owned() + &without_generics(&name);
+        let type_name =
+            without_generics(rest.trim_start_matches('&').trim_start_matches("mut ").trim_start_matches("dyn "));
+        let type_name = type_name.split([' ', '>']).next().unwrap_or_default();
+        name = type_name.to_owned() + &without_generics(&name);
     }
     let name = without_generics(&name);
     name.split("::").filter(|part| !part.is_empty() && !part.starts_with('{')).collect::<Vec<_>>().join("::")
 }
 
-/// Returns the name of the step that a call of a function is, such as `Mutex::lock`.
+/// Returns the short name by which a report shows the call of a function, such as `Mutex::lock`.
 pub(super) fn action(symbol: &str) -> String {
     let name = format!("{:#}", rustc_demangle::demangle(symbol));
-    if let Some((_, kind)) = name.split_once("drop_in_place") {
-        let kind = kind.trim_start_matches([':', '<']).split(['<', '>']).next().unwrap_or_default();
-        return format!("drop({})", kind.rsplit("::").find(|part| !part.starts_with('{')).unwrap_or(kind));
+    if let Some((_, type_name)) = name.split_once("drop_in_place") {
+        let type_name = type_name.trim_start_matches([':', '<']).split(['<', '>']).next().unwrap_or_default();
+        return format!("drop({})", type_name.rsplit("::").find(|part| !part.starts_with('{')).unwrap_or(type_name));
     }
     let path = path_of(symbol);
     match path.split("::").collect::<Vec<_>>()[..] {
-        [.., kind, function] if kind.starts_with(char::is_uppercase) => format!("{kind}::{function}"),
+        [.., type_name, function] if type_name.starts_with(char::is_uppercase) => format!("{type_name}::{function}"),
         ["core", "mem", "drop"] => "drop".into(),
         ["std", "thread", .., function] => format!("thread::{function}"),
         [package, .., function] => format!("{package}::{function}"),

@@ -1,10 +1,19 @@
-//! Reads a Rust program before it is rewritten, and finds its *points*: the places where the scheduler can interrupt a thread.
+//! Reads a Rust program before `lower` rewrites it. Finds its *points*: where the scheduler can interrupt a thread.
 //!
-//! A point at each atomic instruction would dilute the search: one `spawn` of tokio has dozens. So a point is a *call site*, where
-//! other code calls a library. The call passes its site on, and the first atomic instruction inside is the point. Line tables say whose
-//! code an instruction is, also after inlining.
+//! A point at each atomic instruction would dilute the search: one `spawn` of tokio has dozens. So a point is a *call
+//! site*, where other code calls a library. The call passes its site on, and the thread can be interrupted before the
+//! first atomic instruction inside:
+//!
+//! ```text
+//! store.rs:41   self.map.lock()      a point: `Mutex::lock` can reach an atomic instruction
+//! store.rs:42   map.len()            no point: it cannot. The site is kept only to show stacks
+//! store.rs:43   log::info!(..)       no point: a logger is *quiet*
+//! ```
+//!
+//! The line tables give the [`Origin`] of each instruction, also after inlining. The survey also finds the functions
+//! that can throw. A thread's *slice* of time is a fixed number of atomic instructions and polls.
 
-use super::Done;
+use super::LowerResult;
 use crate::rewrite::call_sites::{CallSites, Site};
 use crate::rewrite::line_tables::LineTables;
 use crate::rewrite::origins::{self, Origin, Workspace};
@@ -16,10 +25,10 @@ use wasmparser::{FuncType, FunctionBody, KnownCustom, Name, Operator, Parser, Pa
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The calls whose result depends on the count of an `Arc`.
-const COUNTING: [&str; 5] = ["upgrade", "strong_count", "weak_count", "Arc::try_unwrap", "Arc::get_mut"];
+const ARC_COUNT_CALLS: [&str; 5] = ["upgrade", "strong_count", "weak_count", "Arc::try_unwrap", "Arc::get_mut"];
 
 /// The byte before each atomic instruction, and the number that follows it in a fence.
-pub(super) const ATOMIC: u8 = 0xfe;
+pub(super) const ATOMIC_PREFIX: u8 = 0xfe;
 pub(super) const FENCE: u8 = 3;
 /// The calls of the host by which a loop can poll a file or a socket. They use up its slice of time.
 const POLLS: [&str; 8] =
@@ -27,13 +36,11 @@ const POLLS: [&str; 8] =
 
 /// Which interruptions are allowed before an atomic instruction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Weight {
-    /// Nothing.
-    Quiet = 0,
-    /// Only a point. The instruction is inside a lock's code, where the end of a slice could make a thread seem to wait for a free lock.
-    Point = 1,
-    /// A point, or the end of a slice.
-    Full = 2,
+pub(super) enum Preemptible {
+    Never = 0,
+    /// The instruction is in a lock's code, where the end of a slice could make a thread seem to wait for a free lock.
+    AtPoint = 1,
+    AtPointOrSliceEnd = 2,
 }
 
 /// A place in the source. An instruction has one for each function that was inlined there, and one for its own.
@@ -49,15 +56,17 @@ struct Frame<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Target {
     Function(u32),
-    Pointer,
+    Indirect,
     Atomic,
 }
 
 /// A call or an atomic instruction outside of the libraries.
-struct Use<'a> {
-    at: usize,
+struct OuterCall<'a> {
+    offset: usize,
+    /// The index of the function that contains it.
     function: u32,
     target: Target,
+    /// Its innermost frame outside of the libraries.
     frame: Frame<'a>,
     /// The function of a library that was inlined there.
     inlined: Option<Frame<'a>>,
@@ -65,20 +74,22 @@ struct Use<'a> {
 
 /// The site of a call, and whether it is a point.
 #[derive(Clone, Copy)]
-pub(super) struct Mark {
+pub(super) struct MarkedCall {
     pub(super) site: u32,
     pub(super) is_point: bool,
 }
 
 /// A property of functions that spreads from a callee to all its callers, such as "can throw".
 #[derive(Default)]
-struct Spreading {
+struct CallerProperty {
+    /// Whether each function has it.
     has: Vec<bool>,
     /// Each callee with a caller.
     calls: Vec<(u32, u32)>,
 }
 
-impl Spreading {
+impl CallerProperty {
+    /// Notes a call or an atomic instruction in a function. An indirect call can reach anything.
     fn add(&mut self, function: u32, target: Target) {
         match target {
             Target::Function(callee) => self.calls.push((callee, function)),
@@ -88,38 +99,43 @@ impl Spreading {
 
     fn spread(&mut self) {
         self.calls.sort_unstable();
-        let mut new: Vec<u32> = (0..).zip(&self.has).filter(|(_, has)| **has).map(|(number, _)| number).collect();
-        while let Some(callee) = new.pop() {
-            let calls = &self.calls[self.calls.partition_point(|call| call.0 < callee)..];
-            let callers = calls.iter().take_while(|call| call.0 == callee).map(|call| call.1);
-            new.extend(callers.filter(|caller| !std::mem::replace(&mut self.has[*caller as usize], true)));
+        let mut worklist: Vec<u32> = (0..).zip(&self.has).filter(|(_, has)| **has).map(|(index, _)| index).collect();
+        while let Some(function) = worklist.pop() {
+            let first_call = self.calls.partition_point(|(callee, _)| *callee < function);
+            for &(_, caller) in self.calls[first_call..].iter().take_while(|(callee, _)| *callee == function) {
+                if !self.has[caller as usize] {
+                    self.has[caller as usize] = true;
+                    worklist.push(caller);
+                }
+            }
         }
     }
 }
 
 #[derive(Default)]
 pub(super) struct Survey<'a> {
-    pub(super) imports: u32,
-    /// The numbers of the imports in [`POLLS`].
+    pub(super) import_count: u32,
+    /// The indexes of the imports in [`POLLS`].
     pub(super) polls: Vec<u32>,
-    pub(super) globals: u32,
+    pub(super) global_count: u32,
     /// Whether the user's code asks for the count of an `Arc`.
-    sees_counts: bool,
+    reads_arc_counts: bool,
     /// Whether the marked calls have one that asks for that count.
     has_counting_call: bool,
     types: Vec<FuncType>,
     /// The type of each function.
-    kinds: Vec<u32>,
+    function_types: Vec<u32>,
     exports: BTreeMap<&'a str, u32>,
     symbols: BTreeMap<u32, &'a str>,
-    throws: Spreading,
+    throws: CallerProperty,
     /// The functions of libraries that can reach an atomic instruction.
-    steps: Spreading,
+    reaches_atomic: CallerProperty,
+    /// The origin and the short path of each source file so far.
     files: BTreeMap<String, (Origin, Rc<str>)>,
-    uses: Vec<Use<'a>>,
+    outer_calls: Vec<OuterCall<'a>>,
     /// These two are by the offsets of instructions.
-    weights: BTreeMap<usize, Weight>,
-    marks: BTreeMap<usize, Mark>,
+    preemptible_by_offset: BTreeMap<usize, Preemptible>,
+    marked_calls: BTreeMap<usize, MarkedCall>,
 }
 
 fn count<T>(items: &[T]) -> u32 {
@@ -127,164 +143,211 @@ fn count<T>(items: &[T]) -> u32 {
 }
 
 impl<'a> Survey<'a> {
-    pub(super) fn new(bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, CallSites)> {
-        let (survey, places) = Self::default().of(bytes, workspace)?;
+    pub(super) fn new(bytes: &'a [u8], workspace: &Workspace) -> LowerResult<(Self, CallSites)> {
+        let (survey, call_sites) = Self::default().run(bytes, workspace)?;
         if survey.has_counting_call {
-            return Self { sees_counts: true, ..Self::default() }.of(bytes, workspace);
+            // That makes the drops of an `Arc` points, so the survey must begin again.
+            return Self { reads_arc_counts: true, ..Self::default() }.run(bytes, workspace);
         }
-        Ok((survey, places))
+        Ok((survey, call_sites))
     }
 
-    fn of(self, bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, CallSites)> {
-        let (mut survey, mut bodies) = (self, Vec::new());
+    fn run(mut self, bytes: &'a [u8], workspace: &Workspace) -> LowerResult<(Self, CallSites)> {
+        let bodies = self.read_sections(bytes)?;
+        let lines = LineTables::read(bytes).ok_or(Error::UserError("its line tables are damaged"))?;
+        self.throws.has = vec![false; self.function_types.len()];
+        self.reaches_atomic.has = vec![false; self.function_types.len()];
+        for (function, body) in (self.import_count..).zip(bodies) {
+            self.read_body(function, &body, &lines, workspace)?;
+        }
+
+        self.throws.spread();
+        self.reaches_atomic.spread();
+        let call_sites = self.mark_calls();
+        Ok((self, call_sites))
+    }
+
+    /// Reads the declarations of a module, and returns the bodies of its functions.
+    fn read_sections(&mut self, bytes: &'a [u8]) -> LowerResult<Vec<FunctionBody<'a>>> {
+        let mut bodies = Vec::new();
         for payload in Parser::new(0).parse_all(bytes) {
             match payload? {
-                Payload::TypeSection(types) => survey.types.extend(types.into_iter_err_on_gc_types().flatten()),
+                Payload::TypeSection(types) => self.types.extend(types.into_iter_err_on_gc_types().flatten()),
                 Payload::ImportSection(imports) => {
-                    let kind = |import| if let TypeRef::Func(kind) = import { Some(kind) } else { None };
-                    for (name, kind) in imports.into_imports().flatten().filter_map(|it| Some((it.name, kind(it.ty)?)))
-                    {
-                        survey.polls.extend(POLLS.contains(&name).then_some(count(&survey.kinds)));
-                        survey.kinds.push(kind);
+                    for import in imports.into_imports().flatten() {
+                        let TypeRef::Func(type_index) = import.ty else { continue };
+                        if POLLS.contains(&import.name) {
+                            self.polls.push(self.function_count());
+                        }
+                        self.function_types.push(type_index);
                     }
-                    survey.imports = count(&survey.kinds);
+                    self.import_count = self.function_count();
                 }
-                Payload::FunctionSection(kinds) => survey.kinds.extend(kinds.into_iter().flatten()),
-                Payload::GlobalSection(globals) => survey.globals = globals.count(),
-                Payload::ExportSection(all) => {
-                    survey.exports.extend(all.into_iter().flatten().map(|it| (it.name, it.index)));
+                Payload::FunctionSection(type_indexes) => {
+                    self.function_types.extend(type_indexes.into_iter().flatten());
+                }
+                Payload::GlobalSection(globals) => self.global_count = globals.count(),
+                Payload::ExportSection(exports) => {
+                    self.exports.extend(exports.into_iter().flatten().map(|export| (export.name, export.index)));
                 }
                 Payload::CodeSectionEntry(body) => bodies.push(body),
                 Payload::CustomSection(section) => {
-                    let KnownCustom::Name(parts) = section.as_known() else { continue };
-                    let Some(Name::Function(names)) = parts.flatten().find(|it| matches!(it, Name::Function(_))) else {
-                        continue;
-                    };
-                    survey.symbols.extend(names.into_iter().flatten().map(|it| (it.index, it.name)));
+                    let KnownCustom::Name(subsections) = section.as_known() else { continue };
+                    let function_names = subsections.flatten().find(|names| matches!(names, Name::Function(_)));
+                    let Some(Name::Function(names)) = function_names else { continue };
+                    self.symbols.extend(names.into_iter().flatten().map(|naming| (naming.index, naming.name)));
                 }
                 _ => {}
             }
         }
-        let lines = LineTables::read(bytes).ok_or(Error::UserError("its line tables are damaged"))?;
-        (survey.throws.has, survey.steps.has) = (vec![false; survey.kinds.len()], vec![false; survey.kinds.len()]);
-        for (function, body) in (survey.imports..).zip(bodies) {
-            survey.read(function, &body, &mut |survey, at| survey.frames(&lines, at, workspace))?;
-        }
-        survey.throws.spread();
-        survey.steps.spread();
-        let places = survey.places();
-        Ok((survey, places))
+        Ok(bodies)
     }
 
     /// Returns the frames of an instruction, the innermost first.
-    fn frames(&mut self, lines: &LineTables<'a>, at: usize, workspace: &Workspace) -> Vec<Frame<'a>> {
+    fn frames(&mut self, lines: &LineTables<'a>, offset: usize, workspace: &Workspace) -> Vec<Frame<'a>> {
         let mut frames = Vec::new();
-        lines.for_each_frame(at, |path, line, function| {
+        lines.for_each_frame(offset, |path, line, function| {
             if !self.files.contains_key(path) {
                 let (origin, file) = workspace.origin(path);
                 self.files.insert(path.into(), (origin, file.into()));
             }
             let (origin, file) = self.files[path].clone();
             // Threads rarely see the count of an `Arc`. So a clone is no point, and a drop is one only if the user's code reads counts.
-            let is_count = file.ends_with("alloc/src/sync.rs")
-                && (function.contains("clone") || function.contains("drop") && !self.sees_counts);
-            frames.push(Frame { origin: if is_count { Origin::Quiet } else { origin }, file, line, function });
+            let is_ignored_arc_count = file.ends_with("alloc/src/sync.rs")
+                && (function.contains("clone") || (function.contains("drop") && !self.reads_arc_counts));
+            frames.push(Frame {
+                origin: if is_ignored_arc_count { Origin::Quiet } else { origin },
+                file,
+                line,
+                function,
+            });
         });
         frames
     }
 
-    fn read(
+    /// Notes the calls, throws and atomic instructions of a function.
+    fn read_body(
         &mut self,
         function: u32,
         body: &FunctionBody<'_>,
-        frames: &mut dyn FnMut(&mut Self, usize) -> Vec<Frame<'a>>,
-    ) -> Done {
+        lines: &LineTables<'a>,
+        workspace: &Workspace,
+    ) -> LowerResult {
         let mut reader = body.get_operators_reader()?;
         while !reader.eof() {
-            let (operator, at) = reader.read_with_offset()?;
-            let target = match (operator, &body.as_bytes()[at - body.range().start..]) {
+            let (operator, offset) = reader.read_with_offset()?;
+            let target = match (operator, &body.as_bytes()[offset - body.range().start..]) {
                 (Operator::Call { function_index }, _) => Target::Function(function_index),
-                (Operator::CallIndirect { .. }, _) => Target::Pointer,
-                (_, [ATOMIC, which, ..]) if *which != FENCE => Target::Atomic,
+                (Operator::CallIndirect { .. }, _) => Target::Indirect,
+                (_, [ATOMIC_PREFIX, opcode, ..]) if *opcode != FENCE => Target::Atomic,
                 (Operator::Throw { .. }, _) => {
-                    self.throws.add(function, Target::Pointer);
+                    self.throws.has[function as usize] = true;
                     continue;
                 }
                 _ => continue,
             };
-            let frames = frames(self, at);
-            let user = frames.iter().position(|frame| matches!(frame.origin, Origin::Dependency | Origin::Own));
-            let mut doers = frames.iter().filter(|frame| !frame.file.ends_with("core/src/sync/atomic.rs"));
-            let is_quiet = frames.is_empty() || doers.next().is_some_and(|frame| frame.origin == Origin::Quiet);
-            if target == Target::Atomic {
-                let is_in_lock = frames.iter().any(|frame| frame.file.contains("std/src/sys/sync/"));
-                self.weights.extend((!is_quiet).then_some((at, if is_in_lock { Weight::Point } else { Weight::Full })));
-            } else {
+            if target != Target::Atomic {
                 self.throws.add(function, target);
             }
-            match user {
-                _ if is_quiet => {}
-                None => self.steps.add(function, target),
-                Some(user) => {
-                    let (frame, inlined) = (frames[user].clone(), frames[..user].last().cloned());
-                    self.uses.push(Use { at, function, target, frame, inlined });
+
+            // The methods of the atomic types are thin wrappers, so the code that uses them decides.
+            let frames = self.frames(lines, offset, workspace);
+            let deciding_frame = frames.iter().find(|frame| !frame.file.ends_with("core/src/sync/atomic.rs"));
+            if frames.is_empty() || deciding_frame.is_some_and(|frame| frame.origin == Origin::Quiet) {
+                continue;
+            }
+
+            if target == Target::Atomic {
+                let is_in_lock = frames.iter().any(|frame| frame.file.contains("std/src/sys/sync/"));
+                let preemptible = if is_in_lock { Preemptible::AtPoint } else { Preemptible::AtPointOrSliceEnd };
+                self.preemptible_by_offset.insert(offset, preemptible);
+            }
+            match frames.iter().position(|frame| matches!(frame.origin, Origin::Dependency | Origin::Own)) {
+                None => self.reaches_atomic.add(function, target),
+                Some(index) => {
+                    let frame = frames[index].clone();
+                    let inlined = frames[..index].last().cloned();
+                    self.outer_calls.push(OuterCall { offset, function, target, frame, inlined });
                 }
             }
         }
         Ok(())
     }
 
-    /// Marks the uses, and returns their sites.
-    fn places(&mut self) -> CallSites {
-        let (mut places, mut numbers, mut actions) = (CallSites::default(), BTreeMap::new(), BTreeMap::new());
-        for uses in std::mem::take(&mut self.uses).chunk_by(|one, other| one.function == other.function) {
-            let symbol = |function| self.symbols.get(&function).copied().unwrap_or_default();
-            let name = origins::path_of(symbol(uses[0].function));
-            for Use { at, target, frame, inlined, .. } in uses {
-                let is_point = inlined.as_ref().is_none_or(|inlined| inlined.origin != Origin::Quiet)
-                    && !matches!(target, Target::Function(callee) if !self.steps.has[*callee as usize]);
-                if !is_point && frame.origin != Origin::Own {
-                    continue;
-                }
-                let action = match (inlined, target) {
-                    (Some(inner), _) if inner.file.ends_with("atomic.rs") => format!("Atomic::{}", inner.function),
-                    (Some(inner), _) => origins::action(&inner.function),
-                    (_, Target::Function(callee)) => {
-                        actions.entry(*callee).or_insert_with(|| origins::action(symbol(*callee))).clone()
-                    }
-                    _ => "a call".into(),
-                };
-
-                // A function of the user can have such a name too, and must not change the run.
-                let calls_library = is_point || inlined.is_some();
-                let is_counting = COUNTING.iter().any(|name| action.ends_with(name));
-                self.has_counting_call |= frame.origin == Origin::Own && calls_library && is_counting;
-
-                // All copies of a call have one ID, wherever it is inlined. Its lowest bit is free for a mark.
-                let place = format!("{} {action}", frame.file);
-                let id = xxh3_64_with_seed(place.as_bytes(), frame.line.into()) >> 16 << 1;
-                let (file, action) = (places.intern(&frame.file), places.intern(&action));
-                let site = Site { id, file, line: frame.line, action, is_own: frame.origin == Origin::Own };
-                // Line tables have no name for a closure, and no path for a function.
-                let is_whole = frame.function.starts_with('{') || name.rsplit("::").next() == Some(&frame.function);
-                let function = if is_whole { &name } else { &*frame.function };
-                let site = *numbers.entry(site).or_insert_with(|| places.add(site, function));
-                self.marks.insert(*at, Mark { site, is_point });
-            }
-        }
-        places
+    /// Whether a call can reach an atomic instruction of a library.
+    fn is_point(&self, call: &OuterCall<'_>) -> bool {
+        let is_quiet = call.inlined.as_ref().is_some_and(|inlined| inlined.origin == Origin::Quiet);
+        let can_reach_atomic = match call.target {
+            Target::Function(callee) => self.reaches_atomic.has[callee as usize],
+            Target::Indirect | Target::Atomic => true,
+        };
+        !is_quiet && can_reach_atomic
     }
 
-    pub(super) fn types(&self) -> u32 {
+    fn symbol(&self, function: u32) -> &'a str {
+        self.symbols.get(&function).copied().unwrap_or_default()
+    }
+
+    /// Returns the short name of the function that a call enters. `cache` has those of earlier direct calls.
+    fn action(&self, call: &OuterCall<'_>, cache: &mut BTreeMap<u32, String>) -> String {
+        match (&call.inlined, call.target) {
+            (Some(inner), _) if inner.file.ends_with("atomic.rs") => format!("Atomic::{}", inner.function),
+            (Some(inner), _) => origins::action(&inner.function),
+            (None, Target::Function(callee)) => {
+                cache.entry(callee).or_insert_with(|| origins::action(self.symbol(callee))).clone()
+            }
+            (None, _) => "a call".into(),
+        }
+    }
+
+    /// Gives a site to each point, and to each call in the user's own code. Returns the table of those sites.
+    fn mark_calls(&mut self) -> CallSites {
+        let mut call_sites = CallSites::default();
+        let mut site_numbers = BTreeMap::new();
+        let mut action_cache = BTreeMap::new();
+        for calls in std::mem::take(&mut self.outer_calls).chunk_by(|one, other| one.function == other.function) {
+            let function_path = origins::path_of(self.symbol(calls[0].function));
+            for call in calls {
+                let frame = &call.frame;
+                let is_own = frame.origin == Origin::Own;
+                let is_point = self.is_point(call);
+                if !is_point && !is_own {
+                    continue;
+                }
+                let action = self.action(call, &mut action_cache);
+
+                // A function of the user can have such a name too, and must not change the run.
+                let calls_library = is_point || call.inlined.is_some();
+                let is_counting = ARC_COUNT_CALLS.iter().any(|name| action.ends_with(name));
+                self.has_counting_call |= is_own && calls_library && is_counting;
+
+                // All copies of a call have one ID, wherever it is inlined. Its lowest bit is free for a mark.
+                let file_and_action = format!("{} {action}", frame.file);
+                let id = xxh3_64_with_seed(file_and_action.as_bytes(), frame.line.into()) >> 16 << 1;
+                let file = call_sites.intern(&frame.file);
+                let site = Site { id, file, line: frame.line, action: call_sites.intern(&action), is_own };
+
+                // Line tables have no name for a closure, and no path for a function. The symbol has both.
+                let is_named_by_symbol =
+                    frame.function.starts_with('{') || function_path.rsplit("::").next() == Some(&frame.function);
+                let function = if is_named_by_symbol { &function_path } else { &*frame.function };
+                let site = *site_numbers.entry(site).or_insert_with(|| call_sites.add(site, function));
+                self.marked_calls.insert(call.offset, MarkedCall { site, is_point });
+            }
+        }
+        call_sites
+    }
+
+    pub(super) fn type_count(&self) -> u32 {
         count(&self.types)
     }
 
-    pub(super) fn functions(&self) -> u32 {
-        count(&self.kinds)
+    pub(super) fn function_count(&self) -> u32 {
+        count(&self.function_types)
     }
 
     pub(super) fn results(&self, function: u32) -> &[ValType] {
-        self.types[self.kinds[function as usize] as usize].results()
+        self.types[self.function_types[function as usize] as usize].results()
     }
 
     /// Whether a function has a symbol of Rust. One with `extern "C"` counts as C, in each build.
@@ -296,15 +359,16 @@ impl<'a> Survey<'a> {
         self.throws.has[function as usize]
     }
 
-    pub(super) fn export(&self, name: &str) -> Done<u32> {
+    /// Returns the index of an exported function.
+    pub(super) fn export(&self, name: &str) -> LowerResult<u32> {
         self.exports.get(name).copied().ok_or(Error::UserError("it lacks raftbox's part of the C library"))
     }
 
-    pub(super) fn weight(&self, at: usize) -> Weight {
-        self.weights.get(&at).copied().unwrap_or(Weight::Quiet)
+    pub(super) fn preemptible(&self, offset: usize) -> Preemptible {
+        self.preemptible_by_offset.get(&offset).copied().unwrap_or(Preemptible::Never)
     }
 
-    pub(super) fn mark(&self, at: usize) -> Option<Mark> {
-        self.marks.get(&at).copied()
+    pub(super) fn marked_call(&self, offset: usize) -> Option<MarkedCall> {
+        self.marked_calls.get(&offset).copied()
     }
 }
