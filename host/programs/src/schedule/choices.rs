@@ -1,4 +1,7 @@
-//! The random choices of one process: its random numbers, and the order of its goroutines or threads.
+//! The random choices of one process: the random numbers that it asks for, and the order of its goroutines or threads.
+//!
+//! Each kind of choice has its own stream of the seed. So a program that asks for one more random number still gets
+//! the same order of goroutines.
 
 use super::Order;
 use crate::random::{Purpose, RandomStream};
@@ -6,18 +9,24 @@ use crate::random::{Purpose, RandomStream};
 pub(crate) struct Choices {
     seed: u64,
     order: Order,
+    /// The bytes of `getrandom` and `/dev/urandom`.
     bytes: RandomStream,
-    places: RandomStream,
+    queue_positions: RandomStream,
     /// The numbers of Go's `math/rand`, and those of its `select`.
-    user: RandomStream,
+    math_rand: RandomStream,
     select: RandomStream,
 }
 
 impl Choices {
     pub(crate) fn new(seed: u64, order: Order) -> Self {
-        let purposes = [Purpose::Program, Purpose::Order, Purpose::User, Purpose::Select];
-        let [bytes, places, user, select] = purposes.map(|purpose| RandomStream::new(seed, purpose));
-        Self { seed, order, bytes, places, user, select }
+        Self {
+            seed,
+            order,
+            bytes: RandomStream::new(seed, Purpose::Program),
+            queue_positions: RandomStream::new(seed, Purpose::Order),
+            math_rand: RandomStream::new(seed, Purpose::User),
+            select: RandomStream::new(seed, Purpose::Select),
+        }
     }
 
     pub(crate) fn seed(&self) -> u64 {
@@ -30,24 +39,30 @@ impl Choices {
     }
 
     /// Fills a buffer with random bytes.
-    pub(crate) fn fill(&mut self, room: &mut [u8]) {
-        self.bytes.fill(room);
+    pub(crate) fn fill(&mut self, buffer: &mut [u8]) {
+        self.bytes.fill(buffer);
     }
 
-    /// Returns the next number of a stream of Go: 0 is `math/rand`, and 1 is `select`. Each higher stream always returns the same number.
+    /// Returns the next number of a stream that Go names: 0 is `math/rand`, and 1 is `select`.
+    ///
+    /// A higher stream always returns the same number. Go's maps use those for their hashes and their order.
     pub(crate) fn draw(&mut self, stream: u64) -> u64 {
         match stream {
-            0 => self.user.number(),
+            0 => self.math_rand.number(),
             1 => self.select.number(),
             _ => RandomStream::keyed(self.seed, Purpose::Maps, [stream, 0, 0]).number(),
         }
     }
 
-    /// Chooses which of the ready goroutines changes places with the newest one. 0 is the newest one itself.
+    /// Chooses which of the `ready` goroutines in the run queue swaps with one that has just become ready.
+    ///
+    /// The result is its distance from the end of the queue. With 0, the new goroutine stays last.
     pub(crate) fn reorder(&mut self, ready: u32) -> u32 {
         match self.order {
             Order::Queue => 0,
-            Order::Shuffled => u32::try_from(self.places.below(u64::from(ready) + 1)).expect("it is at most `ready`"),
+            Order::Shuffled => {
+                u32::try_from(self.queue_positions.below(u64::from(ready) + 1)).expect("it is at most `ready`")
+            }
         }
     }
 

@@ -1,21 +1,32 @@
-//! Pauses for the goroutines and threads of a program that never waits, so that its time moves on.
+//! Pauses the goroutines and threads of a program that never waits, so that its virtual time moves on.
 //!
-//! A *round* is one counted step of a loop. `host/toolchain/go/loops.go` defines the rounds of Go; those of a thread are its slices of
-//! time and its futex waits. Each instruction in a round adds 1 ns to the process's *debt*, and passing time pays it off. If the debt
-//! exceeds the [head start](Schedule::head_start), the loop pauses for the excess, and other goroutines run meanwhile.
+//! Code takes no virtual time. So a loop that polls until another goroutine's timer fires would never end. The runtime
+//! therefore reports each *round*: one counted step of a loop. `host/toolchain/go/loops.go` defines the rounds of Go.
+//! Those of a Rust thread are its futex waits and its *slices*, each a fixed number of atomic operations.
+//!
+//! Each instruction of a round adds 1 ns to the process's *debt*, and passing time pays it off. Once the debt exceeds
+//! the [head start](Schedule::head_start), the loop pauses for the excess, and other goroutines run meanwhile:
+//!
+//! ```text
+//! instructions so far   debt        pause, with a head start of 20 s
+//! 19 billion            19 s        none
+//! 20.0003 billion       20.0003 s   0.3 ms, after which the debt is 20 s again
+//! ```
+//!
+//! The user gets a warning with the source lines of the first paused loop.
 
 use super::Schedule;
 use crate::compat::v0_1_4;
 use crate::nanos::Nanos;
 use crate::unwind::go::is_standard;
 
-/// The most nanoseconds that a round costs. A longer one is a calculation, such as a cipher, for which a real processor needs far fewer
-/// instructions than WebAssembly.
-const ROUND_MAX: Nanos = Nanos::from_micros(100);
+/// The most nanoseconds that a round costs. A longer one is a calculation, such as a cipher, for which a real processor
+/// needs far fewer instructions than WebAssembly.
+const ROUND_COST_MAX: Nanos = Nanos::from_micros(100);
 /// The same for a thread's slice of time, which has thousands of atomic operations.
-const SLICE_MAX: Nanos = Nanos::from_millis(4);
+const SLICE_COST_MAX: Nanos = Nanos::from_millis(4);
 /// The fewest instructions between two pauses. So an event loop can handle several events.
-const QUANTUM: u64 = 300_000;
+const WORK_BETWEEN_PAUSES: u64 = 300_000;
 /// The most calls that a warning shows for a loop, and the most calls of its stack from which those are chosen.
 const SHOWN_MAX: usize = 4;
 const CALLS_MAX: usize = 32;
@@ -24,7 +35,8 @@ const CALLS_MAX: usize = 32;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Round {
     pub(crate) is_slice: bool,
-    /// For schedule 4: the time until something can happen without the loop, and whether it reads the clock.
+    /// Only for programs of release 0.1.4: the time until something can happen without the loop, and whether it reads
+    /// the clock.
     pub(crate) until_event: Nanos,
     pub(crate) reads_clock: bool,
 }
@@ -33,7 +45,7 @@ pub(crate) struct Round {
 struct Cost {
     nanos: Nanos,
     /// The debt up to which the loop is not paused.
-    free: Nanos,
+    head_start: Nanos,
     /// Whether users learn of a pause.
     is_reported: bool,
 }
@@ -42,36 +54,43 @@ struct Cost {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pause {
     pub(crate) nanos: Nanos,
-    /// Whether the caller must report the loop's source lines to the user. A process reports only its first paused loop.
+    /// Whether the caller must report the loop's source lines to the user. A process reports only its first paused
+    /// loop.
     pub(crate) wants_location: bool,
 }
 
-/// Returns the place of a loop from its calls, the innermost first. A loop often calls a library, so each file gets a call before any
-/// file gets a second one.
+/// Joins the most useful calls of a loop's stack, the innermost first: `rpc.go:1 ← clerk.go:5`.
+///
+/// A loop often calls a library. So each file gets a call before any file gets a second one.
 pub(crate) fn format_location(calls: &[String]) -> String {
-    let file = |place: usize| calls[place].rsplit_once(':').map(|(file, _)| file);
+    if calls.is_empty() {
+        return "an unknown line".into();
+    }
+
+    let file = |index: usize| calls[index].rsplit_once(':').map(|(file, _)| file);
+    let repeats_file = |index: usize| index > 0 && file(index) == file(index - 1);
     let mut shown = Vec::from_iter(0..calls.len().min(CALLS_MAX));
-    shown.sort_by_key(|place| *place > 0 && file(*place) == file(place - 1));
+    shown.sort_by_key(|index| repeats_file(*index));
     shown.truncate(SHOWN_MAX);
     shown.sort_unstable();
-    let shown = shown.into_iter().map(|place| calls[place].clone());
-    shown.reduce(|inner, outer| format!("{inner} ← {outer}")).unwrap_or("an unknown line".into())
+    Vec::from_iter(shown.into_iter().map(|index| calls[index].as_str())).join(" ← ")
 }
 
 /// The loops of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Loops {
-    /// The time that the process owed at the time `at`.
+    /// The time that the process owed at the time `debt_at`.
     debt: Nanos,
-    at: Nanos,
+    debt_at: Nanos,
     /// The instructions since the last pause.
     work: u64,
+    /// The state of release 0.1.4's rules, for its programs.
     guess: v0_1_4::Guess,
     /// The lines of the first paused goroutine, while it describes them.
     calls: Option<Vec<String>>,
     /// Its outermost function, which stands for the lines if all are in Go's library.
     outermost: String,
-    is_named: bool,
+    has_warned: bool,
 }
 
 impl Loops {
@@ -81,34 +100,35 @@ impl Loops {
             let guessed = self.guess.cost(round.until_event.as_nanos(), round.reads_clock, work, schedule.free_work);
             guessed.map(|cost| Cost {
                 nanos: Nanos::new(cost.nanos),
-                free: Nanos::new(cost.free),
+                head_start: Nanos::new(cost.free),
                 is_reported: cost.waits,
             })
         } else {
-            let nanos = Nanos::new(work).min(if round.is_slice { SLICE_MAX } else { ROUND_MAX });
-            Some(Cost { nanos, free: Nanos::new(schedule.head_start), is_reported: true })
+            let nanos = Nanos::new(work).min(if round.is_slice { SLICE_COST_MAX } else { ROUND_COST_MAX });
+            Some(Cost { nanos, head_start: Nanos::new(schedule.head_start), is_reported: true })
         };
         let Some(cost) = cost else { return Pause { nanos: Nanos::ZERO, wants_location: false } };
-        let rest = self.debt.saturating_sub(now - self.at);
-        (self.debt, self.at) = ((rest + cost.nanos).min(2 * cost.free), now);
+
+        // The time since the last round has paid off a part of the debt.
+        let unpaid = self.debt.saturating_sub(now - self.debt_at);
+        self.debt = (unpaid + cost.nanos).min(2 * cost.head_start);
+        self.debt_at = now;
         self.work += work;
-        let nanos = if self.work < QUANTUM {
-            Nanos::ZERO
-        } else {
-            self.debt.saturating_sub(cost.free).min(Nanos::new(schedule.loop_pause))
-        };
-        Pause {
-            nanos,
-            wants_location: nanos > Nanos::ZERO && cost.is_reported && !std::mem::replace(&mut self.is_named, true),
-        }
+
+        let excess = self.debt.saturating_sub(cost.head_start);
+        let nanos =
+            if self.work < WORK_BETWEEN_PAUSES { Nanos::ZERO } else { excess.min(Nanos::new(schedule.loop_pause)) };
+        let wants_location = nanos > Nanos::ZERO && cost.is_reported && !self.has_warned;
+        self.has_warned |= wants_location;
+        Pause { nanos, wants_location }
     }
 
-    /// A pause begins or ends.
+    /// Restarts the count of instructions, because a pause begins or ends.
     pub(crate) fn start_anew(&mut self) {
         self.work = 0;
     }
 
-    /// A goroutine is about to describe its stack.
+    /// Notes that a goroutine is about to describe its stack.
     pub(crate) fn expect_frames(&mut self) {
         self.calls = Some(Vec::new());
     }
@@ -125,12 +145,18 @@ impl Loops {
         Some(calls.len() < CALLS_MAX)
     }
 
-    /// Returns the place of the loop, once its stack is described.
+    /// Returns the location of the loop, once its stack is described.
     pub(crate) fn take_location(&mut self) -> Option<String> {
-        let (calls, outermost) = (self.calls.take()?, std::mem::take(&mut self.outermost));
-        // A test can return before its loop's debt is paid. Then the pause hits the package `testing`, which has no loop.
-        self.is_named = !calls.is_empty() || !outermost.starts_with("testing.");
-        self.is_named.then(|| if calls.is_empty() { outermost } else { format_location(&calls) })
+        let calls = self.calls.take()?;
+        let outermost = std::mem::take(&mut self.outermost);
+
+        // A test can return before its debt is paid. Then the pause hits the package `testing`, which has no loop.
+        let is_end_of_test = calls.is_empty() && outermost.starts_with("testing.");
+        self.has_warned = !is_end_of_test;
+        if is_end_of_test {
+            return None;
+        }
+        Some(if calls.is_empty() { outermost } else { format_location(&calls) })
     }
 }
 
@@ -138,9 +164,11 @@ impl Loops {
 mod tests {
     use super::*;
 
-    /// Returns the milliseconds of the pauses of a loop with these millions of instructions, `work` in each round, and a timer in some seconds.
+    /// Returns the milliseconds of the pauses of a loop with these millions of instructions, `work` in each round, and
+    /// a timer in some seconds.
     fn paused(schedule: Schedule, millions: u64, work: u64, timer: u64, reads_clock: bool) -> u64 {
-        let (mut loops, mut now) = (Loops::default(), 0);
+        let mut loops = Loops::default();
+        let mut now = 0;
         let round = Round { is_slice: false, until_event: Nanos::from_secs(timer), reads_clock };
         for _ in 0..millions * 1_000_000 / work {
             let pause = loops.pause(round, work, Nanos::new(now), &schedule).nanos.as_nanos();
@@ -156,8 +184,11 @@ mod tests {
     #[test]
     fn work_beyond_the_head_start_costs_its_time_whatever_the_timers_are() {
         for timer in [0, 600] {
-            let of = |millions, work| paused(Schedule::USUAL, millions, work, timer, true);
-            assert_eq!([of(20_000, 50_000), of(22_000, 50_000), of(210_000, 1_000_000)], [0, 2_000, 1_000]);
+            let paused_millis = |millions, work| paused(Schedule::USUAL, millions, work, timer, true);
+            assert_eq!(
+                [paused_millis(20_000, 50_000), paused_millis(22_000, 50_000), paused_millis(210_000, 1_000_000)],
+                [0, 2_000, 1_000]
+            );
         }
         assert_eq!(paused(Schedule::for_cluster(0), 6_000, 50_000, 0, true), 2_000);
         assert_eq!(paused(Schedule { loop_pause: 0, ..Schedule::USUAL }, 22_000, 50_000, 0, true), 0);
@@ -183,13 +214,20 @@ mod tests {
 
     #[test]
     fn schedule_4_guesses_whether_a_loop_waits() {
-        let of = |millions, work, timer, reads_clock| {
+        let paused_millis = |millions, work, timer, reads_clock| {
             paused(Schedule::USUAL.with_guessed_loops(), millions, work, timer, reads_clock)
         };
-        assert!(of(200, 10_000, 2, false).abs_diff(1_300) < 10);
-        assert_eq!([of(30, 10_000, 0, true), of(1_000, 10_000, 61, false), of(300, 10_000, 3, true)], [0; 3]);
-        assert_ne!(of(600, 10_000, 60, false), 0, "this loop probably waits");
-        assert_eq!(of(1_000, 200_000_000, 0, false), 0, "five long calls are no loop");
-        assert_ne!(of(100, 1_000, 600, true), 0, "this loop watches the clock");
+        assert!(paused_millis(200, 10_000, 2, false).abs_diff(1_300) < 10);
+        assert_eq!(
+            [
+                paused_millis(30, 10_000, 0, true),
+                paused_millis(1_000, 10_000, 61, false),
+                paused_millis(300, 10_000, 3, true)
+            ],
+            [0; 3]
+        );
+        assert_ne!(paused_millis(600, 10_000, 60, false), 0, "this loop probably waits");
+        assert_eq!(paused_millis(1_000, 200_000_000, 0, false), 0, "five long calls are no loop");
+        assert_ne!(paused_millis(100, 1_000, 600, true), 0, "this loop watches the clock");
     }
 }

@@ -1,8 +1,9 @@
-//! Gives each call site a *key*, from which a seed draws whether it interrupts there.
+//! Gives each call site of a lock or a channel a *key*, from which a seed draws whether it preempts a goroutine there.
 //!
-//! An edit must not change the keys. So they depend on no address, line number or name, but only on the order in which
-//! the run first reaches the sites. The sites form *scopes*: a function in Go, and a file in Rust. A key stands for the
-//! rank of the scope, and the rank of the site in it. A new site then changes only later keys of its own scope:
+//! A failing seed should still fail after the user renames a function or adds a comment. So the keys depend on no
+//! address, line number or name, but only on the order in which the run first reaches the sites. The sites form
+//! *scopes*: a function in Go, and a file in Rust. A key stands for the rank of the scope, and the rank of the site in
+//! it. A new site then changes only later keys of its own scope:
 //!
 //! ```text
 //! first visits    put:12   apply:40   put:15   get:31   apply:44
