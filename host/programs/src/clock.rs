@@ -102,7 +102,8 @@ pub(crate) struct Clock {
     /// The number of reads of the clock.
     pub(crate) reads: u64,
     pub(crate) skew: Skew,
-    /// Whether the program peeks. Each read then moves the clock by at least `PEEK_LEAD_MAX`, past all times that peeks have shown.
+    /// Whether the program peeks. Each read then moves the clock by at least `PEEK_LEAD_MAX`, past all times that peeks
+    /// have shown.
     pub(crate) has_peeks: bool,
     /// The time of the last peek.
     last_peek: Nanos,

@@ -1,7 +1,8 @@
-//! The interface for *native programs*: Rust code of the host that runs on a machine of a cluster, in place of a module.
+//! The interface for *native programs*: Rust code of the host that runs as a node of a cluster, in place of a module.
 //!
-//! The built-in client (`raftbox-client`) is one. It uses the clock and the TCP of its machine, so faults hit it as they
-//! hit any program. Its code takes no virtual time, and it runs until it calls [`NativeProcess::yield_to_cluster`].
+//! The built-in client (`raftbox-client`) is one. It uses the clock and the TCP of its machine, so faults hit it as
+//! they hit any program. Its code takes no virtual time, and it runs until it calls
+//! [`NativeProcess::yield_to_cluster`].
 //!
 //! A native program can have a *companion*: a module that runs beside it on the same machine.
 
@@ -50,7 +51,7 @@ pub struct NativeBoot {
     pub hosts: Vec<Host>,
     /// The membership of the servers at the boot.
     pub roster: Roster,
-    /// The arguments of the operator, if this is its machine.
+    /// The command to run, if this machine is the *operator*: the one that changes the membership.
     pub command: Option<Vec<String>>,
 }
 
@@ -96,7 +97,7 @@ impl NativeProcess {
         self.process.kernel.machine.as_ref()?.roster()
     }
 
-    /// Returns the operations that steps have asked for since the last call.
+    /// Returns the operations that the scenario's steps have asked for since the last call.
     pub fn take_orders(&mut self) -> Vec<Order> {
         self.process.kernel.machine.as_mut().map(|machine| machine.take_orders()).unwrap_or_default()
     }

@@ -122,7 +122,8 @@ impl Stack {
     }
 }
 
-/// Decodes an option by raftbox's own numbers, which its copies of Go's and Rust's libraries use. Times are in nanoseconds.
+/// Decodes an option by raftbox's own numbers, which its copies of Go's and Rust's libraries use. Times are in
+/// nanoseconds.
 fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
     let as_usize = || usize::try_from(value).unwrap_or(usize::MAX);
     let as_u32 = || u32::try_from(value).unwrap_or(u32::MAX);

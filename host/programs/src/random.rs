@@ -1,4 +1,6 @@
-//! The random numbers of a run. Each purpose has a stream of its own, so that switching one off changes no other.
+//! The random numbers of a simulated machine. All come from the seed of the run.
+//!
+//! Each [`Purpose`] has a stream of its own. So one more draw for one purpose changes no number of another.
 
 pub(crate) mod unusual;
 
@@ -34,7 +36,7 @@ pub enum Purpose {
     Select = 11,
     /// The numbers of Go's maps.
     Maps = 12,
-    /// The goroutines that stand still.
+    /// The delays of goroutines.
     Late = 13,
     /// The times of failpoints.
     Failpoint = 14,
@@ -44,7 +46,7 @@ pub enum Purpose {
     Readers = 16,
     /// The variations: legal but rare behaviour, such as a reused port.
     Unusual = 17,
-    /// The built-in client's operations whose repetition shows.
+    /// The built-in client's operations that would give a wrong value if a server applied them twice.
     Traps = 18,
 }
 
@@ -89,7 +91,7 @@ impl RandomStream {
         Nanos::new(self.below(end.as_nanos()))
     }
 
-    pub(crate) fn fill(&mut self, room: &mut [u8]) {
-        self.0.fill_bytes(room);
+    pub(crate) fn fill(&mut self, buffer: &mut [u8]) {
+        self.0.fill_bytes(buffer);
     }
 }

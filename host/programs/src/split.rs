@@ -1,22 +1,23 @@
 //! Splits a Go program into three modules, so that an edit compiles only the functions that it changes.
 //!
-//! Go's linker writes addresses into the code. One new string moves most of them, and so changes most functions. The split takes the
-//! addresses out of the code:
+//! Go's linker writes addresses into the code. One new string moves most of them, and so changes most functions. The
+//! split takes the addresses out of the code:
 //!
 //! | module | contents |
 //! |---|---|
 //! | *base* | all functions of some program, usually an earlier build. They load each address from a second memory |
 //! | *data* | the memory of this program, and that second memory with this program's addresses |
-//! | *delta* | the functions of this program that the base lacks, and their direct callers. It also fills Go's table of functions |
+//! | *delta* | the functions that the base lacks, and their direct callers. It also fills Go's table of functions |
 //!
-//! For example, a base has the functions `print`, `serve` and `main`, and each calls the one before it. An edit adds a log line to
-//! `serve`. Then `print` runs in the base, although its strings have moved. The delta has the new `serve`. It also has `main`, because
-//! the `main` of the base would call the old `serve`.
+//! For example, a base has the functions `print`, `serve` and `main`, and each calls the one before it. An edit adds a
+//! log line to `serve`. Then `print` runs in the base, although its strings have moved. The delta has the new `serve`.
+//! It also has `main`, because the `main` of the base would call the old `serve`.
 //!
 //! # A run does not depend on the base
 //!
-//! The program sees the memory and the table of the original module, and its stack has the same functions. It also uses the same fuel,
-//! which decides when a loop pauses. For that, [`fuel_costs`] makes `i64.load` and `call_indirect` free, and charges for `nop`:
+//! The program sees the memory and the table of the original module, and its stack has the same functions. It also uses
+//! the same fuel, which decides when a loop pauses. For that, [`fuel_costs`] makes `i64.load` and `call_indirect` free,
+//! and charges for `nop`:
 //!
 //! | original | fuel | split |
 //! |---|---|---|

@@ -74,8 +74,8 @@ pub(crate) fn limit(module: &Module, error: &wasmtime::Error) -> Option<String> 
     Some("the program calls a function with other types than it has, which WebAssembly cannot do".into())
 }
 
-/// Defines the functions in the versions that a Rust program imports. Other unknown functions trap when they are called: the
-/// linker leaves every missing function of the C library to the host.
+/// Defines the functions in the versions that a Rust program imports. Other unknown functions trap when they are
+/// called: the linker leaves every missing function of the C library to the host.
 pub(crate) fn define(linker: &mut Linker<Process>, module: &Module) -> wasmtime::Result<()> {
     if !is_rust(module) {
         return Ok(());

@@ -49,7 +49,8 @@ fn record_fact(mut caller: Caller<'_>, text_ptr: u32, text_len: u32, data_ptr: u
 
 /// Writes the lever with this number to a buffer, and returns its length. Returns 0 if there is none yet.
 ///
-/// The first byte is its kind, as in [`raftbox_event::Lever::encode`]. For a transfer, the library's ID of the successor follows.
+/// The first byte is its kind, as in [`raftbox_event::Lever::encode`]. For a transfer, the library's ID of the
+/// successor follows.
 fn lever(mut caller: Caller<'_>, number: u32, buf_ptr: u32, buf_len: u32) -> u32 {
     let (mut memory, process) = memory_and_process(&mut caller);
     let Some(machine) = &mut process.kernel.machine else { return 0 };

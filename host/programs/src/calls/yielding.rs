@@ -5,7 +5,7 @@
 //!
 //! | the process is | it waits by |
 //! |---|---|
-//! | a node of a cluster | ending its *turn*: the simulator runs other nodes, and resumes it at its next input or alarm |
+//! | a node of a cluster | ending its *turn*: the simulator runs other nodes, until this one's next input or alarm |
 //! | one of several processes of a test, its *family* | letting each of the others run once |
 //! | the only process of a test | letting the clock jump |
 //!

@@ -120,7 +120,8 @@ pub(crate) struct Quirks {
     pub(crate) only_plain_facts: bool,
 
     // Until release 0.1.6.
-    /// A boot drops each file whose folder it cannot find or search, such as all files below `/var`. No audit notices that.
+    /// A boot drops each file whose folder it cannot find or search, such as all files below `/var`. No audit notices
+    /// that.
     pub(crate) boot_can_lose_files: bool,
     /// `/var/lib`, `/run`, other usual folders and `/etc/resolv.conf` are missing.
     pub(crate) fewer_system_folders: bool,
@@ -145,7 +146,8 @@ pub(crate) struct Quirks {
 impl Quirks {
     /// Returns the quirks of a stored program.
     pub(crate) fn new(stored: StoredVersions) -> Self {
-        // A file of release 0.1.1 has no version, so it gets the current one. It only has the quirks that name it below.
+        // A file of release 0.1.1 has no version, so it gets the current one. It only has the quirks that name it
+        // below.
         let StoredVersions { version, is_0_1_1, has_schedule_5, has_schedule_6, has_schedule_7 } = stored;
         let before_0_1_3 = version < Version::V0_1_3;
         let before_0_1_4 = version < Version::V0_1_4;

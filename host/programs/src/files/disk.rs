@@ -78,7 +78,8 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Checks that no read has failed. A file or folder that cannot be read looks empty, so a run that has met one has no result.
+    /// Checks that no read has failed. A file or folder that cannot be read looks empty, so a run that has met one has
+    /// no result.
     ///
     /// # Errors
     /// The first such path, with the reason.
@@ -131,8 +132,8 @@ impl Disk {
         std::mem::take(&mut *lock(answers))
     }
 
-    /// Asks for everything at and below a path, so that a recorder has all that a program can read there. The folders of Git and
-    /// those that call themselves caches, such as cargo's `target`, stay empty.
+    /// Asks for everything at and below a path, so that a recorder has all that a program can read there. The folders
+    /// of Git and those that call themselves caches, such as cargo's `target`, stay empty.
     ///
     /// # Errors
     /// The file that no longer fits into `budget_bytes`.
@@ -221,7 +222,8 @@ impl Disk {
     }
 }
 
-/// Returns the real path for one that a program sees. Programs see U+FFFD in place of the bytes of a name that are no UTF-8.
+/// Returns the real path for one that a program sees. Programs see U+FFFD in place of the bytes of a name that are no
+/// UTF-8.
 fn real_path(path: &Path) -> PathBuf {
     if path.to_string_lossy().contains(char::REPLACEMENT_CHARACTER)
         && let Some(original) = find_by_lossy_name(path)

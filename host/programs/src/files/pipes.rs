@@ -125,7 +125,8 @@ impl PipeEnd {
         self.lock().bytes.iter().take(max_len).copied().collect()
     }
 
-    /// Takes up to `max_len` bytes out of the pipe. An empty pipe without writers gives no bytes: the end of the stream.
+    /// Takes up to `max_len` bytes out of the pipe. An empty pipe without writers gives no bytes: the end of the
+    /// stream.
     pub(crate) fn read(&self, max_len: usize) -> SyscallResult<Vec<u8>> {
         let mut pipe = self.lock();
         match pipe.bytes.len() {

@@ -89,7 +89,8 @@ impl Kernel {
         }
     }
 
-    /// Whether a descriptor is in blocking mode. The program's library then waits by itself, because the host never does.
+    /// Whether a descriptor is in blocking mode. The program's library then waits by itself, because the host never
+    /// does.
     pub(crate) fn blocks(&self, descriptor: &Descriptor) -> bool {
         match descriptor {
             Descriptor::Pipe(end) => end.blocks.load(Relaxed),

@@ -106,7 +106,8 @@ impl Companion {
         }
     }
 
-    /// Prints its complete lines. Its name precedes each, so that no checker takes one for a line of the native program.
+    /// Prints its complete lines. Its name precedes each, so that no checker takes one for a line of the native
+    /// program.
     fn print_output(&mut self, native: &mut Process) -> SyscallResult {
         let Some(last_newline) = memchr::memrchr(b'\n', &native.kernel.companion_output) else { return Ok(()) };
         let bytes: Vec<u8> = native.kernel.companion_output.drain(..=last_newline).collect();

@@ -24,7 +24,8 @@ impl FreedPorts {
         }
     }
 
-    /// Sometimes returns the last freed port. The caller must check that it is still free: a socket may have bound it since.
+    /// Sometimes returns the last freed port. The caller must check that it is still free: a socket may have bound it
+    /// since.
     pub(super) fn take(&mut self) -> Option<u16> {
         self.last.take_if(|_| self.unusual.happens(Variation::Ports))
     }

@@ -261,7 +261,8 @@ impl Stack {
         }
     }
 
-    /// Sends a message to an address or to the peer, or as many bytes of a stream as fit. Only Unix sockets take a parcel.
+    /// Sends a message to an address or to the peer, or as many bytes of a stream as fit. Only Unix sockets take a
+    /// parcel.
     pub(crate) fn send_to(
         &mut self,
         id: SocketId,

@@ -1,8 +1,8 @@
 //! The TCP of a machine, as a state machine: datagrams and calls of the program go in, datagrams come out.
 //!
-//! The network may lose, duplicate, reorder, delay and damage datagrams. TCP numbers, acknowledges and retransmits the bytes,
-//! with the default settings of Linux. It has no clock of its own: each call says what time it is, in nanoseconds of
-//! the machine's steady clock.
+//! The network may lose, duplicate, reorder, delay and damage datagrams. TCP numbers, acknowledges and retransmits the
+//! bytes, with the default settings of Linux. It has no clock of its own: each call says what time it is, in
+//! nanoseconds of the machine's steady clock.
 //!
 //! This file has the tables of [`Sockets`], and the calls of the program. None of them waits: each fails with `EAGAIN`
 //! instead. A call changes one connection, and then calls `propagate_change`. That updates the tables, and delivers
@@ -10,8 +10,8 @@
 //!
 //! Some things differ from Linux, so that a run needs few datagrams:
 //!
-//! - Segments have up to 64 KiB, unless the seed cuts them. A retransmitted one is never cut. The writes of one turn travel
-//!   together.
+//! - Segments have up to 64 KiB, unless the seed cuts them. A retransmitted one is never cut. The writes of one turn
+//!   travel together.
 //! - An acknowledgement waits up to 150 ms for data that it can travel with.
 //! - A sign of life from the other end puts off the next keepalive probe, whoever sent the first one.
 //! - There is no congestion control: only the buffers limit a sender. That of the receiver has 64 KiB and grows to

@@ -9,8 +9,9 @@ use raftbox_observe::source::Frame;
 use raftbox_sim::engine::wasmtime::Unwinder;
 use std::collections::BTreeMap;
 
-/// Reading a stack is slow, and many servers open a connection for each message. So after this many descriptors, only those
-/// with at least this number get a line. A new descriptor has the lowest free number, so each larger leak gets there.
+/// Reading a stack is slow, and many servers open a connection for each message. So after this many descriptors, only
+/// those with at least this number get a line. A new descriptor has the lowest free number, so each larger leak gets
+/// there.
 const DESCRIPTORS_WITH_LINE: u32 = 32;
 
 /// The state of a server's census.

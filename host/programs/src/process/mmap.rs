@@ -252,7 +252,8 @@ impl Process {
         self.sync(memory, SyncRequest { inode, open_id, bytes })
     }
 
-    /// Begins to make some pages of a file durable, with the stores of all their mappings. Returns the same as [`Self::sync_mapped`].
+    /// Begins to make some pages of a file durable, with the stores of all their mappings. Returns the same as
+    /// [`Self::sync_mapped`].
     pub(crate) fn sync(&mut self, memory: &mut Memory<'_>, request: SyncRequest) -> SyscallResult<Option<u64>> {
         // A sync covers whole pages.
         let SyncedBytes { start, end } = request.bytes;

@@ -20,7 +20,8 @@ pub(crate) struct Poller {
     armed: BTreeMap<Interest, u32>,
     /// The TCP sockets with an interest, each with its descriptor. A socket can have several.
     sockets: BTreeSet<(SocketId, u32)>,
-    /// The interests that may be ready. Those for pipes, syncs, UDP and Unix sockets stay here, because nothing reports their changes.
+    /// The interests that may be ready. Those for pipes, syncs, UDP and Unix sockets stay here, because nothing reports
+    /// their changes.
     candidates: BTreeSet<Interest>,
 }
 
@@ -76,7 +77,8 @@ impl Poller {
         }
     }
 
-    /// Makes each interest a candidate. Once there is a child, that process can consume the machine's list of changed sockets.
+    /// Makes each interest a candidate. Once there is a child, that process can consume the machine's list of changed
+    /// sockets.
     pub(super) fn check_all(&mut self) {
         self.candidates.extend(self.armed.keys());
     }

@@ -1,4 +1,9 @@
-//! Chooses a base in the cache for a [split](crate::split) Go program, and compiles the modules that the cache lacks.
+//! Chooses which cached machine code a Go program reuses, and compiles the rest.
+//!
+//! The program is [split](crate::split) into three modules. The *base* has all functions of some earlier build, and is
+//! usually in the cache. The *delta* has the functions that the base lacks, and the *data* has the memory. This file
+//! compares the program with the cached bases, and takes the one with the smallest delta. If each delta would be too
+//! large, the program becomes a new base.
 
 use crate::split::{BaseIndex, GoModule, Reuse, encode};
 use raftbox_sim::cache::{self, ModuleCache};
@@ -73,7 +78,8 @@ impl<'a> SplitPlan<'a> {
 
     /// Returns the data module and the code.
     ///
-    /// `check_imports` gets the data module first. A base with an import that the host lacks must not reach other programs.
+    /// `check_imports` gets the data module first. A base with an import that the host lacks must not reach other
+    /// programs.
     pub(super) fn compile(mut self, check_imports: &dyn Fn(&Module) -> Result<()>) -> Result<(Module, SplitCode)> {
         // The chosen base can be damaged, or another process has just removed it. Then the program gets its own.
         let cached_base = self.reuse.as_ref().and_then(|reuse| self.cache.load(reuse.base.key));

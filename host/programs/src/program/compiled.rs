@@ -1,4 +1,13 @@
-//! Gets the machine code of a program from one compiler, or from the cache.
+//! Gets the machine code of a program from one compiler, or from the cache. `tiers` decides which compiler that is.
+//!
+//! There are three steps, so that the caller can compare the costs before it compiles anything:
+//!
+//! 1. A [`Source`] is the module, with the facts that decide how it is compiled.
+//! 2. Its [`CompilePlan`] for one compiler knows how much code the cache lacks.
+//! 3. [`Compiled`] is the machine code, linked to the system calls.
+//!
+//! A Go program can be [split](crate::split), so that it reuses the machine code of an earlier build, its *base*. Its
+//! instances come from a [`Pool`] while that has free slots.
 
 use super::bases::{SplitCode, SplitPlan};
 use super::engines::{Compiler, Form, Kind, Pool, Slot};
@@ -21,6 +30,7 @@ pub(super) struct Source<'a> {
     hash: u128,
     /// The call sites of a Rust program with threads.
     call_sites: Option<&'a CallSites>,
+    /// Whether the host pauses its busy loops. Its count of instructions (*fuel*) then affects its runs.
     pauses_loops: bool,
     is_go: bool,
     /// The functions of a Go program that runs split.
@@ -32,7 +42,8 @@ impl<'a> Source<'a> {
         let pauses_loops = call_sites.is_some() || calls::loops::is_used_by(bytes);
         let is_go = call_sites.is_none() && go_stacks::is_go(bytes);
 
-        // A Go program that pauses no loops comes from an old release, or from plain Go. Nobody edits it through raftbox.
+        // A Go program that pauses no loops comes from an old release, or from plain Go. Nobody edits it through
+        // raftbox.
         let go_module = if is_go && pauses_loops { GoModule::read(bytes) } else { None };
         Self { bytes, hash: xxh3_128(bytes), call_sites, pauses_loops, is_go, go_module }
     }
@@ -134,7 +145,8 @@ impl CompilePlan<'_> {
         let linked = match layout {
             Layout::Whole(cache) => Links::new(&source.compile_whole(&cache)?, None, kind)?,
             Layout::Split(plan) => {
-                let (data, code) = plan.compile(&|data| Linked::new(data, None, kind.form, true).map(drop))?;
+                let check_imports = |data: &Module| Linked::new(data, None, kind.form, true).map(drop);
+                let (data, code) = plan.compile(&check_imports)?;
                 Links::new(&data, Some(code), kind)?
             }
         };
@@ -144,14 +156,14 @@ impl CompilePlan<'_> {
 
 /// A program, linked for both kinds of runs. Their system calls differ.
 struct Links {
-    alone: Arc<Linked>,
+    as_test: Arc<Linked>,
     in_cluster: Arc<Linked>,
 }
 
 impl Links {
     fn new(main: &Module, split: Option<SplitCode>, kind: Kind) -> Result<Self> {
         Ok(Self {
-            alone: Arc::new(Linked::new(main, split.clone(), kind.form, false)?),
+            as_test: Arc::new(Linked::new(main, split.clone(), kind.form, false)?),
             in_cluster: Arc::new(Linked::new(main, split, kind.form, true)?),
         })
     }
@@ -174,7 +186,7 @@ impl Compiled {
     pub(super) fn prepare(&self, in_cluster: bool) -> Result<(Arc<Linked>, Option<Slot>), ProgramError> {
         let slot = self.pool.and_then(Pool::take);
         let links = if slot.is_some() || self.pool.is_none() { &self.linked } else { self.spare()? };
-        Ok((Arc::clone(if in_cluster { &links.in_cluster } else { &links.alone }), slot))
+        Ok((Arc::clone(if in_cluster { &links.in_cluster } else { &links.as_test }), slot))
     }
 
     fn spare(&self) -> Result<&Links, ProgramError> {
@@ -184,7 +196,7 @@ impl Compiled {
 
     fn copy_without_pool(&self) -> Result<Links> {
         let engine = Engine::new(&self.kind.config())?;
-        let original = &self.linked.alone;
+        let original = &self.linked.as_test;
         let mut split = original.split.clone();
         if let Some(code) = &mut split {
             code.base = cache::copy(&code.base, &engine)?;

@@ -1,8 +1,11 @@
-//! The engines that compile and run programs.
+//! Configures the engines of wasmtime that compile and run programs, and keeps their pools of instances.
 //!
-//! Each Go test and each restart of a server is a new instance, and page faults take a third of a short one. So instances of Go come from
-//! a pool, which resets their memory in place. If the pool is full, or the host has no room for one, an instance gets new memory. A run is the
-//! same either way.
+//! An engine's settings depend on its [`Kind`]: the compiler, and the form of the module. Each engine counts the
+//! instructions of a program as *fuel*, by which the host finds endless loops and pauses busy ones.
+//!
+//! Each Go test and each restart of a server is a new instance, and page faults take a third of a short one. So the
+//! instances of Go come from a [`Pool`], which resets their memory in place. If the pool is full, or the host has no
+//! room for one, an instance gets new memory. A run is the same either way.
 
 use super::fuel;
 use crate::process::fibers::memory;
@@ -11,9 +14,9 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 use wasmtime::{Config, Enabled, Engine, PoolingAllocationConfig, Strategy};
 
-/// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one too.
-/// Go's limit is below this one, so that deep recursion ends at the same call on every machine. Memory is used only for the
-/// part that a program reaches.
+/// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one
+/// too. Go's limit is below this one, so that deep recursion ends at the same call on every machine. Memory is used
+/// only for the part that a program reaches.
 const STACK_BYTES: usize = 1 << 29;
 /// The same for each thread of a Rust program. Its stack in memory ends sooner.
 const THREAD_STACK_BYTES: usize = 1 << 27;
@@ -76,12 +79,14 @@ impl Kind {
             memory::share(&mut config);
         }
 
-        let costs = fuel::costs(self.form != Form::Plain);
+        let pauses_loops = self.form != Form::Plain;
+        let costs = fuel::costs(pauses_loops);
         config.operator_cost(if self.form == Form::SplitGo { split::fuel_costs(costs) } else { costs });
         config
     }
 
-    /// Returns the pool for Go programs of this kind. They all share it, because each slot takes up to 9 GiB of address space.
+    /// Returns the pool for Go programs of this kind. They all share it, because each slot takes up to 9 GiB of address
+    /// space.
     pub(super) fn pool(self) -> Option<&'static Pool> {
         static POOLS: [[OnceLock<Option<Pool>>; 4]; 2] = [const { [const { OnceLock::new() }; 4] }; 2];
         let pool = &POOLS[self.compiler as usize][self.form as usize];
@@ -101,6 +106,7 @@ impl Pool {
         let mut limits = PoolingAllocationConfig::new();
         limits.total_core_instances(slots).total_memories(slots).total_tables(slots).total_stacks(slots);
         if kind.form == Form::SplitGo {
+            // A split program has three instances, with two memories and two tables.
             limits.total_core_instances(3 * slots).total_memories(2 * slots).total_tables(2 * slots);
             limits.max_memories_per_module(2).max_tables_per_module(2);
         }
@@ -113,11 +119,10 @@ impl Pool {
         Some(Self { engine, free: slots.into() })
     }
 
+    /// Takes a slot, if one is free.
     pub(super) fn take(&'static self) -> Option<Slot> {
-        self.free
-            .fetch_update(Ordering::Acquire, Ordering::Relaxed, |free| free.checked_sub(1))
-            .ok()
-            .map(|_| Slot(self))
+        self.free.fetch_update(Ordering::Acquire, Ordering::Relaxed, |free| free.checked_sub(1)).ok()?;
+        Some(Slot(self))
     }
 }
 
@@ -135,7 +140,8 @@ mod tests {
     use super::*;
     use crate::{Ending, Program, Schedule, Settings};
 
-    /// Passes for Go. It traps unless its data, its zeros and its size are those of a new instance, and then changes all three.
+    /// Passes for Go. It traps unless its data, its zeros and its size are those of a new instance, and then changes
+    /// all three.
     const SPOILER: &str = r#"(module (@custom "go:buildid" "") (memory (export "memory") 2) (data (i32.const 8) "a")
         (global (mut i32) (i32.const 0)) (global (mut i64) (i64.const 0)) (global (mut i64) (i64.const 0))
         (func (export "_start")
@@ -152,7 +158,9 @@ mod tests {
         let slots = pool.free.load(Ordering::Relaxed);
         let first = run();
         assert_eq!(first.ending, Ending::Exit(0));
-        (0..=slots).for_each(|_| assert_eq!(run(), first));
+        for _ in 0..=slots {
+            assert_eq!(run(), first);
+        }
         let all = Vec::from_iter(std::iter::from_fn(|| pool.take()));
         assert_eq!((all.len(), run()), (slots as usize, first));
     }

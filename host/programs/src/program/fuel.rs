@@ -59,7 +59,8 @@ mod tests {
     use crate::program::engines::{Compiler, Form, Kind};
     use wasmtime::{Engine, Instance, Module, Store};
 
-    /// A function with free instructions, a loop of 10 rounds, a call, a growth by 3 pages, and two copies of 100 bytes.
+    /// A function with free instructions, a loop of 10 rounds, a call, a growth by 3 pages, and two copies of 100
+    /// bytes.
     const SAMPLE: &str = r#"(module (memory 1) (func $empty nop)
         (func (export "run") (param $size i32) (local $round i32)
             (block (loop

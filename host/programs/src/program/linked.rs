@@ -1,4 +1,8 @@
 //! Links the machine code of a program to the system calls, and creates its instances.
+//!
+//! Most programs are one module. A Go program can be [split](crate::split) into three, so that an edit compiles little:
+//! the *data* with its memory, a *base* with the functions of an earlier build, and a *delta* with the changed ones.
+//! Each of those imports from the ones before it, so they are instantiated in that order.
 
 use super::bases::SplitCode;
 use super::engines::Form;
@@ -28,9 +32,10 @@ impl Linked {
         Ok(Self { main: linker.instantiate_pre(main)?, split, form, linker })
     }
 
-    /// Instantiates a program without threads, and gives the store its fuel. Returns the function `_start`.
+    /// Instantiates a program without threads, and gives the store its fuel: the instructions that it may run. Returns
+    /// the function `_start`.
     pub(super) async fn instantiate(&self, store: &mut Store<Process>, fuel: u64) -> Result<TypedFunc<(), ()>> {
-        // The work to arrange the table depends on the base, so a split program does not pay for its instantiation.
+        // A run must not depend on the base, but the work of instantiation does. So that work uses no fuel.
         store.set_fuel(if self.split.is_some() { u64::MAX } else { fuel })?;
         let main = self.main.instantiate_async(&mut *store).await?;
         store.data_mut().memory = main.get_memory(&mut *store, "memory");

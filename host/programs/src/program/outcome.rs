@@ -1,4 +1,7 @@
-//! The result of a run without a cluster.
+//! The result of running a program as a test: alone on one machine, with one seed.
+//!
+//! `Program::run` returns an [`Outcome`]. A test binary can have many tests, and its caller can run it several times
+//! for one seed, each *instance* with some of them. [`Outcome::add`] then combines the results.
 
 use crate::ending::Ending;
 use crate::files::WrittenFile;
@@ -22,15 +25,16 @@ pub struct Outcome {
     pub memory: u64,
     /// The size of its memory at the end.
     pub memory_bytes: u64,
-    /// Its interruptions.
+    /// Where the seed has preempted its goroutines or threads.
     pub interruptions: interrupt::Report,
-    /// The places of the loops that were paused, because they never wait.
+    /// The source lines of the loops that were paused, because they never wait.
     pub loops: std::collections::BTreeSet<String>,
-    /// The results for the facts of its Raft nodes, each with the name of its test if that is known.
+    /// The verdicts on the states that its Raft nodes have reported, each with the name of its test if that is known.
     pub raft: Vec<(String, raftbox_check::facts::JudgedFacts)>,
-    /// The limits of the machine that it has reached, each with the names of the tests in that instance, if they are known.
+    /// The limits of the machine that it has reached, each with the names of the tests in that instance, if they are
+    /// known.
     pub limits: Vec<(String, MachineLimit)>,
-    /// The number of earlier runs that failed after such pauses, and that this one replaces.
+    /// The number of earlier runs that this one replaces, because they failed only after raftbox had paused a loop.
     pub excused: u64,
     /// The files that it wrote, if the settings ask for them.
     pub files: Vec<WrittenFile>,
@@ -45,7 +49,8 @@ impl Outcome {
         Self { ending, output, ..Self::default() }
     }
 
-    /// Adds the time, the memory, the loops and the Raft nodes of another instance of the same program, which has run a test.
+    /// Adds the time, the memory, the loops and the Raft nodes of another instance of the same program, which has run a
+    /// test.
     pub fn add(&mut self, other: &Self, test: &str) {
         self.raft.extend(other.raft.iter().map(|(_, judged)| (test.to_owned(), judged.clone())));
         self.limits.extend(other.limits.iter().map(|(_, limit)| (test.to_owned(), *limit)));

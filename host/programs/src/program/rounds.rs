@@ -1,4 +1,7 @@
-//! Runs a test and the programs that it starts. In a round, each runs until it waits. If none can go on, time passes.
+//! Runs a test together with the child processes that it starts.
+//!
+//! The processes share one kernel, and run one at a time. In a *round*, each runs until it waits. Between two rounds,
+//! the children that were just started join. If no process has made progress, the clock jumps to the earliest alarm.
 
 use crate::ending::{Ending, ProgramError};
 use crate::errno::SyscallError;
@@ -14,33 +17,43 @@ struct Running {
     is_child: bool,
 }
 
-/// Runs rounds until the test ends. `work` is the limit of each child, and `start` starts a process of the program with a number.
+/// Runs rounds until the test ends.
+///
+/// `work_limit` is the number of instructions that each child may run without a wait. `start` starts a process of the
+/// executable with an index, where the test itself has 0.
 pub(super) fn run(
     test: Process,
     order: Order,
-    work: u64,
+    work_limit: u64,
     start: impl Fn(usize, Process) -> Execution,
 ) -> Result<Ended, ProgramError> {
-    let (mut kernel, seed) = (test.kernel.share(), test.choices.seed());
+    let mut kernel = test.kernel.share();
+    let seed = test.choices.seed();
     let mut running = vec![Running { execution: start(0, test), is_child: false }];
     let mut rotations = RandomStream::new(seed, Purpose::Order);
     loop {
         if let Some(ended) = run_round(&mut running)? {
             return Ok(ended);
         }
+
+        // The sleep fails at a deadlock or a timeout.
         kernel.acquire();
         let round = kernel.family.end_round();
-        if let Some(Err(SyscallError::Ended(ending))) = round.idle_until().map(|until| kernel.sleep(until)) {
+        if let Some(until) = round.idle_until()
+            && let Err(SyscallError::Ended(ending)) = kernel.sleep(until)
+        {
             return Ok(Ended::new(ending, kernel));
         }
+
         for spawn in round.spawns {
-            let choices =
-                Choices::new(RandomStream::keyed(seed, Purpose::Program, [spawn.pid.into(), 0, 0]).number(), order);
-            let execution = start(spawn.program, Process::child(spawn, kernel.share(), choices, Work::new(work)));
+            let child_seed = RandomStream::keyed(seed, Purpose::Program, [spawn.pid.into(), 0, 0]).number();
+            let choices = Choices::new(child_seed, order);
+            let execution = start(spawn.program, Process::child(spawn, kernel.share(), choices, Work::new(work_limit)));
             running.push(Running { execution, is_child: true });
         }
         assert_eq!(running.len(), 1 + kernel.family.running(), "each process that has not ended gets its turns");
         kernel.release();
+
         if order == Order::Shuffled {
             let first = rotations.below(running.len() as u64);
             running.rotate_left(usize::try_from(first).expect("there are few processes"));
@@ -48,15 +61,16 @@ pub(super) fn run(
     }
 }
 
-/// Gives each process a turn, and removes the children that exit. Returns any other end, which is that of the test.
+/// Runs each process until it waits, and removes the children that exit. Returns any other end, which is that of the
+/// test.
 fn run_round(running: &mut Vec<Running>) -> Result<Option<Ended>, ProgramError> {
-    let mut place = 0;
-    while let Some(Running { execution, is_child }) = running.get_mut(place) {
+    let mut index = 0;
+    while let Some(Running { execution, is_child }) = running.get_mut(index) {
         match run_turn(execution)? {
-            Poll::Pending => place += 1,
+            Poll::Pending => index += 1,
             Poll::Ready(Ended { ending: Ending::Exit(_), mut kernel, .. }) if *is_child => {
                 kernel.release();
-                running.remove(place);
+                running.remove(index);
             }
             Poll::Ready(ended) => return Ok(Some(ended)),
         }

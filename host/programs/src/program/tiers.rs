@@ -1,13 +1,16 @@
-//! Starts a program with the quick compiler, and moves it to the optimising one when that pays.
+//! Tiered compilation: starts a program with wasmtime's quick compiler, and *upgrades* it to faster code when that
+//! pays.
 //!
-//! Optimising costs time for each byte of code, and saves time for each instruction that runs. So there is a number of instructions at
-//! which it breaks even. A program moves when a search expects to run that many more. Without such a forecast, it moves when it has
-//! run that many, which at worst costs twice as much as the best choice.
+//! Optimising costs time for each byte of code, and saves time for each instruction that runs. So there is a number of
+//! instructions at which it breaks even: 3 billion for 1 MB of code. A search, which runs the program with many seeds,
+//! gives a *forecast* of its remaining work. The upgrade starts when that exceeds the break-even. Without a forecast,
+//! it starts when the program has run that many instructions, which at worst costs twice as much as the best choice.
 //!
-//! A Go program has a third tier. Split code is a little slower than a whole module, so a long search compiles the whole one.
+//! A Go program has a third tier. It begins [split](crate::split) into modules that later builds can reuse. That code
+//! is a little slower than a whole module, so a long search compiles the whole one.
 //!
-//! A process keeps the code with which it has started. The choice changes no run, unless the native stack overflows. A program whose fuel
-//! the compilers count differently always gets the optimising one.
+//! A process keeps the code with which it has started. The choice changes no run, unless the native stack overflows. If
+//! the two compilers would count the instructions of a program differently, it always gets the optimising one.
 
 use super::compiled::{Compiled, Source};
 use super::engines::Compiler;
@@ -21,7 +24,8 @@ use std::time::Duration;
 /// Optimising one byte of code pays off after this many executed instructions. For a server on hashicorp/raft, a byte
 /// takes about 3.5 µs, and an instruction saves about 1.2 ns. A faster processor shortens both.
 const BREAK_EVEN_PER_BYTE: u64 = 3_000;
-/// The same for the move from optimised split code to a whole module, which saves about 0.09 ns for each instruction.
+/// The same for the upgrade from optimised split code to a whole module, which saves about 0.09 ns for each
+/// instruction.
 const WHOLE_BREAK_EVEN_PER_BYTE: u64 = 40_000;
 /// The optimising compiler needs about this many times as long as the quick one.
 const COMPILE_TIME_RATIO: usize = 4;
@@ -42,9 +46,9 @@ pub fn is_optimizing() -> bool {
 /// The machine code of a program, which can get faster.
 pub(super) struct Tiers {
     first: Compiled,
-    /// The possible moves, with the fastest code first.
+    /// The possible upgrades, with the fastest code first.
     upgrades: Vec<Upgrade>,
-    /// The bytes of the program, if it can move.
+    /// The bytes of the program, if it can be upgraded.
     module: Vec<u8>,
     /// The size of its code.
     code_bytes: usize,
@@ -53,11 +57,12 @@ pub(super) struct Tiers {
     instructions: AtomicU64,
     /// That number at the start of the current search.
     instructions_before_search: AtomicU64,
-    /// That number at the last forecast. Only later instructions start a move by themselves, so a search near its end makes none.
+    /// That number at the last forecast. Only later instructions start an upgrade by themselves, so a search near its
+    /// end makes none.
     instructions_at_forecast: AtomicU64,
 }
 
-/// The code that a program can move to.
+/// The code that a program can be upgraded to.
 #[derive(Clone, Copy)]
 enum Tier {
     /// Optimised code, which is split if the program allows that.
@@ -66,10 +71,10 @@ enum Tier {
     Whole,
 }
 
-/// A move to faster code.
+/// An upgrade to faster code.
 struct Upgrade {
     tier: Tier,
-    /// The instructions after which the move has paid for itself.
+    /// The instructions after which the upgrade has paid for itself.
     break_even: u64,
     has_started: AtomicBool,
     /// `None` if the optimising compiler has failed. The first code gives the same runs, so it stays in use.
@@ -91,12 +96,14 @@ impl Tiers {
             if whole.bytes_to_compile() == 0 {
                 return Ok(Self::starting_with(whole.compile()?, upgrades, source, cache));
             }
-            // The whole module spares the work on the split one. A quarter of that work counts as lost, because an edit could reuse it.
+            // The whole module spares the work on the split one. A quarter of that work counts as lost, because an edit
+            // could reuse it.
             let extra_bytes = whole.bytes_to_compile().saturating_sub(bytes_to_optimize * 3 / 4);
             upgrades.push(Upgrade::new(Tier::Whole, WHOLE_BREAK_EVEN_PER_BYTE * extra_bytes as u64));
         }
 
-        // The quick compiler does not support all processors and instructions. If it fails, the optimising one takes over.
+        // The quick compiler does not support all processors and instructions. If it fails, the optimising one takes
+        // over.
         if source.compilers_agree()
             && bytes_to_optimize > NEGLIGIBLE_BYTES
             && let Ok(quick) = source.plan(Compiler::Baseline, cache)
@@ -124,8 +131,8 @@ impl Tiers {
 
     /// Returns the code for a new process.
     ///
-    /// It waits for a move that has started, because slow runs would only take the cores from the compiler. It stops waiting when
-    /// `is_interrupted` says so.
+    /// It waits for an upgrade that has started, because slow runs would only take the cores from the compiler. It
+    /// stops waiting when `is_interrupted` says so.
     pub(super) fn current(&self, is_interrupted: &dyn Fn() -> bool) -> &Compiled {
         while self.upgrades.iter().any(Upgrade::is_running) && !is_interrupted() {
             std::thread::sleep(INTERRUPT_POLL);
@@ -153,16 +160,17 @@ impl Tiers {
         }
     }
 
-    /// Starts the move to the fastest code that pays for this many instructions.
+    /// Starts the upgrade to the fastest code that pays for this many instructions.
     ///
-    /// It has a thread of its own, and the command does not wait for it at its end. A single process that outlasts it leaves optimised
-    /// code in the cache for the next run.
+    /// It has a thread of its own, and the command does not wait for it at its end. A single process that outlasts it
+    /// leaves optimised code in the cache for the next run.
     #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
     fn upgrade_if_worth(self: &Arc<Self>, instructions: u64) {
-        // After one move, a whole module spares no other work. It must then repay all its time.
-        let has_moved = self.upgrades.iter().any(Upgrade::has_started);
-        let least = if has_moved { WHOLE_BREAK_EVEN_PER_BYTE * self.code_bytes as u64 } else { 0 };
-        let is_due = |upgrade: &Upgrade| upgrade.has_started() || instructions >= upgrade.break_even.max(least);
+        // After one upgrade, a whole module spares no other work. It must then repay all its time.
+        let has_upgraded = self.upgrades.iter().any(Upgrade::has_started);
+        let min_break_even = if has_upgraded { WHOLE_BREAK_EVEN_PER_BYTE * self.code_bytes as u64 } else { 0 };
+        let is_due =
+            |upgrade: &Upgrade| upgrade.has_started() || instructions >= upgrade.break_even.max(min_break_even);
         let Some(index) = self.upgrades.iter().position(is_due) else { return };
         if self.upgrades[index].has_started.swap(true, Ordering::Relaxed) {
             return;

@@ -1,5 +1,7 @@
 //! Draws when the machine behaves in a legal but rare way, such as reusing a port that was just freed.
-//! Each [`Variation`] has its own random numbers, so turning one off does not change the others.
+//!
+//! Each kind of such behaviour is a [`Variation`], and a seed allows only some of them. Each has its own random
+//! numbers, so turning one off does not change the others.
 
 use super::{Purpose, RandomStream};
 use raftbox_scenario::schedule::{Variation, Variations};
@@ -51,7 +53,8 @@ pub(crate) struct SegmentSizes {
 impl SegmentSizes {
     /// The payload of a segment on Ethernet, with Linux's usual options.
     pub(crate) const ETHERNET: u64 = 1_448;
-    /// One of this many segments is tiny. Each segment costs a turn, so a stream of only tiny ones would slow a run many times.
+    /// One of this many segments is tiny. Each segment is a step of the simulator, so a stream of only tiny ones would
+    /// slow a run many times.
     const TINY_ONE_IN: u64 = 8;
 
     /// Returns the most bytes of the segment with a sequence number.

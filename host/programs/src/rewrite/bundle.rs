@@ -11,13 +11,15 @@ const SECTION_PREFIX: &str = "raftbox-program:";
 const HEADER_BYTES: usize = 8;
 const CUSTOM_SECTION_ID: u8 = 0;
 
-/// Adds a program that a test can start to its module. In place of a module, `program` can be the reason why it does not build.
+/// Adds a program that a test can start to its module. In place of a module, `program` can be the reason why it does
+/// not build.
 pub fn add_program(module: &mut Vec<u8>, name: &str, program: &[u8]) {
     CustomSection { name: Cow::Owned(format!("{SECTION_PREFIX}{name}")), data: Cow::Borrowed(program) }
         .append_to(module);
 }
 
-/// Returns the start, the name and the content of each custom section of a module. It skips the code without reading it.
+/// Returns the start, the name and the content of each custom section of a module. It skips the code without reading
+/// it.
 #[must_use]
 pub fn custom_sections(module: &[u8]) -> Vec<(usize, &str, &[u8])> {
     let mut found = Vec::new();

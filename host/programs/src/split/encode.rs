@@ -1,4 +1,12 @@
-//! Writes the base, the data and the delta of a Go program.
+//! Writes the three modules into which a Go program is [split](super), so that an edit compiles little.
+//!
+//! | module | contents |
+//! |---|---|
+//! | [`base`] | all functions of one build, which later builds reuse. They load each address from a second memory |
+//! | [`data`] | the memory of this build, and that second memory with this build's addresses |
+//! | [`delta`] | the functions that the base lacks, and a start function that fills Go's table of functions |
+//!
+//! The split code must use the same *fuel*, wasmtime's count of instructions. `split` has the rules for that.
 
 use super::go_module::{FIRST_SLOT, GoModule, PAGE_BYTES, table_slot, to_u32};
 use super::instructions::{self, Instruction};
@@ -18,9 +26,11 @@ pub(crate) const BASE: &str = "raftbox base";
 
 /// The export with Go's table of functions, which has the index 0.
 pub(crate) const GO_TABLE: &str = "table";
-/// A copy of the base's original table, with the index 1. The delta moves functions from there to their slots in Go's table.
+/// A copy of the base's original table, with the index 1. The delta moves functions from there to their slots in Go's
+/// table.
 const BASE_TABLE: &str = "original table";
-/// The memory with the addresses for the base, with the index 1. They are in the order of the instructions that load them.
+/// The memory with the addresses for the base, with the index 1. They are in the order of the instructions that load
+/// them.
 const ADDRESS_MEMORY: &str = "addresses";
 
 /// Returns a base with all functions of a program.
@@ -62,7 +72,8 @@ pub(crate) fn base(program: &GoModule<'_>) -> Vec<u8> {
 
 /// Returns the data of a program, or `None` if one of its segments is invalid.
 ///
-/// The module also has the program's imports, although it calls none. So the host can check and inspect them as for a whole program.
+/// The module also has the program's imports, although it calls none. So the host can check and inspect them as for a
+/// whole program.
 pub(crate) fn data(program: &GoModule<'_>, reuse: &Reuse) -> Option<Vec<u8>> {
     let mut addresses_by_function = vec![&[][..]; reuse.base.functions.len()];
     for (function, in_base) in program.functions.iter().zip(&reuse.in_base) {

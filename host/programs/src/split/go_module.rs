@@ -1,4 +1,14 @@
-//! Reads a module as Go's linker writes it, and gives each function a fingerprint that ignores addresses.
+//! Reads a module as Go's linker writes it, so that it can be [split](super) and reuse the code of an earlier build.
+//!
+//! Each function gets a *fingerprint*: a hash of its code without the numbers that the linker has chosen. Those change
+//! with each edit, also in functions that the edit has not touched:
+//!
+//! ```text
+//! in the module          in the fingerprint
+//! i64.const 0x1a2b40     a mark for any address
+//! call 812               the name and the type of function 812
+//! call_indirect 3        the signature of type 3
+//! ```
 
 use super::instructions::{self, Instruction};
 use crate::rewrite::go_stacks::HOOK;
@@ -177,7 +187,8 @@ impl<'a> GoModule<'a> {
             identities.push(xxh3_128(format!("import {type_hash} {module:?} {name}").as_bytes()));
         }
 
-        // The linker replaces punctuation in names, so several functions can have the same one. Their order tells them apart.
+        // The linker replaces punctuation in names, so several functions can have the same one. Their order tells them
+        // apart.
         let mut occurrences = BTreeMap::<u128, usize>::new();
         for Function { name, type_index, .. } in &self.functions {
             let type_hash = self.type_hashes.get(*type_index as usize)?;

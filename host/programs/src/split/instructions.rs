@@ -1,7 +1,8 @@
-//! Finds the instructions of a Go function that the split changes.
+//! Finds the instructions of a Go function that the [split](super) changes, such as addresses and calls.
 //!
-//! Each run reads all code of its program here, so this skips over operands instead of decoding them. It knows only the instructions
-//! that Go emits. Others could name a function, a table or a memory, whose indexes the split changes.
+//! Each start of raftbox reads all code of its program here. So this is a small decoder of its own, which skips most
+//! operands. It knows only the instructions that Go emits. Others could name a function, a table or a memory, whose
+//! indexes the split changes, so a program with any of them is not split.
 
 use std::ops::Range;
 
@@ -24,7 +25,8 @@ pub(super) enum Instruction {
 
 /// The addresses at which Go's linker puts data, unless a program has more than 256 MiB of it.
 const DATA_ADDRESSES: Range<u64> = 1 << 16..1 << 28;
-/// The addresses of code. Each has a slot of the table in its high bits, and a position in that function in its low 16 bits.
+/// The addresses of code. Each has a slot of the table in its high bits, and a position in that function in its low 16
+/// bits.
 const CODE_ADDRESSES: Range<u64> = 1 << 28..1 << 36;
 
 const I32_CONST: u8 = 0x41;
@@ -32,8 +34,9 @@ const I64_LOAD: u8 = 0x29;
 
 /// Whether a constant in the function at this slot of the table can be an address.
 ///
-/// A wrong guess costs only time. A number that counts as an address is loaded with its right value. An address that counts as a
-/// number changes the function's fingerprint when it moves. The ranges are the same for all programs, so that they share functions.
+/// A wrong guess costs only time. A number that counts as an address is loaded with its right value. An address that
+/// counts as a number changes the function's fingerprint when it moves. The ranges are the same for all programs, so
+/// that they share functions.
 fn can_be_address(value: u64, table_slot: u32) -> bool {
     let is_return_address = value >> 16 == u64::from(table_slot);
     let is_function_start = CODE_ADDRESSES.contains(&value) && value & 0xffff == 0;

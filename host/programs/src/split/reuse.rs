@@ -1,4 +1,8 @@
-//! Decides which functions of a base a program can use.
+//! Decides which functions a Go program can take from a *base*: the compiled code of an earlier build.
+//!
+//! A function is in the base if its *fingerprint* is: the hash of its code without addresses. The other functions must
+//! be compiled, and form the *delta*. So do their direct callers, because those in the base would call the old version.
+//! `split` has an example.
 
 use super::go_module::GoModule;
 use std::collections::BTreeMap;
@@ -76,7 +80,8 @@ impl Reuse {
         let mut in_base =
             Vec::from_iter(module.functions.iter().map(|function| by_fingerprint.get(&function.fingerprint).copied()));
 
-        // A direct call never leaves the base. So the callers of a function in the delta move there too, and then their callers.
+        // A direct call never leaves the base. So the callers of a function in the delta move there too, and then their
+        // callers.
         let mut moved = Vec::from_iter((0..in_base.len()).filter(|index| in_base[*index].is_none()));
         let mut delta_bytes = 0;
         while let Some(index) = moved.pop() {

@@ -45,8 +45,8 @@ impl Stack {
         }
     }
 
-    /// Fails if another socket has an address, and the two may not share it. Fails with `NotSupported` if Linux would spread the
-    /// connections or datagrams over both.
+    /// Fails if another socket has an address, and the two may not share it. Fails with `NotSupported` if Linux would
+    /// spread the connections or datagrams over both.
     fn check_sharing(&self, socket: &Socket, address: Address) -> SyscallResult {
         if address.port == 0 {
             return Ok(());

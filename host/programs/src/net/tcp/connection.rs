@@ -333,8 +333,8 @@ impl Connection {
         false
     }
 
-    /// Takes a reset, with the last bytes before it. If it has overtaken other bytes, it waits for them. They can be lost,
-    /// though: then an acknowledgement brings another reset, which does not wait.
+    /// Takes a reset, with the last bytes before it. If it has overtaken other bytes, it waits for them. They can be
+    /// lost, though: then an acknowledgement brings another reset, which does not wait.
     fn receive_reset(&mut self, segment: &Segment, position: u64, now: Nanos) {
         if (self.incoming.next..=self.incoming.next + self.incoming.window()).contains(&position) {
             self.incoming.insert(position, &segment.bytes, false);

@@ -134,7 +134,8 @@ impl Incoming {
         self.check_invariants();
         let count = max_len.min(self.unread.len());
 
-        // A program that reads a whole buffer within a round trip is faster than the window allows. So the buffer grows.
+        // A program that reads a whole buffer within a round trip is faster than the window allows. So the buffer
+        // grows.
         if now.saturating_sub(self.recent_since) > round_trip {
             self.recently_read = 0;
             self.recent_since = now;

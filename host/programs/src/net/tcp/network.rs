@@ -59,8 +59,8 @@ impl Sockets {
         }
     }
 
-    /// Returns the datagrams to send, in order, with the addresses of their receivers. Call it at the end of each turn, so that
-    /// one acknowledgement can cover several segments and travel with data.
+    /// Returns the datagrams to send, in order, with the addresses of their receivers. Call it at the end of each turn,
+    /// so that one acknowledgement can cover several segments and travel with data.
     pub(crate) fn take_datagrams(&mut self, now: Nanos) -> Vec<(Ip, Vec<u8>)> {
         self.deliver_local_segments(now);
         for id in std::mem::take(&mut self.remote_to_flush) {
@@ -89,7 +89,8 @@ impl Sockets {
         self.connections.insert(id, Entry { connection, listener, timer: None, needs_flush: false });
     }
 
-    /// Follows up on a change of a connection. If both of its ends are here, the other one learns of it at once, as on Linux.
+    /// Follows up on a change of a connection. If both of its ends are here, the other one learns of it at once, as on
+    /// Linux.
     pub(super) fn propagate_change(&mut self, id: SocketId, now: Nanos) {
         self.mark_changed(id, now);
         self.deliver_local_segments(now);

@@ -51,8 +51,8 @@ pub(super) struct Outgoing {
 }
 
 impl Outgoing {
-    /// Creates a direction whose `SYN` has this sequence number. The buffer of a connection within the machine is large from
-    /// the start, as Linux has it: programs write a lot there before they read.
+    /// Creates a direction whose `SYN` has this sequence number. The buffer of a connection within the machine is large
+    /// from the start, as Linux has it: programs write a lot there before they read.
     pub(super) fn new(start: u64, is_local: bool) -> Self {
         let capacity = if is_local { CAPACITY_MAX } else { INITIAL_CAPACITY };
         Self { start, written: 1, window_end: 1, capacity, grows: true, ..Self::default() }
@@ -166,7 +166,8 @@ impl Outgoing {
         Some(chunk)
     }
 
-    /// Returns the first bytes that the other end has not acknowledged, up to `max_len`. They can be followed by new ones.
+    /// Returns the first bytes that the other end has not acknowledged, up to `max_len`. They can be followed by new
+    /// ones.
     pub(super) fn retransmit(&mut self, max_len: u64) -> Chunk {
         let window = self.window_end.max(self.next.min(self.written)).saturating_sub(self.acked);
         let chunk = self.chunk(self.acked, max_len.min(window));

@@ -31,8 +31,8 @@ impl Sockets {
         ip == self.own_ip || is_loopback(ip)
     }
 
-    /// Returns the first sequence number of a connection. Each connection of each boot has its own, so that datagrams of an
-    /// earlier connection between the same ports do not fit.
+    /// Returns the first sequence number of a connection. Each connection of each boot has its own, so that datagrams
+    /// of an earlier connection between the same ports do not fit.
     pub(super) fn first_sequence(&self, id: SocketId) -> u64 {
         mix(mix(u64::from(self.own_ip) << 32 | u64::from(self.boot)).wrapping_add(id.0.into()))
     }

@@ -143,7 +143,8 @@ impl Network {
         self.machines[SERVER] = Sockets::new(SERVER_IP, boot);
     }
 
-    /// Connects the client to port 7000 of the server. Returns the socket of the server, that of the client, and the listener.
+    /// Connects the client to port 7000 of the server. Returns the socket of the server, that of the client, and the
+    /// listener.
     fn connect(&mut self) -> [SocketId; 3] {
         let listener = self.machines[SERVER].listen(at(ANY, 7000)).unwrap();
         let client = self.machines[CLIENT].dial(None, at(SERVER_IP, 7000), self.now).unwrap();

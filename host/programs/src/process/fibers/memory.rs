@@ -59,8 +59,9 @@ struct View {
     size: usize,
 }
 
-// SAFETY: The view keeps the owner alive, whose memory never moves or shrinks, and has at least this size. It has the same reservation
-// and guard as the engine expects. Only one instance runs at a time, and none keeps a reference to the bytes while it waits.
+// SAFETY: The view keeps the owner alive, whose memory never moves or shrinks, and has at least this size. It has the
+// same reservation and guard as the engine expects. Only one instance runs at a time, and none keeps a reference to the
+// bytes while it waits.
 unsafe impl LinearMemory for View {
     fn byte_size(&self) -> usize {
         self.size

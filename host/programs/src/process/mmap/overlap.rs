@@ -38,7 +38,8 @@ impl Process {
         self.check_tails(memory, whole.into())
     }
 
-    /// Notes the limit at once if a file has data in a tail, because the program would read zeros. The next write-back ends it.
+    /// Notes the limit at once if a file has data in a tail, because the program would read zeros. The next write-back
+    /// ends it.
     pub(super) fn check_file_in_tail(&mut self, inode: InodeId, bytes: Range<usize>) {
         let file = self.kernel.files.bytes(inode).expect("only files are mapped");
         let in_tail = file.get(bytes.start..bytes.end.min(file.len())).unwrap_or_default();
@@ -48,7 +49,8 @@ impl Process {
         }
     }
 
-    /// Ends the program if it uses a tail. The search is slow, so it happens only if `part` concerns a mapping with one.
+    /// Ends the program if it uses a tail. The search is slow, so it happens only if `part` concerns a mapping with
+    /// one.
     pub(super) fn check_tails(&mut self, memory: &Memory<'_>, part: MappedRange) -> SyscallResult {
         let overlapping: Vec<&Mapping> = self.kernel.files.mappings.with_tails(self.pid).collect();
         let Some(first) = overlapping.first() else { return Ok(()) };

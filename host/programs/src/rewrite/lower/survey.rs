@@ -212,7 +212,8 @@ impl<'a> Survey<'a> {
                 self.files.insert(path.into(), (origin, file.into()));
             }
             let (origin, file) = self.files[path].clone();
-            // Threads rarely see the count of an `Arc`. So a clone is no point, and a drop is one only if the user's code reads counts.
+            // Threads rarely see the count of an `Arc`. So a clone is no point, and a drop is one only if the user's
+            // code reads counts.
             let is_ignored_arc_count = file.ends_with("alloc/src/sync.rs")
                 && (function.contains("clone") || (function.contains("drop") && !self.reads_arc_counts));
             frames.push(Frame {

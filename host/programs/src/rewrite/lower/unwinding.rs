@@ -74,7 +74,8 @@ impl<'a> Blocks<'a> {
         }
     }
 
-    /// Writes an instruction that begins a block or has to do with exceptions. Returns `false` if the caller must copy the instruction instead.
+    /// Writes an instruction that begins a block or has to do with exceptions. Returns `false` if the caller must copy
+    /// the instruction instead.
     pub(super) fn rewrite(
         &mut self,
         lowering: &mut Lowering<'_>,

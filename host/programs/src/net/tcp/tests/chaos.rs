@@ -1,4 +1,5 @@
-//! Randomised tests of TCP. No datagram may break a machine, bytes must arrive in order, and closed connections must go.
+//! Randomised tests of TCP. No datagram may break a machine, bytes must arrive in order, and closed connections must
+//! go.
 //!
 //! Each test runs a function with many seeds. `tests.rs` has the `Network`, with a server and a client.
 
@@ -108,8 +109,8 @@ fn whatever_the_network_does_the_bytes_arrive_in_order() {
     assert_eq!(datagrams, (0..27).map(converse).sum::<usize>(), "a run is determined by its seed");
 }
 
-/// Programs open, use and close connections at random, and the server restarts now and then. Then all programs end. Returns
-/// the number of datagrams.
+/// Programs open, use and close connections at random, and the server restarts now and then. Then all programs end.
+/// Returns the number of datagrams.
 fn open_and_close_at_random(seed: u64) -> usize {
     let mut network = Network::new(seed);
     network.latency.1 = 20 * MILLISECOND;
@@ -139,7 +140,7 @@ fn open_and_close_at_random(seed: u64) -> usize {
             (4..7, Some(socket)) => drop(machines[machine].read(socket, 50_000, *now)),
             (_, Some(socket)) => drop(machines[machine].write(socket, &[1; 30_000], *now)),
             (_, None) if machine == CLIENT => {
-                sockets[CLIENT].push(machines[CLIENT].dial(None, at(SERVER_IP, 7000), *now).unwrap())
+                sockets[CLIENT].push(machines[CLIENT].dial(None, at(SERVER_IP, 7000), *now).unwrap());
             }
             (_, None) => {
                 let listener = *listener.get_or_insert_with(|| machines[SERVER].listen(at(ANY, 7000)).unwrap());
