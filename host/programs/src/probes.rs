@@ -1,7 +1,8 @@
 //! *Probes*: calls of the host that a debugger adds to a program, to see where it is and to read its memory.
 //!
-//! A probe writes no memory, and the host gives back the fuel that it has used. So the program cannot notice it, and
-//! its run stays the same. [`insert`] adds the probes to a module, and an [`Inspector`] receives their calls.
+//! A probe writes no memory. The host also gives back its *fuel*: wasmtime's count of instructions, which decides when
+//! a busy loop pauses. So the program cannot notice a probe, and its run stays the same. [`insert`] adds the probes to
+//! a module, and an [`Inspector`] receives their calls.
 
 pub use crate::guide::{Guide, Preemptions, Role};
 pub use crate::rewrite::lower::lower_for_debugger;
@@ -33,9 +34,10 @@ pub struct ProbeCall<'a> {
     pub process: u32,
     /// The running thread, in Rust.
     pub thread: u32,
-    /// The time since the start of a test. In a cluster, the turn has the time.
+    /// The time since the start of a test. In a cluster, use the simulator's time instead.
     pub elapsed: Nanos,
-    /// The number of events that the current turn has had so far, with its cause. It is 0 in a test.
+    /// The number of events in the simulator's current step so far, with the input that has begun it. It is 0 in a
+    /// test.
     pub event_count: usize,
     /// The memory of the process.
     pub memory: &'a [u8],

@@ -99,6 +99,7 @@ impl Files {
             "Name:\t{name}\nState:\tR (running)\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t2\nUid:\t1000\t1000\t1000\t1000\nGid:\t1000\t1000\t1000\t1000\n\
              VmSize:\t262144 kB\nVmRSS:\t65536 kB\nThreads:\t1\n"
         );
+
         let own_files = [
             ("stat", stat.into_bytes()),
             ("status", status.into()),

@@ -142,7 +142,8 @@ impl Family {
 
     /// Sets the signal that a process gets when its parent ends.
     pub(crate) fn set_orphan_signal(&mut self, pid: u32, signal: u8) -> SyscallResult {
-        self.entry(pid).map(|entry| entry.orphan_signal = signal)
+        self.entry(pid)?.orphan_signal = signal;
+        Ok(())
     }
 
     /// Adds a child, which runs from the next round on. Returns its pid.
@@ -204,9 +205,10 @@ impl Family {
 
     /// Returns the pid of a selected child that has ended. Fails with `EAGAIN` if all still run.
     pub(crate) fn exited_child(&mut self, caller: u32, selector: i32) -> SyscallResult<u32> {
+        // The children that have ended come first.
         let first = self.children(caller, selector).min_by_key(|(_, child)| child.status.is_none());
         let (pid, child) = first.ok_or(Errno::NoChild)?;
-        Ok(child.status.map(|_| pid).ok_or(Errno::Again)?)
+        if child.status.is_some() { Ok(pid) } else { Err(Errno::Again.into()) }
     }
 
     /// Returns the status of such a child, and removes it from the table, as `waitpid` does.

@@ -171,7 +171,8 @@ pub(crate) trait Machine: Any + Send {
         false
     }
 
-    /// Returns the lever with this number in this boot, from 0. A transfer has the library's ID of the successor.
+    /// Returns the *lever* with this number in this boot, from 0. That is a request to the program's Raft library, such
+    /// as to take a snapshot. A transfer of the leadership comes with the library's ID of the successor.
     fn lever(&mut self, _number: usize) -> Option<(Lever, &str)> {
         None
     }
@@ -179,7 +180,7 @@ pub(crate) trait Machine: Any + Send {
     /// Records that the program has performed the lever with this number.
     fn note_lever(&mut self, _number: usize) {}
 
-    /// Whether a lever lets this work wait now.
+    /// Whether a lever stalls this kind of the library's work now.
     fn must_wait(&mut self, _work: Work) -> bool {
         false
     }
@@ -187,7 +188,7 @@ pub(crate) trait Machine: Any + Send {
     /// Notes that the program writes this number of bytes to a socket.
     fn note_send(&mut self, _size: u64) {}
 
-    /// Whether the run has asked for a census since the last call.
+    /// Whether the simulator has asked for a *census* since the last call: a count of memory, tasks and descriptors.
     fn take_census_request(&mut self) -> bool {
         false
     }
@@ -195,7 +196,7 @@ pub(crate) trait Machine: Any + Send {
     /// Records a census, with the figures that only the machine knows.
     fn record_census(&mut self, _files: &mut Files, _census: Census) {}
 
-    /// Returns the orders for the built-in client that have arrived since the last call.
+    /// Returns the operations that the scenario has asked the built-in client for since the last call.
     fn take_orders(&mut self) -> Vec<Order> {
         Vec::new()
     }

@@ -139,6 +139,7 @@ impl Stack {
         Ok(self.table.sockets.get_mut(&id).ok_or(Errno::NotSocket)?)
     }
 
+    /// Gives a socket the next free id.
     fn add(&mut self, socket: Socket) -> SocketId {
         let high_bits = if socket.is_stream() && !socket.is_unix() { TABLE_BIT } else { TABLE_BIT | NOT_TCP_BIT };
         loop {
@@ -209,6 +210,7 @@ impl Stack {
                 [own, if self.tcp.is_open(tcp) { other } else { Address::default() }]
             }
         };
+
         if is_remote && remote.port == 0 {
             return Err(Errno::NotConnected.into());
         }
@@ -223,6 +225,7 @@ impl Stack {
         }
     }
 
+    /// Whether a read or a write returns at once. A call that fails does so too.
     pub(super) fn is_socket_ready(&self, id: SocketId, writes: bool) -> bool {
         let Some(socket) = self.table.sockets.get(&id) else { return true };
         match socket.state {
@@ -333,6 +336,7 @@ impl Stack {
         }
     }
 
+    /// Closes a socket of this table.
     pub(super) fn release(&mut self, id: SocketId, now: Nanos) {
         if let Some(socket) = self.table.sockets.remove(&id) {
             self.close_underlying(socket.state, now);

@@ -1,4 +1,5 @@
-//! Inserts [probes](crate::probes) into a module of Go, or into a lowered one of Rust.
+//! Inserts [probes](crate::probes) into a module: calls of the host, by which a debugger sees where a program is, and
+//! reads its locals. The module is one of Go, or one of Rust that `lower` has rewritten.
 //!
 //! A probe leaves the stack of operands as it was, so it can stand before any instruction:
 //!
@@ -9,8 +10,8 @@
 //! end
 //! ```
 //!
-//! `FUEL` is the cost of the instructions in that line, with the `if`. Each costs 1 in all kinds of modules, except for
-//! `drop` and `end`, which are free.
+//! wasmtime counts instructions as *fuel*, and a probe must not change that count. So the host gives back `FUEL`: the
+//! cost of the instructions in that line, with the `if`. Each costs 1, except for `drop` and `end`, which are free.
 
 use super::call_sites::{self, CallSites};
 use crate::ending::ProgramError;

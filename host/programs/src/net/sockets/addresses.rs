@@ -141,10 +141,12 @@ impl Stack {
         self.apply_options(id)
     }
 
+    /// Implements `listen`. A socket without an address gets a free port first.
     pub(crate) fn begin_listening(&mut self, id: SocketId, backlog: usize) -> SyscallResult {
         if self.socket(id)?.kind == Kind::Datagram {
             return Err(Errno::WrongOperation.into());
         }
+
         let backlog = backlog.min(BACKLOG);
         match self.ensure_bound(id)? {
             State::Unix(unix) => self.table.unix.listen(unix, backlog)?,
@@ -167,6 +169,7 @@ impl Stack {
             (State::Unix(unix), Name::Unix(path)) => return self.table.unix.connect(unix, path),
             (State::Unix(_), _) => return Err(Errno::Invalid.into()),
             (State::Connected(_) | State::Listening(_), _) => return Err(Errno::IsConnected.into()),
+            // A repeated call asks for the result of the handshake.
             (State::Connecting(_), _) => {
                 self.take_failure(id, now)?;
                 let is_open = self.socket(id)?.state != state;
@@ -187,6 +190,7 @@ impl Stack {
                 self.dial(Address::default(), to, now)?
             }
         };
+
         self.attach(id, State::Connecting(tcp))?;
         Err(Errno::InProgress.into())
     }

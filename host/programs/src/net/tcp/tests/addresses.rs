@@ -12,6 +12,8 @@ fn a_full_queue_of_a_listener_takes_no_more() {
     let sockets: Vec<_> =
         (0..4100).map(|_| network.machines[CLIENT].dial(None, at(SERVER_IP, 7000), network.now).unwrap()).collect();
     network.run(500 * MILLISECOND);
+
+    // As on Linux, the queue takes one more than the backlog of 4096.
     assert_eq!(network.machines[SERVER].listeners[&listener].accept_queue.len(), 4097);
     for _ in 0..4097 {
         network.machines[SERVER].accept(listener).unwrap();
@@ -40,16 +42,18 @@ fn addresses_and_ports_are_those_of_the_machine() {
     );
     assert_eq!(machine.dial(Some(at(LOCALHOST, 0)), at(CLIENT_IP, 80), Nanos::ZERO), failed(Errno::Invalid));
 
-    for (to, expected_source, other) in
+    // Each row has the address to connect to, and the two addresses that the connection then has.
+    for (to, expected_source, expected_target) in
         [(0, LOCALHOST, LOCALHOST), (LOCALHOST + 1, LOCALHOST, LOCALHOST + 1), (SERVER_IP, SERVER_IP, SERVER_IP)]
     {
         let socket = machine.dial(None, at(to, 80), Nanos::ZERO).unwrap();
         let accepted = machine.accept(wildcard_listener).unwrap();
         let [from, target] = machine.addresses(socket).unwrap();
-        assert_eq!((from.ip, target), (expected_source, at(other, 80)));
+        assert_eq!((from.ip, target), (expected_source, at(expected_target, 80)));
         assert_eq!(machine.addresses(accepted), Ok([target, from]));
     }
 
+    // A connection from a fixed port keeps that port in use.
     let from = at(LOCALHOST, 5000);
     let socket = machine.dial(Some(from), at(LOCALHOST, 80), Nanos::ZERO).unwrap();
     assert_eq!(machine.addresses(socket).unwrap()[0], from);
