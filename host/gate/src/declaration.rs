@@ -31,9 +31,7 @@ pub fn declaration(module: &[u8]) -> Declaration {
 
 fn read(text: &[u8]) -> Result<Declaration, String> {
     let text = std::str::from_utf8(text).map_err(|_| "it is not UTF-8".to_owned())?;
-    let mistake =
-        |mistake: raftbox_scenario::Mistake| mistake.to_string().lines().next().unwrap_or_default().to_owned();
-    Declaration::read(text).map_err(mistake)
+    Declaration::read(text).map_err(|mistake| format!("{}{}: {}", mistake.file, mistake.place, mistake.reason()))
 }
 
 /// Reads the declaration of a module, and reports a mistake in it.

@@ -9,7 +9,7 @@
 //! facts = ["winner of term 5 = S5", "commit of S1 = 4"]
 //! ```
 //!
-//! Facts are checked at the end of the fault time, before raftbox heals the cluster. Only live runs check them: a
+//! Facts are checked at the end of the fault window, before raftbox heals the cluster. Only live runs check them: a
 //! replay performs no steps.
 
 use crate::fact::{Fact, Facts, Quantity};
@@ -56,12 +56,27 @@ impl Expectation {
 pub struct Expectations {
     /// Those that apply to its nodes, each with its result.
     pub results: Vec<Expectation>,
-    /// A remark on the unmet facts that say nothing about these nodes. They are neither a failure nor a success.
-    pub not_applicable: Option<String>,
+    /// The unmet facts that say nothing about these nodes.
+    pub not_applicable: Option<NotApplicable>,
 }
 
-/// The start of that remark.
-pub const NOT_APPLICABLE: &str = "not applicable: ";
+/// Expected facts that are unmet, but say nothing about these nodes. They are neither a failure nor a success.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NotApplicable {
+    /// What the nodes lack, followed by the facts.
+    pub reason: String,
+}
+
+/// The start of the remark about such facts.
+pub(crate) const NOT_APPLICABLE: &str = "not applicable: ";
+
+impl NotApplicable {
+    /// Returns the sentence for a report.
+    #[must_use]
+    pub fn remark(&self) -> String {
+        format!("{NOT_APPLICABLE}{}", self.reason)
+    }
+}
 
 impl fmt::Display for Expectation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -72,85 +87,106 @@ impl fmt::Display for Expectation {
     }
 }
 
-/// A list of names, or "none".
-fn listed(names: &[&str]) -> String {
+/// Returns a list of names, or "none".
+fn list_or_none(names: &[&str]) -> String {
     if names.is_empty() { "none".into() } else { names.join(", ") }
 }
 
 impl Expect {
-    /// # Errors
-    /// If a node, client or property does not exist.
+    /// Checks that the expectations name only nodes, clients and properties that exist.
     pub(crate) fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
-        self.facts.iter().try_for_each(|fact| fact.check(nodes, clients).map_err(|what| format!("{fact}: {what}")))?;
-        let of_states = Checkers::new(nodes, clients).rulings().into_iter().map(|ruling| ruling.property);
-        let properties = Vec::from_iter(
-            of_states
-                .filter(|property| !is_step_rule(property))
-                .chain(step_rules())
-                .chain([raftbox_check::STABLE_LEADER]),
-        );
+        for fact in &self.facts {
+            fact.check(nodes, clients).map_err(|what| format!("{fact}: {what}"))?;
+        }
+
+        // A message lists the properties of states first, and then the rules for single steps.
+        let rulings = Checkers::new(nodes, clients).rulings();
+        let mut properties = Vec::from_iter(rulings.into_iter().map(|ruling| ruling.property));
+        properties.retain(|property| !is_step_rule(property));
+        properties.extend(step_rules());
+        properties.push(raftbox_check::STABLE_LEADER);
+
         match self.violates.iter().find(|violated| !properties.contains(&violated.as_str())) {
-            Some(other) => Err(describe_unknown("property", other, &properties)),
+            Some(unknown) => Err(describe_unknown("property", unknown, &properties)),
             None => Ok(()),
         }
     }
 
-    /// Compares a completed run with the expectations. `of_steps` has those of its steps, which `waited` for these quantities.
+    /// Compares a completed run with the expectations.
+    ///
+    /// `step_results` has the expectations of the run's steps, and `awaited` the quantities that steps have waited for.
+    /// `facts` has the values of all quantities, and `rulings` the result of each property.
     #[doc(hidden)]
     #[must_use]
     pub fn judge(
         &self,
-        of_steps: &[Expectation],
-        waited: &[Quantity],
+        step_results: &[Expectation],
+        awaited: &[Quantity],
         facts: &Facts,
         rulings: &[Ruling],
     ) -> Expectations {
-        let (mut of_steps, mut of_facts) = (of_steps.to_vec(), self.of_facts(facts));
-        let not_applicable = self.why_not_applicable(facts, waited).and_then(|why| {
-            let unmet =
-                [&mut of_steps, &mut of_facts].into_iter().flat_map(|all| all.extract_if(.., |one| !one.is_met()));
-            let unmet = Vec::from_iter(unmet.map(|unmet| unmet.to_string()));
-            (!unmet.is_empty()).then(|| format!("{NOT_APPLICABLE}{why}: {}", unmet.join("; ")))
-        });
-        Expectations { results: [of_steps, vec![self.of_properties(rulings)], of_facts].concat(), not_applicable }
+        let mut step_results = step_results.to_vec();
+        let mut fact_results = self.judge_facts(facts);
+
+        // An unmet fact is no failure if the nodes lack what the scenario needs.
+        let mut not_applicable = None;
+        if let Some(why) = self.why_not_applicable(facts, awaited) {
+            let mut unmet = Vec::new();
+            for results in [&mut step_results, &mut fact_results] {
+                unmet.extend(results.extract_if(.., |result| !result.is_met()).map(|result| result.to_string()));
+            }
+            if !unmet.is_empty() {
+                not_applicable = Some(NotApplicable { reason: format!("{why}: {}", unmet.join("; ")) });
+            }
+        }
+
+        let results = [step_results, vec![self.judge_properties(rulings)], fact_results].concat();
+        Expectations { results, not_applicable }
     }
 
     /// Says why the facts do not apply to these nodes, if they do not.
-    fn why_not_applicable(&self, facts: &Facts, waited: &[Quantity]) -> Option<String> {
-        let asked = || waited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
-        if let Some(source) = asked().find_map(|quantity| facts.lacks_source(quantity)) {
+    fn why_not_applicable(&self, facts: &Facts, awaited: &[Quantity]) -> Option<String> {
+        let quantities = || awaited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
+        if let Some(source) = quantities().find_map(|quantity| facts.missing_source(quantity)) {
             return Some(format!("this needs {source}"));
         }
-        let note = asked().find_map(|quantity| facts.lacks(quantity));
-        Some(match (note, self.no_op) {
-            (_, Some(false)) if facts.has_own_entries() => {
-                "this scenario needs leaders that append no entry of their own (setting `no_op = false`)".to_owned()
-            }
-            (Some(note), _) => format!("this needs the note `{note}`, which these nodes do not write"),
-            (None, Some(true)) if !facts.has_own_entries() => {
-                "this scenario needs leaders that append an empty entry (setting `no_op = true`)".to_owned()
-            }
-            _ => return None,
-        })
+
+        let missing_note = quantities().find_map(|quantity| facts.missing_note(quantity));
+        if self.no_op == Some(false) && facts.has_no_op_entries() {
+            Some("this scenario needs leaders that append no entry of their own (setting `no_op = false`)".into())
+        } else if let Some(note) = missing_note {
+            Some(format!("this needs the note `{note}`, which these nodes do not write"))
+        } else if self.no_op == Some(true) && !facts.has_no_op_entries() {
+            Some("this scenario needs leaders that append an empty entry (setting `no_op = true`)".into())
+        } else {
+            None
+        }
     }
 
     /// Returns the expectation about the violated properties. It always applies.
-    pub(crate) fn of_properties(&self, rulings: &[Ruling]) -> Expectation {
-        let mut is = Vec::from_iter(rulings.iter().filter(|ruling| ruling.is_violated()).map(|ruling| ruling.property));
-        is.retain(|property| !is_only_shown(property, &self.violates));
+    pub(crate) fn judge_properties(&self, rulings: &[Ruling]) -> Expectation {
+        let violations = rulings.iter().filter(|ruling| ruling.is_violated());
+        let mut violated = Vec::from_iter(violations.map(|ruling| ruling.property));
+        // On its way to an expected violation, a node can break a rule for single steps. That does not count.
+        violated.retain(|property| !is_only_shown(property, &self.violates));
+        violated.shared_sort();
+        violated.dedup();
+
         let mut expected: Vec<&str> = self.violates.iter().map(String::as_str).collect();
-        is.shared_sort();
-        is.dedup();
         expected.shared_sort();
-        let what = format!("violated properties = {}", listed(&expected));
-        Expectation { what, is: (is != expected).then(|| listed(&is)) }
+
+        let actual = if violated == expected { None } else { Some(list_or_none(&violated)) };
+        Expectation { what: format!("violated properties = {}", list_or_none(&expected)), is: actual }
     }
 
-    pub(crate) fn of_facts(&self, facts: &Facts) -> Vec<Expectation> {
-        let ask = |fact: &Fact| {
-            let (_, is_so) = fact.ask(facts);
-            Expectation { what: fact.to_string(), is: (!is_so).then(|| fact.actual(facts)) }
-        };
-        self.facts.iter().map(ask).collect()
+    /// Returns one expectation for each expected fact.
+    pub(crate) fn judge_facts(&self, facts: &Facts) -> Vec<Expectation> {
+        let mut results = Vec::new();
+        for fact in &self.facts {
+            let (_, is_true) = fact.ask(facts);
+            let actual = if is_true { None } else { Some(fact.actual(facts)) };
+            results.push(Expectation { what: fact.to_string(), is: actual });
+        }
+        results
     }
 }

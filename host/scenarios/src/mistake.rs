@@ -26,6 +26,13 @@ impl Mistake {
         }
     }
 
+    /// Returns the first line of [`what`](Self::what), without the quoted line of the file below it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reason(&self) -> &str {
+        self.what.lines().next().unwrap_or_default()
+    }
+
     /// A text that is not TOML.
     pub(crate) fn of_syntax(file: &str, text: &str, error: &toml::de::Error) -> Self {
         let offset = error.span().map(|span| span.start);

@@ -10,7 +10,7 @@
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use raftbox_event::units::seconds;
-use raftbox_scenario::compat::stored::{Act, Plan, Scenario, Step};
+use raftbox_scenario::compat::stored::{Act, Plan, Scenario, Step, load_steps};
 use raftbox_scenario::step::When;
 use serde::{Deserialize, Serialize};
 
@@ -231,7 +231,9 @@ impl TryFrom<Raw> for Tree {
     type Error = String;
 
     fn try_from(Raw { scenario, seed, branches }: Raw) -> Result<Self, String> {
-        scenario.check().map_err(|(key, what)| format!("the scenario is wrong at {key}: {what}"))?;
+        let checked = scenario
+            .load_checked()
+            .map_err(|wrong| format!("the scenario is wrong at {}: {}", wrong.key, wrong.what))?;
         for (number, branch) in branches.iter().enumerate() {
             let wrong = |why| Wrong::Stored(number, why).to_string();
             let comes_later = |fork: Fork| fork.branch as usize >= number;
@@ -244,9 +246,9 @@ impl TryFrom<Raw> for Tree {
             if let Some(why) = flaw(&branch.name, others) {
                 return Err(Wrong::Name { name: branch.name.clone(), why }.to_string());
             }
-            scenario
-                .check_steps("interventions", &branch.interventions)
-                .map_err(|(_, what)| format!("branch {number}: {what}"))?;
+            checked
+                .check_steps("interventions", &load_steps(&branch.interventions))
+                .map_err(|wrong| format!("branch {number}: {}", wrong.what))?;
         }
         if branches.is_empty() {
             return Err("there is no branch".into());

@@ -19,7 +19,6 @@ use lacks::{ObservedFeatures, STALLED_DISK, reuses_node_id, without_refusals};
 use raftbox_event::trace::Keep;
 use raftbox_scenario::Declaration;
 use raftbox_scenario::compat::stored;
-use raftbox_scenario::expectation::NOT_APPLICABLE;
 use raftbox_scenario::judgement::{EXPECTATION, Failure, failures};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::{LIBRARY, Mistake, Scenario, parted, variants};
@@ -270,7 +269,7 @@ fn judge_finished_run<E: Engine<Turn>>(
     let expectations = simulation.judge_expectations();
     let last_event = record.trace.events().saturating_sub(1);
     let failures = failures(scenario, Some(&expectations.results), &record.rulings(), last_event);
-    let why_unjudged = expectations.not_applicable.map(|why| why.trim_start_matches(NOT_APPLICABLE).to_owned());
+    let why_unjudged = expectations.not_applicable.map(|facts| facts.reason);
 
     // The feature that a scenario is about is always needed. Others matter only if the run did not go as expected.
     let went_as_expected = failures.is_empty() && why_unjudged.is_none();

@@ -21,6 +21,7 @@ use crate::compat::formats::{RunFileQuirks, identity_in_head};
 use raftbox_event::codec::Decoder;
 use raftbox_event::trace::{CHECKPOINT_EVENTS, Checkpoint, Digest, Keep, Trace};
 use raftbox_event::{Event, Micros};
+use raftbox_scenario::WrongKey;
 use raftbox_scenario::compat::stored;
 use raftbox_scenario::gzip;
 use raftbox_scenario::plan::{Header, sha256};
@@ -300,11 +301,11 @@ impl RunFile {
                 ),
             });
         }
-        let scenario = &head.header.plan.scenario;
-        scenario.check().map_err(|(key, what)| Broken::Plan { key, what })?;
+        let wrong_plan = |WrongKey { key, what }| Broken::Plan { key, what };
+        let scenario = head.header.plan.scenario.load_checked().map_err(wrong_plan)?;
         scenario
-            .check_steps("interventions", &head.header.plan.interventions)
-            .map_err(|(key, what)| Broken::Plan { key, what })?;
+            .check_steps("interventions", &stored::load_steps(&head.header.plan.interventions))
+            .map_err(wrong_plan)?;
         if head.header.guests.is_empty() {
             return Err(Broken::Plan { key: "guests".into(), what: "there is no guest".into() });
         }

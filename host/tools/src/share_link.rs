@@ -20,10 +20,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use raftbox_event::trace::Digest;
 use raftbox_scenario::compat::kept_releases::{self, RELEASES, Release};
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario, Step};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario, Step, load_steps};
 use raftbox_scenario::step::encode::{Pack as _, Reader};
 use raftbox_scenario::strip;
-use raftbox_scenario::{Library, Mistake, parted, step};
+use raftbox_scenario::{Library, Mistake, WrongKey, parted, step};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The version of the format that raftbox writes, which is the first byte of a link. It also reads older versions.
@@ -271,12 +271,12 @@ impl Written {
         if !from.0.is_empty() {
             return Err(unknown("the data after its end"));
         }
-        let plan = |(key, what)| Broken::Plan { key, what };
-        scenario.check().map_err(plan)?;
+        let plan = |WrongKey { key, what }| Broken::Plan { key, what };
+        let checked = scenario.load_checked().map_err(plan)?;
         if let Some(module) = scenario.modules().next() {
             return Err(Broken::Module(module.into()));
         }
-        scenario.check_steps("interventions", &interventions).map_err(plan)?;
+        checked.check_steps("interventions", &load_steps(&interventions)).map_err(plan)?;
         Ok(ShareLink { plan: Plan { scenario, seed, interventions }, guest, digest, cursor })
     }
 }

@@ -125,7 +125,7 @@ pub fn change_control(
     let read = |text: &str| experiment::read(FILE, text, has_built_in_node);
     if let (Ok(_), Err(mistake)) = (read(text), read(&new_text)) {
         let (label, _) = control.label();
-        let reason = mistake.what.lines().next().unwrap_or_default();
+        let reason = mistake.reason();
         return Ok(json!({ "error": format!("{label} does not fit this scenario: {reason}.") }).to_string());
     }
     Ok(json!({ "text": new_text }).to_string())

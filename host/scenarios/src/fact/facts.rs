@@ -61,7 +61,7 @@ pub struct Facts {
     has_append_facts: bool,
     has_apply_facts: bool,
     /// Whether a leader appended an empty entry.
-    own_entries: bool,
+    has_no_op_entries: bool,
     /// The nodes that steps call `leader` and `crashed` now.
     decided: [NodeId; 2],
     /// The number of lines of each program.
@@ -103,7 +103,7 @@ impl Facts {
             notes: NoteKinds::default(),
             has_append_facts: false,
             has_apply_facts: false,
-            own_entries: false,
+            has_no_op_entries: false,
             decided: [1; 2],
             lines: Map::default(),
             printed: Vec::new(),
@@ -222,12 +222,12 @@ impl Facts {
     }
 
     /// Whether a leader appended an empty entry.
-    pub(crate) fn has_own_entries(&self) -> bool {
-        self.own_entries
+    pub(crate) fn has_no_op_entries(&self) -> bool {
+        self.has_no_op_entries
     }
 
     /// The note that this quantity needs, if the nodes do not write it.
-    pub(crate) fn lacks(&self, quantity: Quantity) -> Option<&'static str> {
+    pub(crate) fn missing_note(&self, quantity: Quantity) -> Option<&'static str> {
         let (kind, note) = match quantity {
             Quantity::Entry(..) | Quantity::Node(OfNode::Log, _) if self.has_append_facts => return None,
             Quantity::Node(OfNode::Applied, _) if self.has_apply_facts => return None,
@@ -251,7 +251,7 @@ impl Facts {
     }
 
     /// If the nodes are programs and nothing tells raftbox this quantity, names what would. A browser runs no programs.
-    pub(crate) fn lacks_source(&self, quantity: Quantity) -> Option<&'static str> {
+    pub(crate) fn missing_source(&self, quantity: Quantity) -> Option<&'static str> {
         let logs = self.logs.as_ref().filter(|_| !cfg!(target_family = "wasm"))?;
         let (is_known, source) = match quantity {
             Quantity::Node(OfNode::Commit, _) => {
@@ -395,7 +395,7 @@ impl Facts {
                 }
             }
             Body::Append { kind, hash, .. } => {
-                self.own_entries |=
+                self.has_no_op_entries |=
                     kind == EntryKind::Noop || kind == EntryKind::Command && hash == raftbox_abi::hash(b"");
             }
             Body::Truncate { from } => {

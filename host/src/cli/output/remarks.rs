@@ -20,8 +20,8 @@ pub(crate) fn print_expectations(
 ) -> Result<(), Error> {
     let width = environment.width;
     let Expectations { results, not_applicable } = report.expectations.clone().unwrap_or_default();
-    if let Some(reason) = not_applicable {
-        print_marked('·', DOUBT, &reason, width, out)?;
+    if let Some(not_applicable) = not_applicable {
+        print_marked('·', DOUBT, &not_applicable.remark(), width, out)?;
     }
 
     let (met, unmet): (Vec<_>, Vec<_>) = results.iter().partition(|expectation| expectation.is_met());

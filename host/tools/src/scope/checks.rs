@@ -122,7 +122,9 @@ impl Scope {
     /// Adds whether the expectations of a scenario were judged.
     pub fn add_expectations(&mut self, Expectations { results, not_applicable }: &Expectations) {
         let item = match not_applicable {
-            Some(why) => Item::counted(0).if_absent(Absence::Certain, format_args!("the expectations are {why}")),
+            Some(why) => {
+                Item::counted(0).if_absent(Absence::Certain, format_args!("the expectations are {}", why.remark()))
+            }
             None if results.is_empty() => return,
             None => Item::counted(1),
         };

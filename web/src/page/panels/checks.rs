@@ -42,7 +42,7 @@ pub(super) fn Checks() -> impl IntoView {
         let all = page.is_complete.get().then(|| session::with(|session| session.expectations())).flatten();
         let Expectations { results, not_applicable } = all.unwrap_or_default();
         let rows = results.iter().map(|one| (if one.is_met() { "holds" } else { "violated" }, one.to_string()));
-        Vec::from_iter(rows.chain(not_applicable.map(|remark| ("open", remark))))
+        Vec::from_iter(rows.chain(not_applicable.map(|facts| ("open", facts.remark()))))
     });
     let expected = |(class, text): (&'static str, String)| view! { <li class=class><span>{text}</span></li> };
     view! {

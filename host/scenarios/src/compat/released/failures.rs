@@ -61,7 +61,7 @@ impl Expect {
     /// Compares a completed run with the expectations.
     #[must_use]
     pub fn ask(&self, facts: &Facts, verdicts: &[(&'static str, Verdict)]) -> Vec<Expectation> {
-        [vec![self.of_properties(&Ruling::from_released(verdicts))], self.of_facts(facts)].concat()
+        [vec![self.judge_properties(&Ruling::from_released(verdicts))], self.judge_facts(facts)].concat()
     }
 }
 
@@ -77,7 +77,7 @@ impl Expectations {
     /// Returns the released form, which is also that of the command's JSON.
     #[must_use]
     pub fn store(&self) -> Vec<Expectation> {
-        let remark = self.not_applicable.clone().map(|what| Expectation { what, is: None });
+        let remark = self.not_applicable.as_ref().map(|facts| Expectation { what: facts.remark(), is: None });
         self.results.iter().cloned().chain(remark).collect()
     }
 }
