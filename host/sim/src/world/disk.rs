@@ -31,7 +31,7 @@
 //! | `queue` | the queued operations, and their bytes |
 //! | `syncs` | a sync, from its start to its result |
 //! | `crash` | the content after a crash |
-//! | `given_up` | the data of a program's failed syncs |
+//! | `given_up` | the data that stays in a program's page cache after a failed sync |
 //! | `superseded` | frees queued bytes that were overwritten or removed |
 
 mod blocks;

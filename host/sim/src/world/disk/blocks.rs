@@ -1,8 +1,12 @@
-//! The content of files: lists of blocks behind `Arc`, so that a fork of the world shares them until one side writes.
+//! The content of the files on a simulated disk.
+//!
+//! A [`File`] is a list of blocks of 4 KiB, each behind an `Arc`. So a copy of the whole simulation (a *fork*) shares
+//! all blocks, until one side writes to one. The list can be shorter than the file: missing blocks read as zeros.
 
 use super::queue::Operation;
 use std::sync::Arc;
 
+/// The size of a block, in bytes.
 pub(super) const BLOCK: usize = 4096;
 
 /// The bytes of a file, in blocks that forks share. Bytes beyond its length are zero.
@@ -13,7 +17,7 @@ pub(super) struct File {
 }
 
 /// The index of a byte's block, and the byte's offset in that block.
-pub(super) fn place(offset: u64) -> (usize, usize) {
+pub(super) fn block_and_offset(offset: u64) -> (usize, usize) {
     let offset = usize::try_from(offset).expect("a file stays below 1 GiB");
     (offset / BLOCK, offset % BLOCK)
 }
@@ -21,23 +25,28 @@ pub(super) fn place(offset: u64) -> (usize, usize) {
 impl File {
     pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
         self.len = self.len.max(offset + bytes.len() as u64);
-        let (mut block, mut start) = place(offset);
+
+        let (mut block, mut start) = block_and_offset(offset);
         let mut rest = bytes;
         while !rest.is_empty() {
             if self.blocks.len() <= block {
                 // A gap needs no memory of its own.
                 self.blocks.resize(block + 1, Arc::new([0; BLOCK]));
             }
-            let (now, later) = rest.split_at(rest.len().min(BLOCK - start));
-            Arc::make_mut(&mut self.blocks[block])[start..start + now.len()].copy_from_slice(now);
-            (block, start, rest) = (block + 1, 0, later);
+            let (chunk, later) = rest.split_at(rest.len().min(BLOCK - start));
+            Arc::make_mut(&mut self.blocks[block])[start..start + chunk.len()].copy_from_slice(chunk);
+
+            block += 1;
+            start = 0;
+            rest = later;
         }
     }
 
     pub(super) fn truncate(&mut self, len: u64) {
         self.len = len;
-        let (block, start) = place(len);
+        let (block, start) = block_and_offset(len);
         self.blocks.truncate(block + usize::from(start > 0));
+
         // Truncated bytes read as zero if the file grows again.
         if let Some(last) = self.blocks.get_mut(block) {
             Arc::make_mut(last)[start..].fill(0);
@@ -48,32 +57,37 @@ impl File {
         );
     }
 
-    /// Returns the blocks that are not zero.
+    /// Returns the byte range of each block that is not all zeros.
     #[cfg(any(test, feature = "wasmtime"))]
-    pub(super) fn data(&self) -> impl Iterator<Item = std::ops::Range<u64>> {
+    pub(super) fn nonzero_blocks(&self) -> impl Iterator<Item = std::ops::Range<u64>> {
         let blocks = (0..).step_by(BLOCK).zip(&self.blocks);
         blocks.filter(|(_, block)| ***block != [0; BLOCK]).map(|(start, _)| start..start + BLOCK as u64)
     }
 
+    /// Reads from `offset` on, and returns the number of bytes. It stops at the end of the file.
     pub(super) fn read(&self, offset: u64, into: &mut [u8]) -> u32 {
-        let there = self.len.saturating_sub(offset).min(into.len() as u64);
-        let count = usize::try_from(there).expect("it is at most the length of a slice");
-        let (mut block, mut start) = place(offset.min(self.len));
+        let available = self.len.saturating_sub(offset).min(into.len() as u64);
+        let count = usize::try_from(available).expect("it is at most the length of a slice");
+
+        let (mut block, mut start) = block_and_offset(offset.min(self.len));
         let mut rest = &mut into[..count];
         while !rest.is_empty() {
-            let chunk = rest.len().min(BLOCK - start);
-            let (now, later) = rest.split_at_mut(chunk);
+            let chunk_len = rest.len().min(BLOCK - start);
+            let (chunk, later) = rest.split_at_mut(chunk_len);
             match self.blocks.get(block) {
-                Some(bytes) => now.copy_from_slice(&bytes[start..start + chunk]),
-                None => now.fill(0),
+                Some(bytes) => chunk.copy_from_slice(&bytes[start..start + chunk_len]),
+                None => chunk.fill(0),
             }
-            (block, start, rest) = (block + 1, 0, later);
+
+            block += 1;
+            start = 0;
+            rest = later;
         }
         u32::try_from(count).expect("a transfer is at most 1 MiB")
     }
 }
 
-/// Files by number; those that are not there are empty.
+/// The files of a disk, indexed by their numbers. A file beyond the end of the list is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Files(pub(super) Vec<File>);
 
@@ -83,11 +97,11 @@ impl Files {
     }
 
     pub(super) fn get_mut(&mut self, file: u32) -> &mut File {
-        let place = file as usize;
-        if self.0.len() <= place {
-            self.0.resize_with(place + 1, File::default);
+        let index = file as usize;
+        if self.0.len() <= index {
+            self.0.resize_with(index + 1, File::default);
         }
-        &mut self.0[place]
+        &mut self.0[index]
     }
 
     /// Applies an operation; `bytes` is the data of a write.

@@ -1,60 +1,99 @@
-//! The data that a program's failed syncs have given up. Linux keeps it in its page cache, so a later write can still save it.
+//! Models the page cache of Linux after a failed `fsync`, for the disks of ordinary servers (*programs*).
+//!
+//! Linux *gives up* the writes of a failed sync: it marks their pages as clean, and does not write them again. But the
+//! data stays in the cache. A later write to the same page makes it dirty again, and the next sync saves the whole
+//! page:
+//!
+//! ```text
+//! action                           the program reads   durable   given up
+//! write "ab" at 0; the sync fails  ab                            "ab" at 0
+//! write "c" at 2                   abc                           "ab" at 0
+//! a sync succeeds                  abc                 abc
+//! ```
+//!
+//! The disk has two lists of [`Extent`]s for this: `given_up`, and `retried` for those that the next successful sync
+//! of their file saves. A page has the size of a [`BLOCK`].
 
 use super::Disk;
-use super::blocks::{BLOCK, place};
+use super::blocks::{BLOCK, block_and_offset};
 use super::queue::Operation;
 use raftbox_event::SyncScope;
 
-/// Bytes of a file within one block.
+/// Bytes of a file within one page.
 #[derive(Clone, Debug)]
 pub(super) struct Extent {
     file: u32,
-    at: u64,
+    offset: u64,
     bytes: Vec<u8>,
 }
 
 impl Disk {
-    /// Lets the next successful sync of their file save some of the bytes that failed syncs have given up. `is_wanted` gets a file and an
-    /// offset.
+    /// Lets the next successful sync of their file save some of the bytes that failed syncs have given up. `is_wanted`
+    /// gets a file and an offset.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(in crate::world) fn retry_failed_writes(&mut self, is_wanted: impl Fn(u32, u64) -> bool) {
-        self.retried.extend(self.given_up.extract_if(.., |extent| is_wanted(extent.file, extent.at)));
+        self.retried.extend(self.given_up.extract_if(.., |extent| is_wanted(extent.file, extent.offset)));
     }
 
-    /// Keeps the bytes of a write whose sync failed, or saves such bytes in the pages of a write that becomes durable.
-    pub(super) fn follow_pages(&mut self, operation: Operation, ok: bool) {
-        let (Operation { file, offset, len, truncates, .. }, page) = (operation, BLOCK as u64);
+    /// Updates the given-up bytes for an operation whose sync has ended, successfully if `ok`.
+    pub(super) fn update_given_up(&mut self, operation: Operation, ok: bool) {
         if !ok {
-            let (mut at, mut rest) = (offset, self.write_buffer.bytes_of(operation));
-            while let Some(part) = rest.split_off(..rest.len().min(BLOCK - place(at).1)).filter(|part| !part.is_empty())
-            {
-                self.given_up.push(Extent { file, at, bytes: part.to_vec() });
-                at += part.len() as u64;
-            }
-        } else if truncates && !self.saves_whole_pages {
-            for Extent { at, bytes, .. } in self.given_up.iter_mut().filter(|extent| extent.file == file) {
-                bytes.truncate(usize::try_from(offset.saturating_sub(*at)).unwrap_or(usize::MAX));
-            }
-        } else if len > 0 {
-            let pages = offset / page..(offset + len as u64).div_ceil(page);
-            let parts =
-                self.given_up.extract_if(.., |extent| extent.file == file && pages.contains(&(extent.at / page)));
-            if self.saves_whole_pages {
-                return self.retried.extend(parts);
-            }
-            for Extent { at, bytes, .. } in parts.filter(|extent| !extent.bytes.is_empty()) {
-                self.durable.get_mut(file).write(at, &bytes);
+            self.give_up(operation);
+        } else if operation.truncates && !self.saves_whole_pages {
+            self.truncate_given_up(operation.file, operation.offset);
+        } else if operation.len > 0 {
+            self.save_pages_of(operation);
+        }
+    }
+
+    /// Keeps the data of a write, with one extent for each page.
+    fn give_up(&mut self, write: Operation) {
+        let mut offset = write.offset;
+        let mut rest = self.write_buffer.bytes_of(write);
+        while !rest.is_empty() {
+            let (_, offset_in_page) = block_and_offset(offset);
+            let (in_page, later) = rest.split_at(rest.len().min(BLOCK - offset_in_page));
+            self.given_up.push(Extent { file: write.file, offset, bytes: in_page.to_vec() });
+            offset += in_page.len() as u64;
+            rest = later;
+        }
+    }
+
+    fn truncate_given_up(&mut self, file: u32, file_len: u64) {
+        for extent in self.given_up.iter_mut().filter(|extent| extent.file == file) {
+            let len_max = file_len.saturating_sub(extent.offset);
+            extent.bytes.truncate(usize::try_from(len_max).unwrap_or(usize::MAX));
+        }
+    }
+
+    /// Saves the given-up bytes that share a page with a write that becomes durable.
+    fn save_pages_of(&mut self, write: Operation) {
+        const PAGE: u64 = BLOCK as u64;
+        let pages = write.offset / PAGE..(write.offset + write.len as u64).div_ceil(PAGE);
+        let shares_page = |extent: &mut Extent| extent.file == write.file && pages.contains(&(extent.offset / PAGE));
+        let extents = self.given_up.extract_if(.., shares_page);
+
+        if self.saves_whole_pages {
+            self.retried.extend(extents);
+        } else {
+            // Runs of old releases save the bytes as they were when their sync failed.
+            for extent in extents.filter(|extent| !extent.bytes.is_empty()) {
+                self.durable.get_mut(write.file).write(extent.offset, &extent.bytes);
             }
         }
     }
 
-    /// Saves the retried bytes that a successful sync covers.
+    /// Saves the retried extents that a successful sync covers, with the content that the program reads there now.
     pub(super) fn save_retried(&mut self, scope: SyncScope) {
-        let retried: Vec<_> = self.retried.extract_if(.., |extent| scope.settles(extent.file, false, true)).collect();
-        for Extent { file, at, mut bytes } in retried {
-            let count = self.read(file, at, &mut bytes) as usize;
+        let truncates = false;
+        let succeeds = true;
+        let is_covered = |extent: &mut Extent| scope.settles(extent.file, truncates, succeeds);
+        let covered: Vec<_> = self.retried.extract_if(.., is_covered).collect();
+
+        for Extent { file, offset, mut bytes } in covered {
+            let count = self.read(file, offset, &mut bytes) as usize;
             if count > 0 {
-                self.durable.get_mut(file).write(at, &bytes[..count]);
+                self.durable.get_mut(file).write(offset, &bytes[..count]);
             }
         }
     }

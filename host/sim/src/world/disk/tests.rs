@@ -1,4 +1,7 @@
-//! Tests of the disk as a whole.
+//! Tests of the simulated disk as a whole.
+//!
+//! `sync` and `sync_file` start a sync, and `synced(number, ok)` ends it. `recover` is a crash and the next boot. Its
+//! argument lists the sectors of unsynced writes that survive, so `recover(&[])` loses all of them.
 
 use super::*;
 use raftbox_event::{NAMES_FILE, Survivor};
@@ -69,14 +72,21 @@ fn old_versions_of_overwritten_bytes_are_freed_unless_a_sync_needs_them() {
         assert!(disk.size() < 40 << 20, "{} bytes after version {version}", disk.size());
     }
     disk.synced(sync, true);
-    let after = |operation| {
-        let (mut disk, mut bytes) = (disk.clone(), [[0]; 3]);
+
+    // Returns three bytes after a crash that only one of the queued operations survives.
+    let after_crash = |operation| {
+        let mut disk = disk.clone();
         disk.recover(&[Survivor { operation, sector: 0, count: 4096 }]);
-        let places = [(1, 0), (1, MIB as u64), (2, 0)];
-        places.into_iter().zip(&mut bytes).for_each(|((file, at), byte)| _ = disk.read(file, at, byte));
-        bytes.map(|[byte]| byte)
+        [(1, 0), (1, MIB as u64), (2, 0)].map(|(file, offset)| {
+            let mut byte = [0];
+            disk.read(file, offset, &mut byte);
+            byte[0]
+        })
     };
-    assert_eq!([0, 1, 2, 2 + 3 * 98].map(after), [[200, 201, 0], [200, 0, 202], [200, 0, 0], [98, 0, 0]]);
+    assert_eq!(after_crash(0), [200, 201, 0], "a write that is partly overwritten stays");
+    assert_eq!(after_crash(1), [200, 0, 202], "a write to another file stays");
+    assert_eq!(after_crash(2), [200, 0, 0], "version 0 is freed");
+    assert_eq!(after_crash(2 + 3 * 98), [98, 0, 0], "a recent version stays");
 }
 
 #[test]
@@ -166,30 +176,33 @@ fn a_node_reads_its_own_unsynced_writes_and_a_crash_loses_them() {
 fn a_node_reads_its_own_writes_even_if_syncs_fail() {
     use raftbox_event::draw::{Concern, Draw};
     for seed in 0..200 {
-        let (mut disk, mut plain) = (Disk::default(), Vec::new());
-        let mut answered = 0;
+        let mut disk = Disk::default();
+        // The content that file 3 must have.
+        let mut expected = Vec::new();
+        let mut next_sync = 0;
         for n in 0..60 {
             let mut draw = Draw::new(seed, Concern::Tie, [n, 0, 0]);
-            let (act, at) = (draw.below(8), draw.below(40));
-            let place = usize::try_from(at).unwrap();
-            match act {
+            let action = draw.below(8);
+            let offset = draw.below(40);
+            let index = usize::try_from(offset).unwrap();
+            match action {
                 0..3 => {
                     let bytes = n.to_le_bytes();
-                    disk.write(3, at, &bytes);
-                    plain.resize(plain.len().max(place + bytes.len()), 0);
-                    plain[place..place + bytes.len()].copy_from_slice(&bytes);
+                    disk.write(3, offset, &bytes);
+                    expected.resize(expected.len().max(index + bytes.len()), 0);
+                    expected[index..index + bytes.len()].copy_from_slice(&bytes);
                 }
                 3 => {
-                    disk.truncate(3, at);
-                    plain.resize(place, 0);
+                    disk.truncate(3, offset);
+                    expected.resize(index, 0);
                 }
                 4 => drop(disk.sync(n)),
-                5 => answered += u64::from(disk.synced(answered, draw.below(3) > 0).is_some()),
-                6 => assert_eq!(contents(&mut disk, 3), plain),
+                5 => next_sync += u64::from(disk.synced(next_sync, draw.below(3) > 0).is_some()),
+                6 => assert_eq!(contents(&mut disk, 3), expected),
                 _ => {}
             }
         }
-        assert_eq!(contents(&mut disk, 3), plain);
+        assert_eq!(contents(&mut disk, 3), expected);
     }
 }
 
