@@ -1,8 +1,10 @@
-//! The engine runs guests. wasmtime, the native build and the browser implement its traits.
+//! The traits through which the simulation runs a node's code. wasmtime, the native build and the browser implement
+//! them.
 //!
-//! An [`Engine`] creates [`Node`]s. A node handles one [`Call`] in each turn, and a [`Host`] serves the guest's imports during the
-//! turn. The call takes the host by value and returns it, so no engine needs a borrow across its boundary. All calls are synchronous.
-//! Each engine has its own way to load modules.
+//! A *guest* is the WebAssembly module of a node, and a *turn* is one call into it, for example to deliver a message.
+//! An [`Engine`] creates [`Node`]s. A node handles one [`Call`] in each turn, and a [`Host`] serves the guest's imports
+//! meanwhile. The call takes the host by value and returns it, so no engine needs a borrow across its boundary. All
+//! calls are synchronous. Each engine has its own way to load modules.
 //!
 //! [`Host`], [`raftbox_abi::boundary::IMPORTS`] and the guest's [`raftbox_abi::Imports`] list the same imports.
 
@@ -88,17 +90,19 @@ pub enum Ended {
     Returned,
     /// The host ended it, by [`Stop::Down`].
     Down,
-    /// The guest trapped. The text gives the reason, and differs between engines. A second line gives the location, if known.
+    /// The guest trapped. The text gives the reason, and differs between engines. A second line gives the location, if
+    /// known.
     Trapped(String),
 }
 
 impl Ended {
     /// The guest trapped in these functions, the innermost first.
-    pub fn trapped<'a>(how: String, functions: impl IntoIterator<Item = &'a str>) -> Self {
+    pub fn trapped<'a>(reason: String, functions: impl IntoIterator<Item = &'a str>) -> Self {
         let functions: Vec<&str> = functions.into_iter().collect();
-        let is_full = functions.iter().any(|name| name.contains("handle_alloc_error"));
-        let how = if is_full { "out of memory; a larger `arena` gives the node more".into() } else { how };
-        Self::Trapped(how + "\n" + &calls(functions))
+        let is_out_of_memory = functions.iter().any(|name| name.contains("handle_alloc_error"));
+        let reason =
+            if is_out_of_memory { "out of memory; a larger `arena` gives the node more".into() } else { reason };
+        Self::Trapped(reason + "\n" + &describe_backtrace(functions))
     }
 }
 
@@ -106,15 +110,16 @@ impl Ended {
 pub const PANIC: &str = "panicked at ";
 
 /// Runtime functions that surround the guest's own in the backtrace of every Rust panic.
-const SHELL: [&str; 5] = ["std::", "__rustc::", "core::panicking::panic_fmt", "core::ops::", "raftbox_abi::wasm::"];
+const RUNTIME_PREFIXES: [&str; 5] =
+    ["std::", "__rustc::", "core::panicking::panic_fmt", "core::ops::", "raftbox_abi::wasm::"];
 
 /// The most functions that a trap names.
 const CALLS_MAX: usize = 8;
 
 /// Describes the functions in which a guest trapped, the innermost first. The text is empty if none has a name.
-fn calls<'a>(functions: impl IntoIterator<Item = &'a str>) -> String {
+fn describe_backtrace<'a>(functions: impl IntoIterator<Item = &'a str>) -> String {
     let mut calls: Vec<&str> = functions.into_iter().collect();
-    calls.retain(|name| !SHELL.iter().any(|shell| name.starts_with(shell)));
+    calls.retain(|name| !RUNTIME_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
     // An export only calls the method of the same name.
     calls.dedup_by(|caller, inner| inner == caller || inner.rsplit("::").next() == Some(caller));
     calls.truncate(CALLS_MAX);
@@ -125,8 +130,8 @@ fn calls<'a>(functions: impl IntoIterator<Item = &'a str>) -> String {
     }
 }
 
-/// The engine itself failed: out of memory, a native stack overflow, or a turn that never ends. The run is aborted, and says nothing
-/// about the guest.
+/// The engine itself failed: out of memory, a native stack overflow, or a turn that never ends. The run is aborted, and
+/// says nothing about the guest.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the run was aborted: {0}")]
 pub struct Abort(pub String);
@@ -148,7 +153,7 @@ pub trait Engine<H: Host> {
         false
     }
 
-    /// Whether it runs programs whose machines answer a request for a census.
+    /// Whether it runs programs whose machines can report the resources in use at the end of a run (a *census*).
     #[doc(hidden)]
     fn takes_census(&self) -> bool {
         false
@@ -186,7 +191,7 @@ pub trait Node<H: Host>: Sized {
     /// The guest's description of its state, for people; `None` if it has none. The call does not change the state.
     fn inspect(&mut self) -> Option<String>;
 
-    /// The guest's description of a datagram, for people, on one line. The call changes the node's state, so use a node that
-    /// takes no turns. It need not be booted.
+    /// The guest's description of a datagram, for people, on one line. The call changes the node's state, so use a node
+    /// that takes no turns. It need not be booted.
     fn describe(&mut self, datagram: &[u8]) -> Option<String>;
 }

@@ -1,13 +1,25 @@
-//! wasmtime as an [`Engine`].
+//! Runs the nodes in wasmtime: an [`Engine`] for *guests*, the WebAssembly modules of Raft nodes.
 //!
-//! [`Compiled`] holds the compiled modules, and threads may share it. A [`Wasmtime`] is one thread's engine for these modules, with a
-//! pool of instances. A dropped node returns its instance to the pool, and the next node reuses it, reset in place. The memory is
-//! already resident, so a fork costs a copy and no page faults.
+//! A *turn* is one call into a guest, for example to deliver a message. Meanwhile the guest calls its imports, which a
+//! [`Host`] serves. An [`Image`] is a copy of a guest's memory and globals between two turns. With images, a node is
+//! reset after a crash, and a whole run is copied (*forked*).
 //!
-//! Nothing here may depend on the machine: features that differ between processors are off, and the
-//! [gate](raftbox_gate) has refused or rewritten everything else that could differ. Guests of users count their loops and
-//! the depth of their recursion, and trap when the [budget] of a turn is used up. A native stack overflow, or a turn
-//! that is too long for the watchdog, depends on the machine, so it aborts the run.
+//! [`Compiled`] holds the compiled modules, and threads may share it. A [`Wasmtime`] is one thread's engine for these
+//! modules, with a pool of instances. A dropped node returns its instance to the pool, and the next node reuses it,
+//! reset in place. The memory is already resident, so a fork costs a copy and no page faults.
+//!
+//! Nothing here may depend on the machine. Features that differ between processors are off, and the
+//! [gate](raftbox_gate), which validates each module, has refused or rewritten everything else that could differ.
+//! Guests of users are *metered*: they count their loops and the depth of their recursion, and trap when the [budget]
+//! of a turn is used up. A native stack overflow, or a turn that is too long for the watchdog, depends on the machine,
+//! so it aborts the run.
+//!
+//! | file | content |
+//! |---|---|
+//! | `compile` | wasmtime's settings, compilation, and the watchdog |
+//! | `counters` | the budget of a metered guest |
+//! | `probes` | the import for the debugger |
+//! | `witness` | records the call stacks of a guest |
 
 mod compile;
 mod counters;
@@ -42,7 +54,7 @@ struct State<H> {
     /// The bytes of the guest's memory. A lookup in the store would cost more than most imports.
     memory: Option<NonNull<[u8]>>,
     /// Whether imports may be called now: not during `buffer`, `inspect` and `describe`.
-    serving: bool,
+    is_in_turn: bool,
     /// Why an import ended the turn.
     stop: Option<Stop>,
     witness: Option<Witness>,
@@ -52,11 +64,12 @@ impl<H> State<H> {
     /// The guest's memory, and the host if imports may be called now.
     #[inline]
     #[allow(unsafe_code, reason = "the memory never moves")]
-    fn parts(&mut self) -> (&mut [u8], Option<&mut H>) {
-        // SAFETY: the store that owns this state owns the memory, which `Instance::new` has checked to have a fixed size. So the
-        // memory neither moves nor ends. This borrow of the state borrows the whole store, so nobody else uses the memory.
+    fn memory_and_host(&mut self) -> (&mut [u8], Option<&mut H>) {
+        // SAFETY: the store that owns this state owns the memory, which `Instance::new` has checked to have a fixed
+        // size. So the memory neither moves nor ends. This borrow of the state borrows the whole store, so nobody else
+        // uses the memory.
         let memory = self.memory.map_or(&mut [][..], |mut memory| unsafe { memory.as_mut() });
-        (memory, self.host.as_deref_mut().filter(|_| self.serving))
+        (memory, self.host.as_deref_mut().filter(|_| self.is_in_turn))
     }
 
     /// Ends the turn from within an import.
@@ -68,106 +81,107 @@ impl<H> State<H> {
     }
 }
 
-type Serve<'a, H> = Caller<'a, State<H>>;
+type ImportCaller<'a, H> = Caller<'a, State<H>>;
 
 /// Defines further imports for the guest with an index.
-type Extend<'a, H> = &'a dyn Fn(usize, &mut Linker<State<H>>) -> wasmtime::Result<()>;
+type ExtraImports<'a, H> = &'a dyn Fn(usize, &mut Linker<State<H>>) -> wasmtime::Result<()>;
 
 /// A hook that runs at the start of an import. `Wasmtime::stacks` uses it to record the guest's call stack.
-trait See<H: 'static>: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static {}
-impl<H: 'static, F: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static> See<H> for F {}
+trait ImportHook<H: 'static>: Fn(&mut ImportCaller<'_, H>) + Copy + Send + Sync + 'static {}
+impl<H: 'static, F: Fn(&mut ImportCaller<'_, H>) + Copy + Send + Sync + 'static> ImportHook<H> for F {}
 
 /// Runs an import with the host and the guest's memory. It traps outside a turn.
 #[inline]
 fn import<H: Host, R>(
-    caller: &mut Serve<'_, H>,
+    caller: &mut ImportCaller<'_, H>,
     serve: impl FnOnce(&mut H, &mut [u8]) -> Result<R, Stop>,
 ) -> wasmtime::Result<R> {
     let state = caller.data_mut();
-    let (memory, Some(host)) = state.parts() else { return Err(state.end_turn(None)) };
+    let (memory, Some(host)) = state.memory_and_host() else { return Err(state.end_turn(None)) };
     serve(host, memory).map_err(|stop| state.end_turn(Some(stop)))
 }
 
-/// The `len` bytes of guest memory that start at `at`.
+/// The `len` bytes of guest memory that start at `address`.
 #[inline]
-fn slice(memory: &[u8], at: u32, len: u32) -> Result<&[u8], Stop> {
-    let (start, end) = (at as usize, at as usize + len as usize);
-    memory.get(start..end).ok_or_else(|| outside(at, len))
+fn guest_bytes(memory: &[u8], address: u32, len: u32) -> Result<&[u8], Stop> {
+    let start = address as usize;
+    memory.get(start..start + len as usize).ok_or_else(|| out_of_bounds(address, len))
 }
 
 #[cold]
-fn outside(at: u32, len: u32) -> Stop {
-    Stop::Forbidden(format!("{len} bytes at {at} lie outside the guest's memory"))
+fn out_of_bounds(address: u32, len: u32) -> Stop {
+    Stop::Forbidden(format!("{len} bytes at {address} lie outside the guest's memory"))
 }
 
-/// Defines every import of the boundary; each is one line, so that the list can be compared at a glance.
-/// `see` runs before each import whose call stack the explanation of a failure can show.
-fn link<H: Host>(linker: &mut Linker<State<H>>, see: impl See<H>) -> wasmtime::Result<()> {
-    type C<'a, H> = Serve<'a, H>;
+/// Defines all imports of a guest. `hook` runs before each import whose call stack the explanation of a failure can
+/// show.
+fn link<H: Host>(linker: &mut Linker<State<H>>, hook: impl ImportHook<H>) -> wasmtime::Result<()> {
+    type C<'a, H> = ImportCaller<'a, H>;
     linker
         .func_wrap(MODULE, "now", |mut c: C<'_, H>| import(&mut c, |host, _| Ok(host.now())))?
         .func_wrap(MODULE, "random", |mut c: C<'_, H>| import(&mut c, |host, _| Ok(host.random())))?
-        .func_wrap(MODULE, "send", move |mut c: C<'_, H>, to: u32, at: u32, len: u32| {
-            see(&mut c);
-            import(&mut c, |host, memory| host.send(to, slice(memory, at, len)?))
+        .func_wrap(MODULE, "send", move |mut c: C<'_, H>, to: u32, address: u32, len: u32| {
+            hook(&mut c);
+            import(&mut c, |host, memory| host.send(to, guest_bytes(memory, address, len)?))
         })?
-        .func_wrap(MODULE, "wake_at", |mut c: C<'_, H>, at: u64| import(&mut c, |host, _| host.wake_at(at)))?
+        .func_wrap(MODULE, "wake_at", |mut c: C<'_, H>, time: u64| import(&mut c, |host, _| host.wake_at(time)))?
         .func_wrap(MODULE, "disk_len", |mut c: C<'_, H>, file: u32| import(&mut c, |host, _| host.disk_len(file)))?
-        .func_wrap(MODULE, "disk_read", |mut c: C<'_, H>, file: u32, offset: u64, at: u32, len: u32| {
+        .func_wrap(MODULE, "disk_read", |mut c: C<'_, H>, file: u32, offset: u64, address: u32, len: u32| {
             import(&mut c, |host, memory| {
-                let room = memory.get_mut(at as usize..at as usize + len as usize);
-                host.disk_read(file, offset, room.ok_or_else(|| outside(at, len))?)
+                let target = memory.get_mut(address as usize..address as usize + len as usize);
+                host.disk_read(file, offset, target.ok_or_else(|| out_of_bounds(address, len))?)
             })
         })?
-        .func_wrap(MODULE, "disk_write", move |mut c: C<'_, H>, file: u32, offset: u64, at: u32, len: u32| {
-            see(&mut c);
-            import(&mut c, |host, memory| host.disk_write(file, offset, slice(memory, at, len)?))
+        .func_wrap(MODULE, "disk_write", move |mut c: C<'_, H>, file: u32, offset: u64, address: u32, len: u32| {
+            hook(&mut c);
+            import(&mut c, |host, memory| host.disk_write(file, offset, guest_bytes(memory, address, len)?))
         })?
         .func_wrap(MODULE, "disk_truncate", move |mut c: C<'_, H>, file: u32, len: u64| {
-            see(&mut c);
+            hook(&mut c);
             import(&mut c, |host, _| host.disk_truncate(file, len))
         })?
         .func_wrap(MODULE, "disk_sync", move |mut c: C<'_, H>, ticket: u64| {
-            see(&mut c);
+            hook(&mut c);
             import(&mut c, |host, _| host.disk_sync(ticket))
         })?
-        .func_wrap(MODULE, "reply", move |mut c: C<'_, H>, client: u32, operation: u64, at: u32, len: u32| {
-            see(&mut c);
-            import(&mut c, |host, memory| host.reply(client, operation, slice(memory, at, len)?))
+        .func_wrap(MODULE, "reply", move |mut c: C<'_, H>, client: u32, operation: u64, address: u32, len: u32| {
+            hook(&mut c);
+            import(&mut c, |host, memory| host.reply(client, operation, guest_bytes(memory, address, len)?))
         })?
-        .func_wrap(MODULE, "note", move |mut c: C<'_, H>, kind: u32, at: u32, len: u32| {
-            see(&mut c);
-            import(&mut c, |host, memory| host.note(kind, slice(memory, at, len)?))
+        .func_wrap(MODULE, "note", move |mut c: C<'_, H>, kind: u32, address: u32, len: u32| {
+            hook(&mut c);
+            import(&mut c, |host, memory| host.note(kind, guest_bytes(memory, address, len)?))
         })?
         .func_wrap(MODULE, "chance", |mut c: C<'_, H>, site: u32| {
             import(&mut c, |host, _| Ok(u32::from(host.chance(site))))
         })?
-        .func_wrap(MODULE, "halt", move |mut c: C<'_, H>, code: u32, at: u32, len: u32| -> wasmtime::Result<()> {
-            see(&mut c);
-            import(&mut c, |host, memory| Err(host.halt(code, slice(memory, at, len)?)))
+        .func_wrap(MODULE, "halt", move |mut c: C<'_, H>, code: u32, address: u32, len: u32| -> wasmtime::Result<()> {
+            hook(&mut c);
+            import(&mut c, |host, memory| Err(host.halt(code, guest_bytes(memory, address, len)?)))
         })?
-        .func_wrap(MODULE, "log", |mut c: C<'_, H>, level: u32, at: u32, len: u32| {
-            import(&mut c, |host, memory| host.log(level, slice(memory, at, len)?))
+        .func_wrap(MODULE, "log", |mut c: C<'_, H>, level: u32, address: u32, len: u32| {
+            import(&mut c, |host, memory| host.log(level, guest_bytes(memory, address, len)?))
         })?;
     Ok(())
 }
 
 /// A module that is ready to be instantiated, and its idle instances.
 struct Guest<H: 'static> {
-    pre: InstancePre<State<H>>,
+    linked: InstancePre<State<H>>,
     admitted: Admitted,
     witness: Option<Witness>,
     idle: RefCell<Vec<Instance<H>>>,
     /// The state of an instance before its boot. The first instance sets it.
-    first: RefCell<Option<Image>>,
+    initial_image: RefCell<Option<Image>>,
     /// Buffers of dropped images, for reuse. The page faults of a new buffer cost more than the copy itself.
-    room: Room,
+    buffer_pool: BufferPool,
 }
 
 /// One thread's engine.
 pub struct Wasmtime<H: 'static> {
     engine: wasmtime::Engine,
     guests: Vec<Rc<Guest<H>>>,
+    /// The time limit of a turn, in ticks of the engine's epoch.
     watchdog: Option<u64>,
 }
 
@@ -178,28 +192,30 @@ impl<H: Host> Wasmtime<H> {
     /// If a module does not match the boundary. The gate rejects such modules.
     #[inline(never)]
     pub fn new(compiled: &Compiled) -> Result<Self, Abort> {
-        Self::link(compiled, &[], |_: &mut Serve<'_, H>| (), &|_, _| Ok(()))
+        Self::link(compiled, &[], |_: &mut ImportCaller<'_, H>| (), &|_, _| Ok(()))
     }
 
+    /// Links all modules. `witnesses` is indexed by guest, and can be shorter than the list of guests.
     fn link(
         compiled: &Compiled,
         witnesses: &[Option<Witness>],
-        see: impl See<H>,
-        extend: Extend<'_, H>,
+        hook: impl ImportHook<H>,
+        extra_imports: ExtraImports<'_, H>,
     ) -> Result<Self, Abort> {
         let abort = |error: wasmtime::Error| Abort(format!("wasmtime: {error:#}"));
         let mut linker = Linker::new(&compiled.engine);
-        link(&mut linker, see).map_err(abort)?;
+        link(&mut linker, hook).map_err(abort)?;
+
         let mut guests = Vec::new();
         for (module, admitted) in &compiled.guests {
-            extend(guests.len(), &mut linker).map_err(abort)?;
+            extra_imports(guests.len(), &mut linker).map_err(abort)?;
             guests.push(Rc::new(Guest {
-                pre: linker.instantiate_pre(module).map_err(abort)?,
+                linked: linker.instantiate_pre(module).map_err(abort)?,
                 admitted: admitted.clone(),
                 witness: witnesses.get(guests.len()).cloned().flatten(),
                 idle: RefCell::default(),
-                first: RefCell::default(),
-                room: Room::default(),
+                initial_image: RefCell::default(),
+                buffer_pool: BufferPool::default(),
             }));
         }
         Ok(Self { engine: compiled.engine.clone(), guests, watchdog: compiled.watchdog })
@@ -216,15 +232,18 @@ impl Wasmtime<Turn> {
         let stacks = Stacks::default();
         let witness =
             |unwinder: &Option<Unwinder>| Some(Witness { stacks: stacks.clone(), unwinder: unwinder.clone()? });
-        let record_stack = |caller: &mut Serve<'_, Turn>| {
+        let record_stack = |caller: &mut ImportCaller<'_, Turn>| {
             let State { witness: Some(witness), host: Some(turn), .. } = caller.data() else { return };
             if witness.stacks.are_wanted() {
-                let (witness, before) = (witness.clone(), turn.step.ends().len());
-                witness.record(caller, before, CallKind::Direct);
+                let witness = witness.clone();
+                let events_before = turn.step.ends().len();
+                witness.record(caller, events_before, CallKind::Direct);
             }
         };
-        let engine = Self::link(compiled, &Vec::from_iter(unwinders.iter().map(witness)), record_stack, &|_, _| Ok(()));
-        stacks.find(Rc::new(engine?), wanted)
+
+        let witnesses = Vec::from_iter(unwinders.iter().map(witness));
+        let engine = Self::link(compiled, &witnesses, record_stack, &|_, _| Ok(()))?;
+        stacks.find(Rc::new(engine), wanted)
     }
 }
 
@@ -239,13 +258,21 @@ impl<H: Host> Engine<H> for Wasmtime<H> {
             None => Instance::new(&self.engine, &guest, self.watchdog)
                 .map_err(|error| Abort(format!("wasmtime cannot create a node: {error:#}")))?,
         };
+
         let mut node = WasmtimeNode { guest, instance: Some(instance) };
-        if node.guest.first.borrow().is_none() {
-            let first = node.save();
-            *node.guest.first.borrow_mut() = Some(first);
+        if node.guest.initial_image.borrow().is_none() {
+            let initial_image = node.save();
+            *node.guest.initial_image.borrow_mut() = Some(initial_image);
         }
         Ok(node)
     }
+}
+
+/// The place in a guest's memory to which the host copies the argument of a call, such as a message.
+#[derive(Clone, Copy)]
+struct ArgumentBuffer {
+    address: usize,
+    size: u32,
 }
 
 /// An instance with its functions looked up.
@@ -253,11 +280,12 @@ struct Instance<H: 'static> {
     store: Store<State<H>>,
     memory: Memory,
     globals: Vec<Global>,
+    /// The export that takes a size, and returns the address for the argument of the next call.
     buffer: TypedFunc<u32, u32>,
     /// Whether the guest's buffer keeps its address until the host requests a larger one.
     buffer_stays: bool,
-    /// Where the buffer is, and its size, if that is known.
-    room: Option<(usize, u32)>,
+    /// The last result of `buffer`, while it is valid.
+    known_buffer: Option<ArgumentBuffer>,
     boot: TypedFunc<u32, ()>,
     deliver: TypedFunc<(u32, u32), ()>,
     wake: TypedFunc<(), ()>,
@@ -268,17 +296,19 @@ struct Instance<H: 'static> {
     watchdog: Option<u64>,
     counters: Option<Counters>,
     /// Whether the instance has had no call since it was created.
-    fresh: bool,
+    is_unused: bool,
 }
 
 impl<H: Host> Instance<H> {
     fn new(engine: &wasmtime::Engine, guest: &Guest<H>, watchdog: Option<u64>) -> wasmtime::Result<Self> {
         let witness = guest.witness.clone();
-        let mut store = Store::new(engine, State { host: None, memory: None, serving: false, stop: None, witness });
+        let mut store = Store::new(engine, State { host: None, memory: None, is_in_turn: false, stop: None, witness });
         if let Some(ticks) = watchdog {
             store.set_epoch_deadline(ticks);
         }
-        let instance = guest.pre.instantiate(&mut store)?;
+        let instance = guest.linked.instantiate(&mut store)?;
+
+        // The state keeps a pointer to the memory, which therefore must never move.
         let missing = |name: &str| wasmtime::Error::msg(format!("the module has no export {name}"));
         let memory = instance.get_memory(&mut store, MEMORY).ok_or_else(|| missing(MEMORY))?;
         if memory.ty(&store).maximum() != Some(memory.size(&store)) {
@@ -286,19 +316,26 @@ impl<H: Host> Instance<H> {
         }
         let bytes = std::ptr::slice_from_raw_parts_mut(memory.data_ptr(&store), memory.data_size(&store));
         store.data_mut().memory = NonNull::new(bytes);
+
         let mut globals = Vec::new();
         for global in &guest.admitted.globals {
             globals.push(instance.get_global(&mut store, &global.name).ok_or_else(|| missing(&global.name))?);
         }
+
+        // A Raft in JavaScript is an interpreter with a text, which must be in its memory before it starts.
         if let (_, Some(text)) = script::split(&guest.admitted.bytes) {
             let buffer = instance.get_typed_func::<u32, u32>(&mut store, script::BUFFER)?;
             let address = buffer.call(&mut store, text.len().try_into()?)?;
             memory.write(&mut store, address as usize, text.as_bytes())?;
         }
-        let counters = Counters::of(&instance, &mut store);
-        let version = begin(&instance, &mut store, guest.admitted.has_initialize).map_err(|error| {
+
+        let counters = Counters::find(&instance, &mut store);
+        let version = initialize(&instance, &mut store, guest.admitted.has_initialize).map_err(|error| {
             let exceeded = counters.and_then(|counters| counters.exceeded(&mut store));
-            exceeded.map_or(error, |what| wasmtime::Error::msg(format!("the guest cannot start: {what}")))
+            match exceeded {
+                Some(what) => wasmtime::Error::msg(format!("the guest cannot start: {what}")),
+                None => error,
+            }
         })?;
         if version != raftbox_abi::VERSION {
             let expected = raftbox_abi::VERSION;
@@ -306,13 +343,14 @@ impl<H: Host> Instance<H> {
                 "the guest speaks version {version} of the boundary, this host speaks {expected}; rebuild the guest"
             )));
         }
-        let (has_inspect, has_describe) = (guest.admitted.has_inspect, guest.admitted.has_describe);
+
+        let Admitted { has_inspect, has_describe, .. } = guest.admitted;
         Ok(Self {
             memory,
             globals,
             buffer: instance.get_typed_func(&mut store, "buffer")?,
             buffer_stays: instance.get_func(&mut store, BUFFER_STAYS).is_some(),
-            room: None,
+            known_buffer: None,
             boot: instance.get_typed_func(&mut store, "boot")?,
             deliver: instance.get_typed_func(&mut store, "deliver")?,
             wake: instance.get_typed_func(&mut store, "wake")?,
@@ -322,44 +360,48 @@ impl<H: Host> Instance<H> {
             describe: if has_describe { Some(instance.get_typed_func(&mut store, "describe")?) } else { None },
             watchdog,
             counters,
-            fresh: true,
+            is_unused: true,
             store,
         })
     }
 
     /// Puts an argument into the guest's buffer; returns its length.
     #[inline]
-    fn give(&mut self, bytes: &[u8]) -> wasmtime::Result<u32> {
+    fn write_argument(&mut self, bytes: &[u8]) -> wasmtime::Result<u32> {
         let len = u32::try_from(bytes.len())?;
         assert!(len <= TRANSFER_BYTES_MAX, "no argument is larger than a transfer");
-        let at = match self.room {
-            Some((at, size)) if len <= size => at,
-            _ => self.ask_for_room(len)?,
+        let address = match self.known_buffer {
+            Some(buffer) if len <= buffer.size => buffer.address,
+            _ => self.request_buffer(len)?,
         };
-        let room = self.store.data_mut().parts().0.get_mut(at..at + bytes.len());
-        room.ok_or_else(|| wasmtime::Error::msg("the guest's buffer lies outside its memory"))?.copy_from_slice(bytes);
+
+        let (memory, _) = self.store.data_mut().memory_and_host();
+        let Some(target) = memory.get_mut(address..address + bytes.len()) else {
+            return Err(wasmtime::Error::msg("the guest's buffer lies outside its memory"));
+        };
+        target.copy_from_slice(bytes);
         Ok(len)
     }
 
     /// Asks the guest for a buffer, and returns its address.
     #[cold]
-    fn ask_for_room(&mut self, len: u32) -> wasmtime::Result<usize> {
-        self.fill(budget::LOOPS_MAX);
-        let at = self.buffer.call(&mut self.store, len)? as usize;
-        self.room = self.buffer_stays.then_some((at, len));
-        Ok(at)
+    fn request_buffer(&mut self, len: u32) -> wasmtime::Result<usize> {
+        self.set_budget(budget::LOOPS_MAX);
+        let address = self.buffer.call(&mut self.store, len)? as usize;
+        self.known_buffer = if self.buffer_stays { Some(ArgumentBuffer { address, size: len }) } else { None };
+        Ok(address)
     }
 
     /// Marks the instance as used, and restarts the watchdog's time limit.
-    fn begin(&mut self) {
-        self.fresh = false;
+    fn begin_call(&mut self) {
+        self.is_unused = false;
         if let Some(ticks) = self.watchdog {
             self.store.set_epoch_deadline(ticks);
         }
     }
 
     /// Gives the guest its budget for a call, if it is metered.
-    fn fill(&mut self, loops: i64) {
+    fn set_budget(&mut self, loops: i64) {
         if let Some(counters) = self.counters {
             counters.fill(&mut self.store, loops);
         }
@@ -367,13 +409,14 @@ impl<H: Host> Instance<H> {
 
     #[inline]
     fn enter(&mut self, call: Call<'_>) -> wasmtime::Result<()> {
-        self.begin();
+        self.begin_call();
         let len = match call {
-            Call::Boot(bytes) | Call::Deliver(_, bytes) | Call::Request(_, _, bytes) => self.give(bytes)?,
+            Call::Boot(bytes) | Call::Deliver(_, bytes) | Call::Request(_, _, bytes) => self.write_argument(bytes)?,
             Call::Wake | Call::Synced(..) => 0,
         };
-        self.fill(budget::LOOPS_MAX);
-        self.store.data_mut().serving = true;
+        self.set_budget(budget::LOOPS_MAX);
+
+        self.store.data_mut().is_in_turn = true;
         let store = &mut self.store;
         match call {
             Call::Boot(_) => self.boot.call(store, len),
@@ -384,26 +427,32 @@ impl<H: Host> Instance<H> {
         }
     }
 
-    /// Reads a text from the guest's memory. `place` packs its address and length.
-    fn text(&self, place: u64) -> Option<String> {
-        let at = usize::try_from(place >> 32).ok()?;
-        let len = usize::try_from(place & u64::from(u32::MAX)).ok()?;
-        let bytes = self.memory.data(&self.store).get(at..at + len)?;
+    /// Reads a text from the guest's memory. `packed` has its address in the high 32 bits, and its length in the low
+    /// ones.
+    fn read_text(&self, packed: u64) -> Option<String> {
+        let address = usize::try_from(packed >> 32).ok()?;
+        let len = usize::try_from(packed & u64::from(u32::MAX)).ok()?;
+        let bytes = self.memory.data(&self.store).get(address..address + len)?;
         Some(String::from_utf8_lossy(bytes).into_owned())
     }
 }
 
-/// Runs `_initialize`, and returns the version of the boundary.
-fn begin<H>(instance: &wasmtime::Instance, store: &mut Store<State<H>>, has_initialize: bool) -> wasmtime::Result<u32> {
+/// Runs `_initialize`, and returns the version of the interface (the *boundary*) that the guest was built for.
+fn initialize<H>(
+    instance: &wasmtime::Instance,
+    store: &mut Store<State<H>>,
+    has_initialize: bool,
+) -> wasmtime::Result<u32> {
     if has_initialize {
         instance.get_typed_func::<(), ()>(&mut *store, "_initialize")?.call(&mut *store, ())?;
     }
     instance.get_typed_func::<(), u32>(&mut *store, "abi_version")?.call(store, ())
 }
 
-/// Translates a failed call.
+/// Returns how a failed call has ended. `stop` is the reason of an import that has ended the turn, and `exceeded`
+/// describes a budget that is used up.
 #[cold]
-fn ended(error: &wasmtime::Error, stop: Option<Stop>, exceeded: Option<String>) -> Result<Ended, Abort> {
+fn classify_error(error: &wasmtime::Error, stop: Option<Stop>, exceeded: Option<String>) -> Result<Ended, Abort> {
     let trapped = |what: String| {
         let frames = error.downcast_ref::<WasmBacktrace>().map_or(&[][..], WasmBacktrace::frames);
         Ok(Ended::trapped(what, frames.iter().filter_map(|frame| frame.func_name())))
@@ -424,10 +473,10 @@ fn ended(error: &wasmtime::Error, stop: Option<Stop>, exceeded: Option<String>) 
 }
 
 /// The buffers of dropped images, for reuse.
-type Room = Rc<RefCell<Vec<Vec<u8>>>>;
+type BufferPool = Rc<RefCell<Vec<Vec<u8>>>>;
 
 /// The most buffers that are kept.
-const ROOM_MAX: usize = 64;
+const POOLED_BUFFERS_MAX: usize = 64;
 
 /// The state of an instance; shared, not copied, when it is cloned.
 #[derive(Clone)]
@@ -438,14 +487,14 @@ struct Saved {
     memory: Vec<u8>,
     /// The mutable globals.
     globals: Vec<u64>,
-    room: Room,
+    buffer_pool: BufferPool,
 }
 
 impl Drop for Saved {
     fn drop(&mut self) {
-        let mut room = self.room.borrow_mut();
-        if room.len() < ROOM_MAX {
-            room.push(std::mem::take(&mut self.memory));
+        let mut buffer_pool = self.buffer_pool.borrow_mut();
+        if buffer_pool.len() < POOLED_BUFFERS_MAX {
+            buffer_pool.push(std::mem::take(&mut self.memory));
         }
     }
 }
@@ -475,12 +524,17 @@ const PAGE: usize = 4096;
 const ZEROS: [u8; PAGE] = [0; PAGE];
 
 /// The length of the memory without its trailing zeros, rounded up to whole pages of 4 KiB.
-fn extent(memory: &[u8]) -> usize {
-    memory.as_chunks().0.iter().rposition(|page: &[u8; PAGE]| page != &ZEROS).map_or(0, |page| (page + 1) * PAGE)
+fn used_len(memory: &[u8]) -> usize {
+    let (pages, _) = memory.as_chunks::<PAGE>();
+    match pages.iter().rposition(|page| page != &ZEROS) {
+        Some(last_used_page) => (last_used_page + 1) * PAGE,
+        None => 0,
+    }
 }
 
-/// Copies `bytes` (whole pages) to the start of memory, and zeroes the rest. Pages that already match are only read. Most pages match
-/// between consecutive images. Also, most of an arena is never touched, so the operating system need not allocate it.
+/// Copies `bytes` (whole pages) to the start of memory, and zeroes the rest. Pages that already match are only read.
+/// Most pages match between consecutive images. Also, most of a guest's memory is never touched, so the operating
+/// system need not allocate it.
 fn overwrite(memory: &mut [u8], bytes: &[u8]) {
     let (head, tail) = memory.split_at_mut(bytes.len());
     for (page, wanted) in head.chunks_mut(PAGE).zip(bytes.chunks(PAGE)) {
@@ -527,38 +581,40 @@ impl<H: Host> Node<H> for WasmtimeNode<H> {
             (Err(_), Some(counters)) => counters.exceeded(&mut instance.store),
             _ => None,
         };
+
         let state = instance.store.data_mut();
-        state.serving = false;
+        state.is_in_turn = false;
         let host = state.host.take().expect("nobody else takes it");
         let ended = match result {
             Ok(()) => Ok(Ended::Returned),
-            Err(error) => ended(&error, state.stop.take(), exceeded),
+            Err(error) => classify_error(&error, state.stop.take(), exceeded),
         };
         (host, ended)
     }
 
     fn reset(&mut self) {
-        if !self.instance().fresh {
-            let first = self.guest.first.borrow().clone().expect("it was saved when the first node was made");
-            self.restore(&first);
+        if !self.instance().is_unused {
+            let initial_image =
+                self.guest.initial_image.borrow().clone().expect("it was saved when the first node was made");
+            self.restore(&initial_image);
         }
     }
 
     fn save(&mut self) -> Image {
-        let room = Rc::clone(&self.guest.room);
-        let mut memory = room.borrow_mut().pop().unwrap_or_default();
+        let buffer_pool = Rc::clone(&self.guest.buffer_pool);
+        let mut memory = buffer_pool.borrow_mut().pop().unwrap_or_default();
         let instance = self.instance();
-        let now = instance.memory.data(&instance.store);
+        let current = instance.memory.data(&instance.store);
         memory.clear();
-        memory.extend_from_slice(&now[..extent(now)]);
-        Image(Rc::new(Saved { memory, globals: instance.globals(), room }))
+        memory.extend_from_slice(&current[..used_len(current)]);
+        Image(Rc::new(Saved { memory, globals: instance.globals(), buffer_pool }))
     }
 
     fn fingerprint(&mut self) -> Option<u64> {
         let instance = self.instance();
         let globals = instance.globals();
         let memory = instance.memory.data(&instance.store);
-        let memory = raftbox_abi::hash(&memory[..extent(memory)]);
+        let memory = raftbox_abi::hash(&memory[..used_len(memory)]);
         Some(globals.into_iter().fold(memory, |hash, global| hash.rotate_left(7) ^ global))
     }
 
@@ -566,24 +622,27 @@ impl<H: Host> Node<H> for WasmtimeNode<H> {
         let instance = self.instance();
         overwrite(instance.memory.data_mut(&mut instance.store), &image.0.memory);
         instance.set_globals(&image.0.globals);
-        (instance.fresh, instance.room) = (false, None);
+        instance.is_unused = false;
+        instance.known_buffer = None;
     }
 
     fn copy(&mut self, other: &mut Self) {
-        let (instance, other) = (self.instance(), other.instance());
+        let instance = self.instance();
+        let other = other.instance();
         let memory = other.memory.data(&other.store);
-        overwrite(instance.memory.data_mut(&mut instance.store), &memory[..extent(memory)]);
+        overwrite(instance.memory.data_mut(&mut instance.store), &memory[..used_len(memory)]);
         instance.set_globals(&other.globals());
-        (instance.fresh, instance.room) = (false, None);
+        instance.is_unused = false;
+        instance.known_buffer = None;
     }
 
     fn inspect(&mut self) -> Option<String> {
         let function = self.instance().inspect.clone()?;
         let before = self.save();
         let instance = self.instance();
-        instance.begin();
-        instance.fill(budget::TEXT_LOOPS_MAX);
-        let text = function.call(&mut instance.store, ()).ok().and_then(|place| instance.text(place));
+        instance.begin_call();
+        instance.set_budget(budget::TEXT_LOOPS_MAX);
+        let text = function.call(&mut instance.store, ()).ok().and_then(|packed| instance.read_text(packed));
         instance.store.data_mut().stop = None;
         self.restore(&before);
         text
@@ -592,10 +651,10 @@ impl<H: Host> Node<H> for WasmtimeNode<H> {
     fn describe(&mut self, datagram: &[u8]) -> Option<String> {
         let instance = self.instance();
         let function = instance.describe.clone()?;
-        instance.begin();
-        let len = instance.give(datagram).ok()?;
-        instance.fill(budget::TEXT_LOOPS_MAX);
-        let text = function.call(&mut instance.store, len).ok().and_then(|place| instance.text(place));
+        instance.begin_call();
+        let len = instance.write_argument(datagram).ok()?;
+        instance.set_budget(budget::TEXT_LOOPS_MAX);
+        let text = function.call(&mut instance.store, len).ok().and_then(|packed| instance.read_text(packed));
         instance.store.data_mut().stop = None;
         text
     }

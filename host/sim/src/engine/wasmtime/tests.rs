@@ -1,24 +1,30 @@
-//! Checks that admission does not change a module's behaviour. Each random program runs before and after admission.
+//! Checks that [`admit`] does not change a module's behaviour.
 //!
-//! A program has 32-bit and 64-bit integers and floats of both sizes, loops, calls, calls through a table, loads and stores, a
-//! memory that grows, globals that are not exported, and operators that can trap.
+//! *Admission* rewrites a WebAssembly module so that it runs the same on each machine: for example, it fixes the size
+//! of the memory and the bits of each NaN. *Metering* also adds counters that end endless loops. This test generates
+//! random programs, and compares each with its admitted and its metered form.
+//!
+//! A program has 32-bit and 64-bit integers and floats of both sizes, loops, calls, calls through a table, loads and
+//! stores, a memory that grows, globals that are not exported, and operators that can trap.
 
 use raftbox_gate::{admit, budget};
-use wasmtime::{Config, Engine, Instance, Linker, Module, Store, Val};
+use wasmtime::{Config, Engine, Instance, Linker, Module, Store};
 
 /// The size of the memory that a program can have, in pages.
 const PAGES: u64 = 3;
-const KINDS: [&str; 4] = ["i32", "i64", "f32", "f64"];
+const TYPES: [&str; 4] = ["i32", "i64", "f32", "f64"];
+/// Each function has one local of each type.
+const LOCALS: [&str; 4] = ["$a", "$b", "$c", "$d"];
 
 /// Writes a random program as text.
-struct Program {
+struct Generator {
     /// The state of a small generator (splitmix64).
     state: u64,
     /// The functions before this one, which it may call. So only calls through the table can recurse.
     functions: usize,
 }
 
-impl Program {
+impl Generator {
     fn below(&mut self, limit: usize) -> usize {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.state ^ (self.state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -50,20 +56,20 @@ impl Program {
         format!("({kind}.const {value})")
     }
 
-    /// An address within the initial memory, with space after it. Beyond its current size, a growable memory is accessible only after
-    /// admission.
+    /// An address within the initial memory, with space after it. Beyond its current size, a growable memory is
+    /// accessible only after admission.
     fn address(&mut self, depth: usize) -> String {
         format!("(i32.and {} (i32.const 0x7ff8))", self.value("i32", depth))
     }
 
-    /// An expression of a type.
+    /// Returns a random expression of a type, nested at most `depth` deep.
     fn value(&mut self, kind: &'static str, depth: usize) -> String {
-        let local = ["$a", "$b", "$c", "$d"][KINDS.iter().position(|known| *known == kind).unwrap()];
+        let local = LOCALS[TYPES.iter().position(|known| *known == kind).unwrap()];
         if depth == 0 {
             return if self.below(2) == 0 { format!("(local.get {local})") } else { self.constant(kind) };
         }
         let depth = depth - 1;
-        let other = KINDS[self.below(4)];
+        let other = TYPES[self.below(4)];
         match self.below(10) {
             0 => format!("({kind}.load {})", self.address(depth)),
             1 => format!("(global.get $g{kind})"),
@@ -81,15 +87,12 @@ impl Program {
                 format!("(call $f{function} {} {})", self.value("i32", depth), self.value("f64", depth))
             }
             5 if kind == "f64" => {
-                let arguments = (self.value("i32", depth), self.value("f64", depth));
-                {
-                    let mask = self.one_of(&["1", "1", "1", "1", "3", "7"]);
-                    let index = self.value("i32", 0);
-                    format!(
-                        "(call_indirect (type $f) {} {} (i32.and {index} (i32.const {mask})))",
-                        arguments.0, arguments.1
-                    )
-                }
+                let integer = self.value("i32", depth);
+                let float = self.value("f64", depth);
+                // With the largest mask, the index can name an empty slot, or lie outside the table.
+                let mask = self.one_of(&["1", "1", "1", "1", "3", "7"]);
+                let index = self.value("i32", 0);
+                format!("(call_indirect (type $f) {integer} {float} (i32.and {index} (i32.const {mask})))")
             }
             4 | 5 => self.conversion(kind, depth),
             6 if kind == "i32" => self.one_of(&["(memory.size)", "(memory.grow (i32.const 1))"]).to_owned(),
@@ -132,7 +135,8 @@ impl Program {
             _ => ("f64.reinterpret_i64", "i64"),
         };
         let converted = format!("({operator} {})", self.value(from, depth));
-        // wasmtime's own setting leaves the bits of a NaN to the processor here, unlike the gate. The product has fixed bits.
+        // wasmtime's own setting leaves the bits of a NaN to the processor here, unlike the gate. The product has fixed
+        // bits.
         match operator {
             "f32.demote_f64" | "f64.promote_f32" => format!("({kind}.mul ({kind}.const 1) {converted})"),
             _ => converted,
@@ -140,8 +144,9 @@ impl Program {
     }
 
     fn statement(&mut self, depth: usize) -> String {
-        let place = self.below(4);
-        let (kind, local) = (KINDS[place], ["$a", "$b", "$c", "$d"][place]);
+        let type_index = self.below(4);
+        let kind = TYPES[type_index];
+        let local = LOCALS[type_index];
         match self.below(7) {
             0 | 1 => format!("(local.set {local} {})", self.value(kind, 3)),
             2 | 3 => format!("({kind}.store {} {})", self.address(1), self.value(kind, 3)),
@@ -196,53 +201,75 @@ impl Program {
     }
 }
 
-/// Calls `wake` twice. Returns how the calls ended, the contents of the memory without the zeros at its end, and what is left of
-/// the budget.
-fn behaviour(engine: &Engine, bytes: &[u8]) -> (Vec<String>, Vec<u8>, Option<i64>) {
+/// The result of two calls of a program.
+struct Behaviour {
+    /// For each call: "returned", or the text of its trap.
+    ends: Vec<String>,
+    /// The memory afterwards, without the zeros at its end.
+    memory: Vec<u8>,
+    /// Whether a metered program has run out of loops.
+    is_over_budget: bool,
+}
+
+impl Behaviour {
+    fn has_trap(&self, text: &str) -> bool {
+        self.ends.iter().any(|end| end.contains(text))
+    }
+}
+
+fn wake_twice(engine: &Engine, bytes: &[u8]) -> Behaviour {
     let module = Module::new(engine, bytes).unwrap();
     let mut store = Store::new(engine, ());
     let instance: Instance = Linker::new(engine).instantiate(&mut store, &module).unwrap();
     let wake = instance.get_typed_func::<(), ()>(&mut store, "wake").unwrap();
-    let ends = (0..2).map(|_| match wake.call(&mut store, ()) {
-        Ok(()) => "returned".to_owned(),
-        Err(error) => error.downcast_ref::<wasmtime::Trap>().unwrap().to_string(),
-    });
-    let ends = ends.collect();
+
+    let mut ends = Vec::new();
+    for _ in 0..2 {
+        ends.push(match wake.call(&mut store, ()) {
+            Ok(()) => "returned".to_owned(),
+            Err(error) => error.downcast_ref::<wasmtime::Trap>().unwrap().to_string(),
+        });
+    }
+
     let memory = instance.get_memory(&mut store, "memory").unwrap().data(&store);
-    let memory = memory[..super::extent(memory)].to_vec();
-    let left = instance.get_global(&mut store, budget::LOOPS).map(|loops| match loops.get(&mut store) {
-        Val::I64(left) => left,
-        other => panic!("{other:?}"),
-    });
-    (ends, memory, left)
+    let memory = memory[..super::used_len(memory)].to_vec();
+    let loops_left = instance.get_global(&mut store, budget::LOOPS);
+    let is_over_budget = loops_left.is_some_and(|global| global.get(&mut store).unwrap_i64() < 0);
+    Behaviour { ends, memory, is_over_budget }
 }
 
 #[test]
 fn admitted_programs_behave_as_before() {
-    let engine = Engine::new(Config::new().cranelift_nan_canonicalization(true)).unwrap();
-    let plain = Engine::default();
-    let (mut returned, mut trapped) = (0, 0);
+    // The original needs an engine that fixes the bits of a NaN. The rewritten forms must give the same without one.
+    let canonicalizing_engine = Engine::new(Config::new().cranelift_nan_canonicalization(true)).unwrap();
+    let plain_engine = Engine::default();
+    let mut returned = 0;
+    let mut trapped = 0;
+
     for seed in 0..60 {
-        let text = Program { state: seed, functions: 0 }.write();
+        let text = Generator { state: seed, functions: 0 }.write();
         let original = wat::parse_str(&text).unwrap();
         let admitted = admit(&original, Some(PAGES << 16)).unwrap_or_else(|refusal| panic!("{refusal}\n{text}"));
         let metered = admitted.clone().metered();
         wasmparser::validate(&metered.bytes).unwrap();
-        let (ends, memory, _) = behaviour(&engine, &original);
-        if ends.iter().any(|end| end.contains("stack")) {
+
+        let expected = wake_twice(&canonicalizing_engine, &original);
+        if expected.has_trap("stack") {
             continue;
         }
-        returned += ends.iter().filter(|end| *end == "returned").count();
-        trapped += ends.iter().filter(|end| *end != "returned").count();
-        // An engine that chooses the bits of a NaN by itself gives the same result.
-        for (engine, bytes) in [(&plain, &admitted.bytes), (&plain, &metered.bytes)] {
-            let (new_ends, new_memory, left) = behaviour(engine, bytes);
-            if left.is_some_and(|left| left < 0) || new_ends.iter().any(|end| end.contains("unreachable")) {
+        returned += expected.ends.iter().filter(|end| *end == "returned").count();
+        trapped += expected.ends.iter().filter(|end| *end != "returned").count();
+
+        for bytes in [&admitted.bytes, &metered.bytes] {
+            let actual = wake_twice(&plain_engine, bytes);
+            if actual.is_over_budget || actual.has_trap("unreachable") {
                 continue;
             }
-            assert_eq!(new_ends, ends, "seed {seed}\n{text}");
-            let differs = (0..memory.len().max(new_memory.len())).find(|at| memory.get(*at) != new_memory.get(*at));
-            assert_eq!(differs, None, "seed {seed}: another memory after {ends:?}\n{text}");
+            assert_eq!(actual.ends, expected.ends, "seed {seed}\n{text}");
+
+            let mut addresses = 0..expected.memory.len().max(actual.memory.len());
+            let difference = addresses.find(|&address| expected.memory.get(address) != actual.memory.get(address));
+            assert_eq!(difference, None, "seed {seed}: another memory after {:?}\n{text}", expected.ends);
         }
     }
     assert!(returned > 20 && trapped > 10, "{returned} calls returned, {trapped} trapped");

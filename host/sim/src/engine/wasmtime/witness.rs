@@ -1,12 +1,17 @@
-//! Records the call stack of an instance for [`Stacks`] when it calls the host. A `Witness` does that for one module.
+//! Records the call stack of a WebAssembly instance at the moment when it calls the host.
+//!
+//! The report of a failure shows the source line behind a write or a message. To find it, [`Stacks`] repeats the run,
+//! and the engine gives each module a [`Witness`]. The imports call [`Witness::record`]. An [`Unwinder`] knows the
+//! module's language and debug information, and turns the state of the instance into source lines.
 
 use crate::stacks::{CallKind, Stacks};
 use raftbox_abi::boundary::MEMORY;
 use raftbox_observe::source::Frame;
 use std::sync::Arc;
-use wasmtime::{Caller, Extern, WasmBacktrace};
+use wasmtime::{Caller, Extern, Val, WasmBacktrace};
 
-/// The exports with the stack pointer and the goroutine of a Go module, each with the number of its global. The gate gives these names.
+/// The exports with the stack pointer and the goroutine of a Go module, each with the number of its global.
+/// `raftbox_gate` adds these exports.
 pub const GO_REGISTERS: [(&str, u32); 2] = [("raftbox global 0", 0), ("raftbox global 2", 2)];
 
 /// An instance during a call of the host.
@@ -32,21 +37,35 @@ pub struct Witness {
 }
 
 impl Witness {
-    /// Records the stack of the current call. `before` is the number of events that its step has had so far.
-    pub fn record<T>(&self, caller: &mut Caller<'_, T>, before: usize, kind: CallKind) {
+    /// Records the stack of the current call. `events_before` counts the events since the node got its input, with that
+    /// input.
+    pub fn record<T>(&self, caller: &mut Caller<'_, T>, events_before: usize, kind: CallKind) {
         let (frames, goroutine) = current_frames(caller, &self.unwinder);
-        self.stacks.add(before, kind, goroutine, frames);
+        self.stacks.add(events_before, kind, goroutine, frames);
     }
 }
 
 /// Returns the stack of the current call of the host, and in Go the address of its goroutine.
 pub fn current_frames<T>(caller: &mut Caller<'_, T>, unwinder: &Unwinder) -> (Vec<Frame>, Option<u64>) {
-    let [pointer, goroutine] = GO_REGISTERS.map(|(name, _)| {
-        let value = caller.get_export(name)?.into_global()?.get(&mut *caller);
-        value.i64().map(i64::cast_unsigned).or(value.i32().map(|value| value.cast_unsigned().into()))
-    });
-    let registers = pointer.zip(goroutine).map(Into::into);
-    let memory = caller.get_export(MEMORY).and_then(Extern::into_memory);
-    let memory = memory.map_or(&[][..], |memory| memory.data(&*caller));
-    (unwinder(&Paused { stack: &|| WasmBacktrace::force_capture(&*caller), memory, registers }), goroutine)
+    let [stack_pointer, goroutine] = GO_REGISTERS.map(|(name, _)| read_global(caller, name));
+    let registers = match (stack_pointer, goroutine) {
+        (Some(stack_pointer), Some(goroutine)) => Some([stack_pointer, goroutine]),
+        _ => None,
+    };
+    let memory = match caller.get_export(MEMORY).and_then(Extern::into_memory) {
+        Some(memory) => memory.data(&*caller),
+        None => &[],
+    };
+
+    let frames = unwinder(&Paused { stack: &|| WasmBacktrace::force_capture(&*caller), memory, registers });
+    (frames, goroutine)
+}
+
+/// Returns the value of an exported integer global.
+fn read_global<T>(caller: &mut Caller<'_, T>, name: &str) -> Option<u64> {
+    match caller.get_export(name)?.into_global()?.get(caller) {
+        Val::I64(value) => Some(value.cast_unsigned()),
+        Val::I32(value) => Some(value.cast_unsigned().into()),
+        _ => None,
+    }
 }
