@@ -4,15 +4,15 @@
 //! |---|---|
 //! | `*.cwasm` | compiled modules: compiling one takes much longer than running it |
 //! | `*.base` | the functions in a compiled Go program, which later builds reuse |
-//! | `*.memo` | Go programs with the state of their sources, guests that have passed the gate, and the measured paces of servers |
+//! | `*.memo` | saved results: built Go programs, validated guests, and the measured speeds of servers |
 //! | `go/tests/*` | programs that Go built, so that it can reuse them |
 //! | `go/overlay-*` | changed copies of files of Go's standard library |
 //! | `rust-*` | the build of a Rust workspace |
-//! | `site-*` | the page and the broken nodes of a version of raftbox |
+//! | `site-*` | the web page and the deliberately broken Raft nodes of a version of raftbox |
 //!
-//! [`trim`] keeps the folder below a limit. It removes the entries that were unused for the longest time, according to the
-//! times of their files. These times affect no run. Several processes can share the folder: a module is read in one piece,
-//! and everything else is [held](hold) while a process uses it.
+//! [`trim`] keeps the folder below a limit. It removes the entries that were unused for the longest time, according to
+//! the times of their files. These times affect no run. Several processes can share the folder: a module is read in one
+//! piece, and everything else is [held](hold) while a process uses it.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the age of cached files reaches no run")]
 
@@ -66,9 +66,9 @@ impl ModuleCache {
     pub fn newest_files(&self, extension: &str) -> Vec<PathBuf> {
         let suffix = self.suffix(extension);
         let mut files = Vec::new();
-        for entry in self.folder.iter().flat_map(fs::read_dir).flatten().flatten() {
-            if entry.file_name().to_string_lossy().ends_with(&suffix) {
-                files.extend(Entry::read(entry.path(), Kind::Module));
+        for path in self.folder.iter().flat_map(|folder| paths_in(folder)) {
+            if file_name(&path).ends_with(&suffix) {
+                files.extend(Entry::read(path, Kind::Module));
             }
         }
         sort_oldest_first(&mut files);
@@ -100,7 +100,9 @@ impl ModuleCache {
         if let Some(found) = self.load(key) {
             return Ok(found);
         }
-        alone(&file, || {
+
+        with_lock(&file, || {
+            // Another process may have compiled it while this one waited for the lock.
             if let Some(found) = self.load(key) {
                 return Ok(found);
             }
@@ -114,38 +116,47 @@ impl ModuleCache {
 }
 
 /// Runs `work` under a lock for this file, so that shards and tests that start together compile a module only once.
-fn alone<T>(file: &Path, work: impl FnOnce() -> T) -> T {
+fn with_lock<T>(file: &Path, work: impl FnOnce() -> T) -> T {
     let path = file.with_extension("lock.tmp");
-    let lock = file.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| File::create(&path));
-    let _lock = lock.inspect(|lock| drop(lock.lock()));
+    // If locking fails, the work is only done twice.
+    let _lock = create_with_folders(&path).inspect(|lock| drop(lock.lock()));
     let result = work();
     drop(fs::remove_file(path));
     result
 }
 
-/// Writes a file of the cache: a hash of some bytes, and these bytes. A failure leaves no file.
+fn create_with_folders(path: &Path) -> io::Result<File> {
+    if let Some(folder) = path.parent() {
+        fs::create_dir_all(folder)?;
+    }
+    File::create(path)
+}
+
+/// Writes a file of the cache: a checksum of 16 bytes, and then `bytes`. A failure leaves no file.
 #[doc(hidden)]
 pub fn keep(file: &Path, bytes: &[u8]) {
     // Other processes must never read an incomplete file, so it gets its name last.
     static WRITES: AtomicU64 = AtomicU64::new(0);
-    let aside = file.with_extension(format!("{}-{}.tmp", std::process::id(), WRITES.fetch_add(1, Ordering::Relaxed)));
-    let sum = xxhash_rust::xxh3::xxh3_128(bytes).to_le_bytes();
-    let kept = file
-        .parent()
-        .map_or(Ok(()), fs::create_dir_all)
-        .and_then(|()| File::create(&aside))
-        .and_then(|mut new| new.write_all(&sum).and_then(|()| new.write_all(bytes)))
-        .and_then(|()| fs::rename(&aside, file));
-    if kept.is_err() {
-        drop(fs::remove_file(&aside));
+    let write_number = WRITES.fetch_add(1, Ordering::Relaxed);
+    let temporary = file.with_extension(format!("{}-{write_number}.tmp", std::process::id()));
+
+    let result = write_with_checksum(&temporary, bytes).and_then(|()| fs::rename(&temporary, file));
+    if result.is_err() {
+        drop(fs::remove_file(&temporary));
     }
+}
+
+fn write_with_checksum(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut file = create_with_folders(path)?;
+    file.write_all(&xxhash_rust::xxh3::xxh3_128(bytes).to_le_bytes())?;
+    file.write_all(bytes)
 }
 
 /// Returns the bytes that [`keep`] has written to a file with this content, unless the file is damaged.
 #[must_use]
 pub fn intact(kept: &[u8]) -> Option<&[u8]> {
-    let (sum, bytes) = kept.split_first_chunk::<16>()?;
-    (xxhash_rust::xxh3::xxh3_128(bytes).to_le_bytes() == *sum).then_some(bytes)
+    let (checksum, bytes) = kept.split_first_chunk::<16>()?;
+    (xxhash_rust::xxh3::xxh3_128(bytes).to_le_bytes() == *checksum).then_some(bytes)
 }
 
 #[allow(unsafe_code, reason = "compiled code is trusted as far as the user's own cache folder is")]
@@ -153,8 +164,8 @@ fn load(engine: &Engine, file: &Path) -> Option<Module> {
     let kept = fs::read(file).ok()?;
     let code = intact(&kept)?;
     mark_used(file);
-    // SAFETY: `ModuleCache` wrote these bytes from the output of wasmtime's own `serialize`, and the sum shows that they are
-    // complete. The folder belongs to the user. wasmtime checks that its version and settings are the same.
+    // SAFETY: `ModuleCache` wrote these bytes from the output of wasmtime's own `serialize`, and the sum shows that
+    // they are complete. The folder belongs to the user. wasmtime checks that its version and settings are the same.
     unsafe { Module::deserialize(engine, code) }.ok()
 }
 
@@ -173,7 +184,7 @@ pub enum Kind {
     Module,
     /// A program that Go built, or changed files of its standard library.
     Go,
-    /// The page and the broken nodes.
+    /// The web page and the deliberately broken Raft nodes.
     Site,
     /// The build of a Rust workspace.
     Rust,
@@ -210,50 +221,81 @@ pub fn mark_used(path: &Path) {
     drop(file.and_then(|file| file.set_modified(SystemTime::now())));
 }
 
-/// Keeps other processes from removing Go programs and unpacked files, until the result is dropped. Returns `None` if the
-/// folder cannot be locked.
+/// Keeps other processes from removing Go programs and unpacked files, until the result is dropped. Returns `None` if
+/// the folder cannot be locked.
 #[must_use]
 pub fn hold(cache: &Path) -> Option<File> {
-    let file = lock(cache).ok()?;
+    let file = open_lock_file(cache).ok()?;
     file.lock_shared().ok()?;
     Some(file)
 }
 
-fn lock(cache: &Path) -> io::Result<File> {
+fn open_lock_file(cache: &Path) -> io::Result<File> {
     fs::create_dir_all(cache)?;
     File::options().create(true).append(true).open(cache.join(LOCK))
 }
 
-/// Whether a process holds the cache. Otherwise, no other process can hold it until the result is dropped.
-fn is_held(cache: &Path) -> (bool, Option<File>) {
-    let Ok(file) = lock(cache) else { return (false, None) };
+/// The result of an attempt to lock the cache against all other processes.
+enum Locking {
+    /// No process can [`hold`] the cache until this value is dropped.
+    Locked { _file: File },
+    /// Some process holds the cache.
+    Held,
+    /// Some network drives have no locks.
+    Unsupported,
+}
+
+fn try_lock_exclusively(cache: &Path) -> Locking {
+    let Ok(file) = open_lock_file(cache) else { return Locking::Unsupported };
     match file.try_lock() {
-        Ok(()) => (false, Some(file)),
-        Err(TryLockError::WouldBlock) => (true, None),
-        // Some network drives have no locks.
-        Err(TryLockError::Error(_)) => (false, None),
+        Ok(()) => Locking::Locked { _file: file },
+        Err(TryLockError::WouldBlock) => Locking::Held,
+        Err(TryLockError::Error(_)) => Locking::Unsupported,
     }
 }
 
 /// Returns the entries of the cache, the oldest first. It leaves out files whose names it does not know.
 #[must_use]
 pub fn entries(cache: &Path) -> Vec<Entry> {
-    let list = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let kind = |path: &Path| {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let is_module = [".cwasm", ".base", ".memo", ".tmp"].iter().any(|end| name.ends_with(end));
-        let is_site = name.starts_with("site-") || name.starts_with(".site.");
-        let kinds = [(is_module, Kind::Module), (is_site, Kind::Site), (name.starts_with("rust-"), Kind::Rust)];
-        kinds.into_iter().find_map(|(is, kind)| is.then_some(kind))
-    };
-    let go = cache.join("go");
-    let overlays = list(&go).filter(|path| path.file_name().is_some_and(|name| name != "tests"));
-    let programs = list(&go.join("tests"));
-    let mut found: Vec<(PathBuf, Kind)> = overlays.chain(programs).map(|path| (path, Kind::Go)).collect();
-    found.extend(list(cache).filter_map(|path| kind(&path).map(|kind| (path, kind))));
-    let mut entries: Vec<Entry> = found.into_iter().filter_map(|(path, kind)| Entry::read(path, kind)).collect();
+    let mut entries = Vec::new();
+
+    let go_folder = cache.join("go");
+    let overlays = paths_in(&go_folder).filter(|path| file_name(path) != "tests");
+    let programs = paths_in(&go_folder.join("tests"));
+    for path in overlays.chain(programs) {
+        entries.extend(Entry::read(path, Kind::Go));
+    }
+
+    for path in paths_in(cache) {
+        if let Some(kind) = kind_by_name(&file_name(&path)) {
+            entries.extend(Entry::read(path, kind));
+        }
+    }
+
     sort_oldest_first(&mut entries);
     entries
+}
+
+/// Returns the kind of a file or folder at the top of the cache.
+fn kind_by_name(name: &str) -> Option<Kind> {
+    if [".cwasm", ".base", ".memo", ".tmp"].iter().any(|extension| name.ends_with(extension)) {
+        Some(Kind::Module)
+    } else if name.starts_with("site-") || name.starts_with(".site.") {
+        Some(Kind::Site)
+    } else if name.starts_with("rust-") {
+        Some(Kind::Rust)
+    } else {
+        None
+    }
+}
+
+/// Lists a folder. One that cannot be read counts as empty.
+fn paths_in(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 fn sort_oldest_first(entries: &mut [Entry]) {
@@ -262,33 +304,44 @@ fn sort_oldest_first(entries: &mut [Entry]) {
 
 /// Returns the size of a file or folder, and the latest time of its files.
 fn measure(path: &Path) -> Option<(u64, SystemTime)> {
-    let about = fs::symlink_metadata(path).ok()?;
-    let time = about.modified().ok()?;
-    if !about.is_dir() {
-        return Some((about.len(), time));
+    let metadata = fs::symlink_metadata(path).ok()?;
+    let mut latest_time = metadata.modified().ok()?;
+    if !metadata.is_dir() {
+        return Some((metadata.len(), latest_time));
     }
-    let inner = fs::read_dir(path).ok()?.flatten().filter_map(|entry| measure(&entry.path()));
-    Some(inner.fold((0, time), |(bytes, time), (more, other)| (bytes + more, time.max(other))))
+
+    let mut total_bytes = 0;
+    for entry in fs::read_dir(path).ok()?.flatten() {
+        if let Some((bytes, time)) = measure(&entry.path()) {
+            total_bytes += bytes;
+            latest_time = latest_time.max(time);
+        }
+    }
+    Some((total_bytes, latest_time))
 }
 
 /// Removes the oldest entries until the others have at most `limit` bytes. Entries that another process may use stay.
 /// Returns the number of bytes that were removed.
 pub fn trim(cache: &Path, limit: u64) -> u64 {
     let entries = entries(cache);
-    let mut left: u64 = entries.iter().map(|entry| entry.bytes).sum();
-    if left <= limit {
+    let total_bytes: u64 = entries.iter().map(|entry| entry.bytes).sum();
+    if total_bytes <= limit {
         return 0;
     }
-    let (before, (is_held, _lock)) = (left, is_held(cache));
+
+    // A module is read in one piece, so it can be removed even while a process holds the cache.
+    let locking = try_lock_exclusively(cache);
+    let is_held = matches!(locking, Locking::Held);
+    let mut remaining_bytes = total_bytes;
     for entry in entries.iter().filter(|entry| !is_held || entry.kind == Kind::Module) {
-        if left <= limit {
+        if remaining_bytes <= limit {
             break;
         }
         if remove(&entry.path) {
-            left -= entry.bytes;
+            remaining_bytes -= entry.bytes;
         }
     }
-    before - left
+    total_bytes - remaining_bytes
 }
 
 /// Whether it is time for the next [`trim`]. That reads the sizes of all files, which takes longer than a small run.
@@ -296,8 +349,15 @@ pub fn trim(cache: &Path, limit: u64) -> u64 {
 #[must_use]
 pub fn is_due(cache: &Path) -> bool {
     const PAUSE: Duration = Duration::from_secs(60);
-    let age = lock(cache).and_then(|file| file.metadata()?.modified()).ok().and_then(|time| time.elapsed().ok());
-    age.is_none_or(|age| age > PAUSE).then(|| mark_used(&cache.join(LOCK))).is_some()
+
+    // The time of the lock file is that of the last trim.
+    let last_trim = open_lock_file(cache).and_then(|file| file.metadata()?.modified());
+    let age = last_trim.ok().and_then(|time| time.elapsed().ok());
+    if age.is_some_and(|age| age <= PAUSE) {
+        return false;
+    }
+    mark_used(&cache.join(LOCK));
+    true
 }
 
 /// Removes a file or folder. Returns `false` if it is still there.
@@ -325,7 +385,7 @@ mod tests {
         folder
     }
 
-    fn left(folder: &tempfile::TempDir) -> Vec<String> {
+    fn entry_names(folder: &tempfile::TempDir) -> Vec<String> {
         let name = |entry: Entry| entry.path.file_name().unwrap().to_string_lossy().into_owned();
         entries(folder.path()).into_iter().map(name).collect()
     }
@@ -337,23 +397,25 @@ mod tests {
             COMPILED.fetch_add(1, Ordering::Relaxed);
             Ok(b"\0asm\x01\0\0\0".to_vec())
         };
-        let (folder, engine, start) = (cache(&[]), Engine::default(), Barrier::new(4));
+        let folder = cache(&[]);
+        let engine = Engine::default();
+        let start = Barrier::new(4);
         let call = || {
             start.wait();
             ModuleCache::new(&engine, Some(folder.path()), "").load_or_compile(0, &count).unwrap();
         };
         std::thread::scope(|scope| (0..4).for_each(|_| drop(scope.spawn(call))));
-        assert_eq!((COMPILED.load(Ordering::Relaxed), left(&folder).len()), (1, 1));
+        assert_eq!((COMPILED.load(Ordering::Relaxed), entry_names(&folder).len()), (1, 1));
     }
 
     #[test]
     fn the_oldest_entries_go_first() {
         let folder = cache(&["a.cwasm", "b.cwasm", "go/tests/c.wasm", "d.cwasm", "notes.txt"]);
-        assert_eq!(left(&folder), ["d.cwasm", "c.wasm", "b.cwasm", "a.cwasm"]);
+        assert_eq!(entry_names(&folder), ["d.cwasm", "c.wasm", "b.cwasm", "a.cwasm"]);
         assert_eq!(trim(folder.path(), 400), 0);
         mark_used(&folder.path().join("d.cwasm"));
         assert_eq!(trim(folder.path(), 250), 200);
-        assert_eq!(left(&folder), ["a.cwasm", "d.cwasm"]);
+        assert_eq!(entry_names(&folder), ["a.cwasm", "d.cwasm"]);
         assert_eq!(trim(folder.path(), 0), 200);
         assert!(folder.path().join("notes.txt").exists(), "it is not ours");
     }
@@ -364,7 +426,7 @@ mod tests {
         let held = hold(folder.path()).unwrap();
         let also = hold(folder.path()).unwrap();
         assert_eq!(trim(folder.path(), 0), 100);
-        assert_eq!(left(&folder), ["c.wasm", "b.wasm"]);
+        assert_eq!(entry_names(&folder), ["c.wasm", "b.wasm"]);
         drop(held);
         assert_eq!(trim(folder.path(), 0), 0);
         drop(also);
@@ -384,6 +446,6 @@ mod tests {
         mark_used(&folder.path().join("site-1"));
         let sizes: Vec<u64> = entries(folder.path()).iter().map(|entry| entry.bytes).collect();
         assert_eq!((sizes.len(), sizes.iter().sum::<u64>()), (3, 400));
-        assert_eq!(left(&folder).last().unwrap(), "site-1");
+        assert_eq!(entry_names(&folder).last().unwrap(), "site-1");
     }
 }
