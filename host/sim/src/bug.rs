@@ -1,4 +1,5 @@
-//! Reports a panic of the host, such as a broken invariant, as a bug in raftbox. It is never a verdict on the user's code.
+//! Reports a panic of the host, such as a broken invariant, as a bug in raftbox. It is never a verdict on the user's
+//! code.
 //!
 //! The command ends at once, because its released build cannot unwind. The library returns an error.
 
@@ -22,9 +23,15 @@ pub fn note_seed(seed: u64) {
 }
 
 fn describe(panic: &(dyn std::any::Any + Send)) -> String {
-    let message = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-    let message = message.and_then(|message| message.lines().next()).unwrap_or("a panic without a message");
-    let seed = SEED.get().map_or(String::new(), |seed| format!(" in seed {seed}"));
+    let text = match panic.downcast_ref::<String>() {
+        Some(formatted) => Some(formatted.as_str()),
+        None => panic.downcast_ref::<&str>().copied(),
+    };
+    let message = text.and_then(|text| text.lines().next()).unwrap_or("a panic without a message");
+    let seed = match SEED.get() {
+        Some(seed) => format!(" in seed {seed}"),
+        None => String::new(),
+    };
     format!("an internal check failed{seed} ({message}); this is a bug in raftbox")
 }
 
@@ -45,13 +52,14 @@ pub fn catch_in<T, E: From<Abort>>(seed: Option<u64>, work: impl FnOnce() -> Res
     catch(work)?
 }
 
-/// Lets a panic of any thread end the process, before a report or a ledger gets a result of its run.
+/// Lets a panic of any thread end the process, before any result of its run is reported or saved.
 pub fn exit_on_panic() {
-    let (print, first) = (take_hook(), Mutex::new(()));
+    let print_panic = take_hook();
+    let printing = Mutex::new(());
     set_hook(Box::new(move |panic| {
         // One bug often hits several threads. Only the first one prints.
-        let _first = first.lock();
-        print(panic);
+        let _guard = printing.lock();
+        print_panic(panic);
         drop(writeln!(std::io::stderr(), "error: {}", describe(panic.payload())));
         std::process::exit(EXIT_CODE);
     }));

@@ -1,4 +1,17 @@
-//! Finds the call stacks behind chosen events of a run. It repeats the run, and the engine records stacks in the steps of these events.
+//! Finds the source lines behind chosen events of a run, so that the report of a failure can show them.
+//!
+//! Call stacks are too slow to record in each run. So [`Stacks::find`] repeats the run, one *step* at a time: an input
+//! of a node (a *cause*), and the events that follow from it. In a step with a wanted event, the engine records a stack
+//! for each call from the node to the host. An event then belongs to the last fitting call before it:
+//!
+//! ```text
+//! calls of a server   kind      events of the step
+//!                               0  a message arrives (the cause)
+//! write(file)         Direct    1  a write to the disk        has the stack of the first call
+//! write(socket)       Send
+//! fsync(file)         Direct    2  a sync                     has the stack of the third call
+//!                               3  a packet leaves            has the stack of the call with its bytes
+//! ```
 
 use crate::engine::{Abort, Engine};
 use crate::simulation::{RecordedStep, world_for_events};
@@ -27,9 +40,10 @@ pub enum CallKind {
     Wake(Vec<u32>),
 }
 
+/// A call from a node to the host.
 struct Call {
     /// The number of events in the step before it.
-    before: usize,
+    events_before: usize,
     kind: CallKind,
     /// The address of its goroutine, in Go.
     goroutine: Option<u64>,
@@ -38,7 +52,7 @@ struct Call {
     frames: Vec<Frame>,
 }
 
-/// The stacks of one step. An engine fills a clone.
+/// The stacks of one step. Clones share their content, so an engine can fill one.
 #[derive(Clone, Default)]
 pub struct Stacks {
     are_wanted: Arc<AtomicBool>,
@@ -57,7 +71,8 @@ pub struct Wanted<'a> {
     pub header: &'a Header,
     /// Returns its events.
     pub events: &'a dyn Fn() -> Events<'a>,
-    /// The numbers of the events. The number of a cause asks for the goroutines or threads that are blocked after its turn.
+    /// The numbers of the events. The number of a cause asks for the goroutines or threads that are blocked after its
+    /// turn.
     pub numbers: BTreeSet<EventNumber>,
 }
 
@@ -69,7 +84,8 @@ impl Stacks {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the list for the goroutines or threads that are blocked after the current step. It is `None` unless they are wanted.
+    /// Returns the list for the goroutines or threads that are blocked after the current step. It is `None` unless they
+    /// are wanted.
     pub fn waiters(&self) -> MutexGuard<'_, Option<Vec<Waiter>>> {
         self.waiters.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -80,19 +96,23 @@ impl Stacks {
         self.are_wanted.load(Ordering::Relaxed)
     }
 
-    /// Adds a call. `before` is the number of events that its step has had so far.
-    pub fn add(&self, before: usize, kind: CallKind, goroutine: Option<u64>, frames: Vec<Frame>) {
-        self.calls().push(Call { before, kind, goroutine, thread: 0, frames });
+    /// Adds a call. `events_before` is the number of events that its step has had so far.
+    pub fn add(&self, events_before: usize, kind: CallKind, goroutine: Option<u64>, frames: Vec<Frame>) {
+        self.calls().push(Call { events_before, kind, goroutine, thread: 0, frames });
     }
 
     /// Notes the thread of the last call.
     pub fn note_thread(&self, thread: u32) {
-        self.calls().last_mut().into_iter().for_each(|call| call.thread = thread);
+        if let Some(call) = self.calls().last_mut() {
+            call.thread = thread;
+        }
     }
 
     /// Notes that the last call writes these bytes to a socket.
     pub fn note_send(&self, bytes: &[u8]) {
-        self.calls().last_mut().into_iter().for_each(|call| call.kind = CallKind::Send(bytes.to_vec()));
+        if let Some(call) = self.calls().last_mut() {
+            call.kind = CallKind::Send(bytes.to_vec());
+        }
     }
 
     fn reads(&self) -> MutexGuard<'_, Vec<FileRead>> {
@@ -116,32 +136,33 @@ impl Stacks {
         let mut world = world_for_events(engine, header, events())?;
         let mut found = Sources::default();
         let steps = RecordedStep::all(events()).take_while(|step| wanted.last() >= Some(&step.first));
-        for RecordedStep { first, at, cause, effects: step } in steps {
-            let own = Vec::from_iter(
-                (first.get() + 1..)
-                    .map(EventNumber::new)
-                    .zip(1..)
-                    .zip(&step)
-                    .filter(|((event, _), _)| wanted.contains(event)),
-            );
-            self.are_wanted.store(!own.is_empty(), Ordering::Relaxed);
-            *self.waiters() = wanted.contains(&first).then(Vec::new);
-            let again = world.apply(at, &cause)?;
-            if again.ends().len() != step.len() + 1
-                || (1..).zip(&step).any(|(place, event)| again.event(place) != *event)
-            {
+        for RecordedStep { first, at, cause, effects } in steps {
+            // The cause has the index 0 in its step, and its effects follow.
+            let number_of = |index: usize| EventNumber::new(first.get() + index as u64);
+            let wanted_indexes =
+                Vec::from_iter((1..=effects.len()).filter(|index| wanted.contains(&number_of(*index))));
+            self.are_wanted.store(!wanted_indexes.is_empty(), Ordering::Relaxed);
+            *self.waiters() = if wanted.contains(&first) { Some(Vec::new()) } else { None };
+
+            let repeated = world.apply(at, &cause)?;
+            let is_same = repeated.ends().len() == effects.len() + 1
+                && (1..).zip(&effects).all(|(index, effect)| repeated.event(index) == *effect);
+            if !is_same {
                 return Ok(None);
             }
-            let calls = std::mem::take(&mut *self.calls());
-            for ((number, place), event) in own {
-                let Some(calls) = calls_up_to(&calls, place, event, header.plan.scenario.has_programs()) else {
-                    continue;
-                };
-                found.stacks.extend(stack(calls).map(|stack| (number, stack)));
-                if let Some(Call { before, kind: CallKind::Send(_), .. }) = calls.last() {
-                    found.sent_before.insert(number, EventNumber::new(first.get() + *before as u64));
+
+            let all_calls = std::mem::take(&mut *self.calls());
+            let has_programs = header.plan.scenario.has_programs();
+            for index in wanted_indexes {
+                let Some(calls) = calls_up_to(&all_calls, index, &effects[index - 1], has_programs) else { continue };
+                if let Some(stack) = stack(calls) {
+                    found.stacks.insert(number_of(index), stack);
+                }
+                if let Some(Call { events_before, kind: CallKind::Send(_), .. }) = calls.last() {
+                    found.sent_before.insert(number_of(index), number_of(*events_before));
                 }
             }
+
             found.waiters.extend(self.waiters().take().map(|waiters| (first, waiters)));
             if let Some(node) = Event::Cause(cause).node() {
                 found.reads.extend(self.reads().drain(..).map(|read| (first, node, read)));
@@ -151,10 +172,10 @@ impl Stacks {
     }
 }
 
-/// Returns the calls of a step up to the one that has caused an event. `place` is the index of that event in the step.
-fn calls_up_to<'a>(calls: &'a [Call], place: usize, event: &Event<'_>, has_programs: bool) -> Option<&'a [Call]> {
-    let calls = &calls[..calls.partition_point(|call| call.before <= place)];
-    let is_it = |call: &Call| match (event, &call.kind) {
+/// Returns the calls of a step up to the one that has caused an event. `index` is the index of that event in the step.
+fn calls_up_to<'a>(calls: &'a [Call], index: usize, event: &Event<'_>, has_programs: bool) -> Option<&'a [Call]> {
+    let calls = &calls[..calls.partition_point(|call| call.events_before <= index)];
+    let has_caused_event = |call: &Call| match (event, &call.kind) {
         (Event::Effect(Effect::Sent { bytes, .. }), kind) if has_programs => {
             let data = Packet::read(bytes).map(|packet| packet.bytes).unwrap_or_default();
             // A packet can have the start of one write, or several whole ones.
@@ -163,10 +184,10 @@ fn calls_up_to<'a>(calls: &'a [Call], place: usize, event: &Event<'_>, has_progr
         (Event::Effect(Effect::Exited { .. }), kind) => *kind == CallKind::Exit,
         (_, kind) => *kind == CallKind::Direct,
     };
-    Some(&calls[..=calls.iter().rposition(is_it)?])
+    Some(&calls[..=calls.iter().rposition(has_caused_event)?])
 }
 
-/// Returns the stack of the last of some calls.
+/// Returns the stack of the last of some calls. If that has no source lines, an earlier call that led to it stands in.
 fn stack(calls: &[Call]) -> Option<Stack> {
     let (call, earlier) = calls.split_last()?;
     if !call.frames.is_empty() {
@@ -177,9 +198,12 @@ fn stack(calls: &[Call]) -> Option<Stack> {
     }
 
     // Another goroutine can run between the end of a handler and its answer.
-    let own = earlier.iter().filter(|one| one.goroutine == call.goroutine);
-    let last = last_of_library(own).or_else(|| last_of_library(earlier.iter()));
-    Some(Stack { frames: last.filter(|_| call.kind != CallKind::Exit)?.frames.clone(), is_earlier: true })
+    let same_goroutine = earlier.iter().filter(|other| other.goroutine == call.goroutine);
+    let library_call = last_of_library(same_goroutine).or_else(|| last_of_library(earlier.iter()))?;
+    if call.kind == CallKind::Exit {
+        return None;
+    }
+    Some(Stack { frames: library_call.frames.clone(), is_earlier: true })
 }
 
 /// Returns the call that has woken the thread of a call, if that thread has run none of the user's code since.
@@ -189,13 +213,14 @@ fn request_for_worker<'a>(call: &Call, earlier: &'a [Call]) -> Option<&'a Call> 
     let wakes_thread = |other: &Call| matches!(&other.kind, CallKind::Wake(threads) if threads.contains(&call.thread));
     let with_source = earlier.iter().filter(|other| !other.frames.is_empty());
     let last = with_source.rev().find(|other| other.thread == call.thread || wakes_thread(other))?;
-    Some(last).filter(|last| call.kind == CallKind::Direct && wakes_thread(last))
+    if call.kind == CallKind::Direct && wakes_thread(last) { Some(last) } else { None }
 }
 
-/// Returns the last library call that has source locations. It stops at an earlier send, because the calls before it led to that send.
+/// Returns the last library call that has source locations. It stops at an earlier send, because the calls before it
+/// led to that send.
 fn last_of_library<'a>(calls: impl DoubleEndedIterator<Item = &'a Call>) -> Option<&'a Call> {
-    let mut unsent = calls.rev().take_while(|one| !matches!(one.kind, CallKind::Send(_)));
-    unsent.find(|one| one.kind == CallKind::Library && !one.frames.is_empty())
+    let mut unsent = calls.rev().take_while(|other| !matches!(other.kind, CallKind::Send(_)));
+    unsent.find(|other| other.kind == CallKind::Library && !other.frames.is_empty())
 }
 
 #[cfg(test)]
@@ -205,7 +230,7 @@ mod tests {
     /// Returns a call of a thread at a line of the user. With 0, its stack has no such line.
     fn call(thread: u32, kind: CallKind, line: u32) -> Call {
         let frame = Frame { function: "f".into(), file: "main.rs".into(), line, in_dependency: false };
-        Call { before: 0, kind, goroutine: None, thread, frames: Vec::from_iter((line > 0).then_some(frame)) }
+        Call { events_before: 0, kind, goroutine: None, thread, frames: Vec::from_iter((line > 0).then_some(frame)) }
     }
 
     #[test]
