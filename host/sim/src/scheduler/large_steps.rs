@@ -1,9 +1,10 @@
 //! Performs large steps: one node acts, and then chosen nodes exchange messages until they are quiet.
 //!
-//! An example is "S2 becomes the leader, and only S2 and S3 talk". During such a step the scheduler *holds* the
-//! cluster. No alarm rings unless the step rings it, and clients do not retry. Messages wait until all syncs are done,
-//! and then arrive together, in a *round*. So the result does not depend on delays, and a step means the same after a
-//! change of earlier ones. A node that waits is like one that is paused, so this breaks no assumption of Raft.
+//! A *step* is one instruction of a scenario. Most are small, such as "drop this message". A *large* one is "S2 becomes
+//! the leader, and only S2 and S3 talk". During such a step the scheduler *holds* the cluster. No timer (*alarm*) of a
+//! node rings unless the step rings it, and clients do not retry. Messages wait until all syncs are done, and then
+//! arrive together, in a *round*. So the result does not depend on delays, and a step means the same after a change of
+//! earlier ones. A node that waits is like one that is paused, so this breaks no assumption of Raft.
 //!
 //! Steps that follow each other at once form a *chain*, and the hold lasts as long as the chain. Then the cluster runs
 //! freely, with the cuts of the last step. A *walk* continues the chain after the scenario with random steps.
@@ -81,6 +82,7 @@ enum Activity {
 pub(crate) struct LargeSteps {
     are_used: bool,
     observes_events: bool,
+    /// Whether alarms, clients and messages wait for a large step now.
     is_holding: bool,
     /// The position in the list of steps from which the chain continues, once all large steps have ended.
     chain: Option<Position>,
@@ -174,7 +176,7 @@ impl LargeSteps {
         self.queued.push_back((step, large));
     }
 
-    /// Takes the next part of the running step, or begins a queued one, or continues the chain.
+    /// Goes on with the running step, or begins a queued one, or continues the chain.
     pub(super) fn advance(
         &mut self,
         targets: Targets,
@@ -229,6 +231,7 @@ impl LargeSteps {
         step_list: &mut StepList,
         context: &mut Context<'_>,
     ) -> Result<Directive, String> {
+        // The actor is the node that acts first, or 0 if the step names none.
         let actor = large.target().map_or(0, |target| targets.resolve(target));
         let talk = large.talk().copied();
         if talk.is_some() && actor != 0 && !context.nodes[actor].takes_turns() {

@@ -1,7 +1,11 @@
-//! The interface between the scheduler and a large step, which is a state machine that takes many events.
+//! The interface between the scheduler and a large step.
 //!
-//! The step makes simple causes ready by itself. For work that involves other steps or more parts of the scheduler, it
-//! returns a [`Directive`]. So it never calls back into the scheduler.
+//! A *large step* is an instruction of a scenario that takes several rounds of messages, such as "S2 becomes the
+//! leader". So it is a state machine, which the scheduler advances again and again, each time with a [`Context`].
+//!
+//! The step puts simple inputs for the nodes on the timeline by itself, such as the ring of a timer (an *alarm*). For
+//! work that involves other steps or more parts of the scheduler, it returns a [`Directive`]. So it never calls back
+//! into the scheduler.
 
 use crate::scheduler::disks::Disks;
 use crate::scheduler::network::Network;
@@ -33,15 +37,15 @@ impl Context<'_> {
 
 /// The work that the scheduler must do before it advances the large steps again.
 pub(crate) enum Directive {
-    /// Take the next scheduled item.
+    /// Let time pass until the next item of the queue, such as a message or the end of a sync.
     Wait,
-    /// Only return the actions that are ready.
+    /// Apply the actions that the step has put on the timeline, and let no time pass.
     Proceed,
     /// Schedule the messages of the round that the step has prepared.
     SendRound,
     /// End the faults of these nodes, and crash the others.
     Calm(NodeSet),
-    /// Let the cluster run freely.
+    /// Let the cluster run freely: timers, clients and messages no longer wait for large steps.
     EndHold,
     /// Record the result of a step that has ended.
     Finish(StepId, StepResult),

@@ -1,9 +1,11 @@
-//! The messages of earlier large steps that a later step can deliver again, as a network with long delays could.
+//! Remembers old messages that a later step can deliver again, as a network with long delays could.
 //!
-//! A step names such a message by an [`OldMessage`], such as "the 2nd message from S1 to S3 in step 5". Its bytes are
-//! in the world, which forgets a message unless the cause of its delivery or loss says `keep`. This file decides that.
-//! It keeps the messages that the scenario names, and all messages while a walk of random steps wants to choose among
-//! them.
+//! A *large step* of a scenario, such as "S2 becomes the leader", passes messages between the nodes. The step
+//! `redeliver` names one of them by an [`OldMessage`], such as "the 2nd message from S1 to S3 in step 5".
+//!
+//! The bytes of a message are in the simulated world. The world frees them when the message is delivered or lost,
+//! unless that event has the flag `keep`. [`History::record`] decides that flag. It keeps the messages that the
+//! scenario names. It keeps all messages while a *walk*, a sequence of random large steps, wants to choose among them.
 
 use raftbox_event::{Cause, Endpoint, MessageName, NodeId};
 use raftbox_observe::members::NodeSet;
@@ -28,7 +30,7 @@ pub(super) struct KeptMessage {
 }
 
 impl KeptMessage {
-    /// Whether it may still arrive. A node with an empty disk is a new one, and could take old votes for its own.
+    /// Whether it may still arrive. Not if the receiver's disk was wiped: that node could take old votes for its own.
     pub(super) fn may_arrive(&self) -> bool {
         !self.wiped_since.has(self.id.to)
     }
@@ -39,12 +41,14 @@ pub(super) struct History {
     kept: Vec<KeptMessage>,
     kept_bytes: usize,
     named_by_scenario: Vec<OldMessage>,
+    /// Whether a walk wants all messages now.
     keeps_all: bool,
 
     // The current step.
     step_number: u32,
     /// The sender and the receiver of each of its messages so far.
     links_in_step: Vec<(NodeId, NodeId)>,
+    /// See [`Self::wiped_sender`]. It has at most one node.
     wiped_sender: NodeSet,
 }
 

@@ -1,7 +1,10 @@
-//! The roles, logs and members of the nodes, as large steps need them.
+//! Tracks the roles, logs and members of the nodes, for the steps that depend on the state of Raft.
 //!
-//! The scheduler never decodes Raft's messages. This view comes from the *notes* with which guests report their state,
-//! and `raftbox_observe` reads these. A *spare* is a node that is not among the first voters.
+//! Those are the *large steps* of a scenario, such as "S2 becomes the leader" or "replace the disk of S3". They ask,
+//! for example, whether a candidate can win, or whether an empty disk is safe.
+//!
+//! The scheduler never decodes Raft's messages. This view comes from the *notes*, the events with which nodes report
+//! their state. A *spare* is a node that is not among the first voters.
 
 use crate::scheduler::disks::Disks;
 use crate::scheduler::timeline::Timeline;
@@ -26,11 +29,11 @@ pub(crate) struct RaftView {
     nodes: Nodes,
     /// The newest configuration of each node.
     members: Vec<Members>,
-    /// Each of these boots when a configuration names it, so a guest with fixed members never sees one.
+    /// Each of these boots when a configuration names it, so a Raft with fixed members never sees one.
     unstarted_spares: NodeSet,
     /// The nodes that have been the only voter of a configuration.
     sole_voters: NodeSet,
-    /// The nodes that run a script.
+    /// The nodes that run a *script*, a Raft in JavaScript.
     scripts: NodeSet,
     waits_for_scripts: bool,
     followers_report_commits: bool,
@@ -71,6 +74,7 @@ impl RaftView {
             Event::Cause(Cause::Boot { node, .. }) => {
                 self.unstarted_spares = self.unstarted_spares - NodeSet::only(node);
             }
+            // Only scripts send this note.
             Event::Effect(Effect::Note { node, kind: figure2::COMPLETE, body }) => {
                 self.scripts = self.scripts | NodeSet::only(node);
                 self.waits_for_scripts |= body == scripts::MAY_DEFER;

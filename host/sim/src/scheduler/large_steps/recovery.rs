@@ -1,7 +1,7 @@
-//! Performs the large steps that bring nodes back.
+//! Performs three steps of a scenario that bring nodes back. They are *large steps*: the next step waits for their end.
 //!
 //! - `reboot` crashes a node if it is up, and boots it.
-//! - `replace` does the same with an empty disk, for a node that is no member any more.
+//! - `replace` does the same with an empty disk, for a node that is no longer a member.
 //! - `calm` lets the cluster run freely and without faults, until its nodes have committed a new write.
 
 use super::context::{Context, Directive};
@@ -48,12 +48,13 @@ fn power_off(node: NodeId, step_list: &mut StepList, context: &mut Context<'_>) 
 /// The progress of `calm`, after the scheduler has ended the faults.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calm {
-    probe: Option<Probe>,
+    /// The last write that it has sent.
+    test_write: Option<TestWrite>,
 }
 
 /// The state of a leader at the moment when `calm` sent it a write.
 #[derive(Clone, Copy, Debug)]
-struct Probe {
+struct TestWrite {
     term: u64,
     last_index: u64,
 }
@@ -69,19 +70,20 @@ impl Calm {
     ) -> Directive {
         let Some(leader) = raft.newest_leader() else { return Directive::Wait };
         let term = raft.node(leader).term;
-        let Some(probe) = self.probe.filter(|probe| probe.term == term) else {
+        let Some(test_write) = self.test_write.filter(|test_write| test_write.term == term) else {
             // Without a sender no client was free, and the next call tries again.
             let sender =
                 workload.send_directed(Request::Write, leader, timeline).expect("a write needs no earlier one");
             let last_index = raft.node(leader).log.last();
-            self.probe = if sender.is_some() { Some(Probe { term, last_index }) } else { None };
+            self.test_write = if sender.is_some() { Some(TestWrite { term, last_index }) } else { None };
             return Directive::Proceed;
         };
 
         let members = raft.members(leader);
         let is_joint = !members.outgoing.is_empty();
-        let witnesses = if raft.followers_report_commits() { members.all() & raft.up() } else { NodeSet::only(leader) };
-        if !is_joint && witnesses.iter().all(|node| raft.node(node).commit > probe.last_index) {
+        let must_commit =
+            if raft.followers_report_commits() { members.all() & raft.up() } else { NodeSet::only(leader) };
+        if !is_joint && must_commit.iter().all(|node| raft.node(node).commit > test_write.last_index) {
             Directive::Finish(step, Ok(()))
         } else {
             Directive::Wait

@@ -1,7 +1,11 @@
-//! Performs the large steps in which a client sends a request to a node: a write, a read or an administrative request.
+//! Performs the steps of a scenario in which a client sends a write, a read or an administrative request to a node.
 //!
-//! After the request, the nodes talk in rounds until they are quiet. Two things can come first. If no client is free,
-//! one gives up its earlier request. And a client without a session opens one before it writes, in rounds of their own.
+//! They are *large steps*: after the request, the nodes exchange messages in rounds until none is left. The scheduler
+//! calls [`ClientRequest::advance`] before each round. The step's [`Conversation`] says which nodes take part, and its
+//! `actor` gets the request.
+//!
+//! Two things can come before the request. If no client is free, one gives up its earlier request. And a client without
+//! a session opens one before it writes, in rounds of their own.
 
 use super::context::Directive;
 use super::raft_view::RaftView;
@@ -17,7 +21,7 @@ use raftbox_scenario::step::Request;
 #[derive(Clone, Debug)]
 pub(super) struct ClientRequest {
     request: Request,
-    /// Whether a walk of random steps has drawn this one.
+    /// Whether the step belongs to a *walk*, a sequence of random large steps.
     is_walked: bool,
     /// It is `None` until a client has sent the request.
     sender: Option<Sender>,
@@ -81,6 +85,7 @@ impl ClientRequest {
         }
     }
 
+    /// Whether a request without a reply still counts as performed.
     fn counts_without_reply(&self, node: NodeId, raft: &RaftView) -> bool {
         match self.request {
             // The node has acted if it has an uncommitted configuration.

@@ -1,8 +1,10 @@
 //! Passes the messages of large steps in rounds.
 //!
-//! During a large step, each new message is *held*. When the cluster is quiet, all held messages depart together: that
-//! is a *round*. A message between two participants of the step arrives, and any other one between nodes is lost. The
-//! messages of clients always arrive. For a write at the leader S1, with the participant S2 and a limit of one round:
+//! A *large step* is an instruction of a scenario such as "S1 gets a write, and only S1 and S2 talk". Meanwhile each
+//! new message is *held*. When all earlier messages have arrived and all syncs are done, the held messages depart
+//! together: that is a *round*. A message between two participants of the step arrives, and any other one between nodes
+//! is lost. The messages of clients always arrive. For a write at the leader S1, with the participant S2 and a limit of
+//! one round:
 //!
 //! ```text
 //! held messages              counted rounds   fate
@@ -21,7 +23,7 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::step::Talk;
 use std::collections::VecDeque;
 
-/// The most rounds in which nodes talk. Some guests never fall quiet.
+/// The most rounds in which nodes talk. Some Rafts never fall quiet.
 const ROUNDS_MAX: u32 = 256;
 
 /// The nodes that talk in one large step, and their rounds so far.
@@ -31,6 +33,7 @@ pub(super) struct Conversation {
     /// The node that acts first, or 0 if the step names none.
     pub(super) actor: NodeId,
     pub(super) participants: NodeSet,
+    /// The most rounds that the step allows.
     limit: Option<u32>,
     /// Whether the messages that remain at the limit stay held. Otherwise they are lost.
     keeps_leftovers: bool,
@@ -205,6 +208,8 @@ impl Rounds {
         self.held.iter().any(|message| message.name.is_between_nodes())
     }
 
+    /// Makes all held messages depart, and returns whether there are any. `passes` says whether one between two nodes
+    /// arrives.
     fn prepare_departures(&mut self, now: Micros, passes: &dyn Fn(NodeId, NodeId) -> bool) -> bool {
         // Each message gets its own time, because the queue shuffles items of the same time.
         for (due_at, HeldMessage { name, size }) in (now + self.latency..).zip(self.held.drain(..)) {

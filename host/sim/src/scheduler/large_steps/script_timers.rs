@@ -1,7 +1,8 @@
-//! Lets the timers of a script run during a large step, while that script has put off some work.
+//! Lets the timers of a Raft in JavaScript (a *script*) run during a large step, while the script has deferred work.
 //!
-//! A large step holds all alarms back. But a script can need its timers to answer, for example if it empties an inbox
-//! in each tick. So the step waits, and rings the alarms of that node until the work is done.
+//! A *large step*, such as "S2 becomes the leader", passes messages in rounds, and stops the timer (*alarm*) of each
+//! node meanwhile. But a script can need its timers to answer, for example if it empties an inbox in each tick. So the
+//! step waits, and rings the alarms of that node until the work is done.
 //!
 //! A script may also ignore a message, and its election timer must not ring then. So the alarms of one wait add up to
 //! less than the shortest election timeout:
@@ -22,10 +23,11 @@ use raftbox_observe::scripts::PendingWork;
 /// The waits for the scripts of a cluster.
 #[derive(Clone, Debug)]
 pub(super) struct ScriptTimers {
+    /// Knows which nodes still owe a step of Raft, such as a reply.
     work: PendingWork,
     /// The most time that the alarms of one wait may add up to.
     wait_max: Micros,
-    /// From S1 on.
+    /// The wait for each node, from S1 on.
     waits: Vec<Wait>,
 }
 
@@ -33,8 +35,17 @@ pub(super) struct ScriptTimers {
 struct Wait {
     /// The time at which the node has set its alarm.
     alarm_set_at: Micros,
-    /// The delays of the alarms that this wait has rung.
+    /// The sum of the delays of the alarms that this wait has rung.
     length: Micros,
+}
+
+/// An alarm that may ring.
+#[derive(Clone, Copy)]
+struct Candidate {
+    node: NodeId,
+    due_at: Micros,
+    /// The length of the node's wait, with this alarm.
+    wait_length: Micros,
 }
 
 impl ScriptTimers {
@@ -51,32 +62,35 @@ impl ScriptTimers {
 
     /// Waits for the next alarm of a script with pending work, or rings it. Returns `false` if there is none.
     pub(super) fn advance(&mut self, rounds: &mut Rounds, context: &mut Context<'_>) -> bool {
-        // The time of the earliest alarm, its node, and the length of that node's wait with it.
-        let mut earliest: Option<(Micros, NodeId, Micros)> = None;
+        let Some(Candidate { node, due_at, wait_length }) = self.earliest_alarm(context) else { return false };
+        if due_at > context.timeline.now() {
+            rounds.wait_until(due_at);
+        } else {
+            self.waits[node_index(node)].length = wait_length;
+            context.ring_alarm(node);
+        }
+        true
+    }
+
+    /// Returns the earliest alarm that may ring. It also ends the wait for each node that has no such alarm.
+    fn earliest_alarm(&mut self, context: &Context<'_>) -> Option<Candidate> {
+        let mut earliest: Option<Candidate> = None;
         for (node, wait) in (1..).zip(&mut self.waits) {
             let state = &context.nodes[node];
             if let Some(alarm) = state.alarm
-                && let length = wait.length + alarm.due.at.saturating_sub(wait.alarm_set_at)
-                && length <= self.wait_max
+                && let wait_length = wait.length + alarm.due.at.saturating_sub(wait.alarm_set_at)
+                && wait_length <= self.wait_max
                 && state.takes_turns()
                 && self.work.is_pending(node)
             {
-                if earliest.is_none_or(|(due_at, ..)| alarm.due.at < due_at) {
-                    earliest = Some((alarm.due.at, node, length));
+                if earliest.is_none_or(|other| alarm.due.at < other.due_at) {
+                    earliest = Some(Candidate { node, due_at: alarm.due.at, wait_length });
                 }
             } else {
                 self.work.forget(node);
                 wait.length = 0;
             }
         }
-
-        let Some((due_at, node, length)) = earliest else { return false };
-        if due_at > context.timeline.now() {
-            rounds.wait_until(due_at);
-        } else {
-            self.waits[node_index(node)].length = length;
-            context.ring_alarm(node);
-        }
-        true
+        earliest
     }
 }

@@ -1,7 +1,8 @@
-//! Performs the large steps `lead` and `talk`: time passes until the alarm of one node rings, and then the nodes talk.
+//! Performs the steps `lead` and `talk` of a scenario: one node times out, and then the nodes exchange messages.
 //!
-//! That node is the step's *actor*. No other alarm rings by itself meanwhile. A *timeout* rings the alarms of a node
-//! until the node acts, so it also works for a guest that wakes for each tick.
+//! Both are *large steps*, during which no timer (*alarm*) rings by itself, and messages travel in rounds. The node
+//! that the step names is its *actor*. A *timeout* rings the alarms of a node until the node acts, so it also works for
+//! a Raft that wakes for each tick.
 //!
 //! `talk` is one timeout. `lead` makes *attempts* until the actor has won, because voters can refuse a candidate until
 //! time has passed. Once the actor has caught up with their term, each attempt goes further:
@@ -36,8 +37,9 @@ const CATCH_UP_ATTEMPTS_MAX: u32 = 3;
 const ALARMS_MAX: u32 = 2_000;
 /// The time after which a timeout rings no more alarms.
 const DURATION_MAX: Micros = 5_000_000;
-/// The most heartbeats of another leader that are dropped to make it step down. Most Rafts need 10 to 20.
-const HEARTBEATS_MAX: u32 = 24;
+/// The most alarms of one timeout to which the node may react with a message or a sync, if the first reaction is not
+/// enough. For example, most leaders send 10 to 20 heartbeats without a reply before they step down.
+const REACTIONS_MAX: u32 = 24;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Goal {
@@ -84,13 +86,18 @@ impl Timeout {
         rounds: &Rounds,
         disks: &Disks,
     ) -> bool {
+        // Normally the first reaction ends a timeout. There are three exceptions.
         let was_leader = self.role_before == Some(Role::Leader);
         let must_step_down = was_leader && self.node != conversation.actor;
-        // A script can have a timer for each peer. Other guests stop at their first message, as their saved runs do.
-        let owes_heartbeat = was_leader && raft.is_script(self.node) && !has_sent_to_all(conversation, raft, rounds);
+        // A Raft in JavaScript (a script) can have a timer for each peer. For other nodes the first message ends the
+        // timeout, because saved runs depend on that.
+        let has_heartbeats_to_send =
+            was_leader && raft.is_script(self.node) && !has_sent_to_all(conversation, raft, rounds);
         // The timers of a script can also repeat a request, or send a late reply. That is no timeout.
-        let owes_election = !was_leader && raft.waits_for_scripts();
-        let reactions_max = if must_step_down || owes_heartbeat || owes_election { HEARTBEATS_MAX } else { 1 };
+        let must_start_election = !was_leader && raft.waits_for_scripts();
+        let reactions_max =
+            if must_step_down || has_heartbeats_to_send || must_start_election { REACTIONS_MAX } else { 1 };
+
         let may_never_act = disks.is_stalled(self.node) || !raft.is_voter(self.node);
         let alarms_max = if may_never_act { 1 } else { ALARMS_MAX };
 
@@ -156,6 +163,7 @@ impl Timeouts {
         Ok(())
     }
 
+    /// Chooses the nodes that time out in the next attempt. The header lists the three kinds of attempts.
     fn begin_attempt(
         &mut self,
         conversation: &mut Conversation,
@@ -246,7 +254,7 @@ fn has_won(conversation: &Conversation, raft: &RaftView) -> bool {
     raft.leaders().has(conversation.actor) && !raft.is_behind_in_term(conversation.actor, conversation.participants)
 }
 
-/// Waits with some links cut, so that the checkers expect no progress in this time.
+/// Waits with some links cut. Otherwise the liveness check would expect the cluster to make progress in this time.
 fn let_time_pass(
     until: Micros,
     conversation: &Conversation,

@@ -1,11 +1,13 @@
 //! Draws a *walk*: random large steps, such as elections, writes and reboots, until the fault window ends.
 //!
-//! Each step is drawn when the previous one has ended, so it fits the state of the cluster. A walk is a sequence of
-//! short *episodes*. Each uses only a few kinds of steps, because a bug that needs five steps of two kinds is rare
-//! among all kinds (swarm testing). Half of them have a *victim*: a node that is left out, restarted, removed, and sent
-//! old messages.
+//! A *large step* lets one node act, and then chosen nodes exchange messages (*talk*) until they are quiet. Each step
+//! is drawn when the previous one has ended, so it fits the state of the cluster. A walk is a sequence of short
+//! *episodes*. Each uses only a few kinds of steps, because a bug that needs five steps of two kinds is rare among all
+//! kinds (swarm testing). Half of them have a *victim*: a node that is left out, restarted, removed, and sent old
+//! messages.
 //!
-//! No step breaks an assumption of Raft. At most one disk rots, and only in a seed whose members never change.
+//! No step breaks an assumption of Raft. At most one disk is corrupted (*rots*), and only in a seed whose members never
+//! change.
 //!
 //! A change of any weight, or of the order of any two draws, changes the runs of all walks.
 //!
@@ -13,8 +15,8 @@
 //! |---|---|
 //! | `chooser` | draws a single step |
 //! | `interruptions` | draws a few related steps |
-//! | `comeback` | draws the steps that bring an old acknowledgement to a leader |
-//! | `dice` | the random numbers |
+//! | `comeback` | draws a *comeback*: a deposed leader is elected again, and gets an old acknowledgement |
+//! | `dice` | the random numbers: each step has its own generator, from the seed and a *key* |
 
 mod chooser;
 mod comeback;
@@ -47,6 +49,7 @@ const COMEBACK_KEYS: u64 = 1 << 62;
 enum Kind {
     Lead,
     Write,
+    /// A node times out once.
     Timer,
     Read,
     Retry,
@@ -55,11 +58,14 @@ enum Kind {
     Transfer,
     Members,
     Reboot,
+    /// A disk stops completing its syncs, or goes on.
     Stall,
     SyncFails,
     WriteFails,
     Rot,
+    /// A follower gets only a part of a snapshot.
     InterruptSnapshot,
+    /// A node restarts before it has answered a request.
     InterruptRequest,
 }
 
@@ -115,6 +121,7 @@ pub(super) struct Walk {
 
     /// The key of the dice for the next step.
     next_key: u64,
+    /// For the name of each kind, the number of its steps that had an effect.
     counts: Vec<(&'static str, u64)>,
 }
 
@@ -133,7 +140,7 @@ struct Episode {
     victim: NodeSet,
     /// Whether most majorities include the victim. Two may then share only this node, so safety depends on its memory.
     is_victim_pivot: bool,
-    /// The index of its first message among the kept ones.
+    /// The index of its first message among those that are kept for redelivery.
     first_message: usize,
 }
 
@@ -251,8 +258,14 @@ impl Walk {
             kinds.push(Kind::Reboot);
         }
 
+        let mut weighted_kinds = Vec::new();
+        for kind in kinds {
+            let weight = dice.pick(&[1, 2]);
+            weighted_kinds.extend(std::iter::repeat_n(kind, weight));
+        }
+
         Episode {
-            kinds: kinds.into_iter().flat_map(|kind| std::iter::repeat_n(kind, dice.pick(&[1, 2]))).collect(),
+            kinds: weighted_kinds,
             all_talk_eighths: dice.pick(&[0, 0, 2, 5]),
             limit_eighths: dice.pick(&[1, 1, 4]),
             may_keep_leftovers: dice.chance(3, 8),

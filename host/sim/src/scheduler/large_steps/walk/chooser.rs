@@ -1,7 +1,8 @@
 //! Draws one step of a walk, which fits the state of the cluster.
 //!
 //! A *walk* is a sequence of random large steps, in *episodes* that each have a few kinds of steps and perhaps a
-//! *victim* node. In most steps one node acts, and then some nodes *talk* for some rounds of messages.
+//! *victim* node. In most steps one node acts, and then some nodes *talk* for some rounds of messages. The step `calm`
+//! lets the cluster run without faults, so that the checkers can demand progress.
 //!
 //! A function returns `None` if it finds nothing to act on, or if the dice decide against it. The walk then draws
 //! again. Each use of the dice shifts all later ones, so the order of the conditions here is part of every walk.
@@ -233,6 +234,7 @@ impl Chooser<'_> {
     fn draw_reboot(&mut self, node: NodeId) -> Act {
         let write_count = self.disks.unsynced(node).operations().min(LISTED_WRITES_MAX);
         let last_survivor = self.dice.below(write_count + 1);
+        // The writes count from 1 here. `Listed` has a bit for each write that survives.
         let kept = match self.dice.below(8) {
             _ if last_survivor == 0 => Kept::Named(Survive::None),
             0 => Kept::Named(Survive::Torn),
@@ -329,6 +331,7 @@ impl Chooser<'_> {
         talk
     }
 
+    /// Draws the nodes that talk with an actor. The result may lack the actor itself.
     fn draw_peers(&mut self, members: Members, actor: NodeId) -> NodeSet {
         let servers = self.raft.servers();
         let victim = self.walk.episode.victim;
@@ -354,6 +357,7 @@ impl Chooser<'_> {
         }
     }
 
+    /// Adds random voters to `nodes` until they are a quorum. The last draw is unused, but must stay.
     fn grow_to_quorum(&mut self, mut nodes: NodeSet, members: Members) -> NodeSet {
         while let Some(voter) = self.dice.node(members.voting() - nodes)
             && !members.is_quorum(nodes)
@@ -399,6 +403,7 @@ impl Chooser<'_> {
             (concerns_victim, preferred_receivers.has(id.to), prefers_lost && *deliveries == 0)
         };
 
+        // Take the message with the highest rank from a small random sample.
         let up = self.raft.up();
         let sample = (0..pool.len().min(SAMPLE_MAX)).map(|_| self.dice.pick(pool));
         let best = sample.filter(|message| up.has(message.id.to) && message.may_arrive()).max_by_key(rank)?;

@@ -1,7 +1,9 @@
 //! Plans a *comeback*: a leader loses entries, is elected again, and then gets an old acknowledgement of those entries.
 //!
 //! A leader that ignores the term of that reply counts a copy that does not exist. Single random steps almost never
-//! get there. With the leader S1, the *witness* S2 and the *rival* S3:
+//! get there, so a sequence of random steps (a *walk*) can include this fixed plan. Each step names the nodes that
+//! exchange messages in it. With the leader S1, its follower S2 (the *witness*) and the *rival* S3, and each log as the
+//! terms of its entries:
 //!
 //! ```text
 //! step                                              S1            S2            S3      S4, S5

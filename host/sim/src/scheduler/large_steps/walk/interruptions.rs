@@ -1,7 +1,8 @@
 //! Plans steps of a walk that stop something halfway: a snapshot between its parts, or a request before its answer.
 //!
-//! Each function returns the first step, and leaves the others in the walk's list of planned steps. A [`Talk`] says
-//! which nodes exchange messages in a step, and for how many rounds. By default all do, until they are quiet.
+//! A *walk* is a sequence of random steps, and its [`Chooser`] draws the next one. Each function here returns the first
+//! step, and leaves the others in the walk's list of planned steps. A [`Talk`] says which nodes exchange messages in a
+//! step, and for how many rounds. By default all do, until they are quiet.
 
 use super::chooser::Chooser;
 use raftbox_event::NodeId;
@@ -24,6 +25,7 @@ impl Chooser<'_> {
         };
         steps.push(heartbeat(leader, partial_transfer));
 
+        // Something else can happen before the transfer goes on.
         match self.dice.below(4) {
             0 if self.walk.may_crash => steps.push(reboot(member)),
             1 => steps.extend(new_snapshot),
@@ -36,7 +38,7 @@ impl Chooser<'_> {
             _ => {}
         }
 
-        // Only `calm` shows whether the member ever catches up.
+        // Only a time without faults (`calm`) shows whether the member ever catches up.
         steps.push(if self.dice.chance(1, 2) {
             Large::Calm(NodeSet::EMPTY)
         } else {
