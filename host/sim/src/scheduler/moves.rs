@@ -1,8 +1,9 @@
-//! Interprets *moves*: sequences of faults for a cluster of programs that wait for states, not for times.
+//! Interprets *moves*: sequences of faults for a cluster of ordinary servers that wait for states, not for times.
 //!
-//! [`raftbox_scenario::moves`] has the instructions. A [`Runner`] follows one list of them, and returns [`Command`]s for
-//! its owner to perform. It has two owners: the scheduler, for the moves of a run, and the search of `--harm`, for its
-//! recipes.
+//! An example is "cut a follower off, wait until the leader has a snapshot, heal, wait until the follower has installed
+//! it". [`raftbox_scenario::moves`] has the instructions. A [`Runner`] follows one list of them, and returns
+//! [`Command`]s for its owner to perform. One owner is the scheduler, for the moves of a run. The other is the search
+//! of `--harm`, which tries to turn a broken rule of Raft into a failure that a client can see.
 //!
 //! ```text
 //! events ──▶ Servers ──▶ Runner::advance ──▶ Command ──▶ the owner performs it ──▶ more events
@@ -10,9 +11,9 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | `servers` | the state of the servers, from their facts |
+//! | `servers` | the state of the servers, from their own reports |
 //! | `cast` | the servers that a move names |
-//! | `runner` | the place in a move, its actions, and their repair |
+//! | `runner` | the position in a move, its actions, and their repair |
 //! | `requests` | its requests, as orders for the built-in client |
 //! | `waiting` | the states for which it waits |
 

@@ -1,4 +1,8 @@
-//! The *cast* of a move: the servers behind names such as "the leader" and "its successor".
+//! Resolves the names of servers in a *move*: a sequence of faults that waits for states of the cluster.
+//!
+//! The instructions of a move name servers by their part, such as "the leader" or "its successor" ([`Who`]). The
+//! [`Cast`] says which servers play these parts. It is fixed when the move begins, so "the leader" stays the same
+//! server after it has lost its office. Only a few waits change the cast, for example the one for a new leader.
 
 use super::Servers;
 use raftbox_event::NodeId;
@@ -11,9 +15,11 @@ pub struct Cast {
     pub(super) leader: NodeId,
     /// The last index of the leader's log when the move began.
     pub(super) leader_log_end: u64,
+    /// The followers at which the move aims. Mostly that is one.
     pub(super) chosen: NodeSet,
+    /// All voters except the leader.
     pub(super) followers: NodeSet,
-    /// It is the leader until the move has found another one.
+    /// The new leader that the move has waited for. Until then, it is `leader`.
     pub(super) successor: NodeId,
     /// The term of the last leader that the move has found.
     pub(super) term: u64,

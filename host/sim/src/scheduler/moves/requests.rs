@@ -1,4 +1,15 @@
-//! Turns the requests of moves into *orders*, the operations that the built-in client sends on demand.
+//! Chooses the keys and the values for the requests of moves.
+//!
+//! A *move* is a sequence of faults and requests that leads a cluster of ordinary servers into one situation. Its
+//! [`Request`]s are abstract, such as "write each key". Each becomes one or more *orders*: operations that raftbox's
+//! built-in client sends to a chosen server. A request for a single key uses the *current key*. With two keys:
+//!
+//! ```text
+//! request     orders (the letters are new values)
+//! WriteAll    write key 0 = a, write key 1 = b
+//! WriteNext   write key 1 = c                      key 1 is now the current one
+//! Swap        compare-and-set key 1 from c to d
+//! ```
 
 use raftbox_event::{Access, LARGE_VALUES, NodeId, Order};
 use raftbox_scenario::moves::Request;
@@ -7,18 +18,26 @@ use raftbox_scenario::moves::Request;
 /// the next client at 1,000,000. The order of a step has the step's number.
 const FIRST_NUMBER: u32 = 900_000;
 
+/// The last two values that were written to a key.
+#[derive(Clone, Copy, Debug)]
+struct Written {
+    previous: u64,
+    last: u64,
+}
+
 /// The keys and the values of all moves of a run. No value is written twice.
 #[derive(Clone, Debug)]
 pub struct Requests {
-    /// The number of registers, or `None` if the client takes no orders.
+    /// The number of keys, or `None` if the client takes no orders.
     key_count: Option<u32>,
     current_key: u32,
     /// The last value that was sent for the current key.
     current_value: u64,
-    /// For each key, the value of the write before the last one, and that of the last.
-    written_values: Vec<[u64; 2]>,
+    /// Indexed by key.
+    written_values: Vec<Written>,
     /// The value that the next `Swap` will write.
     swap_value: u64,
+    /// The highest values that were handed out. The client pads one from `LARGE_VALUES` to its greatest length.
     last_value: u64,
     last_large_value: u64,
     next_id: u32,
@@ -33,7 +52,7 @@ impl Requests {
             key_count,
             current_key: 0,
             current_value: first_value,
-            written_values: vec![[first_value; 2]; key_count.unwrap_or(0) as usize],
+            written_values: vec![Written { previous: first_value, last: first_value }; key_count.unwrap_or(0) as usize],
             swap_value: first_value + 1,
             last_value: first_value + 1,
             last_large_value: LARGE_VALUES.start,
@@ -43,6 +62,7 @@ impl Requests {
 
     /// Returns the orders for a request to a server.
     pub(super) fn orders(&mut self, request: Request, server: NodeId) -> Vec<Order> {
+        // The client waits longer for these replies, and repeats a read that fails.
         let insists = matches!(request, Request::InsistOnAll | Request::Swap);
         let mut orders = Vec::new();
         for (key, access) in self.accesses(request) {
@@ -52,6 +72,7 @@ impl Requests {
         orders
     }
 
+    /// Returns the operations of a request, each with its key.
     fn accesses(&mut self, request: Request) -> Vec<(u32, Access)> {
         let Some(key_count) = self.key_count else { return Vec::new() };
 
@@ -92,14 +113,16 @@ impl Requests {
         if key == self.current_key {
             self.current_value = value;
         }
-        let [_, last] = self.written_values[key as usize];
-        self.written_values[key as usize] = [last, value];
+        let written = &mut self.written_values[key as usize];
+        *written = Written { previous: written.last, last: value };
         Access::Write(value)
     }
 
+    /// Returns a compare-and-set that should succeed on the current key, and fail on any other.
     fn test_swap(&mut self, key: u32) -> Access {
-        let [overwritten, last] = self.written_values[key as usize];
-        Access::Cas(if key == self.current_key { last } else { overwritten }, self.new_value())
+        let Written { previous, last } = self.written_values[key as usize];
+        let expected = if key == self.current_key { last } else { previous };
+        Access::Cas(expected, self.new_value())
     }
 
     fn new_value(&mut self) -> u64 {

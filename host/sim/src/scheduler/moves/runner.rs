@@ -1,19 +1,34 @@
 //! Follows the instructions of one move, and remembers the faults that it must repair.
+//!
+//! A *move* is a list of instructions for a cluster of ordinary servers. Each is an action, or a wait for a state. The
+//! [`Runner`] changes nothing by itself. Its owner calls [`Runner::advance`] again and again, and performs the
+//! [`Command`]s that it returns:
+//!
+//! ```text
+//! instruction                  results of `advance`              repair for later
+//! pause the leader             Command: pause S1                 resume S1
+//! wait for a new leader        WaitBegins, Waits, Waits, ...
+//! the new leader gets a write  Command: an order for the client
+//! (the end)                    Reached
+//! ```
+//!
+//! The [`Cast`] says which servers the instructions mean. An *order* is a request that raftbox's built-in client sends.
+//! A [`Variation`] can add a second fault or one more request to a move. *Patience* is the time limit of a wait.
 
 use super::requests::Requests;
 use super::waiting::{Context, Outlook, Wait};
 use super::{Cast, Servers};
-use raftbox_event::{Cause, Effect, Endpoint, Event, Lever, MessageName, NodeId, Order};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Lever, MessageName, Order};
 use raftbox_observe::client_line::answer_in;
 use raftbox_observe::members::NodeSet;
-use raftbox_scenario::moves::{Action, Instruction, Request, SecondFault, State, TestRequest, Variation};
+use raftbox_scenario::moves::{Action, Instruction, Request, SecondFault, State, TestRequest, Variation, Who};
 use raftbox_scenario::step::{Act, Damage, Mail, Name, Survive, Syncs, Target};
 use std::collections::VecDeque;
 
 /// One thing that the owner of a [`Runner`] must do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Perform the act of a step. It can have nothing to act on, such as the healing of links that work.
+    /// Start or end a fault, as a step of a scenario does. It may have no effect, such as healing links that work.
     Act(Act),
     /// Give this order to the built-in client.
     Order(Order),
@@ -61,8 +76,12 @@ fn heal_all_links() -> Act {
     Act::Heal(Vec::new(), Vec::new())
 }
 
-fn fill_disk(node: Target, is_full: bool) -> Act {
-    Act::Disk(node, Damage::Fill(is_full))
+fn fill_disk(node: Target) -> Act {
+    Act::Disk(node, Damage::Fill(true))
+}
+
+fn free_disk(node: Target) -> Act {
+    Act::Disk(node, Damage::Fill(false))
 }
 
 fn request_for(request: TestRequest) -> Request {
@@ -91,7 +110,7 @@ impl Runner {
     /// Processes the next event.
     pub fn observe(&mut self, event: &Event<'_>) {
         match *event {
-            // A decision is in the middle of a turn. Each other cause begins one.
+            // A cause is an input that begins a call into a server (a turn), except `Decide`: a fault within a turn.
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(_) => self.answering = NodeSet::EMPTY,
             Event::Effect(Effect::Sent { message, .. }) => {
@@ -158,43 +177,42 @@ impl Runner {
     fn prepare(&mut self, action: Action, servers: &Servers, requests: &mut Requests) {
         let cast = self.cast.clone();
         let targets = |who| cast.servers(who).iter().map(Target::Node);
-        let leader = names(NodeSet::only(cast.leader));
         match action {
             Action::CutOff(who) => self.cut_off(cast.servers(who), servers),
             Action::Heal => self.act(heal_all_links()),
-            Action::HoldReplies(who) => {
-                let senders = names(cast.servers(who));
-                self.fault(Act::Hold(Mail::Links(senders.clone(), leader.clone())), Act::Release(senders, leader));
-            }
-            Action::DeliverReplies(who) => {
-                let senders = names(cast.servers(who));
-                self.act(Act::Heal(senders.clone(), leader.clone()));
-                self.act(Act::Release(senders.clone(), leader.clone()));
-                self.act(Act::Cut(senders, leader));
-            }
+            Action::HoldReplies(who) => self.hold_replies(cast.servers(who)),
+            Action::DeliverReplies(who) => self.deliver_replies(cast.servers(who)),
 
             Action::StallDisk(who) => {
-                targets(who).for_each(|node| self.fault(Act::Stall(Syncs::Of(node)), Act::Complete(Syncs::Of(node))));
+                for node in targets(who) {
+                    self.fault(Act::Stall(Syncs::Of(node)), Act::Complete(Syncs::Of(node)));
+                }
             }
-            Action::CompleteSyncs(who) => targets(who).for_each(|node| self.act(Act::Complete(Syncs::Of(node)))),
+            Action::CompleteSyncs(who) => self.act_on_each(who, &|node| Act::Complete(Syncs::Of(node))),
             Action::FillDisk(who) => {
                 for node in targets(who) {
                     // The latest repair comes first, so the disk has room before the restart.
                     self.repairs.push(Command::Act(Act::Restart(node, None)));
-                    self.fault(fill_disk(node, true), fill_disk(node, false));
+                    self.fault(fill_disk(node), free_disk(node));
                 }
             }
             Action::FreeDisk(who) => {
                 for node in targets(who) {
-                    self.act(fill_disk(node, false));
+                    self.act(free_disk(node));
                     self.act(Act::Restart(node, None));
                 }
             }
-            Action::Pause(who) => targets(who).for_each(|node| self.fault(Act::Pause(node), Act::Resume(node))),
-            Action::Resume(who) => targets(who).for_each(|node| self.act(Act::Resume(node))),
-            // A move can miss only while it waits. No move of `chaos` waits between a crash and its restart.
-            Action::Crash(who) => targets(who).for_each(|node| self.act(Act::Crash(node, None))),
-            Action::Restart(who, survive) => targets(who).for_each(|node| self.act(Act::Restart(node, survive))),
+
+            Action::Pause(who) => {
+                for node in targets(who) {
+                    self.fault(Act::Pause(node), Act::Resume(node));
+                }
+            }
+            Action::Resume(who) => self.act_on_each(who, &Act::Resume),
+            // A crash needs no repair: a move can miss only while it waits, and none of `chaos` waits before the
+            // restart.
+            Action::Crash(who) => self.act_on_each(who, &|node| Act::Crash(node, None)),
+            Action::Restart(who, survive) => self.act_on_each(who, &|node| Act::Restart(node, survive)),
             Action::LoseUnsynced(who) => {
                 for node in targets(who) {
                     self.act(Act::Crash(node, None));
@@ -203,11 +221,14 @@ impl Runner {
                 }
             }
 
+            // A lever is an action of the Raft library inside a server.
             Action::Pull(who, lever @ Lever::Stall(work)) => {
-                targets(who).for_each(|node| self.fault(Act::Pull(node, lever), Act::Pull(node, Lever::Resume(work))));
+                for node in targets(who) {
+                    self.fault(Act::Pull(node, lever), Act::Pull(node, Lever::Resume(work)));
+                }
             }
-            Action::Pull(who, lever) => targets(who).for_each(|node| self.act(Act::Pull(node, lever))),
-            Action::TransferTo(who) => cast.servers(who).iter().for_each(|node| self.transfer_to(node, servers)),
+            Action::Pull(who, lever) => self.act_on_each(who, &|node| Act::Pull(node, lever)),
+            Action::TransferTo(who) => self.transfer_to(cast.servers(who), servers),
 
             Action::HoldClients => {
                 self.commands.push_back(Command::HoldClients(true));
@@ -220,7 +241,11 @@ impl Runner {
                     self.send(cast.servers(who), request_for(request), requests);
                 }
             }
-            Action::Disturb(who) => targets(who).for_each(|node| self.disturb(node)),
+            Action::Disturb(who) => {
+                for node in targets(who) {
+                    self.disturb(node);
+                }
+            }
         }
     }
 
@@ -247,6 +272,13 @@ impl Runner {
         self.commands.push_back(Command::Act(act));
     }
 
+    fn act_on_each(&mut self, who: Who, act: &dyn Fn(Target) -> Act) {
+        for node in self.cast.servers(who).iter() {
+            self.act(act(Target::Node(node)));
+        }
+    }
+
+    /// Queues an act, and notes the one that undoes it.
     fn fault(&mut self, act: Act, repair: Act) {
         self.act(act);
         self.repairs.push(Command::Act(repair));
@@ -260,8 +292,25 @@ impl Runner {
         }
     }
 
-    fn transfer_to(&mut self, successor: NodeId, servers: &Servers) {
-        if let Some(leader) = servers.leader().filter(|leader| *leader != successor) {
+    /// Keeps the packets from these servers to the leader from arriving.
+    fn hold_replies(&mut self, senders: NodeSet) {
+        let senders = names(senders);
+        let leader = names(NodeSet::only(self.cast.leader));
+        self.fault(Act::Hold(Mail::Links(senders.clone(), leader.clone())), Act::Release(senders, leader));
+    }
+
+    /// Delivers the held packets. Their links are cut, and work only for this moment.
+    fn deliver_replies(&mut self, senders: NodeSet) {
+        let senders = names(senders);
+        let leader = names(NodeSet::only(self.cast.leader));
+        self.act(Act::Heal(senders.clone(), leader.clone()));
+        self.act(Act::Release(senders.clone(), leader.clone()));
+        self.act(Act::Cut(senders, leader));
+    }
+
+    fn transfer_to(&mut self, successors: NodeSet, servers: &Servers) {
+        let Some(leader) = servers.leader() else { return };
+        for successor in successors.iter().filter(|successor| *successor != leader) {
             self.act(Act::Pull(Target::Node(leader), Lever::Transfer(successor)));
         }
     }

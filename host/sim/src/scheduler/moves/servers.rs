@@ -1,6 +1,10 @@
-//! The state of the servers of a cluster of programs, as moves and levers need it.
+//! Tracks the state of the servers in a cluster of ordinary programs, for the faults that depend on that state.
 //!
-//! Roles and logs come from *facts*: the reports of a tap in the servers' Raft library, or lines that they print.
+//! Those are *moves*, sequences of faults that wait for states such as "a new leader is elected", and *levers*, which
+//! make a server's Raft library take a snapshot, transfer its leadership, or stall some work.
+//!
+//! The scheduler cannot look into a server. Roles and logs come from *facts*: the lines that a server prints, or the
+//! reports of a *tap*, which is the code that raftbox adds to a known Raft library.
 
 use raftbox_abi::note::Role;
 use raftbox_event::{Cause, Effect, Event, Input, Lever, NodeId, Operation, node_index};
@@ -16,10 +20,11 @@ use raftbox_scenario::Scenario;
 pub(crate) struct Machine {
     /// The ID of its first Raft node, once that has started.
     pub(crate) id: Option<String>,
+    /// The levers that its library has.
     pub(crate) levers: Levers,
     /// The number of its syncs under way.
     pub(super) open_syncs: u32,
-    /// Whether its work has run into the last stall of a lever.
+    /// Whether some work is waiting because of the last lever that stalls work.
     pub(super) is_stalled: bool,
     /// Whether it has taken a snapshot since the last lever that asked for one.
     pub(super) has_snapshot: bool,
@@ -64,6 +69,7 @@ pub struct Servers {
     nodes: Nodes,
     machines: Vec<Machine>,
     group: NodeSet,
+    /// Which servers are voters, learners or no members.
     roster: Roster,
     has_apply_facts: bool,
 }
@@ -145,7 +151,7 @@ impl Servers {
         let follows = |id| self.node(id).role == Some(Role::Follower) && self.node(id).term == *term;
 
         let is_steady = log.term(*commit) == *term && self.voters().iter().all(|id| id == leader || follows(id));
-        is_steady.then_some(leader)
+        if is_steady { Some(leader) } else { None }
     }
 
     /// Whether any server has reported an entry that it applies.

@@ -1,5 +1,9 @@
 //! Decides whether the state for which a move waits is true.
 //!
+//! A *move* is a sequence of faults for a cluster of ordinary servers, with waits between them. [`State`] lists and
+//! explains the states. They name servers by their part in the move, such as "the leader" or "its successor", and the
+//! [`Cast`] resolves these names. A wait can also change the cast: `Elected` makes the new leader the successor.
+//!
 //! Some states compare with the beginning of their wait, such as "it has a new entry". A [`Wait`] keeps what they need:
 //! a few numbers from that moment, and the events since.
 
@@ -28,21 +32,25 @@ impl From<bool> for Outlook {
 
 /// One server since the beginning of a wait.
 #[derive(Clone, Debug, Default)]
-struct Since {
-    /// The last index of its log at that moment, its commit index, and its last applied index.
-    first_log_end: u64,
-    first_commit: u64,
-    first_applied: u64,
-    has_installed: bool,
+struct ServerSince {
+    // Its last log index, commit index and applied index when the wait began.
+    initial_log_end: u64,
+    initial_commit: u64,
+    initial_applied: u64,
+
+    has_installed_snapshot: bool,
+    /// Whether a packet with data has arrived that a client has sent during the wait.
     has_request: bool,
     ended_syncs: u32,
 }
 
 /// The things outside the servers that a state can depend on.
 pub(super) struct Context<'a> {
-    /// The servers that have sent a client something in the last turn.
+    /// The servers that have sent a client something in reaction to the last input.
     pub(super) answering: NodeSet,
+    /// The number of the move's requests that have no answer yet.
     pub(super) open_orders: usize,
+    /// Whether the time limit of the wait has passed.
     pub(super) is_patience_over: bool,
     /// Whether a message waits at the end of its link.
     pub(super) is_held: &'a dyn Fn(MessageName) -> bool,
@@ -52,10 +60,10 @@ pub(super) struct Context<'a> {
 #[derive(Clone, Debug)]
 pub(super) struct Wait {
     pub(super) state: State,
-    servers: Vec<Since>,
+    servers: Vec<ServerSince>,
     /// The highest commit index at its beginning.
-    first_commit: u64,
-    first_open_orders: usize,
+    initial_commit: u64,
+    initial_open_orders: usize,
     /// The packets with data that were sent since.
     packets: Vec<MessageName>,
 }
@@ -64,18 +72,18 @@ impl Wait {
     pub(super) fn begin(state: State, servers: &Servers, open_orders: usize) -> Self {
         let since = |id| {
             let node = servers.node(id);
-            Since {
-                first_log_end: node.log.last(),
-                first_commit: node.commit,
-                first_applied: node.applied,
-                ..Since::default()
+            ServerSince {
+                initial_log_end: node.log.last(),
+                initial_commit: node.commit,
+                initial_applied: node.applied,
+                ..ServerSince::default()
             }
         };
         Self {
             state,
             servers: servers.all().iter().map(since).collect(),
-            first_commit: servers.highest(servers.running(), |node| node.commit),
-            first_open_orders: open_orders,
+            initial_commit: servers.highest(servers.running(), |node| node.commit),
+            initial_open_orders: open_orders,
             packets: Vec::new(),
         }
     }
@@ -90,8 +98,10 @@ impl Wait {
         }
 
         let Some(since) = event.node().and_then(|node| self.servers.get_mut(node_index(node))) else { return };
-        match (event, facts::text(event).and_then(|(_, text)| facts::kind_of(text))) {
-            (_, Some("install")) => since.has_installed = true,
+        // A fact is a report of the server about its Raft.
+        let kind_of_fact = facts::text(event).and_then(|(_, text)| facts::kind_of(text));
+        match (event, kind_of_fact) {
+            (_, Some("install")) => since.has_installed_snapshot = true,
             (Event::Cause(Cause::Synced { .. }), _) => since.ended_syncs += 1,
             (Event::Cause(Cause::Deliver { message, .. }), _) => {
                 since.has_request |= matches!(message.from, Endpoint::Client(_)) && self.packets.contains(message);
@@ -100,36 +110,38 @@ impl Wait {
         }
     }
 
-    fn since(&self, id: NodeId) -> &Since {
+    fn since(&self, id: NodeId) -> &ServerSince {
         &self.servers[node_index(id)]
     }
 
     /// Looks at the state. If that finds a server, it joins the cast.
     pub(super) fn check(&self, servers: &Servers, cast: &mut Cast, context: &Context<'_>) -> Outlook {
-        let each = |who: Who, is_true: &dyn Fn(NodeId) -> bool| Outlook::from(cast.servers(who).iter().all(is_true));
+        let for_all = |who: Who, is_true: &dyn Fn(NodeId) -> bool| Outlook::from(cast.servers(who).iter().all(is_true));
         let is_idle = |id| servers.machine(id).open_syncs == 0;
         match self.state {
             State::Elected => find_successor(servers, cast).into(),
-            State::Leads(who) => each(who, &|id| servers.leader() == Some(id)),
-            State::Campaign => choose_voters(servers, cast).into(),
+            State::Leads(who) => for_all(who, &|id| servers.leader() == Some(id)),
+            State::Campaign => find_campaign(servers, cast).into(),
 
-            State::Appends(who) => each(who, &|id| servers.node(id).log.last() > self.since(id).first_log_end),
-            State::Commits(who) => each(who, &|id| servers.node(id).commit > self.since(id).first_log_end),
-            State::Applies(who) => each(who, &|id| servers.node(id).applied > self.since(cast.leader).first_log_end),
-            State::AppliesMore(who) => each(who, &|id| self.has_applied_more(id, servers)),
-            State::CaughtUp(who) => each(who, &|id| self.has_caught_up(id, servers)),
-            State::Installs(who) => each(who, &|id| self.since(id).has_installed),
+            State::Appends(who) => for_all(who, &|id| servers.node(id).log.last() > self.since(id).initial_log_end),
+            State::Commits(who) => for_all(who, &|id| servers.node(id).commit > self.since(id).initial_log_end),
+            State::Applies(who) => {
+                for_all(who, &|id| servers.node(id).applied > self.since(cast.leader).initial_log_end)
+            }
+            State::AppliesMore(who) => for_all(who, &|id| self.has_applied_more(id, servers)),
+            State::CaughtUp(who) => for_all(who, &|id| self.has_caught_up(id, servers)),
+            State::Installs(who) => for_all(who, &|id| self.since(id).has_installed_snapshot),
 
-            State::Syncs(who, count) => each(who, &|id| is_idle(id) || self.since(id).ended_syncs >= count),
-            State::DiskIsIdle(who) => each(who, &is_idle),
-            State::Waits(who) => each(who, &|id| servers.machine(id).is_stalled),
-            State::HasSnapshot(who) => each(who, &|id| servers.machine(id).has_snapshot),
+            State::Syncs(who, count) => for_all(who, &|id| is_idle(id) || self.since(id).ended_syncs >= count),
+            State::DiskIsIdle(who) => for_all(who, &is_idle),
+            State::Waits(who) => for_all(who, &|id| servers.machine(id).is_stalled),
+            State::HasSnapshot(who) => for_all(who, &|id| servers.machine(id).has_snapshot),
 
-            State::ReplyIsHeld(who) => each(who, &|id| self.has_held_packet(id, cast.leader, context)),
-            State::GetsRequest(who) => each(who, &|id| self.since(id).has_request),
-            State::Answers(who) => each(who, &|id| context.answering.has(id)),
+            State::ReplyIsHeld(who) => for_all(who, &|id| self.has_held_packet(id, cast.leader, context)),
+            State::GetsRequest(who) => for_all(who, &|id| self.since(id).has_request),
+            State::Answers(who) => for_all(who, &|id| context.answering.has(id)),
             State::RequestsEnd => (context.open_orders == 0).into(),
-            State::RequestEnds => (context.open_orders < self.first_open_orders.max(1)).into(),
+            State::RequestEnds => (context.open_orders < self.initial_open_orders.max(1)).into(),
             State::Forwarded if context.open_orders == 0 => Outlook::Never,
             State::Forwarded => servers.machine(cast.leader).is_stalled.into(),
             State::LongTime => context.is_patience_over.into(),
@@ -146,13 +158,13 @@ impl Wait {
 
     fn has_applied_more(&self, id: NodeId, servers: &Servers) -> bool {
         let node = servers.node(id);
-        !node.state.is_up() || node.applied > self.since(id).first_applied
+        !node.state.is_up() || node.applied > self.since(id).initial_applied
     }
 
     fn has_caught_up(&self, id: NodeId, servers: &Servers) -> bool {
         let node = servers.node(id);
         let Some(leader) = servers.leader() else { return false };
-        node.role.is_some() && node.term == servers.node(leader).term && node.commit >= self.first_commit
+        node.role.is_some() && node.term == servers.node(leader).term && node.commit >= self.initial_commit
     }
 
     fn has_held_packet(&self, from: NodeId, to: NodeId, context: &Context<'_>) -> bool {
@@ -161,19 +173,23 @@ impl Wait {
     }
 
     /// Whether the followers have committed some entries of the first leader that they lacked.
+    ///
+    /// The goal is `3 + more` entries beyond their longest log, but it stays two entries before the end of the
+    /// leader's. If their logs ended at 10 and the leader's at 20, then `more = 1` waits for the commit index 14.
     fn are_old_entries_committed(&self, more: u64, servers: &Servers, cast: &Cast) -> bool {
-        let shared = cast.followers.iter().map(|id| self.since(id).first_log_end).max().unwrap_or(0);
+        let shared_end = cast.followers.iter().map(|id| self.since(id).initial_log_end).max().unwrap_or(0);
 
         // A follower learns of a commit with the next entries, which must be old ones too.
-        let last_old_entry = self.since(cast.leader).first_log_end;
-        let wanted = (shared + 3 + more).min(last_old_entry.saturating_sub(2)).max(shared + 1);
+        let last_old_entry = self.since(cast.leader).initial_log_end;
+        let wanted = (shared_end + 3 + more).min(last_old_entry.saturating_sub(2)).max(shared_end + 1);
         servers.highest(cast.followers, |node| node.commit) >= wanted
     }
 
+    /// Whether the successor leads again, and knows of all commits that any follower knew when the wait began.
     fn has_successor_returned(&self, servers: &Servers, cast: &mut Cast) -> bool {
         let successor = servers.node(cast.successor);
-        let applied = cast.followers.iter().map(|id| self.since(id).first_commit).max().unwrap_or(0);
-        let has_returned = successor.role == Some(Role::Leader) && successor.commit >= applied;
+        let known_commit = cast.followers.iter().map(|id| self.since(id).initial_commit).max().unwrap_or(0);
+        let has_returned = successor.role == Some(Role::Leader) && successor.commit >= known_commit;
         if has_returned {
             cast.term = successor.term;
         }
@@ -181,6 +197,7 @@ impl Wait {
     }
 }
 
+/// Whether a server leads a later term than that of the cast. It becomes the successor.
 fn find_successor(servers: &Servers, cast: &mut Cast) -> bool {
     let Some(leader) = servers.leader().filter(|leader| servers.node(*leader).term > cast.term) else { return false };
     cast.successor = leader;
@@ -188,7 +205,8 @@ fn find_successor(servers: &Servers, cast: &mut Cast) -> bool {
     true
 }
 
-fn choose_voters(servers: &Servers, cast: &mut Cast) -> bool {
+/// Whether a server is a candidate. Its possible voters, except the old leader, become the chosen servers.
+fn find_campaign(servers: &Servers, cast: &mut Cast) -> bool {
     let running = servers.running();
     let Some(candidate) = running.iter().find(|id| servers.node(*id).role == Some(Role::Candidate)) else {
         return false;
@@ -197,7 +215,9 @@ fn choose_voters(servers: &Servers, cast: &mut Cast) -> bool {
     true
 }
 
-/// The cast keeps its term, which is that of the overtaken successor.
+/// Whether a server other than the successor has committed more than two entries beyond the first leader's log.
+///
+/// That server becomes the successor. The cast keeps its term, which is that of the overtaken one.
 fn find_overtaker(servers: &Servers, cast: &mut Cast) -> bool {
     let others = servers.running() - NodeSet::only(cast.successor);
     let Some(overtaker) = others.iter().find(|id| servers.node(*id).commit > cast.leader_log_end + 2) else {
