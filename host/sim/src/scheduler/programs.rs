@@ -9,16 +9,16 @@
 //! | `failpoints` | switches the programs' failpoints on and off, and kills servers there |
 //! | `replicas` | finds the servers that have not caught up |
 //! | `operator` | the simulated administrator, which changes, replaces and upgrades servers |
-//! | `direction` | passes steps to the next three, which share the state of the servers |
+//! | `server_control` | passes steps to the next three, which share the state of the servers |
 //! | `levers`, `orders`, `move_queue` | the actions of Raft libraries, requests at chosen servers, and moves |
 
-mod direction;
 mod failpoints;
 mod levers;
 mod move_queue;
 mod operator;
 mod orders;
 mod replicas;
+mod server_control;
 mod starts;
 
 use super::disks::Disks;
@@ -28,7 +28,6 @@ use super::step_list::{StepId, StepList, StepResult, Targets};
 use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
 use crate::scheduler::queue::Item;
-pub(super) use direction::Direction;
 use failpoints::Failpoints;
 use operator::{Assignment, Context, Operator};
 use raftbox_event::{Micros, NodeId, Operation, is_server};
@@ -37,6 +36,7 @@ use raftbox_observe::roster::Roster;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::step::Act;
 use replicas::Replicas;
+pub(super) use server_control::ServerControl;
 use starts::Starts;
 
 /// The page only opens recorded runs of programs, and never runs them. Checks of this let its build leave the code out.
@@ -58,7 +58,7 @@ pub(super) struct Programs {
     replicas: Option<Box<Replicas>>,
     rot_files: Option<Box<RotFiles>>,
     operator: Option<Box<Operator>>,
-    direction: Option<Box<Direction>>,
+    server_control: Option<Box<ServerControl>>,
     /// Whether the run ends with a census of its servers.
     has_census: bool,
     /// Whether the fault window has ended.
@@ -76,7 +76,7 @@ impl Programs {
             replicas: Replicas::new(scenario),
             rot_files: RotFiles::new(scenario),
             operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
-            direction: Direction::new(scenario, step_list),
+            server_control: ServerControl::new(scenario, step_list),
             has_census: !quirks.has_no_census,
             is_healed: false,
         }
@@ -121,8 +121,8 @@ impl Programs {
         if let Some(operator) = &mut self.operator {
             operator.observe(observed, timeline);
         }
-        if let Some(direction) = &mut self.direction {
-            direction.observe(observed, step_list);
+        if let Some(control) = &mut self.server_control {
+            control.observe(observed, step_list);
         }
     }
 
@@ -239,12 +239,12 @@ impl Programs {
     // Levers, orders and moves.
 
     #[inline]
-    pub(super) fn has_direction(&self) -> bool {
-        CAN_RUN && self.direction.is_some()
+    pub(super) fn has_server_control(&self) -> bool {
+        CAN_RUN && self.server_control.is_some()
     }
 
-    pub(super) fn direction_mut(&mut self) -> Option<&mut Direction> {
-        if CAN_RUN { self.direction.as_deref_mut() } else { None }
+    pub(super) fn server_control_mut(&mut self) -> Option<&mut ServerControl> {
+        if CAN_RUN { self.server_control.as_deref_mut() } else { None }
     }
 
     // The end.
@@ -263,8 +263,8 @@ impl Programs {
         if let Some(operator) = self.operator_mut() {
             operator.drop_pending_tasks(step_list, timeline);
         }
-        if let Some(direction) = self.direction_mut() {
-            direction.end_run(step_list);
+        if let Some(control) = self.server_control_mut() {
+            control.end_run(step_list);
         }
     }
 
@@ -273,8 +273,8 @@ impl Programs {
         if let Some(operator) = self.operator_mut() {
             operator.end_fault_window(step_list, timeline);
         }
-        if let Some(direction) = self.direction_mut() {
-            direction.end_fault_window(step_list, timeline);
+        if let Some(control) = self.server_control_mut() {
+            control.end_fault_window(step_list, timeline);
         }
     }
 

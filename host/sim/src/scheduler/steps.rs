@@ -1,15 +1,19 @@
 //! Passes each step to the part of the scheduler that performs it.
 //!
 //! A *step* is one instruction of a scenario, of a random fault or of a person, such as "crash the leader at 2 s". Its
-//! *act* makes causes ready on the timeline, or changes a later event. If there is nothing to act on, the part returns
-//! the reason, and the step's author gets a remark. A new verb needs an arm in [`Scheduler::dispatch`].
+//! *act* puts *causes*, the inputs of the simulated world, on the timeline, or it changes a later event. If there is
+//! nothing to act on, the part returns the reason, and the step's author gets a remark. A new verb needs an arm in
+//! [`Scheduler::dispatch`].
 //!
 //! A *large step*, such as "S2 becomes the leader", takes many events. Meanwhile it *holds* the cluster: messages,
 //! alarms and clients wait for it. `dispatch` only queues such a step, and [`Scheduler::advance_large_steps`] drives
 //! it.
+//!
+//! Random faults happen in the first part of a run, the *fault window*. Then the cluster is *healed*, and a last client
+//! reads every key (the *audit*). *Programs* are ordinary servers, as opposed to Rafts that are written for raftbox.
 
 use super::large_steps::{Context, Directive};
-use super::programs::Direction;
+use super::programs::ServerControl;
 use super::remarks::Origin;
 use super::step_list::{Position, StepId, StepResult, Targets, require};
 use super::{Scheduler, links};
@@ -131,8 +135,8 @@ impl Scheduler {
             Act::FailCall(target, call, nth) => disks.fail_call(node(target), *call, *nth, timeline),
 
             // Requests. In a cluster of programs, they go to the operator, to a lever or to the built-in client.
-            _ if let Some(direction) = programs.direction_mut().filter(|_| Direction::performs(act)) => {
-                direction.perform(step, act, targets, nodes, timeline)?;
+            _ if let Some(control) = programs.server_control_mut().filter(|_| ServerControl::performs(act)) => {
+                control.perform(step, act, targets, nodes, timeline)?;
             }
             Act::Pull(..) | Act::Move { .. } => return Err("only programs take this step".into()),
             Act::Request(client, request, target) if !nodes.are_programs() => {
@@ -182,8 +186,8 @@ impl Scheduler {
     #[inline(never)]
     pub(super) fn advance_moves(&mut self) -> bool {
         let Self { timeline, step_list, nodes, messages, programs, .. } = self;
-        let Some(direction) = programs.direction_mut() else { return false };
-        let Some((step, act)) = direction.advance_moves(&|name| messages.is_held(name), nodes, step_list, timeline)
+        let Some(control) = programs.server_control_mut() else { return false };
+        let Some((step, act)) = control.advance_moves(&|name| messages.is_held(name), nodes, step_list, timeline)
         else {
             return timeline.has_ready();
         };

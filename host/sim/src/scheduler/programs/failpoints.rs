@@ -1,4 +1,4 @@
-//! The random fault `sites` for programs.
+//! The random fault `sites` for *programs*, the ordinary servers on simulated machines.
 //!
 //! A *failpoint*, or *site*, is a place in a program's code that asks the host whether something should go wrong there.
 //! The world's injector decides whether it *fires*. This file switches that on for the time of the random faults. It
@@ -56,7 +56,7 @@ impl Failpoints {
             timeline.inject(Injection::Sites(setting));
         }
 
-        // This cause records that a failpoint has fired.
+        // This event records that a failpoint has fired.
         if let Event::Cause(Cause::Decide { node, decision: Decision::Chance { site }, .. }) = *observed.event {
             let mut draw = Draw::new(self.seed, Concern::Site, [site.into(), node.into(), observed.at]);
             if draw.happens(KILL_RATE) && self.killable_servers.contains(&node) {

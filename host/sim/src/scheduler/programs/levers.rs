@@ -1,18 +1,23 @@
-//! Pulls *levers*: the actions of the Raft library inside a server, which its tap performs.
+//! Pulls *levers*: makes the Raft library inside an ordinary server act, because a step of the scenario says so.
+//!
+//! A [`Lever`] takes a snapshot, transfers the leadership, or stalls and resumes some [`Work`], such as applying
+//! entries. The *tap*, code that raftbox adds to a known Raft library, performs it inside the server. This file checks
+//! that the lever can work now, and puts it on the timeline as an event. An error is the reason why the step is
+//! ignored.
 
 use crate::scheduler::moves::Servers;
 use crate::scheduler::step_list::{StepResult, require};
 use crate::scheduler::timeline::Timeline;
 use raftbox_event::{Cause, Event, Lever, NodeId, Operation, Work};
 
-/// The stalls in force.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Levers {
+    /// The work that is stalled now, with its server.
     stalls: Vec<(NodeId, Work)>,
 }
 
 impl Levers {
-    /// A stall ends with the boot of its server.
+    /// Forgets the stalls of a server that restarts.
     pub(super) fn observe(&mut self, event: &Event<'_>) {
         if let Event::Cause(Cause::Boot { node, .. }) = event {
             self.stalls.retain(|(stalled, _)| stalled != node);
@@ -37,6 +42,7 @@ impl Levers {
             return Err(format!("the Raft library of S{node} has no such lever"));
         }
 
+        // A transfer names its target by the ID that the library uses. Other levers have none.
         let mut successor_id = "";
         match lever {
             Lever::Snapshot | Lever::Compact => {}
@@ -54,6 +60,7 @@ impl Levers {
                 self.stalls.retain(|stall| *stall != (node, work));
             }
         }
+
         timeline.apply(Operation::Pulls(lever, successor_id).on(node));
         Ok(())
     }

@@ -1,7 +1,10 @@
-//! The moves of a run. One runs at a time, and the others wait for it in the order of their steps.
+//! Runs the moves of a run, one at a time, in the order of their steps.
 //!
-//! A move first waits for a steady cluster, which gives it its cast. It then follows its instructions. Each of these
-//! waits has the move's *patience*. When the move has reached its situation or has missed it, its faults are repaired.
+//! A *move* is a sequence of faults that leads a cluster of ordinary servers into one situation, and waits for states
+//! on the way. It first waits for a steady leader, and then chooses its servers (its [`Cast`]). A [`Runner`] then
+//! follows its instructions. Each wait has a time limit, the move's *patience*. When the move has reached its
+//! situation or has missed it, its faults are repaired. Some moves need a *lever*: an action of the servers' Raft
+//! library, such as a snapshot.
 //!
 //! ```text
 //! queued ──▶ waits for a steady cluster ──▶ runs ──▶ repairs ──▶ the next move
@@ -9,8 +12,9 @@
 //!                 └──▶ its step is ignored
 //! ```
 //!
-//! The move `each-leads` waits for the end of the fault window instead, and then runs once for each voter. It has a
-//! part of `settle` for all of that, so that the clients have the rest for their final operations.
+//! The move `each-leads` is special: it makes each voter the leader in turn, to show that server's data. It waits
+//! until the faults have ended (the cluster is *healed*). It gets only a part of `settle`, the time that the cluster
+//! has to recover, so that the clients have the rest for their final operations.
 
 use crate::scheduler::moves::{Cast, Command, Progress, Requests, Runner, Servers};
 use crate::scheduler::queue::Item;
@@ -23,7 +27,7 @@ use raftbox_scenario::moves::{EACH_LEADS, Instruction, Move, State, Variation};
 use std::collections::VecDeque;
 
 /// `each-leads` may take `settle` divided by this. The built-in client waits for it as long.
-const SHARE_OF_SETTLE: Micros = 4;
+const SETTLE_DIVISOR: Micros = 4;
 
 /// A move that has not begun.
 #[derive(Clone, Copy, Debug)]
@@ -56,8 +60,8 @@ pub(super) struct MoveQueue {
     /// The time after which a move that had to wait is dropped.
     queue_closes_at: Option<Micros>,
     /// The move `each-leads`, if a step has asked for it.
-    last_move: Option<QueuedMove>,
-    time_for_last_move: Micros,
+    each_leads: Option<QueuedMove>,
+    time_for_each_leads: Micros,
     is_healed: bool,
 }
 
@@ -72,15 +76,15 @@ impl MoveQueue {
             repairs: VecDeque::new(),
             requests: Requests::new(scenario.registers_of(1)),
             queue_closes_at: if until == 0 || waits_for_fact { None } else { Some(until) },
-            last_move: None,
-            time_for_last_move: scenario.settle.0 / SHARE_OF_SETTLE,
+            each_leads: None,
+            time_for_each_leads: scenario.settle.0 / SETTLE_DIVISOR,
             is_healed: false,
         }
     }
 
     pub(super) fn add(&mut self, queued: QueuedMove, timeline: &mut Timeline) {
         if *queued.what == EACH_LEADS {
-            self.last_move = Some(queued);
+            self.each_leads = Some(queued);
         } else if matches!(self.phase, Phase::Idle) && self.queued.is_empty() {
             self.await_steady_cluster(queued, timeline);
         } else {
@@ -119,7 +123,8 @@ impl MoveQueue {
                 }
                 &mut Phase::AwaitsSteadyCluster(queued) => {
                     // After the faults, a server that never comes back must not keep the others from their turn.
-                    match if self.is_healed { servers.leader() } else { servers.steady_leader() } {
+                    let leader = if self.is_healed { servers.leader() } else { servers.steady_leader() };
+                    match leader {
                         Some(leader) => self.begin(queued, leader, servers, step_list, timeline),
                         None if is_patience_over => self.ignore(queued, "the cluster had no steady leader", step_list),
                         None => return None,
@@ -155,7 +160,8 @@ impl MoveQueue {
         }
     }
 
-    /// A cluster of programs has no workload, so the item of its timeouts is free. It only makes the time pass.
+    /// Makes sure that the scheduler stops at the deadline. The item does nothing else: it is meant for the simulated
+    /// clients of Raft guests, which this cluster lacks.
     fn wake_at_deadline(&self, timeline: &mut Timeline) {
         timeline.schedule(self.deadline, Item::Timeout(0, 0, 0));
     }
@@ -176,8 +182,9 @@ impl MoveQueue {
         timeline: &mut Timeline,
     ) {
         let followers = servers.voters() - NodeSet::only(leader);
-        let is_kept = followers.has(queued.follower) || self.is_healed;
-        let Some(chosen) = (if is_kept { Some(queued.follower) } else { followers.after(leader) }) else {
+        let keeps_preferred = followers.has(queued.follower) || self.is_healed;
+        let chosen = if keeps_preferred { Some(queued.follower) } else { followers.after(leader) };
+        let Some(chosen) = chosen else {
             return self.ignore(queued, "the cluster has no follower", step_list);
         };
 
@@ -224,19 +231,19 @@ impl MoveQueue {
         self.repairs.retain(|(_, repair)| matches!(repair, Command::HoldClients(_)));
         self.is_healed = true;
 
-        let Some(last_move) = self.last_move.take() else { return };
-        self.deadline = timeline.now() + self.time_for_last_move;
+        let Some(each_leads) = self.each_leads.take() else { return };
+        self.deadline = timeline.now() + self.time_for_each_leads;
         self.wake_at_deadline(timeline);
 
         // The leader comes first, because it needs no transfer.
         let voters = servers.voters();
         let first = servers.leader().unwrap_or(1);
         let (earlier, later): (Vec<_>, Vec<_>) = voters.iter().partition(|voter| *voter < first);
-        self.queued.extend(later.into_iter().chain(earlier).map(|follower| QueuedMove { follower, ..last_move }));
+        self.queued.extend(later.into_iter().chain(earlier).map(|follower| QueuedMove { follower, ..each_leads }));
     }
 
     /// Whether the clients must wait with their final operations, because a turn of `each-leads` is still to come.
-    pub(super) fn has_last_move(&self) -> bool {
+    pub(super) fn has_pending_each_leads(&self) -> bool {
         self.is_healed && !(self.queued.is_empty() && matches!(self.phase, Phase::Idle))
     }
 }

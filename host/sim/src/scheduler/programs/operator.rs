@@ -1,8 +1,8 @@
-//! The operator: a simulated administrator of a cluster of programs. It changes, replaces and upgrades servers.
+//! The operator: a simulated administrator, who adds, removes, replaces and upgrades the ordinary servers of a cluster.
 //!
-//! Steps give it two kinds of work. A *job* concerns one machine, and becomes a list of [`Stage`]s when it begins. Jobs
-//! run one at a time. An *errand* is a single request of any text, and does not wait for jobs. The operator reaches a
-//! server by a *call*: one run of a client program on its own machine.
+//! The steps of a scenario and of random faults give it two kinds of work. A *job* concerns one machine, and becomes a
+//! list of [`Stage`]s when it begins. Jobs run one at a time. A *raw request* is any text for one server, and does not
+//! wait for jobs. The operator reaches a server by a *call*: one run of a client program on its own machine.
 //!
 //! ```text
 //! step    upgrade S2
@@ -13,6 +13,9 @@
 //!
 //! It records its actions as [`Operation`]s, which are events of the run. From these events it updates its *roster*, as
 //! the world and the checkers do. The roster has the *standing* of each server: voter, learner, spare or removed.
+//!
+//! It begins jobs only in the *fault window*, the first part of a run. Then the cluster is *healed*, and the operator
+//! checks that all servers list the same members.
 //!
 //! | file | content |
 //! |---|---|
@@ -33,7 +36,7 @@ use crate::scheduler::nodes::Nodes;
 use crate::scheduler::queue::Item;
 use crate::scheduler::step_list::{StepId, StepList, Targets};
 use crate::scheduler::timeline::Timeline;
-use calls::{Call, Errand};
+use calls::{Call, RawRequest};
 use plan::Job;
 use raftbox_event::{Cause, Change, Event, Micros, NodeId, Operation, SERVERS_MAX, Standing};
 use raftbox_observe::Observed;
@@ -82,7 +85,7 @@ struct PendingJob {
 #[derive(Default)]
 pub(super) struct Assignment {
     jobs: Vec<PendingJob>,
-    errand: Option<Errand>,
+    raw_request: Option<RawRequest>,
 }
 
 impl Assignment {
@@ -100,7 +103,7 @@ impl Assignment {
             Act::Operate(task) => {
                 let server = task.target().map(|target| targets.resolve(target));
                 if let Task::Send(request, _) = task {
-                    assignment.errand = Some(Errand::new(step, request, server));
+                    assignment.raw_request = Some(RawRequest::new(step, request, server));
                 } else if let Some(node) = server
                     && let Some(job) = Job::from_task(task)
                 {
@@ -144,7 +147,7 @@ pub(super) struct Operator {
 
     // Work that has not begun.
     jobs: VecDeque<PendingJob>,
-    errands: VecDeque<Errand>,
+    raw_requests: VecDeque<RawRequest>,
     next_poll_at: Option<Micros>,
 
     // The current job, or the last one.
@@ -159,7 +162,7 @@ pub(super) struct Operator {
     last_called: NodeId,
     /// The last server that it has called during this stage because that server was the leader.
     last_called_leader: Option<NodeId>,
-    /// The earliest time of its next call. Errands do not wait for that.
+    /// The earliest time of its next call. Raw requests do not wait for that.
     next_call_at: Micros,
 
     // The check of the member lists, after the faults.
@@ -230,7 +233,7 @@ impl Operator {
 
     pub(super) fn assign(&mut self, assignment: Assignment, timeline: &mut Timeline) {
         self.jobs.extend(assignment.jobs);
-        self.errands.extend(assignment.errand);
+        self.raw_requests.extend(assignment.raw_request);
         self.poll_after(0, timeline);
     }
 
@@ -238,7 +241,7 @@ impl Operator {
         self.roster.is_busy
             || self.call.is_some()
             || !self.jobs.is_empty()
-            || !self.errands.is_empty()
+            || !self.raw_requests.is_empty()
             || !self.members_to_check(nodes).is_empty()
     }
 
@@ -247,7 +250,8 @@ impl Operator {
         let at = timeline.now() + delay;
         if self.next_poll_at.is_none_or(|scheduled_at| at < scheduled_at) {
             self.next_poll_at = Some(at);
-            // `Item` is released, and can get no new variant. This one is free, because programs have no workload.
+            // `Item` is released, and can get no new variant. This one is meant for the simulated clients of Raft
+            // guests, which this cluster lacks.
             timeline.schedule(at, Item::Ask(0, at));
         }
     }
@@ -261,7 +265,7 @@ impl Operator {
         self.next_poll_at = None;
 
         // At most one action for each poll: the operator must see the events of one before it takes the next.
-        let has_acted = self.kill_overdue_call(context) || self.send_errand(context) || self.advance_jobs(context);
+        let has_acted = self.kill_overdue_call(context) || self.send_raw_request(context) || self.advance_jobs(context);
         if has_acted {
             self.poll_after(1, context.timeline);
         } else if self.has_work(context.nodes) {
@@ -304,10 +308,10 @@ impl Operator {
         self.drop_pending_tasks(step_list, timeline);
     }
 
-    /// Drops the jobs and errands that have not begun, because the fault window or the run is over.
+    /// Drops the jobs and raw requests that have not begun, because the fault window or the run is over.
     pub(super) fn drop_pending_tasks(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
         let mut steps = Vec::from_iter(self.jobs.drain(..).map(|job| job.step));
-        steps.extend(self.errands.drain(..).map(|errand| errand.step));
+        steps.extend(self.raw_requests.drain(..).map(|raw_request| raw_request.step));
         // One step can have a job for each of several machines.
         steps.dedup();
         for step in steps {
@@ -321,13 +325,13 @@ impl Operator {
             self.roster.apply(observed.at, node, operation);
         }
 
-        if let Some((printer, Report::Member { name, standing })) = self.progress.observe(observed.event) {
+        if let Some((reporter, Report::Member { name, standing })) = self.progress.observe(observed.event) {
             let subject = match name {
                 Some(name) => self.host_names.machine(&name).or_else(|| reports::machine_named(&self.roster, &name)),
-                None => Some(printer),
+                None => Some(reporter),
             };
             if let Some(node) = subject {
-                self.observe_report(printer, node, standing, timeline);
+                self.observe_report(reporter, node, standing, timeline);
             }
         }
 
@@ -342,10 +346,10 @@ impl Operator {
         self.observe_call(observed.event, timeline);
     }
 
-    /// Processes a log line of `printer` about the standing of `node`.
-    fn observe_report(&mut self, printer: NodeId, node: NodeId, standing: Standing, timeline: &mut Timeline) {
+    /// Processes a log line of `reporter` about the standing of `node`.
+    fn observe_report(&mut self, reporter: NodeId, node: NodeId, standing: Standing, timeline: &mut Timeline) {
         if !self.config.changes_members() {
-            if let Some((settled, alternative)) = self.reports.add(printer, node, standing) {
+            if let Some((settled, alternative)) = self.reports.add(reporter, node, standing) {
                 timeline.apply(Operation::Stands(settled, alternative).on(node));
             }
             return;

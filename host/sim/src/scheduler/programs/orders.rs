@@ -1,4 +1,8 @@
-//! The step `request` in a cluster of programs: an *order* for the built-in client, and the answer that it expects.
+//! Performs the step `request` of a scenario in a cluster of ordinary servers.
+//!
+//! Such a step says, for example, "C1 reads the key a at S2, and must get 1". Its [`Ask`] has the request in the words
+//! of the scenario. It becomes an [`Order`]: the same request in the form that raftbox's built-in client understands.
+//! The client prints the answer, and [`Orders`] passes it to the list of steps, which checks the expectation.
 
 use crate::scheduler::nodes::Nodes;
 use crate::scheduler::step_list::{StepId, StepList, StepResult};

@@ -2,6 +2,9 @@
 //!
 //! A *call* is one run of a client program on the operator's machine. The request is in its arguments, the reply is its
 //! output, and exit code 0 means success. One call runs at a time. The operator kills a program that takes too long.
+//!
+//! The scenario gives each request as a template, such as `add {node}`. A call has one of three [`Purpose`]s. If a
+//! server refuses a membership change, the operator pauses, and then calls the next member.
 
 use super::stages::Stage;
 use super::{Context, Operator};
@@ -19,21 +22,21 @@ const EXCERPT_MAX: usize = 160;
 /// How long the operator still waits for a reply after the server has ended.
 const GRACE_PERIOD: Micros = 50_000;
 /// The pause after a call, unless it confirms a change or a list, is the timeout divided by this number.
-const PAUSES_IN_TIMEOUT: Micros = 20;
+const PAUSE_DIVISOR: Micros = 20;
 
 /// A request that a step wants sent to a server.
 #[derive(Clone, Debug)]
-pub(super) struct Errand {
+pub(super) struct RawRequest {
     pub(super) step: StepId,
-    request: String,
+    text: String,
     /// The server that the step names. Without one, the operator tries the members until one accepts.
     server: Option<NodeId>,
     refused_by: NodeSet,
 }
 
-impl Errand {
-    pub(super) fn new(step: StepId, request: &str, server: Option<NodeId>) -> Self {
-        Self { step, request: request.into(), server, refused_by: NodeSet::EMPTY }
+impl RawRequest {
+    pub(super) fn new(step: StepId, text: &str, server: Option<NodeId>) -> Self {
+        Self { step, text: text.into(), server, refused_by: NodeSet::EMPTY }
     }
 }
 
@@ -41,7 +44,7 @@ impl Errand {
 pub(super) enum Purpose {
     /// A membership change for the machine of the current job.
     Change(Change),
-    Errand(Errand),
+    RawRequest(RawRequest),
     /// A request for the members that a server knows.
     List,
 }
@@ -136,23 +139,23 @@ impl Operator {
         replace(request, MEMBERS, &Vec::from_iter(names).join(","))
     }
 
-    /// Sends the next errand, or drops it if no server is left to ask. Returns whether it has done either.
-    pub(super) fn send_errand(&mut self, context: &mut Context<'_>) -> bool {
+    /// Sends the next raw request, or drops it if no server is left to ask. Returns whether it has done either.
+    pub(super) fn send_raw_request(&mut self, context: &mut Context<'_>) -> bool {
         if self.call.is_some() {
             return false;
         }
-        let Some(errand) = self.errands.pop_front() else { return false };
+        let Some(request) = self.raw_requests.pop_front() else { return false };
 
-        let candidates = match errand.server {
+        let candidates = match request.server {
             Some(server) => NodeSet::only(server),
             None => self.roster.those(self.group, Server::may_be_member),
         };
-        if let Some(server) = self.choose_server(candidates - errand.refused_by, context) {
-            self.start_call(Purpose::Errand(errand.clone()), server, &errand.request, context);
-        } else if let Some(server) = errand.server {
-            context.step_list.report_ignored(errand.step, &format!("S{server} is not running"));
+        if let Some(server) = self.choose_server(candidates - request.refused_by, context) {
+            self.start_call(Purpose::RawRequest(request.clone()), server, &request.text, context);
+        } else if let Some(server) = request.server {
+            context.step_list.report_ignored(request.step, &format!("S{server} is not running"));
         } else {
-            context.step_list.report_ignored(errand.step, "no server accepted it");
+            context.step_list.report_ignored(request.step, "no server accepted it");
         }
         true
     }
@@ -206,7 +209,7 @@ impl Operator {
         let has_timed_out = deadline.is_none();
         let reply = if has_timed_out { "no reply".into() } else { String::from_utf8_lossy(&output) };
         let short_reply = excerpt(&reply, EXCERPT_MAX);
-        self.next_call_at = timeline.now() + self.call_timeout() / PAUSES_IN_TIMEOUT;
+        self.next_call_at = timeline.now() + self.call_timeout() / PAUSE_DIVISOR;
 
         match purpose {
             Purpose::Change(change) if has_succeeded || (!has_timed_out && self.says_already_done(&reply, change)) => {
@@ -225,11 +228,12 @@ impl Operator {
             Purpose::List if has_succeeded => self.check_list(server, &reply, timeline),
             Purpose::List => timeline.apply(Operation::Refuses(&short_reply).on(server)),
 
-            Purpose::Errand(errand) => {
-                let text = format!("{}: {short_reply}", excerpt(&errand.request, EXCERPT_MAX));
+            Purpose::RawRequest(request) => {
+                let text = format!("{}: {short_reply}", excerpt(&request.text, EXCERPT_MAX));
                 timeline.apply(Operation::Answers(has_succeeded, text.trim_end_matches([':', ' '])).on(server));
-                if !has_succeeded && errand.server.is_none() && !self.is_healed {
-                    self.errands.push_front(Errand { refused_by: errand.refused_by | NodeSet::only(server), ..errand });
+                if !has_succeeded && request.server.is_none() && !self.is_healed {
+                    self.raw_requests
+                        .push_front(RawRequest { refused_by: request.refused_by | NodeSet::only(server), ..request });
                 }
             }
         }

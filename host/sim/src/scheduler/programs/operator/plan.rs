@@ -1,7 +1,16 @@
-//! Turns a job of the operator into stages, in the order that a careful administrator would use.
+//! Turns a job of the operator, a simulated administrator, into [`Stage`]s, in the order that a careful one would use.
 //!
-//! The steps of a file can ask for anything, and shrinking removes some of them. So each job is checked when it begins,
-//! against the *standing* of its server: voter, learner, spare or removed. A machine is *used* if it has ever run.
+//! ```text
+//! job      replace the voter S2 by a server with a new name
+//! stages   remove S2, wait until the others know that, shut it down, wipe its disk, pause,
+//!          install the new server, start it, add it, wait until it has caught up
+//! ```
+//!
+//! The steps of a scenario can ask for anything, and shrinking removes some of them. So each job is checked when it
+//! begins, against the *standing* of its server: voter, learner, spare or removed.
+//!
+//! A machine is *used* if it has ever run. The cluster knows a server by its *number*: that of its machine at first,
+//! and `NUMBER_STEP` more with each new name. A *founder* is one of the first voters.
 
 use super::Operator;
 use super::stages::{Others, Stage};
@@ -34,6 +43,7 @@ impl Job {
 /// The stages of a job, or the reason why the operator ignores it.
 type Planned = Result<Vec<Stage>, String>;
 
+/// Shuts a server down, once most other voters know all earlier changes.
 const SHUT_DOWN: [Stage; 2] = [Stage::Settle(Others::MostVoters), Stage::ShutDown];
 
 impl Operator {
@@ -54,7 +64,8 @@ impl Operator {
             Job::SetStanding(Standing::Removed) => self.plan_removal(node),
             Job::SetStanding(wanted) if standing.is_member() => Ok(vec![self.plan_change(node, change_to(wanted))?]),
             Job::SetStanding(wanted) => {
-                self.plan_join(node, wanted, self.config.replacement_after_removal(), 0, is_used)
+                let downtime = 0;
+                self.plan_join(node, wanted, self.config.replacement_after_removal(), downtime, is_used)
             }
 
             Job::Retire if standing.is_member() => self.plan_retirement(node),
@@ -156,12 +167,13 @@ impl Operator {
         let upgraded_program = self.upgrade_program.filter(is_in_use);
         let starts_as_founder =
             method == Replacement::FoundingFlags && self.founders.has(node) && NodeId::from(number) == node;
-        stages.push(Stage::Record(if starts_as_founder {
+        let installation = if starts_as_founder {
             Operation::Installs { number, joins_as: None, program: upgraded_program }
         } else {
             let first_standing = changes.first().map_or(wanted, |change| change.result());
             Operation::Installs { number, joins_as: Some(first_standing), program: upgraded_program.or(Some(0)) }
-        }));
+        };
+        stages.push(Stage::Record(installation));
 
         // Start it, and make it a member.
         if joining.is_empty() {

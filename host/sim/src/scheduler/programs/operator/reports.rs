@@ -3,6 +3,14 @@
 //! Such a line reports the *standing* of a server: voter, learner, spare or removed. But a server prints old changes
 //! again when it catches up or restarts, and a leader can print one that is never committed. So a standing is *settled*
 //! only when a server reports it about itself, or a majority of the voters reports it. Until then, either is possible.
+//!
+//! ```text
+//! four voters; lines about S4   settled   also possible
+//! S1: removed                   voter     removed
+//! S2: removed                   voter     removed
+//! S3: removed                   removed
+//! S2 restarts: voter            removed   voter
+//! ```
 
 use raftbox_event::{NodeId, Standing};
 use raftbox_observe::members::NodeSet;
@@ -12,7 +20,11 @@ use std::collections::BTreeMap;
 /// Returns the machine of a server. Its number is the last in its name (`10.0.0.3`), or else the first (`3-4711`).
 pub(super) fn machine_named(roster: &Roster, name: &str) -> Option<NodeId> {
     let mut numbers = name.split(|letter: char| !letter.is_ascii_digit()).filter(|digits| !digits.is_empty());
-    [numbers.next_back(), numbers.next()].into_iter().find_map(|digits| roster.machine_of(digits?.parse().ok()?))
+    let last = numbers.next_back();
+    let first = numbers.next();
+
+    let machine_with_number = |digits: Option<&str>| roster.machine_of(digits?.parse().ok()?);
+    machine_with_number(last).or_else(|| machine_with_number(first))
 }
 
 /// The evidence on the standing of one server.
@@ -31,6 +43,7 @@ impl Evidence {
     /// Returns the settled standing, and the reported one that differs most from it.
     fn possible_standings(&self) -> (Standing, Option<Standing>) {
         let others = self.reports.values().copied().filter(|other| *other != self.settled);
+        // Standings are ordered from voter to removed.
         (self.settled, if self.settled.is_member() { others.max() } else { others.min() })
     }
 }
@@ -43,10 +56,10 @@ impl Reports {
         Self(first_standings.into_iter().map(|(node, standing)| (node, Evidence::new(standing))).collect())
     }
 
-    /// Adds a line of `printer` about `node`. Returns the possible standings of `node`, if they have changed.
+    /// Adds a line of `reporter` about `node`. Returns the possible standings of `node`, if they have changed.
     pub(super) fn add(
         &mut self,
-        printer: NodeId,
+        reporter: NodeId,
         node: NodeId,
         standing: Standing,
     ) -> Option<(Standing, Option<Standing>)> {
@@ -54,9 +67,9 @@ impl Reports {
         let evidence = self.0.get_mut(&node)?;
         let before = evidence.possible_standings();
 
-        evidence.reports.insert(printer, standing);
+        evidence.reports.insert(reporter, standing);
         let agreeing = voters.filter(|voter| evidence.reports.get(&voter) == Some(&standing));
-        if standing != evidence.settled && (printer == node || 2 * agreeing.len() > voters.len()) {
+        if standing != evidence.settled && (reporter == node || 2 * agreeing.len() > voters.len()) {
             *evidence = Evidence::new(standing);
         }
 
@@ -75,11 +88,11 @@ mod tests {
     use Standing::{Removed, Voter};
 
     #[test]
-    fn most_voters_or_the_server_itself_settle_its_place_and_an_old_line_casts_doubt_for_a_time() {
+    fn a_majority_or_the_server_itself_settles_a_standing() {
         let mut reports = Reports::new((1..=4).map(|node| (node, Voter)).collect());
-        let mut add = |printer, standing| reports.add(printer, 4, standing);
+        let mut add = |reporter, standing| reports.add(reporter, 4, standing);
         assert_eq!(
-            [1, 2, 3].map(|printer| add(printer, Removed)),
+            [1, 2, 3].map(|reporter| add(reporter, Removed)),
             [Some((Voter, Some(Removed))), None, Some((Removed, None))]
         );
         assert_eq!(

@@ -65,7 +65,7 @@ impl Operator {
             return self.begin_change(change, context);
         }
 
-        let mut state = self.stage_state.take().unwrap_or_else(|| self.new_move_state(context));
+        let mut state = self.stage_state.take().unwrap_or_else(|| self.new_stage_state(context));
         let is_done = self.continue_stage(current_stage, &mut state, context);
         self.stage_state = Some(state);
         is_done
@@ -77,7 +77,7 @@ impl Operator {
         self.last_called_leader = None;
     }
 
-    fn new_move_state(&self, context: &Context<'_>) -> StageState {
+    fn new_stage_state(&self, context: &Context<'_>) -> StageState {
         let boot = context.nodes[self.job_node].boot;
         StageState { since: context.timeline.now(), goal: self.progress.goal(), boot, last_signal: None }
     }
@@ -93,7 +93,7 @@ impl Operator {
             return is_late;
         }
 
-        self.stage_state = Some(self.new_move_state(context));
+        self.stage_state = Some(self.new_stage_state(context));
         context.timeline.apply(Operation::Requests(change).on(self.job_node));
         self.poll_after(1, context.timeline);
         false
@@ -144,6 +144,7 @@ impl Operator {
     /// Returns whether [`Stage::Settle`] is done. If the others still lag behind after the faults, the job ends here.
     fn settle(&mut self, others: Others, state: &StageState, context: &mut Context<'_>) -> bool {
         let sees_progress = self.sees_progress(state);
+        // If the wait matters for safety or can be observed, its time limit counts only from the end of the faults.
         let outlasts_faults = sees_progress || others == Others::AllMembers;
         let patience_from = if outlasts_faults { self.heals_at.max(state.since) } else { state.since };
         let is_late = context.timeline.now() >= patience_from + self.patience();
@@ -153,7 +154,7 @@ impl Operator {
 
         // After the faults, the clients soon stop. Then the old entries are enough, unless there are newer ones.
         let needs_new_entry = !is_late || self.progress.goal() != state.goal;
-        let settled = self.servers_beyond(&state.goal, needs_new_entry.into());
+        let settled = self.servers_beyond(&state.goal, u64::from(needs_new_entry));
         let node = self.job_node;
         let other_machines = self.group - NodeSet::only(node);
         let have_settled = match others {
@@ -203,7 +204,8 @@ impl Operator {
         self.group - self.progress.lags(&goal).map(|lag| lag.node).collect()
     }
 
-    /// Returns an added voter that has applied nothing yet, if a majority would need it after this change.
+    /// Returns an added voter that has applied nothing yet (a *blank* one), if a majority would need it after this
+    /// change.
     fn needed_blank_voter(&self, change: Change) -> Option<NodeId> {
         let goal = self.progress.goal();
         let blank_lags = self.progress.lags(&goal).filter(|lag| lag.has.unwrap_or(0) == 0);

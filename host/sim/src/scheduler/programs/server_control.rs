@@ -1,6 +1,16 @@
-//! The parts that direct servers from inside and through their client: levers, orders and moves.
+//! Performs the steps that control ordinary servers from inside, or through their client.
 //!
-//! They share the state of the [`Servers`]. That costs time for each fact, so a run without such a step has none of this.
+//! A *step* is one instruction of a scenario or of a random fault, and its [`Act`] says what to do. The scheduler
+//! passes three kinds to [`ServerControl`], which has a part for each:
+//!
+//! | kind | meaning | example |
+//! |---|---|---|
+//! | *lever* | an action of the Raft library inside a server | S2 takes a snapshot |
+//! | *order* | a request that raftbox's built-in client sends | read a key at S3 |
+//! | *move* | a sequence of faults that waits for states | cut S2 off until the leader has a snapshot |
+//!
+//! All three depend on the state of the [`Servers`]. Tracking it costs time for each event, so a run without such a
+//! step has no `ServerControl`.
 
 use super::levers::Levers;
 use super::move_queue::{MoveQueue, QueuedMove};
@@ -18,19 +28,19 @@ use raftbox_scenario::step::{Act, Question, Target};
 const CLIENT_OF_MOVES: u32 = 1;
 
 #[derive(Clone, Debug)]
-pub(in crate::scheduler) struct Direction {
+pub(in crate::scheduler) struct ServerControl {
     servers: Servers,
     levers: Levers,
     orders: Orders,
     moves: MoveQueue,
     /// Whether the running move wants the clients to only read.
     move_holds_clients: bool,
-    /// The last state that the clients were told.
+    /// Whether the clients were last told to only read.
     are_clients_held: bool,
 }
 
-impl Direction {
-    /// Whether it performs an act, in a cluster of programs.
+impl ServerControl {
+    /// Whether an act is a lever, an order or a move.
     pub(in crate::scheduler) fn performs(act: &Act) -> bool {
         matches!(act, Act::Pull(..) | Act::Move { .. } | Act::Request(..)) && !act.is_for_operator()
     }
@@ -66,6 +76,7 @@ impl Direction {
         nodes: &Nodes,
         timeline: &mut Timeline,
     ) -> StepResult {
+        // Moves and orders return early. Two kinds of requests are levers.
         let (node, lever) = match *act {
             Act::Move { what, follower, patience, variation } => {
                 let follower = targets.resolve(follower);
@@ -94,7 +105,7 @@ impl Direction {
 
     /// Lets the moves go on. Returns their next act with its step, for the scheduler to perform.
     ///
-    /// If they need no act, but have put causes on the timeline, the scheduler applies those and calls again.
+    /// If they need no act, but have put events on the timeline, the scheduler applies those and calls again.
     pub(in crate::scheduler) fn advance_moves(
         &mut self,
         is_held: &dyn Fn(MessageName) -> bool,
@@ -118,8 +129,9 @@ impl Direction {
         None
     }
 
+    /// Tells the built-in client when it must begin or stop to only read. A write could hide the damage of a move.
     fn inform_clients(&mut self, timeline: &mut Timeline) {
-        let are_held = self.move_holds_clients || self.moves.has_last_move();
+        let are_held = self.move_holds_clients || self.moves.has_pending_each_leads();
         if are_held != self.are_clients_held {
             self.are_clients_held = are_held;
             timeline.apply(Operation::HoldsClients(are_held).on(Endpoint::Client(CLIENT_OF_MOVES).program()));
