@@ -11,10 +11,16 @@
 //! ```
 //!
 //! Each fault has its own generator, keyed by its kind and its number. So a new kind shifts no draw of the others.
-//! But it can displace another kind from a burst, unless `Burst::eligible_kinds` leaves it out.
-//! Within one fault, the order of the draws must stay. To add a kind, write a method like `draw_pauses`, and call it at
-//! the end of `draw_schedule`. The mix of a seed has other draws, which a new kind can shift: give it a draw of its own
-//! in `vary_intervals` of [`swarm`](super::swarm).
+//! Within one fault, the order of the draws must stay. To add a kind:
+//!
+//! 1. Write a method like `draw_pauses`, and call it at the end of `draw_schedule`.
+//! 2. Each seed uses only some kinds, at rates of its own: its *mix*. Give the new kind a draw of its own in
+//!    `vary_intervals` of [`swarm`](super::swarm), or it shifts the mix of existing seeds.
+//! 3. A *burst* is a few faults at nearly the same time. The new kind can displace another one there, unless
+//!    `Burst::eligible_kinds` leaves it out.
+//!
+//! Some kinds are only for *guests*, the Raft nodes that are written for raftbox. Others are only for *programs*, the
+//! ordinary servers on simulated machines.
 //!
 //! | file | content |
 //! |---|---|
@@ -25,8 +31,8 @@
 //! | `disks` | stalls, failures and lasting damage |
 //! | `requests` | for guests: leadership transfers, membership changes and snapshots |
 //! | `aimed` | for programs: faults that aim at the leader, at a majority or at a moment |
-//! | `changes` | for programs: the tasks of the operator |
-//! | `levers` | for programs: the actions of their Raft libraries, and moves |
+//! | `changes` | for programs: the tasks of a simulated administrator |
+//! | `levers` | for programs: the actions of their Raft libraries, and sequences of faults that wait for states |
 
 mod aimed;
 mod bursts;
@@ -187,7 +193,8 @@ mod tests {
         };
         let mut with_kills = 0;
         for seed in 0..20 {
-            let (before, after) = (steps("", seed), steps("faults.kill = { every = '2s', lasts = '1s' }", seed));
+            let before = steps("", seed);
+            let after = steps("faults.kill = { every = '2s', lasts = '1s' }", seed);
             assert!(before.iter().all(|step| !matches!(step.act, Act::Kill(_))));
 
             // The steps of a kind stand together, between those of the kinds that are drawn before and after it.

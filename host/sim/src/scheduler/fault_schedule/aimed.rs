@@ -1,4 +1,4 @@
-//! Draws the random faults of programs that have an aim.
+//! Draws the random faults for ordinary servers that aim at certain servers or moments.
 //!
 //! | kind | aim |
 //! |---|---|
@@ -8,8 +8,9 @@
 //! | `rare` | the moment after a rare action of a server |
 //! | `after` | the moment after a server prints a line |
 //!
-//! The last two wait for a *fact*, a condition on the run. A step starts to wait for its fact when the previous step
-//! has run. So these faults begin with an extra step at their drawn time, which normally does nothing.
+//! Each fault becomes a few *steps*, like those that a person writes in a scenario. The last two kinds wait for a
+//! *fact*, a condition on the run. A step starts to wait for its fact when the previous step has run. So these faults
+//! begin with an extra step at their drawn time, which normally does nothing.
 
 use super::schedule::{HALF, Schedule, heal_all_links, only, random_crash_point, random_index};
 use raftbox_event::draw::Draw;
@@ -96,11 +97,15 @@ impl Schedule<'_> {
         match draw.below(3) {
             0 if is_allowed(FaultKind::Crash) => {
                 self.act_at(at, Act::Crash(Target::Leader, None));
-                servers.for_each(|node| self.end_at(at + duration, Act::Restart(node, None)));
+                for node in servers {
+                    self.end_at(at + duration, Act::Restart(node, None));
+                }
             }
             1 if is_allowed(FaultKind::Pause) => {
                 self.act_at(at, Act::Pause(Target::Leader));
-                servers.for_each(|node| self.end_at(at + duration, Act::Resume(node)));
+                for node in servers {
+                    self.end_at(at + duration, Act::Resume(node));
+                }
             }
             _ if self.scenario.faults.is_off(FaultKind::Partition) => {}
             _ => {

@@ -3,6 +3,15 @@
 //! Many bugs need a second fault while a node still handles the first one, for example within an election timeout or
 //! within a sync. Faults that are drawn on their own are seconds apart. So a burst adds occurrences to some of the
 //! kinds that a seed has. It has no steps of its own, and changes no other fault.
+//!
+//! The schedule of faults first draws all [`Burst`]s. Each kind of fault then asks each burst for an
+//! [occurrence](Burst::occurrence), and adds its usual steps at that time:
+//!
+//! ```text
+//! burst 1: begins at 4 s, lasts 50 ms, has the kinds pause and crash
+//! pause    at 4.012 s
+//! crash    at 4.037 s
+//! ```
 
 use raftbox_abi::hash;
 use raftbox_event::draw::{Concern, Draw};
@@ -30,7 +39,8 @@ impl Burst {
         kinds.retain(|kind| match kind {
             // The steps of `replace` wait for each other, and take longer than a burst.
             FaultKind::Burst | FaultKind::Replace => false,
-            // A library can lack a lever, and the burst would then be a single fault.
+            // These faults need the help of the servers' Raft library. It can lack that, and the burst would then be a
+            // single fault.
             _ if kind.has_trait(FaultTrait::Lever) && scenario.has_programs() => false,
             _ if kind.has_trait(FaultTrait::Lasting) => !damageable.is_empty(),
             _ => !kind.has_trait(FaultTrait::ProgramsOnly),
@@ -101,9 +111,11 @@ mod tests {
         let with = Scenario::read("a", TEXT, None).unwrap();
         let mut without = with.clone();
         without.faults.burst = None;
-        let (mut close, mut closest) = (0, u64::MAX);
+        let mut close = 0;
+        let mut closest = u64::MAX;
         for seed in 0..20 {
-            let (more, fewer) = (draw(&with, seed), draw(&without, seed));
+            let more = draw(&with, seed);
+            let fewer = draw(&without, seed);
             assert!(fewer.iter().all(|step| more.contains(step)), "seed {seed}");
             let gaps: Vec<u64> = begins(&more).windows(2).map(|pair| pair[1] - pair[0]).collect();
             close += gaps.iter().filter(|gap| **gap <= 200_000).count();

@@ -1,7 +1,8 @@
-//! Draws the random tasks for the operator of programs: changes of the members, replacements and upgrades.
+//! Draws the random tasks for the operator of ordinary servers: changes of the members, replacements and upgrades.
 //!
 //! The *operator* is a simulated administrator, and performs its tasks in their order. So the three kinds are sorted by
-//! time first, and each task is drawn for the members that the earlier ones leave.
+//! time first, and each task is drawn for the members that the earlier ones leave. A task becomes one or more [`Act`]s,
+//! the instructions that a scenario can also have. The *standing* of a server is voter, learner, spare or removed.
 
 use super::requests::membership_change;
 use super::schedule::{Schedule, heal_all_links, random_index};

@@ -1,6 +1,12 @@
-//! Draws the random faults of programs that act inside their Raft library, and their moves.
+//! Draws two sorts of random faults for clusters of ordinary servers: levers and moves.
 //!
-//! A seed draws them without knowing the library. If its tap lacks a lever, the step is ignored.
+//! A [`Lever`] makes the Raft library inside a server act: it transfers the leadership, takes a snapshot, or stalls
+//! some work. A seed draws levers without knowing the library. If the library lacks one, its step is ignored.
+//!
+//! A [`Move`] is a fixed sequence of faults that waits for states, such as "cut a follower off until the leader has a
+//! snapshot". Its *patience* is the time limit of each wait. A [`Variation`] adds a request or a second fault to it.
+//!
+//! [`Schedule::recur`] calls its closure for each occurrence of a kind of fault, with a time and a generator.
 
 use super::schedule::{HALF, Schedule, random_call_number, random_index};
 use raftbox_event::draw::Draw;
@@ -13,7 +19,7 @@ use raftbox_scenario::{FaultKind, Moves};
 /// The share of snapshots that trim the log. After the others, a restart finds entries that its snapshot has too.
 const TRIMS: Ratio = Ratio { times: 3, of: 4 };
 
-const PLAIN: Variation = Variation { request: None, second_fault: None };
+const NO_VARIATION: Variation = Variation { request: None, second_fault: None };
 
 /// The requests that a move draws from. Only the answer to a compare-and-set depends on the server's data.
 const REQUESTS: [TestRequest; 4] =
@@ -28,6 +34,7 @@ const JUMPS_BACK: Ratio = Ratio { times: 3, of: 4 };
 impl Schedule<'_> {
     pub(super) fn draw_levers(&mut self) {
         let faults = &self.scenario.faults;
+        // For these servers, the scheduler turns a request for a transfer or a compaction into a lever.
         if let Some(spec) = &faults.transfer {
             self.recur(FaultKind::Transfer, spec.every, |schedule, at, draw| {
                 let transfer = Question::Transfer(schedule.random_node(draw));
@@ -61,30 +68,31 @@ impl Schedule<'_> {
     pub(super) fn draw_moves(&mut self) {
         let Some(Moves { every, patience, only, vary }) = &self.scenario.faults.moves else { return };
         let allowed = Vec::from_iter(only.iter().filter_map(|name| Move::named(name).ok()));
-        let act = |what, follower, variation| Act::Move { what, follower, patience: *patience, variation };
+        let move_act = |what, follower, variation| Act::Move { what, follower, patience: *patience, variation };
 
-        // `follower-leads` shows the result of other moves. Alone, it is a move like any other.
-        let mut drawn = allowed.clone();
-        drawn.retain(|what| **what != EACH_LEADS);
-        if drawn.len() > 1 {
-            drawn.retain(|what| **what != FOLLOWER_LEADS);
+        // `follower-leads` elects a follower after another move, to show that follower's data. It is drawn only if it
+        // is the only move.
+        let mut drawable = allowed.clone();
+        drawable.retain(|what| **what != EACH_LEADS);
+        if drawable.len() > 1 {
+            drawable.retain(|what| **what != FOLLOWER_LEADS);
         }
 
         let mut round = Vec::new();
         let mut next_move = |draw: &mut Draw| {
             if round.is_empty() {
-                round.clone_from(&drawn);
+                round.clone_from(&drawable);
             }
             round.swap_remove(random_index(draw, round.len()))
         };
-        if !drawn.is_empty() {
+        if !drawable.is_empty() {
             self.recur(FaultKind::Moves, *every, |schedule, at, draw| {
                 let what: &'static Move = next_move(draw);
                 let follower = schedule.random_target(draw);
-                let variation = if *vary { schedule.random_variation(what, *patience, draw) } else { PLAIN };
-                schedule.act_at(at, act(what, follower, variation));
+                let variation = if *vary { schedule.random_variation(what, *patience, draw) } else { NO_VARIATION };
+                schedule.act_at(at, move_act(what, follower, variation));
                 if what.affects_follower && allowed.contains(&&FOLLOWER_LEADS) {
-                    schedule.act_at(at, act(&FOLLOWER_LEADS, follower, PLAIN));
+                    schedule.act_at(at, move_act(&FOLLOWER_LEADS, follower, NO_VARIATION));
                 }
             });
         }
@@ -93,13 +101,14 @@ impl Schedule<'_> {
         if allowed.contains(&&EACH_LEADS) {
             let at = self.scenario.faults.from.0 + 1;
             self.add_fault(FaultKind::Moves, &mut |schedule| {
-                schedule.act_at(at, act(&EACH_LEADS, Target::Leader, PLAIN));
+                schedule.act_at(at, move_act(&EACH_LEADS, Target::Leader, NO_VARIATION));
             });
         }
     }
 
     fn random_variation(&self, what: &Move, patience: Span, draw: &mut Draw) -> Variation {
-        let request = Some(REQUESTS[random_index(draw, REQUESTS.len())]).filter(|_| what.has_test());
+        let drawn_request = REQUESTS[random_index(draw, REQUESTS.len())];
+        let request = if what.has_test() { Some(drawn_request) } else { None };
 
         // A move lasts about as long as its patience, so a lease that trusts the clock outlives the move.
         let distance = (patience.0 / 2 + draw.below(patience.0 * 2)).min(Span::MAX.0).cast_signed();
@@ -111,8 +120,10 @@ impl Schedule<'_> {
 
         // A server can stop after an error of its disk, and the move then misses its situation.
         let chance = if kind == Some(&FaultKind::Clock) { HAS_CLOCK_FAULT } else { HAS_DISK_FAULT };
-        let kind = kind.filter(|_| draw.happens(chance));
-        let second_fault = kind.and_then(|kind| SecondFault::of(*kind, jump, random_call_number(draw)));
+        let second_fault = match kind {
+            Some(kind) if draw.happens(chance) => SecondFault::of(*kind, jump, random_call_number(draw)),
+            _ => None,
+        };
         Variation { request, second_fault }
     }
 }

@@ -1,6 +1,7 @@
 //! Draws the random faults of single nodes: crashes, pauses, signals and bad clocks.
 //!
 //! Each method reads the settings of its kind from the scenario, and adds the steps of each occurrence to the schedule.
+//! A *step* is one instruction with its time, such as "at 1.4 s pause S3". A *turn* is one call into a node.
 
 use super::schedule::{HALF, Schedule, random_crash_point};
 use raftbox_event::Micros;

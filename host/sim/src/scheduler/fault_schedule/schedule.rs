@@ -17,7 +17,8 @@ pub(super) const HALF: Ratio = Ratio { times: 1, of: 2 };
 /// A random crash within a turn follows an effect whose number is below this limit. Most turns have few effects.
 const EFFECTS_MAX: u64 = 4;
 
-/// The lulls of a dense seed, in sixteenths of its fault window. The second is longer, because earlier faults still last.
+/// A *dense* seed has several times the usual faults, and so it gets two *lulls* in which none begins. These are their
+/// times, in sixteenths of the fault window. The second is longer, because earlier faults still last.
 const LULLS: [Range<u64>; 2] = [0..1, 7..10];
 
 /// One occurrence of a kind of fault.
@@ -87,7 +88,7 @@ impl<'a> Schedule<'a> {
         occurrences
     }
 
-    /// Whether no fault of a dense seed begins at a time. Without such *lulls*, its cluster might never commit anything.
+    /// Whether no fault of a dense seed begins at a time. Without lulls, its cluster might never commit anything.
     fn is_in_lull(&self, at: Micros) -> bool {
         let faults = &self.scenario.faults;
         let length = self.window_end().saturating_sub(faults.from.0).max(1);
