@@ -1,7 +1,10 @@
-//! The levers and orders that wait for a program. They end with its boot.
+//! The commands from the scheduler that wait for a *program*, an ordinary server or client on a simulated machine.
 //!
-//! A *lever* is an action of the program's Raft library, and an *order* an operation of the built-in client.
-//! `raftbox_event` describes both.
+//! The world adds a command to the machine's [`Inbox`], and the program fetches it later. A restart empties the inbox.
+//!
+//! - A *lever* makes the program's Raft library act: take a snapshot, transfer the leadership, or stall some [`Work`].
+//! - An *order* is a request that raftbox's built-in client must send.
+//! - A *census* is a report of the memory, tasks, descriptors and disk space that the program has at the end of a run.
 
 // The page runs no programs, so nothing reads the inbox there.
 #![cfg_attr(not(feature = "wasmtime"), allow(dead_code, reason = "only programs read it"))]
@@ -22,7 +25,7 @@ pub(super) struct Inbox {
     pub(super) levers: Vec<PulledLever>,
     pub(super) orders: Vec<Order>,
     pub(super) wants_census: bool,
-    /// For each kind of work, the number of the lever that lets it wait now.
+    /// For each kind of work, the index in `levers` of the lever that stalls it now.
     stalling_levers: [Option<usize>; Work::ALL.len()],
 }
 
@@ -36,7 +39,7 @@ impl Inbox {
         self.levers.push(PulledLever { lever, successor_id: successor_id.into(), is_performed: false });
     }
 
-    /// Returns the number of the lever that lets this work wait now.
+    /// Returns the index of the lever that stalls this work now.
     pub(super) fn stalling_lever(&self, work: Work) -> Option<usize> {
         self.stalling_levers[work as usize]
     }

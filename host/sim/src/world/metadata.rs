@@ -167,19 +167,26 @@ mod tests {
     #[test]
     fn holes_agree_with_a_flag_for_each_byte() {
         for seed in 0..200 {
-            let (mut holes, mut plain) = (ByteRanges::default(), Vec::new());
+            let mut holes = ByteRanges::default();
+            let mut flags: Vec<bool> = Vec::new();
             for step in 0..40 {
                 let mut draw = Draw::new(seed, Concern::Tie, [step, 0, 0]);
-                let (size, start, len) = (plain.len() as u64, draw.below(60), draw.below(12));
-                let is_in = |place: u64| (start..start + len).contains(&place);
-                let count = (0..).zip(&plain).filter(|(place, is_hole)| **is_hole && is_in(*place)).count();
-                assert_eq!(holes.overlap_len(&(start..start + len)), count as u64, "seed {seed}");
+                let start = draw.below(60);
+                let len = draw.below(12);
+                let range = start..start + len;
+
+                let count = (0..).zip(&flags).filter(|(offset, is_hole)| **is_hole && range.contains(offset)).count();
+                assert_eq!(holes.overlap_len(&range), count as u64, "seed {seed}");
+
                 if draw.below(3) == 0 {
+                    let size = flags.len() as u64;
                     holes.push(size..size + len);
-                    plain.extend((0..len).map(|_| true));
+                    flags.extend((0..len).map(|_| true));
                 } else {
-                    holes.remove(&(start..start + len));
-                    (0..).zip(&mut plain).for_each(|(place, is_hole)| *is_hole &= !is_in(place));
+                    holes.remove(&range);
+                    for (offset, is_hole) in (0..).zip(&mut flags) {
+                        *is_hole &= !range.contains(&offset);
+                    }
                 }
             }
         }

@@ -11,6 +11,10 @@
 //!   returns [`Stop`], and the caller must end the turn, and with it the program.
 //! - A *note* only informs the checkers and the reports. No injected crash can follow it.
 //!
+//! The scheduler can send a program three kinds of commands. A *lever* makes its Raft library act, for example take a
+//! snapshot. An *order* is a request that the built-in client must send. A *census* is a report of the resources that
+//! the program uses at the end of a run.
+//!
 //! All times are in microseconds since the start of the run.
 
 use super::turn::Turn;

@@ -1,7 +1,9 @@
-//! The names and the data that a program's disk must keep.
+//! A self-check of the simulated disk: the paths and the data that it has promised to keep.
 //!
-//! This is a second, simple record of the disk, beside its journal of names and its queue of writes. Each boot compares
-//! its files with this record, so raftbox notices its own losses before it blames the program.
+//! The files of an ordinary server (a *program*) are on a disk with numbered files. One of them, the *journal* of
+//! names, has a line for each change of a directory. [`Promises`] is a second, much simpler record of the same state.
+//! Each start of the program (a *boot*) compares its files with this record, so raftbox notices its own losses before
+//! it blames the program.
 //!
 //! | since the last boot | the disk must have |
 //! |---|---|
@@ -9,6 +11,13 @@
 //! | the machine has crashed | the names and writes that successful syncs have covered |
 //!
 //! For the data of a file, the record has only a [`Witness`]: the least size, and the first bytes of the last write.
+//!
+//! ```text
+//! action               true until a crash       true after any crash
+//! write "abc" at 0     size ≥ 3, "abc" at 0     nothing
+//! a sync succeeds      size ≥ 3, "abc" at 0     size ≥ 3, "abc" at 0
+//! write "xyz" at 1     size ≥ 4, "xyz" at 1     size ≥ 3
+//! ```
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
