@@ -1,4 +1,7 @@
-//! The results of a run in the form of earlier releases.
+//! The results of a run in the form of earlier releases, so that their users' code still compiles.
+//!
+//! A [`Verdict`] is the released result of one checked property. raftbox itself uses a [`Ruling`], and converts it
+//! here. *Guests* are the Raft nodes that are written for raftbox, and *programs* are ordinary servers.
 
 use crate::engine::Engine;
 use crate::simulation::{Record, Simulation};

@@ -1,4 +1,9 @@
-//! The released functions that take [stored](raftbox_scenario::compat::stored) scenarios and plans.
+//! The functions of earlier releases that take scenarios and plans in their
+//! [stored](raftbox_scenario::compat::stored) form, which users' code builds and run files keep.
+//!
+//! raftbox itself works with newer types. Each function here converts its arguments with `load`, and calls the current
+//! function. A *plan* is a scenario with a seed and a person's interventions. A *header* is a plan with the hashes of
+//! the nodes' modules. The *identity* of a run is its header as bytes, and is the first input of the run's digest.
 
 use super::quirks::Quirks;
 use crate::engine::{Abort, Engine};

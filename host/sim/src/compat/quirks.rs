@@ -17,7 +17,7 @@ pub(crate) struct Quirks {
     pub(crate) core_ignores_switches: bool,
     /// A run of programs ends without a census of its servers.
     pub(crate) has_no_census: bool,
-    /// A walk never interrupts a snapshot or a request on purpose.
+    /// A sequence of random steps (a walk) never interrupts a snapshot or a request on purpose.
     pub(crate) walks_never_interrupt: bool,
     /// The end of a run does not wait for a member that is still catching up.
     pub(crate) ignores_lagging_members: bool,

@@ -1,4 +1,7 @@
-//! The released model of a disk's unsynced writes. It forwards to the current one.
+//! The released interface to the model of a disk's unsynced writes. It forwards to the current model.
+//!
+//! The model follows the writes and syncs of one node. A write is *in doubt* until a sync has made it durable. The
+//! *survivors* of a crash are the sectors of such writes that have reached the disk anyway.
 
 use crate::scheduler::disks::survivors;
 use raftbox_event::units::Ratio;
