@@ -3,6 +3,9 @@
 //! The bytes are in the world. This part only follows the events, so it knows the writes that are not durable yet. A
 //! sync is named by its node, the node's boot, and its number in that boot. A disk completes its syncs in order.
 //!
+//! The part changes the world only by a *cause*, an input such as "this sync completes". A *step* is an instruction of
+//! a scenario or of a random fault, such as "stall the disk of S2".
+//!
 //! | file | content |
 //! |---|---|
 //! | `survivors` | chooses the unsynced writes that survive a crash |

@@ -215,11 +215,13 @@ mod tests {
     #[test]
     fn a_core_is_a_majority_that_was_never_damaged_and_any_may_be_one() {
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
-        (scenario.faults.members, scenario.faults.replace) = (None, None);
+        scenario.faults.members = None;
+        scenario.faults.replace = None;
         let mut cores = std::collections::BTreeSet::new();
         for seed in 0..300 {
             let plan = Plan { scenario: scenario.clone(), seed, interventions: Vec::new() };
-            let (core, damaged) = (core(&plan), damaged(&scenario, seed));
+            let core = core(&plan);
+            let damaged = damaged(&scenario, seed);
             assert!(core.len() >= 3 && damaged.len() == 2);
             assert!(damaged.iter().all(|node| !core.contains(node)), "{core:?} {damaged:?}");
             cores.insert(core);

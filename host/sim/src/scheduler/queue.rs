@@ -229,12 +229,14 @@ mod tests {
 
     #[test]
     fn a_queue_of_any_length_returns_items_as_a_heap_does() {
-        let (mut queue, mut heap, mut draw) =
-            (Queue::new(3), BinaryHeap::new(), draw::Draw::new(0, Concern::Tie, [0; 3]));
+        let mut queue = Queue::new(3);
+        let mut heap = BinaryHeap::new();
+        let mut draw = draw::Draw::new(0, Concern::Tie, [0; 3]);
         for n in 0..20_000 {
             let grows = n / 500 % 2 == 0;
             if draw.below(4) < if grows { 3 } else { 1 } {
-                let (at, item) = (draw.below(100), Item::Ask(1, n));
+                let at = draw.below(100);
+                let item = Item::Ask(1, n);
                 queue.push(at, item);
                 heap.push(Reverse(queue.due(at, item)));
             } else {

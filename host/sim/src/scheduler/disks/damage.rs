@@ -1,8 +1,9 @@
 //! Performs the steps that damage a disk: corrupt, wipe, swap, back up, restore, slow down, fill, lie about syncs, and
 //! fail or misdirect a write.
 //!
-//! Damage to the stored bytes becomes a cause. Damage to a later write becomes an order to the world's injector, which
-//! acts within the node's turn. An error is the reason why the step does nothing, for its author.
+//! A *step* is an instruction of a scenario or of a random fault. Damage to the stored bytes becomes a *cause*, an
+//! input that the simulated world applies at once. Damage to a later write becomes an [`Injection`], which takes effect
+//! when the node writes. An error is the reason why the step does nothing, for its author.
 //!
 //! Random corruption (*rot*) only hits bytes whose loss the node can detect: a later record says that they were
 //! durable. No node can tell a damaged last record from a write that a crash tore. A step can still name such a byte.

@@ -1,8 +1,12 @@
 //! Performs the steps about syncs: stall, complete at once, or fail.
 //!
-//! A step names the disk of a node, or one sync, which need not have started yet. `SyncOverrides` stores its decision.
-//! An error is the reason why the step does nothing, for its author. For example, a disk completes its syncs in order,
-//! so a step that would break this order is rejected.
+//! A *step* is an instruction of a scenario or of a random fault, such as "stall the disk of S2". It names the disk of
+//! a node, or one sync, which need not have started yet. `SyncOverrides` stores its decision. An error is the reason
+//! why the step does nothing, for its author. For example, a disk completes its syncs in order, so a step that would
+//! break this order is rejected.
+//!
+//! Each started sync has an item in the scheduler's queue. If it stalls when that item is due, it is *parked* until a
+//! step releases it.
 
 use super::Disks;
 use super::sync_overrides::Override;

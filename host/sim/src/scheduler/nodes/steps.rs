@@ -3,6 +3,8 @@
 //! A *step* is one instruction of a scenario, or a part of a random fault. Each method checks that its step has
 //! something to act on, and puts causes on the timeline. A node changes only when the world has applied them. An error
 //! is the reason why the step does nothing, for its author.
+//!
+//! A *cause* is an input of the simulated world, a *turn* is one call into a node, and an *alarm* is a node's timer.
 
 use super::Nodes;
 use crate::scheduler::step_list::{StepId, StepList, StepResult};

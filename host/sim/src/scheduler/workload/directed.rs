@@ -1,5 +1,7 @@
-//! The requests of large steps. Such a step names only the request and the node, and this file chooses the client.
+//! Makes the simulated clients send the requests of *large steps*, the instructions of a scenario such as "S1 gets a
+//! write". Such a step names only the request and the node, and this file chooses the client.
 //!
+//! A client has one request outstanding at most. To send another, it must give that one up, and loses its session.
 //! The last ordinary client sends all requests that need no session, and the others are *writers*. So if such a request
 //! gets no answer, no writer loses its session. A single client does both.
 
@@ -12,7 +14,7 @@ use raftbox_abi::note::ReadMode;
 use raftbox_event::{Cause, ClientId, NodeId};
 use raftbox_scenario::step::Request;
 
-/// The key of reads and writes. The auditor checks it.
+/// The key of reads and writes. The last client of the run reads and checks it.
 const KEY: &[u8] = b"a0";
 
 /// The client that has sent a request.

@@ -1,4 +1,9 @@
-//! Tests of the clients.
+//! Tests of the simulated clients.
+//!
+//! Each test plays the scheduler and the nodes for client 1. A client numbers its *operations* from 0, and operation 0
+//! opens its session. Each time that it sends an operation is an *attempt*, also from 0. `ask(client, operation)` and
+//! `retry(client, operation, attempt)` return the request that it sends, and [`answer`] gives it a reply. The *auditor*
+//! is the last client, which reads every key at the end of a run.
 
 use super::*;
 use raftbox_abi::client::Reason;
@@ -62,7 +67,8 @@ fn a_client_escapes_a_redirect_loop() {
 fn a_client_pauses_if_two_nodes_name_each_other() {
     for (is_old, pause) in [(false, CIRCLE_PAUSE), (true, 0)] {
         let (mut workload, _) = registered();
-        (workload.spec.attempts, workload.quirks.follows_redirects_at_once) = (10, is_old);
+        workload.spec.attempts = 10;
+        workload.quirks.follows_redirects_at_once = is_old;
         workload.ask(1, 1);
         let pauses = [(0, 3), (1, 1), (2, 3), (3, 1)].map(|(attempt, hint)| {
             let mut queue = Queue::new(1);
