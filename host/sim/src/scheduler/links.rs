@@ -1,7 +1,7 @@
 //! Cuts and heals links. A *link* is one direction between two endpoints, which are nodes or clients.
 //!
-//! These functions put a cause on the timeline for each link that must change. They only read the [`Network`], which
-//! changes when the scheduler observes these causes.
+//! These functions put a *cause*, an input of the simulated world, on the timeline for each link that must change. They
+//! only read the [`Network`], which changes when the scheduler observes these causes.
 
 use super::network::Network;
 use super::step_list::{StepResult, require};

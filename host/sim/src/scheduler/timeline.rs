@@ -51,7 +51,7 @@ impl Timeline {
         self.ready.push_back(Action::Apply(cause));
     }
 
-    /// Makes an order ready for the world's injector, which causes the faults within a turn.
+    /// Makes a fault ready for the world's injector, which causes the faults within a turn.
     pub(super) fn inject(&mut self, injection: Injection) {
         self.ready.push_back(Action::Order(injection));
     }

@@ -122,10 +122,11 @@ impl Record {
         self.trace.append(at, &turn.step);
     }
 
-    /// Keeps the census of a step for measurements, and returns whether that step is part of the run.
+    /// Keeps a *census*, the report of the resources that a server uses at the end of a run. Returns whether the step
+    /// that has taken it is part of the run.
     ///
     /// It is only if a limit judges it, or if the server ends in it, as with a cycle of locks. Otherwise counting would
-    /// change the digest, and the last turn of each server, from which an account reasons.
+    /// change the digest, and the last turn of each server, which the report of a failure examines.
     #[cold]
     pub(super) fn keep_census(&mut self, turn: &Turn) -> bool {
         let mut is_part_of_run = false;

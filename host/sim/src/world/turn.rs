@@ -33,8 +33,8 @@ use raftbox_observe::roster::Roster;
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
 /// message storms, for example of nodes that reply to every reply.
 pub const EVENTS_MAX: u32 = 1_000_000;
-/// The most messages that a script may send in one simulated second. A busy leader sends a few hundred. An interpreter
-/// is so slow that a storm below [`EVENTS_MAX`] would run for many minutes.
+/// The most messages that a *script*, a Raft in JavaScript, may send in one simulated second. A busy leader sends a few
+/// hundred. An interpreter is so slow that a storm below [`EVENTS_MAX`] would run for many minutes.
 const SCRIPT_MESSAGES_MAX: u32 = 10_000;
 /// The limit for the total size of messages in flight, in bytes.
 const IN_FLIGHT_BYTES_MAX: u64 = 1 << 30;
