@@ -40,6 +40,7 @@ pub(crate) mod frame;
 pub(crate) mod glossary;
 pub(crate) mod hints;
 pub(crate) mod homework;
+pub(crate) mod init;
 pub(crate) mod json;
 pub(crate) mod junit;
 pub(crate) mod keep;

@@ -2,10 +2,10 @@
 //!
 //! Each variant of [`Command`] has the arguments of one command. `dispatch.rs` calls the code for it.
 
-use super::help_texts::{EXIT_CODES, VERBOSE};
+use super::help_texts::{self, EXIT_CODES, VERBOSE};
 use super::{
-    cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, help_texts, hunt, init, keep,
-    lesson, lint, merge, new, replay, run, scenarios, serve, show, shrink, site, test, workshop,
+    cache, cargo, check, cluster, completions, conformance, debug, diff, edits, go, help, hunt, init, keep, lesson,
+    lint, merge, new, replay, run, scenarios, serve, show, shrink, site, test, workshop,
 };
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Parser, Subcommand};

@@ -3,11 +3,11 @@
 //! `clap` turns the doc comments of the fields into the text of `--help`. A *plan* is a scenario with a seed. A *guest*
 //! is a Raft node written for raftbox, and a *program* is an ordinary server. A *pack* is a file with built programs.
 
+use super::bug_report;
 use super::output_options::OutputOptions;
-use super::run_files::Sharing;
+use super::run_files::{self, Sharing};
 use super::run_options::RunOptions;
 use super::values::parse_range;
-use super::{bug_report, run_files};
 use crate::cluster::{Built, Changes};
 use crate::environment::quoted;
 

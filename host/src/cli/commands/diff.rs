@@ -5,8 +5,8 @@
 
 use crate::Error;
 use crate::cli::arguments::diff::Args;
-use crate::cli::output::difference::{self, NO_DIFFERENCE};
-use crate::cli::output::paint::{BOLD, GOOD, format_thousands};
+use crate::cli::output::difference;
+use crate::cli::results::difference::ChangedKey;
 use crate::cli::work::difference::{first_different_event, with_all_events};
 use crate::cli::{exit_code, work};
 use crate::cluster::Engine;
@@ -24,14 +24,6 @@ use std::rc::Rc;
 /// The memory of the node that describes messages.
 const DESCRIBER_ARENA_BYTES: u64 = 4 << 20;
 
-/// A value that differs between two headers.
-struct ChangedKey {
-    /// Its path, such as `scenario.nodes`.
-    key: String,
-    first: Value,
-    second: Value,
-}
-
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let first = files::read_run(&args.first)?;
@@ -45,21 +37,12 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let first = with_all_events(&args.first, first, args.guest.as_deref(), environment)?;
     let second = with_all_events(&args.second, second, args.guest.as_deref(), environment)?;
 
-    if !changed_keys.is_empty() {
-        writeln!(out, "{BOLD}the runs have different plans{BOLD:#}")?;
-        for ChangedKey { key, first, second } in &changed_keys {
-            writeln!(out, "  {key}: {first} in {first_name}, {second} in {second_name}")?;
-        }
-    }
+    difference::print_changed_keys(&changed_keys, [&first_name, &second_name], out)?;
 
     let Some(event) = first_different_event(first.events(), second.events()) else {
-        let event_count = format_thousands(first.events().count() as u64);
-        if changed_keys.is_empty() {
-            writeln!(out, "{GOOD}✓{GOOD:#} the runs are the same: {event_count} events")?;
-            return Ok(exit_code::SUCCESS);
-        }
-        writeln!(out, "{NO_DIFFERENCE}: {event_count} events")?;
-        return Ok(exit_code::FAILURE);
+        let has_same_plan = changed_keys.is_empty();
+        difference::print_equal_events(first.events().count() as u64, has_same_plan, out)?;
+        return Ok(if has_same_plan { exit_code::SUCCESS } else { exit_code::FAILURE });
     };
 
     // Only the Raft node of a run can describe its messages. The built-in one reports messages that it cannot read.

@@ -6,28 +6,21 @@ use crate::Error;
 use crate::cli::arguments::init::Args;
 use crate::cli::exit_code;
 use crate::cli::output::calm_run;
-use crate::cli::output::frame::print_next;
-use crate::cli::output::paint::{DOUBT, print_marked, print_row};
+use crate::cli::output::init::{self, MarkedLine};
+use crate::cli::output::paint::print_row;
 use crate::cli::work::project::CLUSTER_FILE;
 use crate::cluster::Recipe;
 use crate::environment::Environment;
+use crate::init::Draft;
 use crate::init::calm_run::CalmRun;
 use crate::init::text::ClusterText;
-use crate::init::workflow::Workflow;
-use crate::init::{Draft, text, workflow};
+use crate::init::workflow::{self, Workflow};
 use crate::kept::folder_of;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::fs;
 use std::io::Write;
-use std::path::{Path, PathBuf};
-
-/// A marked line of a new file.
-struct MarkedLine {
-    file: PathBuf,
-    line: usize,
-    text: String,
-}
+use std::path::Path;
 
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
@@ -44,22 +37,10 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
         Err(_) => false,
     };
 
-    if !marked_lines.is_empty() {
-        writeln!(out, "\nLines marked TODO:")?;
-    }
-    for MarkedLine { file, line, text } in &marked_lines {
-        print_marked('·', DOUBT, &format!("{}:{line}: {text}", file.display()), environment.width, out)?;
-    }
+    init::print_marked_lines(&marked_lines, environment, out)?;
     result?;
 
-    writeln!(out)?;
-    let test = ("raftbox test", "runs the servers under faults");
-    if is_ready {
-        print_next(&[test], out)?;
-    } else {
-        let lines = ("raftbox cluster cluster.toml --profile calm --events", "prints all their output");
-        print_next(&[("raftbox init", "repeats this report after your edits"), lines, test], out)?;
-    }
+    init::print_next_commands(is_ready, out)?;
     Ok(exit_code::SUCCESS)
 }
 
@@ -81,22 +62,7 @@ fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Writ
     let file = ClusterText::of(&draft);
     write_new(path, &file.text())?;
 
-    let package = &draft.server.package;
-    let library = package.library.as_ref().map(|library| format!(", on {library}")).unwrap_or_default();
-    print_row(
-        "server",
-        &format!("{} in {}{library}", package.name, text::relative(&package.folder)),
-        environment.width,
-        out,
-    )?;
-    let origin = match &draft.deployment {
-        Some(deployment) if deployment.server_count == 1 => format!("the server of {}", deployment.file.display()),
-        Some(deployment) => format!("the {} servers of {}", deployment.server_count, deployment.file.display()),
-        None => format!(
-            "examples for the arguments. If a compose file has them, remove {CLUSTER_FILE}, and add --compose FILE"
-        ),
-    };
-    print_row("wrote", &format!("{CLUSTER_FILE}, with {origin}"), environment.width, out)?;
+    init::print_draft(&draft, CLUSTER_FILE, environment, out)?;
 
     Ok(file.questions.into_iter().map(|(line, text)| MarkedLine { file: path.into(), line, text }).collect())
 }

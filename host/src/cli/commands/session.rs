@@ -10,19 +10,19 @@
 
 use crate::cli::arguments::course::Course;
 use crate::cli::arguments::program_options::{Options, ShrinkFlags};
-use crate::cli::interrupts::Signal;
-use crate::cli::output::annotation::Location;
+use crate::cli::exit_code;
+use crate::cli::interrupts::{self, Signal};
+use crate::cli::output::annotation::{self, Location};
 use crate::cli::output::deferred::{DeferredErrors, output_if};
 use crate::cli::output::paint::{DOUBT, format_thousands, print_marked};
 use crate::cli::output::scope::status_line;
 use crate::cli::output::search_printer::{NO_TESTS, SearchPrinter};
 use crate::cli::output::test_run;
-use crate::cli::output::{annotation, brief, course, junit, search};
+use crate::cli::output::{brief, course, junit, search};
 use crate::cli::results::conclusion::{self, any_command_lacks_tests, ran_no_test};
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::work::cover_tests::TestCoverage;
-use crate::cli::work::{last_failure, saved_files, seeds, shrink_test};
-use crate::cli::{exit_code, interrupts, work};
+use crate::cli::work::{self, last_failure, saved_files, seeds, shrink_test};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::test::judge::WHOLE_PROGRAM;
 use crate::test::{Binary, Compiled, Language, RunObserver, Runner, Scheduling, count};

@@ -92,7 +92,7 @@ impl Printer {
         }
     }
 
-    pub(crate) fn change(&self, change: &Change, verb: &str, out: &mut dyn Write) -> io::Result<()> {
+    fn change(&self, change: &Change, verb: &str, out: &mut dyn Write) -> io::Result<()> {
         let value = value_text(&change.value);
         let Some(writer) = &change.writer else {
             return writeln!(
@@ -106,17 +106,8 @@ impl Printer {
         let callers = change.callers.iter().take(CALLERS_MAX).map(|caller| format!(" ← {}", format_location(caller)));
         self.line(4, &(format_with_function(&writer.location) + &String::from_iter(callers)), &writer.location, out)?;
         if let Some(other) = &change.other_writer {
-            self.line(
-                4,
-                &format!(
-                    "or in {} {}, at {}",
-                    other.language.task_word(),
-                    other.task,
-                    format_location(&other.location)
-                ),
-                &other.location,
-                out,
-            )?;
+            let task = format!("{} {}", other.language.task_word(), other.task);
+            self.line(4, &format!("or in {task}, at {}", format_location(&other.location)), &other.location, out)?;
         }
         Ok(())
     }
@@ -214,12 +205,8 @@ impl Printer {
                 writeln!(out, "{} {}", language.task_word(), line.position.task)?;
             }
             let count = if line.count > 1 { format!(" ×{}", line.count) } else { String::new() };
-            self.line(
-                2,
-                &format!("{moment:<8} {}{}{count}", "  ".repeat(line.depth), format_location(location)),
-                location,
-                out,
-            )?;
+            let indent = "  ".repeat(line.depth);
+            self.line(2, &format!("{moment:<8} {indent}{}{count}", format_location(location)), location, out)?;
         }
 
         if answer.hidden_count > 0 {
@@ -229,13 +216,7 @@ impl Printer {
     }
 
     /// Prints a heading, and the source of its line behind it.
-    pub(crate) fn line(
-        &self,
-        indent: usize,
-        heading: &str,
-        location: &Location,
-        out: &mut dyn Write,
-    ) -> io::Result<()> {
+    fn line(&self, indent: usize, heading: &str, location: &Location, out: &mut dyn Write) -> io::Result<()> {
         let source = if location.source.is_empty() {
             String::new()
         } else {

@@ -1,12 +1,12 @@
 //! Prints the first event in which two runs differ, after the last events that are equal.
 
-use super::paint::{BOLD, FAINT, cut, format_thousands};
+use super::paint::{BOLD, FAINT, GOOD, cut, format_thousands};
 use crate::Error;
-use crate::cli::results::difference::FirstDifference;
+use crate::cli::results::difference::{ChangedKey, FirstDifference};
 use crate::environment::Environment;
 use raftbox_explain::event_lines::{Line, seconds};
 use serde_json::{Value, json};
-use std::io::Write;
+use std::io::{self, Write};
 
 /// The text for two runs that do not differ.
 pub(crate) const NO_DIFFERENCE: &str = "every event is the same";
@@ -44,8 +44,34 @@ pub(crate) fn print(
     Ok(())
 }
 
+/// Returns the value of `first_difference` in the JSON of a run.
 pub(crate) fn json(difference: &FirstDifference) -> Value {
     let to_text = |line: &Option<Line>| line.as_ref().map(|line| line.to_string().trim_start().to_owned());
     let lines = difference.line_in_each_run.as_ref().map(|lines| lines.each_ref().map(to_text));
     json!({ "event": difference.event, "among": difference.candidate_count, "there": lines })
+}
+
+/// Prints the values in which the *plans* of two runs differ: their scenarios and seeds.
+pub(crate) fn print_changed_keys(
+    changed_keys: &[ChangedKey],
+    [first_name, second_name]: [&str; 2],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if !changed_keys.is_empty() {
+        writeln!(out, "{BOLD}the runs have different plans{BOLD:#}")?;
+    }
+    for ChangedKey { key, first, second } in changed_keys {
+        writeln!(out, "  {key}: {first} in {first_name}, {second} in {second_name}")?;
+    }
+    Ok(())
+}
+
+/// Prints the result for two runs whose events are all equal.
+pub(crate) fn print_equal_events(event_count: u64, has_same_plan: bool, out: &mut dyn Write) -> io::Result<()> {
+    let event_count = format_thousands(event_count);
+    if has_same_plan {
+        writeln!(out, "{GOOD}✓{GOOD:#} the runs are the same: {event_count} events")
+    } else {
+        writeln!(out, "{NO_DIFFERENCE}: {event_count} events")
+    }
 }

@@ -8,9 +8,9 @@
 //!
 //! A *challenge* is a task in the page, and a student's link can solve it.
 
-use super::difference::NO_DIFFERENCE;
+use super::difference::{self, NO_DIFFERENCE};
 use super::paint::{BAD, FAINT, GOOD, format_thousands};
-use super::{difference, hints, json, opened_link};
+use super::{hints, json, opened_link};
 use crate::cli::arguments::run::{Args, reproduce_command};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::difference::FirstDifference;

@@ -2,10 +2,10 @@
 //!
 //! The *digest* of a run is a hash of all its events. The *account* of a violation lists the few events that led to it.
 
-use super::difference::NO_DIFFERENCE;
+use super::difference::{self, NO_DIFFERENCE};
 use super::json::Replayed;
 use super::paint::{BAD, FAINT, GOOD};
-use super::{account, brief, difference, frame, opened_link, verbose};
+use super::{account, brief, frame, opened_link, verbose};
 use crate::Error;
 use crate::cli::arguments::output_options::OutputOptions;
 use crate::cli::results::account::SeedAccount;

@@ -4,6 +4,7 @@
 
 use raftbox_event::EventNumber;
 use raftbox_explain::event_lines::Line;
+use serde_json::Value;
 
 /// The first difference between two runs.
 #[derive(Clone)]
@@ -16,4 +17,12 @@ pub(crate) struct FirstDifference {
     pub(crate) context: Vec<Line>,
     /// The event in each run, if the exact one is known. A run that has ended before it has `None`.
     pub(crate) line_in_each_run: Option<[Option<Line>; 2]>,
+}
+
+/// A value that differs between the scenarios, the seeds or the nodes of two runs.
+pub(crate) struct ChangedKey {
+    /// Its path, such as `scenario.nodes`.
+    pub(crate) key: String,
+    pub(crate) first: Value,
+    pub(crate) second: Value,
 }

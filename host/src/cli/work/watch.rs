@@ -295,7 +295,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         }
     }
 
-    pub(crate) fn print_entry(&mut self, entry: &Entry) {
+    fn print_entry(&mut self, entry: &Entry) {
         if self.prints_whole_timeline()
             && let Err(error) = verbose::timeline::print_entry(entry, self.environment, self.out)
         {

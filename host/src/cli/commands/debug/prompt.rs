@@ -59,7 +59,7 @@ pub(crate) fn run(
 }
 
 impl Prompt<'_> {
-    pub(crate) fn execute(&mut self, line: Line, out: &mut dyn Write) -> Result<(), Error> {
+    fn execute(&mut self, line: Line, out: &mut dyn Write) -> Result<(), Error> {
         let Answerer { session, current, .. } = self.answerer;
         match line {
             Line::Question(question) => self.answerer.answer(&question, out),
@@ -97,7 +97,7 @@ impl Prompt<'_> {
         Ok(())
     }
 
-    pub(crate) fn step(&mut self, step: Movement, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
+    fn step(&mut self, step: Movement, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
         let Answerer { session, current, .. } = self.answerer;
         let side = if direction == Direction::Forward { "later" } else { "earlier" };
         let motion = match step {

@@ -52,7 +52,7 @@ impl Answerer<'_> {
         }
     }
 
-    pub(crate) fn name(&self, MomentArg(name): MomentArg) -> MomentName {
+    fn name(&self, MomentArg(name): MomentArg) -> MomentName {
         name.unwrap_or(MomentName::Position(self.current))
     }
 

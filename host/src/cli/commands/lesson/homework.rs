@@ -105,7 +105,7 @@ struct Checker<'a> {
 
 impl Checker<'_> {
     /// Returns the row with its result. A bad link is a result too: only a problem of this machine is an error.
-    pub(crate) fn check(&mut self, mut row: Row) -> Result<Row, Error> {
+    fn check(&mut self, mut row: Row) -> Result<Row, Error> {
         let Some(link) = &row.link else { return Ok(row) };
         let (attempt, written) = match submissions::open(link) {
             Ok(Target::Plan(written)) => (Attempt::of(&written.link.plan.load()), Some(written)),
@@ -141,7 +141,7 @@ impl Checker<'_> {
     }
 
     /// Runs a link, and returns its rulings.
-    pub(crate) fn run(&self, written: &Written, guests: &Guests) -> Result<Vec<Ruling>, Error> {
+    fn run(&self, written: &Written, guests: &Guests) -> Result<Vec<Ruling>, Error> {
         let header = Header::by(written.link.plan.load(), guests.sha256());
         let engine = guests.engine(header.plan.scenario.arena.0, self.environment)?;
         let mut simulation = Simulation::start_as(engine, &header, &header.identity(written.format), Keep::Nothing)?;

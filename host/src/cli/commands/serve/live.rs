@@ -30,7 +30,7 @@ impl Live {
     }
 
     /// Returns the run file of a plan, from the cache if possible.
-    pub(crate) fn run(&self, plan: Plan) -> Result<Vec<u8>, Error> {
+    fn run(&self, plan: Plan) -> Result<Vec<u8>, Error> {
         // Runs use all of a processor, so there is only one at a time.
         let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, run)) = runs.iter().find(|(known, _)| *known == plan) {

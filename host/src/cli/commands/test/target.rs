@@ -54,7 +54,7 @@ impl Target {
         names.iter().map(|name| Self::find(name, flags)).collect()
     }
 
-    pub(crate) fn find(path: &Path, flags: &Words) -> Result<Self, Error> {
+    fn find(path: &Path, flags: &Words) -> Result<Self, Error> {
         let name = path.to_string_lossy();
         let file = without_variant(&name);
         let is_toml = file.extension().is_some_and(|extension| extension == "toml");
@@ -110,7 +110,7 @@ impl Target {
     }
 
     /// A cluster file or a script has only the kept files that refer to it.
-    pub(crate) fn of_file(project: &Project, file: &Path, flags: &Words) -> Result<Self, Error> {
+    fn of_file(project: &Project, file: &Path, flags: &Words) -> Result<Self, Error> {
         let mut target = Self::of_project(project, folder_of(file), flags)?;
         target.kept_files.retain(|kept_file| kept_file.refers_to(file));
         Ok(target)

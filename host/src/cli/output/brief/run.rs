@@ -8,10 +8,10 @@
 //! the rest.
 
 use super::causes::{self, TRIAL_LINES};
-use crate::cli::output::paint::{DOUBT, FAINT, format_thousands, wrap};
+use crate::cli::output::paint::{self, DOUBT, FAINT, format_thousands, wrap};
+use crate::cli::output::remarks;
 use crate::cli::output::scope::{Sign, add_acceptance, add_brief_limits};
 use crate::cli::output::screen::{FAILURE_LINES, Screen};
-use crate::cli::output::{paint, remarks};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::report::Report;
 use crate::environment::Environment;

@@ -6,8 +6,8 @@
 //! A *walk* is a run of random large steps, such as "S2 times out until it leads". A *kept file* is a regression test
 //! from `raftbox keep`.
 
-use super::causes::TRIAL_LINES;
-use super::{causes, walk};
+use super::causes::{self, TRIAL_LINES};
+use super::walk;
 use crate::Summary;
 use crate::cli::output::hints::{hint_if_no_notes, only_seed_note};
 use crate::cli::output::measure::{describe_growth, describe_outages};

@@ -1,0 +1,68 @@
+//! Prints what `raftbox init` has found in a project, the lines that it could not fill in, and the next commands.
+//!
+//! A [`Draft`] has all that raftbox has learnt about the project's servers. `calm_run.rs` prints their first run.
+
+use super::frame::print_next;
+use super::paint::{DOUBT, print_marked, print_row};
+use crate::environment::Environment;
+use crate::init::{Draft, text};
+use std::io::{self, Write};
+use std::path::PathBuf;
+
+/// A line of a new file that is marked with TODO, because raftbox cannot know its value.
+pub(crate) struct MarkedLine {
+    pub(crate) file: PathBuf,
+    pub(crate) line: usize,
+    pub(crate) text: String,
+}
+
+/// Prints the package of the server, and the source of the arguments in the new cluster file.
+pub(crate) fn print_draft(
+    draft: &Draft,
+    cluster_file: &str,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let package = &draft.server.package;
+    let mut server = format!("{} in {}", package.name, text::relative(&package.folder));
+    if let Some(library) = &package.library {
+        server += &format!(", on {library}");
+    }
+    print_row("server", &server, environment.width, out)?;
+
+    let origin = match &draft.deployment {
+        Some(deployment) if deployment.server_count == 1 => format!("the server of {}", deployment.file.display()),
+        Some(deployment) => format!("the {} servers of {}", deployment.server_count, deployment.file.display()),
+        None => format!(
+            "examples for the arguments. If a compose file has them, remove {cluster_file}, and add --compose FILE"
+        ),
+    };
+    print_row("wrote", &format!("{cluster_file}, with {origin}"), environment.width, out)
+}
+
+pub(crate) fn print_marked_lines(
+    lines: &[MarkedLine],
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if !lines.is_empty() {
+        writeln!(out, "\nLines marked TODO:")?;
+    }
+    for MarkedLine { file, line, text } in lines {
+        print_marked('·', DOUBT, &format!("{}:{line}: {text}", file.display()), environment.width, out)?;
+    }
+    Ok(())
+}
+
+/// Prints the last lines. `is_ready` says whether the servers have run without a problem.
+pub(crate) fn print_next_commands(is_ready: bool, out: &mut dyn Write) -> io::Result<()> {
+    let mut commands = Vec::new();
+    if !is_ready {
+        commands.push(("raftbox init", "repeats this report after your edits"));
+        commands.push(("raftbox cluster cluster.toml --profile calm --events", "prints all their output"));
+    }
+    commands.push(("raftbox test", "runs the servers under faults"));
+
+    writeln!(out)?;
+    print_next(&commands, out)
+}
