@@ -10,7 +10,7 @@
 //! | any other | a broken node |
 
 use super::step::Name;
-use super::{Scenario, Version};
+use super::{NODES_MAX, Scenario, Version};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::builds::{BUILT_IN, Builds};
@@ -84,8 +84,10 @@ impl Scenario {
     #[must_use]
     pub fn guests(&self) -> Vec<Option<&str>> {
         let mut guests = Vec::new();
-        let first = (1..=self.nodes).map(|node| self.guest_of(node));
-        let later = (1..=self.nodes).flat_map(|node| self.guests_of(node)).map(|(_, guest)| guest);
+        // The readers of run files and links hash a scenario before they check it, so `nodes` can be any number.
+        let node_count = self.nodes.min(NODES_MAX);
+        let first = (1..=node_count).map(|node| self.guest_of(node));
+        let later = (1..=node_count).flat_map(|node| self.guests_of(node)).map(|(_, guest)| guest);
         for guest in first.chain(later) {
             if !guests.contains(&guest) {
                 guests.push(guest);
@@ -201,5 +203,12 @@ mod tests {
         let text = "guest = \"v2/node.wasm\"\n[[version]]\nnodes = [\"S2\"]\nguest = \"v1/node.wasm\"";
         let builds = read(text).builds();
         assert_eq!([builds.beside(1, 1), builds.beside(2, 1)], [" (v2/node.wasm)", " (v1/node.wasm)"]);
+    }
+
+    #[test]
+    fn the_guests_of_too_many_nodes_are_found_at_once() {
+        let scenario = Scenario { nodes: u32::MAX, ..read("") };
+        assert_eq!(scenario.guests(), [None]);
+        assert!(scenario.check().is_err());
     }
 }
