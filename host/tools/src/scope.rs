@@ -197,7 +197,8 @@ impl Item {
     /// Adds the same item of other runs. Threads add their runs in any order, so the result must not depend on the
     /// order.
     fn merge(&mut self, other: &Self, topic: Topic) {
-        self.count = if topic == Topic::LeftOut { self.count.max(other.count) } else { self.count + other.count };
+        self.count =
+            if topic == Topic::LeftOut { self.count.max(other.count) } else { self.count.saturating_add(other.count) };
         self.seed = self.seed.into_iter().chain(other.seed).min();
 
         // The worse absence wins. The text only breaks a tie.
@@ -307,7 +308,8 @@ impl Scope {
 
     /// Adds the scope of other runs.
     pub fn merge(&mut self, other: &Self) {
-        self.runs += other.runs;
+        // A scope from a file can have any counts, so all sums saturate.
+        self.runs = self.runs.saturating_add(other.runs);
         self.examined.merge(&other.examined);
         self.has_scripted_fault |= other.has_scripted_fault;
         if other.no_faults > self.no_faults {
@@ -336,7 +338,7 @@ impl Scope {
     /// Returns the sum of the counts of a kind. `None` means that it has no items, and 0 that none of them happened.
     #[must_use]
     pub fn total(&self, topic: Topic) -> Option<u64> {
-        self.items.get(&topic).map(|items| items.values().map(|item| item.count).sum())
+        self.items.get(&topic).map(|items| items.values().map(|item| item.count).fold(0, u64::saturating_add))
     }
 
     /// Whether any fault has had an effect: a random one, a rate or a step.
@@ -455,5 +457,16 @@ mod tests {
         assert_eq!(sum(&runs), sum(stored.iter().rev()));
         let excused = "excused: 6 failures (exit), first in seed 4; `excuses = false` reports them";
         assert_eq!(sum(&runs).exceptions(), [excused, "left out: doc tests (2): no rustdoc"]);
+    }
+
+    #[test]
+    fn the_largest_counts_in_a_file_do_not_overflow() {
+        let mut stored: Scope = serde_json::from_str(r#"{"runs":18446744073709551615,"items":{}}"#).unwrap();
+        for name in ["crash", "pause"] {
+            stored.add(Topic::Fault, name, Item::counted(u64::MAX));
+        }
+        let twice = sum([&stored, &stored]);
+        assert_eq!(twice.runs, u64::MAX);
+        assert_eq!(twice.total(Topic::Fault), Some(u64::MAX));
     }
 }

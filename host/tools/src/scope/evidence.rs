@@ -20,7 +20,8 @@ impl Examined {
     }
 
     fn add(&mut self, group: &str, property: &str, count: u64) {
-        *self.0.entry(group.to_owned()).or_default().entry(property.to_owned()).or_default() += count;
+        let total = self.0.entry(group.to_owned()).or_default().entry(property.to_owned()).or_default();
+        *total = total.saturating_add(count);
     }
 
     pub(super) fn merge(&mut self, other: &Self) {
