@@ -12,7 +12,7 @@ pub(crate) fn release_of_format(format: u8) -> Option<&'static Release> {
 
 /// Returns the version of the release that wrote a format, if only one did.
 ///
-/// This dates the runs of broken nodes and of users' guests, whose hashes name no release.
+/// This dates the runs of deliberately broken nodes and of users' own nodes, whose hashes name no release.
 pub(crate) fn version_by_format_alone(format: u8) -> Option<&'static str> {
     if format <= LAST_UNSHARED_FORMAT { Some(release_of_format(format)?.version) } else { None }
 }

@@ -5,26 +5,34 @@ use crate::guest::Admitted;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// The hashes of the guests, the memory of each node, and their engine.
-type Last = (Vec<String>, u64, Rc<Browser>);
-
-thread_local! {
-    static LAST: RefCell<Option<Last>> = const { RefCell::new(None) };
+struct CachedEngine {
+    guest_hashes: Vec<String>,
+    /// The memory of each node, in bytes.
+    arena: u64,
+    engine: Rc<Browser>,
 }
 
-/// Returns an engine for the guests with these hashes. It calls `admit` for their modules only if it needs a new engine.
+thread_local! {
+    static LAST: RefCell<Option<CachedEngine>> = const { RefCell::new(None) };
+}
+
+/// Returns an engine for the guests (Raft nodes as WebAssembly modules) with these hashes.
+///
+/// It calls `admit` for their modules only if it needs a new engine.
 pub(crate) fn get(
     guests: &[String],
     arena: u64,
     admit: impl FnOnce() -> Result<Vec<Admitted>, String>,
 ) -> Result<Rc<Browser>, String> {
-    if let Some((of, size, engine)) = LAST.with_borrow(Clone::clone)
-        && of == guests
-        && size == arena
-    {
+    let reusable = LAST.with_borrow(|last| match last {
+        Some(last) if last.guest_hashes == guests && last.arena == arena => Some(Rc::clone(&last.engine)),
+        _ => None,
+    });
+    if let Some(engine) = reusable {
         return Ok(engine);
     }
+
     let engine = Rc::new(Browser::new(admit()?).map_err(|abort| abort.to_string())?);
-    LAST.set(Some((guests.to_vec(), arena, Rc::clone(&engine))));
+    LAST.set(Some(CachedEngine { guest_hashes: guests.to_vec(), arena, engine: Rc::clone(&engine) }));
     Ok(engine)
 }

@@ -1,14 +1,20 @@
-//! raftbox in a browser: the same guest, world and scheduler as in the command, over the browser's own WebAssembly engine.
+//! raftbox in a browser: the command's simulator, on the browser's own WebAssembly engine, with a user interface.
 //!
-//! | file | what it does |
+//! | file | purpose |
 //! |---|---|
+//! | `page` | the user interface of the sandbox, in Leptos |
 //! | `run` | the functions that JavaScript calls |
+//! | `last_engine` | reuses the engine of the previous run |
 //! | `compat` | recognises the run files of earlier releases |
 //! | [`settings`] | the settings of a run that differ from its scenario |
 //!
-//! A page is one thread that also draws and listens, so nothing here runs to its end at once: whoever calls gives a budget
-//! of steps. What few need is left out of the page's module, so that it loads quickly: the gate, which is a module of its own
-//! (`raftbox-web-analysis`), and TOML, since the bundler reads the built-in scenarios. The engine and what is exported exist on `wasm32` alone; elsewhere the crate is there to be tested.
+//! The page has one thread, which must also draw and handle input. So a caller simulates a limited number of steps at a
+//! time.
+//!
+//! This module must load quickly, so it leaves out rarely needed code. `raftbox-web-analysis` checks a user's own Raft
+//! node, and loads on demand. The bundler parses the TOML of the built-in scenarios in advance.
+//!
+//! Most of the crate exists only on `wasm32`. The rest also builds natively, for its tests.
 
 #[cfg(target_arch = "wasm32")]
 mod compat;

@@ -1,23 +1,27 @@
-//! The page: what it shows of a run, and what it lets people do to it. It draws what [`raftbox_explain::view`] says, and decides
-//! nothing.
+//! The sandbox: a Leptos app that shows a simulated run, and lets the user change it.
 //!
-//! The folders follow the screen. Each uses only those above it in this table, and `panels` and `actions` never use each other.
+//! This file has the root components, and the functions through which JavaScript controls the page.
+//! [`raftbox_explain::view`] computes the content, and this module only displays it. A run is played back as a *film*,
+//! an animation with captions.
 //!
-//! | folder | concept |
+//! The folders follow the screen. Each uses only those above it in this table, and `panels` and `actions` never use
+//! each other.
+//!
+//! | folder | purpose |
 //! |---|---|
-//! | [`state`] | the run, the event and the branch that are shown |
+//! | [`state`] | the shown run, the position in it, and its branches |
 //! | [`inspector`] | the views that a script adds for failures and programs |
-//! | [`stage`] | the cluster, in the middle |
-//! | [`time`] | what happens now, and the timeline |
-//! | [`panels`] | what is known of the run, beside the cluster |
-//! | [`actions`] | what people can do to it |
-//! | [`menu`] | the head of the page, and its menu |
+//! | [`stage`] | the drawing of the cluster, in the middle |
+//! | [`time`] | the caption and the timeline |
+//! | [`panels`] | the details, beside the cluster |
+//! | [`actions`] | the controls that change the run |
+//! | [`menu`] | the header and its menu |
 //!
-//! [`browser`] is what the page asks of the browser beside drawing, and [`list`] shows lists that change.
+//! [`browser`] wraps the browser's APIs, and [`list`] renders lists that change.
 
-#![allow(clippy::float_arithmetic, reason = "places on the screen are not integers; none of them reaches a run")]
+#![allow(clippy::float_arithmetic, reason = "positions on the screen are floats, and no run depends on them")]
 #![allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, reason = "as above")]
-#![allow(unreachable_pub, reason = "what the component macro makes is public, wherever it stands")]
+#![allow(unreachable_pub, reason = "the macro `component` generates public items")]
 
 mod actions;
 mod browser;
@@ -33,7 +37,7 @@ use leptos::prelude::*;
 use raftbox_event::Micros;
 use state::{Page, address, beside, branches, library, session};
 
-/// The mark of the project: five nodes, each of which knows the others.
+/// The project's logo: five connected nodes.
 #[component]
 fn Logo() -> impl IntoView {
     view! {
@@ -44,144 +48,163 @@ fn Logo() -> impl IntoView {
     }
 }
 
+/// The root component. It creates the state, and opens the run that the URL names.
 #[component]
 fn App() -> impl IntoView {
     let page = Page::new();
     provide_context(page);
     beside::provide(page);
     actions::keys::listen(page);
-    run_film(page);
-    branches::remember();
-    address::follow(page);
+    play_on_each_frame(page);
+    report_progress(page);
+    branches::restore_from_storage();
+
+    address::keep_up_to_date(page);
     address::open(page, &browser::fragment());
-    browser::fragments(move |text| address::open(page, &text));
+    browser::on_fragment_change(move |fragment| address::open(page, &fragment));
     PAGE.set(Some(page));
-    let is_lost = library::open_first_if_none(page);
-    // Before there is a run, nothing can be said about it: the first picture stays until then.
-    let is_there = Memo::new(move |_| page.run.get() > 0);
+
+    // Until the first run is ready, the placeholder in the HTML stays on the screen.
+    let has_failed = library::fall_back_to_default(page);
+    let has_run = Memo::new(move |_| page.run.get() > 0);
     move || {
-        if is_there.get() {
+        if has_run.get() {
             Some(view! { <Sandbox /> }.into_any())
+        } else if has_failed.get() {
+            Some(view! { <ErrorPage /> }.into_any())
         } else {
-            is_lost.get().then(|| view! { <Lost /> }.into_any())
+            None
         }
     }
 }
 
-/// A run, and all that can be done with it.
+/// The layout of the whole page, once it has a run.
 #[component]
 fn Sandbox() -> impl IntoView {
     let page = state::page();
     let drawer = RwSignal::new(false);
     library::provide(page);
-    Effect::new(|_| browser::ready());
+    Effect::new(|_| browser::remove_placeholder());
+
     // The panels open by themselves only for the user's own code.
     let is_plain = move || page.run.get() > 0 && !page.has_programs.get() && session::user_guest().is_none();
     let link_note = Memo::new(move |_| page.link_note.get().unwrap_or_default());
     view! {
         <div class="app" class:plain=is_plain class:making=page.is_loading class:recorded=move || !page.can_act.get()>
             <div>
-                <menu::Head drawer=drawer />
+                <menu::Header drawer=drawer />
                 <p id="link-note" role="status">{link_note}</p>
             </div>
             <main>
                 <section class="stage" aria-label="The cluster">
                     <h1 class="aloud">"Raft sandbox"</h1>
                     <menu::Notice />
-                    <div class="runs"><div class="own"><stage::compare::Own /><stage::Stage /></div><stage::compare::Compared /><stage::worlds::Failure /></div>
+                    <div class="runs">
+                        <div class="own"><stage::compare::ShownRunHeading /><stage::Stage /></div>
+                        <stage::compare::Comparison />
+                        <stage::missing_rule::Failure />
+                    </div>
                     <div class="say">
                         <time::explanation::Caption />
-                        <stage::worlds::Question />
+                        <stage::missing_rule::Question />
                         <time::explanation::CurrentEvent />
                         {move || page.can_act.get().then(|| view! { <actions::offers::Offers /> })}
                     </div>
-                    <a class="embed-only" href="sandbox.html" target="_blank" rel="noopener" on:click=move |event| { event.prevent_default(); address::leave(page); }>"Open in the sandbox"</a>
+                    <a class="embed-only" href="sandbox.html" target="_blank" rel="noopener"
+                        on:click=move |event| { event.prevent_default(); address::open_in_new_window(page); }>
+                        "Open in the sandbox"
+                    </a>
                 </section>
                 <panels::Side open=drawer />
                 {move || page.shows_all_actions.get().then(|| view! { <actions::More /> })}
             </main>
-            <time::transport::Transport />
-            <panels::events::Aloud />
+            <time::playback::PlaybackBar />
+            <panels::events::ScreenReaderLog />
         </div>
     }
 }
 
-/// Not even the run could be opened that the page begins with.
+/// Shows only the error, if not even the default run can be opened.
 #[component]
-fn Lost() -> impl IntoView {
-    Effect::new(|_| browser::ready());
+fn ErrorPage() -> impl IntoView {
+    Effect::new(|_| browser::remove_placeholder());
     view! { <div class="app"><main><section class="stage"><menu::Notice /></section></main></div> }
 }
 
-/// Has the browser go on with what plays, and tells it how far the page has come.
-fn run_film(page: Page) {
+/// Advances the film with each animation frame, while it plays.
+fn play_on_each_frame(page: Page) {
     Effect::new(move |_| {
         if page.playing.get() {
-            browser::frames(move |passed| {
+            browser::on_each_frame(move |elapsed| {
                 if page.playing.get_untracked() {
-                    page.advance_playback(u64::from(passed));
+                    page.advance_playback(u64::from(elapsed));
                 }
                 page.playing.get_untracked()
             });
         }
     });
-    // The first run is there: from now on something can be done.
-    Effect::new(move |was_there: Option<bool>| {
-        let there = page.run.get() > 0;
-        if there && was_there != Some(true) {
-            browser::interactive();
+}
+
+/// Tells JavaScript when the first run appears, and whenever a run has been simulated to its end.
+fn report_progress(page: Page) {
+    // An effect receives the value that it returned the last time.
+    Effect::new(move |had_run: Option<bool>| {
+        let had_run = had_run == Some(true);
+        let has_run = page.run.get() > 0;
+        if has_run && !had_run {
+            browser::mark_interactive();
         }
-        there || was_there == Some(true)
+        has_run || had_run
     });
+
     Effect::new(move |_| {
         page.run.track();
         if page.is_complete.get() {
-            browser::over();
+            browser::announce_run_complete();
         }
     });
 }
 
 thread_local! {
-    /// The page, for tasks and challenges, which lie beside it.
+    /// The state of the page, for calls from JavaScript, which have no Leptos context.
     static PAGE: std::cell::Cell<Option<Page>> = const { std::cell::Cell::new(None) };
 }
 
-/// Whether a property is violated, or a fact is so, in the run that is shown, if that is one of the scenario, to which somebody
-/// did something.
-pub(crate) fn reached(scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
+/// Whether the user has changed a run of `scenario` so that it violates a property, or so that a fact holds at its end.
+pub(crate) fn meets_challenge(scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
     session::with(|session| session.meets_challenge(scenario, violates, fact)).unwrap_or(false)
 }
 
-/// How often somebody has done something to the run that is shown.
-pub(crate) fn moves() -> usize {
+/// Returns the number of the user's actions in the shown run.
+pub(crate) fn action_count() -> usize {
     session::with(|session| session.header().plan.interventions.len()).unwrap_or(0)
 }
 
-/// When a property is violated in the run that is shown, if that is one of the scenario.
-pub(crate) fn violated(scenario: &str, property: &str) -> Option<Micros> {
+/// Returns the time at which the shown run violates a property. `None` also for a run of another scenario.
+pub(crate) fn violated_at(scenario: &str, property: &str) -> Option<Micros> {
     session::with(|session| if session.is_scenario(scenario) { session.violated_at(property) } else { None }).flatten()
 }
 
-/// Shows a built-in scenario, to which nobody has done anything, at a time. It plays from there, or waits.
-pub(crate) fn play(scenario: &str, from: Micros, waits: bool) {
+/// Shows a built-in scenario without the user's actions, and plays it from a time unless `stays_paused` is set.
+pub(crate) fn play(scenario: &str, from: Micros, stays_paused: bool) {
     if let Some(page) = PAGE.get() {
-        library::play(page, scenario, from, waits);
+        library::play(page, scenario, from, stays_paused);
     }
 }
 
 /// Sets the property whose violation stops the film.
-pub(crate) fn aim(property: String) {
+pub(crate) fn set_target_property(property: String) {
     if let Some(page) = PAGE.get() {
         page.target_property.set_value(property);
     }
 }
 
-/// The time of the run that is shown.
+/// Returns the simulated time of the shown moment.
 pub(crate) fn time_shown() -> Micros {
     PAGE.get().map_or(0, |page| page.time.get_untracked())
 }
 
-/// Puts the page into the document; it takes the place of the first picture as soon as it has a run to show.
+/// Puts the page into the document. It replaces the placeholder as soon as it has a run to show.
 pub(crate) fn mount() {
     mount_to_body(App);
 }

@@ -1,7 +1,11 @@
 //! The functions that JavaScript calls.
 //!
-//! The page's scripts use the free functions. [`LoadedFile`] and [`Run`] run a file without the page, so that tests and benchmarks can
-//! compare the browser's engine with wasmtime. Each error is thrown as an `Error` with a message for people.
+//! The scripts for lessons and challenges use the free functions, which control the page. [`LoadedFile`] and [`Run`]
+//! run a file without the page, so that tests and benchmarks can compare the browser's engine with wasmtime. Each error
+//! is thrown as an `Error` with a message for the user.
+//!
+//! A *guest* is a Raft node as a WebAssembly module. The *gate*, in another module, checks a user's guest before it may
+//! run. The *digest* is the hash of a run's events.
 
 use crate::built_in::built_in;
 use crate::engine::{Browser, Image};
@@ -32,58 +36,56 @@ pub fn mount() {
     crate::page::mount();
 }
 
-/// Whether somebody has reached a goal in the run that the page shows, which is to be one of that scenario: a property is
-/// violated, or a fact is so.
+/// Whether the user has changed a run of `scenario` so that it violates a property, or so that a fact holds at its end.
 #[wasm_bindgen]
 #[must_use]
-#[allow(clippy::needless_pass_by_value, reason = "what comes from JavaScript is owned")]
+#[allow(clippy::needless_pass_by_value, reason = "JavaScript passes optional strings by value")]
 pub fn reached(scenario: &str, violates: Option<String>, fact: Option<String>) -> bool {
-    crate::page::reached(scenario, violates.as_deref(), fact.as_deref())
+    crate::page::meets_challenge(scenario, violates.as_deref(), fact.as_deref())
 }
 
-/// How often somebody has done something to the run that the page shows.
+/// Returns the number of the user's actions in the shown run.
 #[wasm_bindgen]
 #[must_use]
 pub fn moves() -> usize {
-    crate::page::moves()
+    crate::page::action_count()
 }
 
-/// Shows a built-in scenario, as it is by itself, at a time in milliseconds. It plays from there, or waits.
+/// Shows a built-in scenario at a time in milliseconds. It plays from there, unless `waits` is set.
 #[wasm_bindgen]
 pub fn play(scenario: &str, from: u32, waits: bool) {
     crate::page::play(scenario, u64::from(from) * 1000, waits);
 }
 
-/// Lets a run play on until this property is violated, whatever else breaks before. With an empty name, any violation stops it.
+/// Lets playback continue until this property is violated. With an empty name, any violation pauses it.
 #[wasm_bindgen]
 pub fn aim(property: String) {
-    crate::page::aim(property);
+    crate::page::set_target_property(property);
 }
 
-/// The time of the run that the page shows, in milliseconds.
+/// Returns the simulated time of the shown moment, in milliseconds.
 #[wasm_bindgen]
 #[must_use]
 pub fn time() -> u32 {
     u32::try_from(crate::page::time_shown() / 1000).unwrap_or(u32::MAX)
 }
 
-/// When a property is violated in the run that the page shows, in milliseconds; nothing if it is not, or if that is not one of the
-/// scenario.
+/// Returns the millisecond at which the shown run violates a property. `None` also for a run of another scenario.
 #[wasm_bindgen]
 #[must_use]
 pub fn violated(scenario: &str, property: &str) -> Option<u32> {
-    let at = crate::page::violated(scenario, property)?;
+    let at = crate::page::violated_at(scenario, property)?;
     u32::try_from(at.div_ceil(1000)).ok()
 }
 
-/// The SHA-256 of the built-in guest, in hex: the command of the same build has the same.
+/// Returns the SHA-256 of the built-in guest, in hex. The command of the same build has the same one.
 #[wasm_bindgen]
 #[must_use]
 pub fn guest() -> String {
     sha256(BYTES)
 }
 
-/// The plan and the guest of a run file. JavaScript knows this type as `Plan`.
+/// The scenario, the seed and the hashes of the guests from a run file. JavaScript knows this type as `Plan`.
 #[wasm_bindgen(js_name = Plan)]
 pub struct LoadedFile {
     header: Header,
@@ -93,27 +95,27 @@ pub struct LoadedFile {
 
 #[wasm_bindgen(js_class = Plan)]
 impl LoadedFile {
-    /// The plan of a run file. What the file holds of events is checked, and not needed.
+    /// Reads a run file. Its events are checked, but not kept.
     ///
     /// # Errors
-    /// If the file is none, or damaged.
+    /// If the bytes are not a run file, or are damaged.
     pub fn read(file: &[u8]) -> Result<LoadedFile, JsError> {
         let file = RunFile::read(file)?;
         Ok(Self { identity: file.identity().to_vec(), header: file.head.header.load() })
     }
 
-    /// How much memory each node has, in bytes.
+    /// The memory of each node, in bytes.
     #[must_use]
     pub fn arena(&self) -> u64 {
         self.header.plan.scenario.arena.0
     }
 }
 
-/// A moment of a run.
+/// A snapshot of a [`Run`].
 #[wasm_bindgen]
 pub struct Moment(simulation::SavedState<Image>);
 
-/// A run.
+/// A simulation without a user interface.
 #[wasm_bindgen]
 pub struct Run {
     simulation: Simulation<Browser>,
@@ -121,34 +123,36 @@ pub struct Run {
 
 #[wasm_bindgen]
 impl Run {
-    /// A run of a plan, before its first event. Its guest is the built-in one, or another as the gate's `admit` gives it.
+    /// Starts a run. `guest` is the result of the gate's `admit`, or `None` for the built-in guest.
     ///
     /// # Errors
-    /// If the plan is for another guest, or the browser has no room.
+    /// If the plan is for another guest, or the browser is out of memory.
     #[wasm_bindgen(constructor)]
     pub fn new(plan: &LoadedFile, guest: Option<Vec<u8>>) -> Result<Run, JsError> {
-        let arena = plan.arena();
-        let brought = match guest {
+        let user_guest = match guest {
             Some(guest) => {
                 Some(Admitted::read(&guest).ok_or_else(|| JsError::new("this is nothing that the gate gave"))?)
             }
             None => None,
         };
-        let ours = brought.as_ref().map_or_else(self::guest, |guest| guest.sha256.clone());
-        if let Some(theirs) = plan.header.guests.iter().find(|theirs| **theirs != ours) {
-            let problem = format!("this run was made with another guest: {theirs}, and the one here is {ours}");
+
+        let hash = user_guest.as_ref().map_or_else(self::guest, |guest| guest.sha256.clone());
+        if let Some(recorded) = plan.header.guests.iter().find(|recorded| **recorded != hash) {
+            let problem = format!("this run was made with another guest: {recorded}, and the one here is {hash}");
             return Err(JsError::new(&problem));
         }
-        let admitted = || Ok(vec![brought.unwrap_or_else(|| built_in(arena))]);
-        let engine = last_engine::get(&[ours], arena, admitted).map_err(|problem| JsError::new(&problem))?;
+
+        let arena = plan.arena();
+        let modules = || Ok(vec![user_guest.unwrap_or_else(|| built_in(arena))]);
+        let engine = last_engine::get(&[hash], arena, modules).map_err(|problem| JsError::new(&problem))?;
         let simulation = Simulation::start_as(engine, &plan.header, &plan.identity, Keep::All)?;
         Ok(Self { simulation })
     }
 
-    /// Takes so many steps, or as many as are left; `false` when the run is over.
+    /// Simulates up to `steps` steps. Returns `false` once the run is over.
     ///
     /// # Errors
-    /// If the browser failed, which says nothing about the run. It is then of no more use.
+    /// If the browser failed. That is no result of the run, which cannot continue.
     pub fn step(&mut self, steps: u32) -> Result<bool, JsError> {
         for _ in 0..steps {
             if !self.simulation.step(|_| ())? {
@@ -164,13 +168,13 @@ impl Run {
         self.simulation.record().trace.digest().to_string()
     }
 
-    /// How many events there were so far.
+    /// The number of events so far.
     #[must_use]
     pub fn events(&self) -> u64 {
         self.simulation.record().trace.events()
     }
 
-    /// How many turns nodes had so far.
+    /// The number of calls into nodes so far.
     #[must_use]
     pub fn turns(&mut self) -> u64 {
         self.simulation.world().turns()
@@ -182,17 +186,17 @@ impl Run {
         self.simulation.record().log.iter().map(|(_, line)| line.line.clone()).collect()
     }
 
-    /// All of the run now, to come back to.
+    /// Takes a snapshot of the whole run.
     pub fn save(&mut self) -> Moment {
         Moment(self.simulation.save())
     }
 
-    /// Goes back, or forward, to a moment of this run.
+    /// Goes back or forward to a snapshot of this run.
     pub fn restore(&mut self, moment: &Moment) {
         self.simulation.restore(&moment.0);
     }
 
-    /// The description that a node gives of its state; nothing while it is down.
+    /// Asks a node to describe its state. `None` while it is down.
     #[must_use]
     pub fn inspect(&mut self, node: u32) -> Option<String> {
         self.simulation.world().inspect(node)

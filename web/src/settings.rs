@@ -1,22 +1,25 @@
-//! The settings of a run that differ from those of its built-in scenario. Without them, a failure of a changed run looks like one of
-//! the scenario.
+//! Lists the settings in which a run differs from its built-in scenario.
+//!
+//! The page shows them beside its title. Otherwise, a failure of a changed run would look like one of the scenario.
 
 use raftbox_scenario::Scenario;
 
-/// Lists the settings of a scenario that differ from another one, such as `check_quorum = false`: those that flags of the command can
-/// change.
+/// Returns lines such as `check_quorum = false`. It compares only the settings that the command has flags for.
 #[must_use]
 pub fn changed(from: &Scenario, to: &Scenario) -> Vec<String> {
-    let mut all = Vec::new();
+    let mut lines = Vec::new();
     if from.nodes != to.nodes {
-        all.push(format!("nodes = {}", to.nodes));
+        lines.push(format!("nodes = {}", to.nodes));
     }
     if from.duration != to.duration {
-        all.push(format!("for = {}", to.duration));
+        lines.push(format!("for = {}", to.duration));
     }
-    let other = to.node.iter().filter(|(name, setting)| from.node.get(*name) != Some(setting));
-    all.extend(other.map(|(name, setting)| format!("{name} = {setting}")));
-    all
+    for (name, setting) in &to.node {
+        if from.node.get(name) != Some(setting) {
+            lines.push(format!("{name} = {setting}"));
+        }
+    }
+    lines
 }
 
 #[cfg(test)]

@@ -1,21 +1,23 @@
-//! What people can do to a run: the three things that make sense now, and everything else under "More…".
+//! The controls with which the user changes a run, for example to crash a node or to drop a message.
 //!
-//! Every act is a step of the plan, taken at the time that is shown; what had happened after it stays as the branch that it was.
+//! Each control passes an [`Act`] to [`branches::act`], which inserts it into the run at the shown time. The previous
+//! future of the run stays available as another branch. This file has the dialog behind the button "More…", and the
+//! widgets that its parts share.
 //!
-//! | file | concept |
+//! | file | purpose |
 //! |---|---|
-//! | [`offers`] | the three buttons below the cluster |
-//! | [`keys`] | the keyboard |
-//! | `node`, `link`, `message` | all that can be done to one of these |
-//! | `groups`, `campaign`, `request_form` | split the network, decide the next election, have a client ask something |
+//! | [`offers`] | the three suggested actions below the cluster |
+//! | [`keys`] | the keyboard shortcuts |
+//! | `node`, `link`, `message` | all actions on one of these |
+//! | `partition`, `election`, `request_form` | split the network, decide the next election, send a client's request |
 
-mod campaign;
-mod groups;
+mod election;
 pub(crate) mod keys;
 pub(crate) mod link;
 mod message;
 mod node;
 pub(crate) mod offers;
+mod partition;
 mod request_form;
 
 use super::stage::names;
@@ -25,81 +27,107 @@ use raftbox_event::NodeId;
 use raftbox_event::units::Span;
 use raftbox_scenario::step::{Act, Ask, Later, Question};
 
-/// A button that does something to the run.
+/// A button that applies an action to the run.
 fn button(page: Page, label: impl Into<String>, act: Act) -> AnyView {
-    view! { <button type="button" class="act" on:click=move |_| branches::act(page, act.clone())>{label.into()}</button> }.into_any()
+    view! {
+        <button type="button" class="act" on:click=move |_| branches::act(page, act.clone())>{label.into()}</button>
+    }
+    .into_any()
 }
 
-/// Buttons that belong together, under a name.
+/// Related buttons under a heading.
 fn group(name: &'static str, buttons: impl IntoView) -> impl IntoView {
     view! { <h3>{name}</h3><div class="acts">{buttons}</div> }
 }
 
-/// So many milliseconds later.
-fn later(millis: i64) -> Later {
+fn delay_of_millis(millis: i64) -> Later {
     Later::By(Span(millis.unsigned_abs() * 1000))
 }
 
-/// A number that somebody writes, from the least to the most that there can be, and the first that stands there; a button
-/// does something with it.
-fn number(
+/// The values of a [`number_form`]. Both bounds are inclusive.
+#[derive(Clone, Copy)]
+struct Bounds {
+    initial: i64,
+    min: i64,
+    max: i64,
+}
+
+/// A field for a whole number, with a button that passes a valid one to `on_submit`.
+fn number_form(
     label: &'static str,
-    [first, least, most]: [i64; 3],
-    does: &'static str,
-    act: impl Fn(i64) + Copy + 'static,
+    Bounds { initial, min, max }: Bounds,
+    button_label: &'static str,
+    on_submit: impl Fn(i64) + Copy + 'static,
 ) -> AnyView {
     let page = page();
-    let value = RwSignal::new(first.to_string());
-    let go = move || match value.get_untracked().trim().parse::<i64>() {
-        Ok(number) if (least..=most).contains(&number) => act(number),
+    let value = RwSignal::new(initial.to_string());
+    let submit = move || match value.get_untracked().trim().parse::<i64>() {
+        Ok(number) if (min..=max).contains(&number) => on_submit(number),
         _ => page.fail(format!(
-            "{label}: expected a whole number from {least} to {most}, for example {first}, and not {:?}.",
+            "{label}: expected a whole number from {min} to {max}, for example {initial}, and not {:?}.",
             value.get_untracked()
         )),
     };
+
     view! {
-        <form class="number" on:submit=move |event| { event.prevent_default(); go(); }>
+        <form class="number" on:submit=move |event| { event.prevent_default(); submit(); }>
             <label>{label}" "<input inputmode="numeric" size="7" prop:value=value.get_untracked()
                 on:input=move |event| value.set(event_target_value(&event)) /></label>
-            <button type="submit" class="act">{does}</button>
+            <button type="submit" class="act">{button_label}</button>
         </form>
     }
     .into_any()
 }
 
-/// Adds a computer that waits to join, if there is one.
-fn joining(page: Page, nodes: u32) -> Option<impl IntoView> {
-    let all = session::with(|session| session.header().plan.scenario.nodes).unwrap_or(0);
-    let next = Some(nodes + 1).filter(|next| *next <= all)?;
+/// A button that adds the next server as a voter, if the scenario has more than the `nodes` that are shown.
+fn add_server_button(page: Page, nodes: u32) -> Option<impl IntoView> {
+    let nodes_in_scenario = session::with(|session| session.header().plan.scenario.nodes).unwrap_or(0);
+    let next = nodes + 1;
+    if next > nodes_in_scenario {
+        return None;
+    }
+
     let members = Question::Members { voters: vec![next], learners: Vec::new(), gone: Vec::new() };
-    Some(group("Servers", button(page, format!("Add S{next}"), Act::Request(1, Ask::new("", members), None))))
+    Some(group("Servers", button(page, format!("Add S{next}"), admin_request(members))))
 }
 
-/// What can be done to the cluster.
-fn cluster(page: Page, nodes: u32, clients: u32) -> AnyView {
+/// Returns the action in which client 1 sends a request without a key to a node of its choice.
+fn admin_request(question: Question) -> Act {
+    Act::Request(1, Ask::new("", question), None)
+}
+
+/// The actions on the whole cluster. Elections and requests need raftbox's own nodes, and not ordinary programs.
+fn cluster_actions(page: Page, nodes: u32, clients: u32) -> AnyView {
     view! {
-        {joining(page, nodes)}
-        {(nodes > 1).then(|| groups::groups(page, nodes))}
+        {add_server_button(page, nodes)}
+        {(nodes > 1).then(|| partition::partition_form(page, nodes))}
         {group("Messages", button(page, "Deliver all held messages", Act::Release(Vec::new(), Vec::new())))}
-        {(nodes > 1 && !page.has_programs.get()).then(|| campaign::campaign(page, nodes))}
-        {(clients > 0 && !page.has_programs.get()).then(|| view! { <request_form::RequestForm nodes=nodes clients=clients /> })}
+        {(nodes > 1 && !page.has_programs.get()).then(|| election::election_form(page, nodes))}
+        {(clients > 0 && !page.has_programs.get()).then(|| view! {
+            <request_form::RequestForm nodes=nodes clients=clients />
+        })}
     }
     .into_any()
 }
 
-/// What somebody can do something to, as the list names it.
+/// Returns the options of the list "Act on", each as its label and its selection. `None` selects the whole cluster.
 fn targets(nodes: u32) -> Vec<(String, Option<Selected>)> {
-    let all = (1..=nodes).map(|node| (format!("S{node}"), Some(Selected::Node(node))));
-    let links = pairs(nodes).into_iter().map(|(a, b)| (format!("Link S{a} – S{b}"), Some(Selected::Link(a, b))));
-    std::iter::once(("The cluster".to_owned(), None)).chain(all).chain(links).collect()
+    let mut targets = vec![("The cluster".to_owned(), None)];
+    for node in 1..=nodes {
+        targets.push((format!("S{node}"), Some(Selected::Node(node))));
+    }
+    for (a, b) in node_pairs(nodes) {
+        targets.push((format!("Link S{a} – S{b}"), Some(Selected::Link(a, b))));
+    }
+    targets
 }
 
-/// Each two of so many nodes.
-pub(crate) fn pairs(nodes: u32) -> Vec<(NodeId, NodeId)> {
+/// Returns each pair of nodes once: `(1, 2), (1, 3), (2, 3)` for three nodes.
+pub(crate) fn node_pairs(nodes: u32) -> Vec<(NodeId, NodeId)> {
     (1..=nodes).flat_map(|a| (a + 1..=nodes).map(move |b| (a, b))).collect()
 }
 
-/// Everything that can be done, to what is selected.
+/// The dialog with all actions on the selected node, link or message, or else on the cluster.
 #[component]
 pub(crate) fn More() -> impl IntoView {
     let page = page();
@@ -108,34 +136,37 @@ pub(crate) fn More() -> impl IntoView {
         page.run.track();
         session::with(|session| session.header().plan.scenario.clients.count).unwrap_or(0)
     });
-    let choose = move |event| {
-        let name = event_target_value(&event);
-        page.selected.set(
-            targets(nodes.get_untracked()).into_iter().find(|(one, _)| *one == name).and_then(|(_, target)| target),
-        );
+
+    let select_target = move |event| {
+        let chosen_label = event_target_value(&event);
+        let chosen = targets(nodes.get_untracked()).into_iter().find(|(label, _)| *label == chosen_label);
+        page.selected.set(chosen.and_then(|(_, target)| target));
     };
     let options = move || {
+        // There are too many messages to list, so only the selected one is an option.
         let message = match page.selected.get() {
             Some(Selected::Message(name)) => Some((format!("Message {name}"), page.selected.get())),
             _ => None,
         };
-        let option = |(name, target): (String, Option<Selected>)| {
-            let value = name.clone();
-            view! { <option value=value selected=target == page.selected.get()>{name}</option> }
+        let option = |(label, target): (String, Option<Selected>)| {
+            let value = label.clone();
+            view! { <option value=value selected=target == page.selected.get()>{label}</option> }
         };
         targets(nodes.get()).into_iter().chain(message).map(option).collect_view()
     };
+
     view! {
         <section class="more" id="more" aria-label="All actions">
             <div class="more-head">
-                <label>"Act on "<select id="target" on:change=choose>{options}</select></label>
-                <button type="button" class="quiet" id="close-more" aria-label="Close" on:click=move |_| page.shows_all_actions.set(false)>"✕"</button>
+                <label>"Act on "<select id="target" on:change=select_target>{options}</select></label>
+                <button type="button" class="quiet" id="close-more" aria-label="Close"
+                    on:click=move |_| page.shows_all_actions.set(false)>"✕"</button>
             </div>
             {move || match page.selected.get() {
-                Some(Selected::Node(id)) if id <= nodes.get() => node::node(page, id, nodes.get()),
-                Some(Selected::Message(message)) => message::message(page, message),
-                Some(Selected::Link(a, b)) => link::link(page, a, b),
-                _ => cluster(page, nodes.get(), clients.get()),
+                Some(Selected::Node(id)) if id <= nodes.get() => node::node_actions(page, id, nodes.get()),
+                Some(Selected::Message(message)) => message::message_actions(page, message),
+                Some(Selected::Link(a, b)) => link::link_actions(page, a, b),
+                _ => cluster_actions(page, nodes.get(), clients.get()),
             }}
         </section>
     }

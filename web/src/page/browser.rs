@@ -1,9 +1,15 @@
-//! What the page asks of the browser beside drawing; `browser.js` does it.
+//! The page's bindings to `browser.js`, which wraps the browser's APIs: files, the URL, storage and animation frames.
+//!
+//! A *guest* is a Raft node as a WebAssembly module. Before it may run, the *gate* checks and rewrites it, which is
+//! called *admitting* it. JavaScript loads the gate on demand, and keeps the admitted guests by their hashes. `arena`
+//! is the memory of each node, in bytes.
+//!
+//! Slow calls take a callback, `then`. JavaScript calls it later, so each wrapper leaks its closure with `forget`.
 
 use wasm_bindgen::JsCast as _;
 use wasm_bindgen::prelude::{Closure, wasm_bindgen};
 
-/// Is given the bytes of a file, or what went wrong.
+/// A callback for JavaScript. It receives some bytes, or `None` and an error message.
 type Done = Closure<dyn FnMut(Option<Vec<u8>>, String)>;
 
 mod js {
@@ -19,13 +25,13 @@ mod js {
         pub(super) fn bring_from(path: &str, arena: f64, done: &Done);
         #[wasm_bindgen(js_name = bringPacked)]
         pub(super) fn bring_packed(path: &str, packed: &[u8], arena: f64, done: &Done);
-        pub(super) fn programs(file: &[u8], asks: bool, done: &Done);
+        pub(super) fn programs(file: &[u8], run_first: bool, done: &Done);
         pub(super) fn pack(hash: &str, module: &[u8], done: &Done);
         pub(super) fn admitted(hash: &str, arena: f64) -> Option<Vec<u8>>;
         pub(super) fn save(name: &str, kind: &str, bytes: &[u8]);
         pub(super) fn frames(frame: &Closure<dyn FnMut(u32) -> bool>);
         pub(super) fn proportions(element: &web_sys::Element, changed: &Closure<dyn FnMut(u32) -> bool>);
-        #[allow(clippy::type_complexity, reason = "a file, a number, digits and what went wrong")]
+        #[allow(clippy::type_complexity, reason = "the fields of `DecodedLink`, and an error message")]
         pub(super) fn linked(text: &str, guest: &str, done: &Closure<dyn FnMut(Option<Vec<u8>>, f64, String, String)>);
         pub(super) fn link(file: &[u8], events: f64, digest: &str, done: &Closure<dyn FnMut(String, String)>);
         pub(super) fn copy(done: &Closure<dyn FnMut(bool)>);
@@ -36,61 +42,84 @@ mod js {
 
 #[wasm_bindgen(module = "/src/page/browser.js")]
 extern "C" {
-    /// Shows the inspector's view that the element names. The view describes a subject after the given number of events.
+    /// Fills an element with the inspector's view that its ID names, for a subject after a number of events.
     pub(crate) fn inspect(element: &web_sys::Element, run: f64, subject: f64, events: f64);
-    /// Lets somebody save the run as a trace for Perfetto.
-    pub(crate) fn perfetto(name: &str);
-    /// Lets somebody save the canvas or the element that a selector finds, as SVG.
-    pub(crate) fn drawing(selector: &str, name: &str);
-    /// What stands behind the `#` of the address.
+    /// Downloads the run as a trace for Perfetto.
+    #[wasm_bindgen(js_name = perfetto)]
+    pub(crate) fn save_perfetto_trace(name: &str);
+    /// Downloads the canvas or the element that a CSS selector finds, as SVG.
+    #[wasm_bindgen(js_name = drawing)]
+    pub(crate) fn save_svg(selector: &str, name: &str);
+    /// Downloads a picture of the cluster with its caption.
+    #[wasm_bindgen(js_name = picture)]
+    pub(crate) fn save_picture(name: &str);
+
+    /// Returns the part of the URL after the `#`.
     pub(crate) fn fragment() -> String;
-    /// Returns the text of a value in the address. Unlike `decodeURIComponent`, it accepts a damaged one.
-    pub(crate) fn decoded(value: &str) -> String;
-    /// Whether the page has a file. A page that is one document has only what its run needs.
-    pub(crate) fn holds(path: &str) -> bool;
-    /// Whether the gate has admitted a guest of that hash.
-    pub(crate) fn has(hash: &str) -> bool;
-    /// Leaves out what surrounds the cluster, and tells the page around this one how high it is.
-    pub(crate) fn embed();
-    /// Opens the settings of the run with this plan file.
-    pub(crate) fn settings(plan: &[u8]);
-    /// Shows the cluster alone and large, or as before.
-    pub(crate) fn present();
-    /// Ends that, and tells whether it was so.
-    pub(crate) fn presented() -> bool;
-    /// What [`store`] was given last in this tab; empty if nothing was.
-    pub(crate) fn remembered() -> String;
-    /// Keeps a text for when the tab is loaded anew; `false` if the browser has no room for it.
+    /// Replaces that part, and can add an entry to the browser's history.
+    #[wasm_bindgen(js_name = address)]
+    pub(crate) fn set_fragment(fragment: &str, adds_history_entry: bool);
+    /// Decodes a value in the URL. Unlike `decodeURIComponent`, it accepts a damaged one.
+    #[wasm_bindgen(js_name = decoded)]
+    pub(crate) fn percent_decode(value: &str) -> String;
+    /// Opens the sandbox in a new window.
+    #[wasm_bindgen(js_name = open)]
+    pub(crate) fn open_window(fragment: &str);
+
+    /// Whether the site has a file. A page that was saved as one HTML file has only those that its run needs.
+    #[wasm_bindgen(js_name = holds)]
+    pub(crate) fn has_file(path: &str) -> bool;
+    /// Whether the gate has admitted a guest with this hash.
+    #[wasm_bindgen(js_name = has)]
+    pub(crate) fn is_admitted(hash: &str) -> bool;
+    /// Keeps a text across reloads of this tab. Returns `false` if the storage is full.
     pub(crate) fn store(text: &str) -> bool;
-    /// Whether somebody wants nothing to move.
-    pub(crate) fn still() -> bool;
-    /// Shows the task or challenge of that name beside the run, or goes to the lesson. It shows a run of its own if it `begins`.
-    pub(crate) fn lesson(name: &str, begins: bool);
-    /// Tells whoever listens that a run is known to its end.
-    pub(crate) fn over();
-    /// Marks in the browser's own record of the page that people can use it now.
-    pub(crate) fn interactive();
-    /// Lets somebody save a picture of the cluster, with the sentence below it.
-    pub(crate) fn picture(name: &str);
-    /// Puts a text behind the `#` of the address; as a new entry of the history, if it is another run.
-    pub(crate) fn address(text: &str, is_new: bool);
-    /// Opens the sandbox in a window of its own, with a text behind the `#` of its address.
-    pub(crate) fn open(text: &str);
-    /// Changes between light and dark.
-    pub(crate) fn theme();
-    /// Scrolls an element into sight, within its panel.
-    pub(crate) fn reveal(element: &web_sys::Element);
+    /// Returns the last text given to [`store`], or an empty one.
+    #[wasm_bindgen(js_name = remembered)]
+    pub(crate) fn stored_text() -> String;
+
+    /// Shows only the cluster, and reports the height to the page that embeds this one.
+    pub(crate) fn embed();
+    /// Opens the dialog with the settings. `plan` is a run file without events.
+    #[wasm_bindgen(js_name = settings)]
+    pub(crate) fn open_settings(plan: &[u8]);
+    /// Shows a task or a challenge beside the run, or goes to a lesson. An empty name shows none.
+    #[wasm_bindgen(js_name = lesson)]
+    pub(crate) fn show_lesson(name: &str, opens_own_run: bool);
+    /// Starts or ends the presentation, which shows the cluster alone and large.
+    #[wasm_bindgen(js_name = present)]
+    pub(crate) fn toggle_presentation();
+    /// Ends the presentation, and returns whether there was one.
+    #[wasm_bindgen(js_name = presented)]
+    pub(crate) fn end_presentation() -> bool;
+    /// Switches between light and dark.
+    #[wasm_bindgen(js_name = theme)]
+    pub(crate) fn toggle_theme();
+    #[wasm_bindgen(js_name = title)]
+    pub(crate) fn set_title(text: &str);
+    #[wasm_bindgen(js_name = still)]
+    pub(crate) fn prefers_reduced_motion() -> bool;
+
+    /// Removes the picture that the HTML shows while the page loads.
+    #[wasm_bindgen(js_name = ready)]
+    pub(crate) fn remove_placeholder();
+    /// Sets a performance mark for the moment at which the page becomes usable.
+    #[wasm_bindgen(js_name = interactive)]
+    pub(crate) fn mark_interactive();
+    /// Tells other scripts that the run has been simulated to its end.
+    #[wasm_bindgen(js_name = over)]
+    pub(crate) fn announce_run_complete();
+
+    /// Scrolls an element into view, within its panel.
+    #[wasm_bindgen(js_name = reveal)]
+    pub(crate) fn scroll_into_view(element: &web_sys::Element);
     /// Moves the focus into the menu of a node. When a key closes that menu, the focus returns to the node.
     #[wasm_bindgen(js_name = focusIn)]
     pub(crate) fn focus_in(element: &web_sys::Element);
-    /// Presses the element of that id.
-    pub(crate) fn press(id: &str);
+    #[wasm_bindgen(js_name = press)]
+    pub(crate) fn click(id: &str);
     /// Opens a `details` element, and scrolls to it once it is drawn.
     pub(crate) fn unfold(id: &str);
-    /// The first picture gives way to the page, which has a run to show.
-    pub(crate) fn ready();
-    /// Gives the document a title.
-    pub(crate) fn title(text: &str);
 }
 
 #[wasm_bindgen(raw_module = "./local.js")]
@@ -100,21 +129,24 @@ extern "C" {
     pub(crate) fn local_link_note() -> Option<String>;
 }
 
+// While this module loads, `opening.js` plays a recorded film of the default run.
 #[wasm_bindgen(raw_module = "./opening.js")]
 extern "C" {
-    /// Whether somebody has asked to crash the leader before the engine was there.
-    pub(crate) fn hurried() -> bool;
+    /// Whether the user has asked to crash the leader during that film.
+    #[wasm_bindgen(js_name = hurried)]
+    pub(crate) fn has_early_crash_request() -> bool;
     fn reached() -> Option<f64>;
 }
 
-/// Ends the film that plays before the engine is there, and tells how far it was, in the time of the run.
-pub(crate) fn opening() -> Option<u64> {
+/// Ends the film of `opening.js`, and returns the simulated time that it has reached.
+pub(crate) fn stop_opening_film() -> Option<u64> {
     reached().map(|at| at as u64)
 }
 
-/// What came of reading a file: its bytes, or what went wrong, in words.
+/// The result of a call, or an error message for the user.
 pub(crate) type Read<T = Vec<u8>> = Result<T, String>;
 
+/// Wraps a function that can be called only once.
 fn done(then: Box<dyn FnOnce(Read)>) -> Done {
     let mut then = Some(then);
     Closure::new(move |bytes: Option<Vec<u8>>, problem| {
@@ -124,44 +156,45 @@ fn done(then: Box<dyn FnOnce(Read)>) -> Done {
     })
 }
 
-/// Reads a file that lies where the page does.
+/// Downloads a file of the site.
 pub(crate) fn load(path: &str, then: impl FnOnce(Read) + 'static) {
     let done = done(Box::new(then));
     js::load(path, &done);
     done.forget();
 }
 
-/// Reads the file that somebody picked in an input.
-pub(crate) fn picked(id: &str, then: impl FnOnce(Read) + 'static) {
+/// Reads the file that the user has picked in the input with this ID.
+pub(crate) fn read_picked_file(id: &str, then: impl FnOnce(Read) + 'static) {
     let done = done(Box::new(then));
     js::picked(id, &done);
     done.forget();
 }
 
-/// Has the gate judge the guest that somebody picked in an input, with so much memory, and reads what it gave.
-pub(crate) fn bring(id: &str, arena: u64, then: impl FnOnce(Read) + 'static) {
+/// Admits the guest that the user has picked in the input with this ID. `then` receives an encoded `Admitted`.
+pub(crate) fn admit_picked(id: &str, arena: u64, then: impl FnOnce(Read) + 'static) {
     let done = done(Box::new(then));
     js::bring(id, arena as f64, &done);
     done.forget();
 }
 
-/// The same for a guest that lies where the page does.
-pub(crate) fn bring_from(path: &str, arena: u64, then: impl FnOnce(Read) + 'static) {
+/// Like [`admit_picked`], for a file of the site.
+pub(crate) fn admit_from_site(path: &str, arena: u64, then: impl FnOnce(Read) + 'static) {
     let done = done(Box::new(then));
     js::bring_from(path, arena as f64, &done);
     done.forget();
 }
 
-/// The same for a compressed guest; if it is empty, for the one that lies where the page does.
-pub(crate) fn bring_packed(path: &str, packed: &[u8], arena: u64, then: impl FnOnce(Read) + 'static) {
+/// Like [`admit_picked`], for a compressed guest. If `packed` is empty, it downloads that from `path`.
+pub(crate) fn admit_compressed(path: &str, packed: &[u8], arena: u64, then: impl FnOnce(Read) + 'static) {
     let done = done(Box::new(then));
     js::bring_packed(path, packed, arena as f64, &done);
     done.forget();
 }
 
-/// Has the account of a run of programs made, and gives the run file and the account. If `asks`, the command first makes the run of a
-/// plan.
-pub(crate) fn programs(file: &[u8], asks: bool, then: impl FnOnce(Result<(Vec<u8>, String), String>) + 'static) {
+/// Judges a run of ordinary programs. `then` receives the run file and its encoded `JudgedRun`.
+///
+/// With `run_first`, the file has no events yet, and `raftbox serve` first runs its plan.
+pub(crate) fn judge_programs(file: &[u8], run_first: bool, then: impl FnOnce(Read<(Vec<u8>, String)>) + 'static) {
     let mut then = Some(then);
     let done = Done::new(move |bytes: Option<Vec<u8>>, text: String| {
         if let Some(then) = then.take() {
@@ -171,46 +204,46 @@ pub(crate) fn programs(file: &[u8], asks: bool, then: impl FnOnce(Result<(Vec<u8
             });
         }
     });
-    js::programs(file, asks, &done);
+    js::programs(file, run_first, &done);
     done.forget();
 }
 
-/// Compresses a guest: the one that is given, or, if it is empty, one of that hash that the gate has admitted.
-pub(crate) fn pack(hash: &str, module: &[u8], then: impl FnOnce(Read) + 'static) {
+/// Compresses `module`. If that is empty, it compresses the admitted guest with this hash.
+pub(crate) fn compress_guest(hash: &str, module: &[u8], then: impl FnOnce(Read) + 'static) {
     let done = done(Box::new(then));
     js::pack(hash, module, &done);
     done.forget();
 }
 
-/// What the gate gives of a guest that it has admitted before, with so much memory; `None` if that is too little or too much.
+/// Returns a guest that was admitted before, as an encoded `Admitted`. `None` if it cannot run with this `arena`.
 pub(crate) fn admitted(hash: &str, arena: u64) -> Option<Vec<u8>> {
     js::admitted(hash, arena as f64)
 }
 
-/// What a link leads to.
-pub(crate) struct Linked {
-    /// The run, as a run file that holds its plan.
+/// The content of a share link.
+pub(crate) struct DecodedLink {
+    /// A run file with the plan (the scenario, the seed and the user's actions), and without events.
     pub(crate) file: Vec<u8>,
-    /// How many events had happened.
+    /// The number of events before the moment to show.
     pub(crate) events: u64,
     /// The first digits of the digest; empty if the link has none.
     pub(crate) digest: String,
 }
 
-/// Reads a link, for a guest of that hash.
-pub(crate) fn linked(text: &str, guest: &str, then: impl FnOnce(Result<Linked, String>) + 'static) {
+/// Decodes a share link. `guest` is the hash of the page's default guest.
+pub(crate) fn decode_link(text: &str, guest: &str, then: impl FnOnce(Read<DecodedLink>) + 'static) {
     let mut then = Some(then);
     let done = Closure::new(move |file: Option<Vec<u8>>, events: f64, digest, problem| {
         if let Some(then) = then.take() {
-            then(file.map(|file| Linked { file, events: events as u64, digest }).ok_or(problem));
+            then(file.map(|file| DecodedLink { file, events: events as u64, digest }).ok_or(problem));
         }
     });
     js::linked(text, guest, &done);
     done.forget();
 }
 
-/// Makes the link to a plan, given as a run file; `then` is given the link, or what went wrong.
-pub(crate) fn link(file: &[u8], events: u64, digest: &str, mut then: impl FnMut(Read<String>) + 'static) {
+/// Encodes a share link. The arguments are the fields of [`DecodedLink`].
+pub(crate) fn encode_link(file: &[u8], events: u64, digest: &str, mut then: impl FnMut(Read<String>) + 'static) {
     let done = Closure::new(move |link: String, problem: String| {
         then(if problem.is_empty() { Ok(link) } else { Err(problem) });
     });
@@ -218,49 +251,49 @@ pub(crate) fn link(file: &[u8], events: u64, digest: &str, mut then: impl FnMut(
     done.forget();
 }
 
-/// Keys are meant for the page again, and not for what had the focus.
-pub(crate) fn leave() {
-    let focused = leptos::prelude::document()
-        .active_element()
-        .and_then(|element| element.dyn_into::<web_sys::HtmlElement>().ok());
-    drop(focused.map(|element| element.blur()));
+/// Takes the focus from its element, so that the page's shortcuts work again.
+pub(crate) fn blur_focused() {
+    let focused = leptos::prelude::document().active_element();
+    if let Some(element) = focused.and_then(|element| element.dyn_into::<web_sys::HtmlElement>().ok()) {
+        drop(element.blur());
+    }
 }
 
-/// Whether an event is about something within what a CSS selector names.
-pub(crate) fn is_within(event: &web_sys::Event, what: &str) -> bool {
+/// Whether the target of an event lies within an element that matches a CSS selector.
+pub(crate) fn is_within(event: &web_sys::Event, selector: &str) -> bool {
     let target = event.target().and_then(|target| target.dyn_into::<web_sys::Element>().ok());
-    target.is_some_and(|element| matches!(element.closest(what), Ok(Some(_))))
+    target.is_some_and(|element| matches!(element.closest(selector), Ok(Some(_))))
 }
 
-/// Copies the address; `then` receives whether that worked.
-pub(crate) fn copy(then: impl FnMut(bool) + 'static) {
+/// Copies the URL to the clipboard. `then` receives whether that worked.
+pub(crate) fn copy_url(then: impl FnMut(bool) + 'static) {
     let done = Closure::new(then);
     js::copy(&done);
     done.forget();
 }
 
-/// Films the cluster until the run pauses, and saves the film. `progress` receives the progress as text.
-pub(crate) fn film(name: &str, progress: impl FnMut(String) + 'static) {
+/// Records the cluster until the run pauses, and downloads the video. `progress` receives status messages.
+pub(crate) fn record_video(name: &str, progress: impl FnMut(String) + 'static) {
     let progress = Closure::new(progress);
     js::film(name, &progress);
     progress.forget();
 }
 
-/// Lets somebody save bytes as a file.
-pub(crate) fn save(name: &str, kind: &str, bytes: &[u8]) {
-    js::save(name, kind, bytes);
+/// Downloads bytes as a file.
+pub(crate) fn save(name: &str, mime_type: &str, bytes: &[u8]) {
+    js::save(name, mime_type, bytes);
 }
 
-/// Calls `frame` at every frame with the microseconds that have passed, until it says `false`.
-pub(crate) fn frames(frame: impl FnMut(u32) -> bool + 'static) {
+/// Calls `frame` in each animation frame with the microseconds since the last one, until it returns `false`.
+pub(crate) fn on_each_frame(frame: impl FnMut(u32) -> bool + 'static) {
     let frame: Closure<dyn FnMut(u32) -> bool> = Closure::new(frame);
     js::frames(&frame);
     frame.forget();
 }
 
 /// Calls `changed` with the height of an element in thousandths of its width, whenever its size changes.
-pub(crate) fn proportions(element: &web_sys::Element, changed: impl Fn(u32) + 'static) {
-    // Each type of closure adds code to the page, so this one has the type of `frames`.
+pub(crate) fn on_resize(element: &web_sys::Element, changed: impl Fn(u32) + 'static) {
+    // Each type of closure adds code to the page, so this one has the same type as in `on_each_frame`.
     let changed: Closure<dyn FnMut(u32) -> bool> = Closure::new(move |permille| {
         changed(permille);
         true
@@ -269,8 +302,8 @@ pub(crate) fn proportions(element: &web_sys::Element, changed: impl Fn(u32) + 's
     changed.forget();
 }
 
-/// Calls `changed` whenever what stands behind the `#` changes.
-pub(crate) fn fragments(changed: impl FnMut(String) + 'static) {
+/// Calls `changed` whenever the part of the URL after the `#` changes.
+pub(crate) fn on_fragment_change(changed: impl FnMut(String) + 'static) {
     let changed: Closure<dyn FnMut(String)> = Closure::new(changed);
     js::fragments(&changed);
     changed.forget();

@@ -14,6 +14,9 @@ use raftbox_event::Micros;
 use raftbox_explain::view::marker::Kind;
 use wasm_bindgen::prelude::wasm_bindgen;
 
+/// The subject of a [`container`] whose view needs no event or machine.
+pub(crate) const WHOLE_RUN: u64 = 0;
+
 /// Returns the event of the first violation, as soon as it is known.
 pub(crate) fn first_violation() -> Memo<Option<u64>> {
     let page = page();

@@ -1,4 +1,7 @@
-//! A list whose items keep their elements. Each type of item would add its own copy of `For` to the page, so all lists share one type.
+//! Renders a list that changes, and keeps the DOM elements of the items that stay.
+//!
+//! Leptos has `For` for this, but each type of item would add its own copy of `For` to the page's WebAssembly. So
+//! [`keyed`] erases the types, and all lists share one copy.
 
 use leptos::prelude::*;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
@@ -14,15 +17,15 @@ pub(super) fn keyed<T: Send + 'static, K: Hash + 'static, V: IntoView + 'static>
     show: impl Fn(T) -> V + Copy + Send + Sync + 'static,
 ) -> AnyView {
     erased(Arc::new(move || {
-        let mut all: Vec<Item> = Vec::new();
+        let mut erased_items: Vec<Item> = Vec::new();
         for item in items() {
             let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(key(&item));
-            all.push((hash, Box::new(move || show(item).into_any())));
+            erased_items.push((hash, Box::new(move || show(item).into_any())));
         }
-        all
+        erased_items
     }))
 }
 
 fn erased(items: Arc<dyn Fn() -> Vec<Item> + Send + Sync>) -> AnyView {
-    view! { <For each=move || items() key=|item| item.0 children=|item| item.1() /> }.into_any()
+    view! { <For each=move || items() key=|(hash, _)| *hash children=|(_, make_view): Item| make_view() /> }.into_any()
 }

@@ -17,16 +17,16 @@
 //! | [`beside`] | a second run, for comparison |
 //! | [`rule`] | the same run with the rule that its nodes break |
 //! | `goal` | the position at which a run opens |
-//! | `ideas` | suggestions for the user's next action |
+//! | `advice` | suggestions for the user's next action |
 //! | [`address`] | the URL of the shown run |
 //! | [`library`] | the built-in scenarios |
 //! | [`request`] | the next request of a client |
 
 pub(crate) mod address;
+mod advice;
 pub(crate) mod beside;
 pub(crate) mod branches;
 mod goal;
-mod ideas;
 pub(crate) mod library;
 mod loading;
 pub(crate) mod request;
@@ -34,9 +34,9 @@ pub(crate) mod rule;
 pub(crate) mod session;
 
 use super::browser;
+pub(crate) use advice::{Advice, is_untouched};
 use beside::Beside;
 pub(crate) use goal::Goal;
-pub(crate) use ideas::{Advice, is_untouched};
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
 use raftbox_explain::film_clip::TRAIL;
@@ -55,7 +55,7 @@ pub(crate) const STEPS_PER_SLICE: u32 = 1500;
 /// The run time between a violation and the pause that shows it.
 const PAUSE_AFTER_VIOLATION: Micros = 2_000;
 /// The usual value of [`Page::playback_permille`].
-const FULL_SPEED: u64 = 1000;
+pub(crate) const FULL_SPEED: u64 = 1000;
 
 /// A skip lands this much film time after the start of a caption.
 const SKIP_OFFSET: Micros = 50_000;
@@ -63,6 +63,13 @@ const SKIP_OFFSET: Micros = 50_000;
 const SKIP_FORWARD_MIN: Micros = 100_000;
 /// A skip back passes over a caption that started within this film time, because the user is still reading it.
 const SKIP_BACK_MIN: Micros = 800_000;
+
+/// The direction of a move through time, or through a list.
+#[derive(Clone, Copy)]
+pub(crate) enum Direction {
+    Forward,
+    Backward,
+}
 
 /// The part of the cluster that the user has selected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -197,7 +204,7 @@ impl Page {
         let picture = picture_memo(run, known_events, cursor, film, film_time);
 
         let playing = RwSignal::new(false);
-        let reduced_motion = browser::still();
+        let reduced_motion = browser::prefers_reduced_motion();
         let caption = Memo::new(move |_| {
             run.track();
             known_events.track();
@@ -276,8 +283,8 @@ impl Page {
     pub(crate) fn make_film(self) {
         let speed = self.speed.get_untracked();
         let Some(film) = session::with(|session| {
-            let ideas = ideas::ideas(&session.header().plan, session.recording());
-            Film::new(session.recording(), speed, ideas)
+            let suggestions = advice::captions(&session.header().plan, session.recording());
+            Film::new(session.recording(), speed, suggestions)
         }) else {
             return;
         };
@@ -313,20 +320,26 @@ impl Page {
     }
 
     /// Pauses, and moves by one event.
-    pub(crate) fn step(self, forward: bool) {
+    pub(crate) fn step(self, direction: Direction) {
         self.playing.set(false);
         let cursor = self.cursor.get_untracked();
-        self.seek(if forward { cursor + 1 } else { cursor.saturating_sub(1) });
+        self.seek(match direction {
+            Direction::Forward => cursor + 1,
+            Direction::Backward => cursor.saturating_sub(1),
+        });
     }
 
     /// Pauses, and moves to the next or the previous marker of a kind on the timeline.
-    pub(crate) fn jump(self, kind: Kind, forward: bool) {
+    pub(crate) fn jump(self, kind: Kind, direction: Direction) {
         self.playing.set(false);
         let cursor = self.cursor.get_untracked();
         let found = session::with(|session| {
             let markers = &session.recording().tables().ticks;
             let last = cursor.saturating_sub(1);
-            let marker = if forward { markers.next(kind, last) } else { markers.previous(kind, last) };
+            let marker = match direction {
+                Direction::Forward => markers.next(kind, last),
+                Direction::Backward => markers.previous(kind, last),
+            };
             marker.map(|marker| marker.moment.event + 1)
         });
         if let Some(Some(events)) = found {
@@ -335,13 +348,14 @@ impl Page {
     }
 
     /// Goes to the next caption, or to the one before. A film that plays goes on playing.
-    pub(crate) fn skip_caption(self, forward: bool) {
+    pub(crate) fn skip_caption(self, direction: Direction) {
         let film = self.film.get_untracked();
         let now = self.film_time.get_untracked();
-        let index = if forward {
-            Some(film.captions.partition_point(|caption| caption.from <= now + SKIP_FORWARD_MIN))
-        } else {
-            film.captions.partition_point(|caption| caption.from + SKIP_BACK_MIN < now).checked_sub(1)
+        let index = match direction {
+            Direction::Forward => Some(film.captions.partition_point(|caption| caption.from <= now + SKIP_FORWARD_MIN)),
+            Direction::Backward => {
+                film.captions.partition_point(|caption| caption.from + SKIP_BACK_MIN < now).checked_sub(1)
+            }
         };
 
         if let Some(caption) = index.and_then(|index| film.captions.get(index)) {
@@ -426,7 +440,7 @@ impl Page {
         let property = self.target_property.read_value();
         let times = session::with(|session| {
             let violated_at =
-                if property.is_empty() { rule::broken_at(session) } else { session.violated_at(&property) };
+                if property.is_empty() { rule::first_violation_time(session) } else { session.violated_at(&property) };
             Some((violated_at? + PAUSE_AFTER_VIOLATION, session.recording().at()))
         });
         let Some((pause_at, known_until)) = times.flatten() else { return false };
@@ -483,11 +497,14 @@ fn picture_memo(
 }
 
 /// The scenario that the page opens with.
-pub(crate) const FIRST: &str = "first-sight";
+pub(crate) const DEFAULT_SCENARIO: &str = "first-sight";
 
 /// Returns the next or the previous index among `count` items, and wraps around at both ends.
-pub(crate) fn around(count: usize, index: usize, forward: bool) -> usize {
-    let offset = if forward { 1 } else { count - 1 };
+pub(crate) fn wrapping_step(count: usize, index: usize, direction: Direction) -> usize {
+    let offset = match direction {
+        Direction::Forward => 1,
+        Direction::Backward => count - 1,
+    };
     (index + offset) % count
 }
 

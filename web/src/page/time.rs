@@ -1,13 +1,13 @@
-//! Time: what happens now, in a sentence, and the way through the film.
+//! The components that show and change the page's position in a run.
 //!
-//! | file | concept |
+//! | file | purpose |
 //! |---|---|
-//! | [`explanation`] | one sentence at a time, and why it is so |
-//! | [`transport`] | play and pause, the timeline, and how fast it goes |
-//! | [`branch_lanes`] | the branches: shown, compared, named and deleted |
-//! | [`window`] | how much time the diagram and the lanes of clients show |
+//! | [`explanation`] | the caption below the cluster, and its button "Why?" |
+//! | [`playback`] | the bar with the play button, the timeline and the clock |
+//! | [`branch_list`] | the user's actions and their branches, in the menu |
+//! | [`window`] | the span of time that the diagram and the clients' panel show |
 
-pub(crate) mod branch_lanes;
+pub(crate) mod branch_list;
 pub(crate) mod explanation;
-pub(crate) mod transport;
+pub(crate) mod playback;
 pub(crate) mod window;

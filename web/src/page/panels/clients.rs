@@ -1,377 +1,457 @@
-//! Lanes of clients: what each asked, from when it asked until it was answered, and how that ended. Where no order explains
-//! an answer, it is marked, with those that contradict it.
+//! The panel "Clients": the history of the clients' operations around the shown moment, as a chart and as a table.
+//!
+//! Each client has a *lane*. An operation is a *bar* from its request to its answer, and the first lane has the faults.
+//! Horizontal positions are in thousandths of the *window*, the visible span of time.
+//!
+//! ```text
+//!          0                        500                       1000
+//! faults             [S1 is down           ]
+//! C1       [✓ put x 1]    [? put x 2                              ]     no answer, so the bar never ends
+//! C2            [✓ get x]              [‼ ✓ get x]
+//! ```
+//!
+//! If the history is not linearizable, the checker returns a [`Contradiction`]. Its *culprit* is the answer that no
+//! order of the operations explains. The chart marks it, and the operations that conflict with it. The number of the
+//! event with its request identifies an operation.
+//!
+//! If the nodes are ordinary programs, the history comes from lines that their clients print.
 
 use crate::page::inspector::container;
 use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, SPANS, page};
-use crate::page::time::window::{LONGER, Window, Zoom, window};
+use crate::page::time::window::{CLIENT_ZOOM_OFFSET, Window, Zoom, window};
 use leptos::prelude::*;
 use raftbox_check::Contradiction;
 use raftbox_event::Micros;
 use raftbox_explain::event_lines::read_mode;
 use raftbox_explain::judged_run::Printed;
 use raftbox_explain::timeline::seconds;
-use raftbox_explain::view::client::{self, Operation, Operations, Outcome};
+use raftbox_explain::view::band::Band;
+use raftbox_explain::view::client::{Operation, Operations, Outcome};
 use raftbox_explain::view::in_order;
 use raftbox_explain::view::picture::outcome_words;
+use std::ops::Range;
 
-/// How many operations are shown at the most.
-const MOST: usize = 60;
+/// The limit on the bars of a lane, and on the rows of the table.
+const ITEMS_MAX: usize = 60;
+/// The limit on the rows in which a lane stacks bars that overlap.
+const LANE_ROWS_MAX: usize = 8;
+/// The limit on the conflicting operations that the text lists. The chart marks all.
+const CONFLICTS_MAX: usize = 8;
+const ROW_HEIGHT_PX: usize = 30;
 
-/// A span in a lane, in thousandths of the window.
+const WINDOW_WIDTH: u64 = 1000;
+const BAR_WIDTH_MIN: u64 = 6;
+/// The width of a letter on a phone.
+const LETTER_WIDTH: u64 = 22;
+/// `panels.css` cuts a longer label.
+const LABEL_LETTERS_MAX: usize = 18;
+
+/// An operation or a fault in a lane.
 #[derive(Clone, PartialEq, Eq)]
 struct Bar {
     from: u64,
     to: u64,
     class: String,
     sign: String,
-    words: String,
-    title: String,
-    /// Where later attempts began.
-    attempts: Vec<u64>,
+    label: String,
+    tooltip: String,
+    /// The positions at which the client sent its request again.
+    retries: Vec<u64>,
+    /// The event to which a click goes.
     event: u64,
-    /// The part of its row that it needs for itself, with its label.
-    room: (u64, u64),
-    /// Which row of its lane it is in, from 0.
+    /// The part of its row that no other bar may use. It can include a label beside the bar.
+    reserved: Range<u64>,
+    /// Its row in the lane, from 0.
     row: usize,
 }
 
-/// How many rows a lane has at the most.
-const ROWS_MAX: usize = 8;
-
-/// The width of a letter in the lane of a phone, in thousandths, and the most letters of a label. `panels.css` cuts a longer one.
-const LETTER: u64 = 22;
-const LETTERS_MAX: usize = 18;
-
-/// Puts spans into rows in which none overlap. The name of the lane counts those that find no room.
-fn packed(name: String, bars: Vec<Bar>) -> (String, Vec<Bar>) {
-    let (all, mut placed) = (bars.len(), Vec::<Bar>::new());
-    for bar in bars {
-        let is_free = |row: &usize| {
-            placed.iter().all(|other| other.row != *row || other.room.1 <= bar.room.0 || bar.room.1 <= other.room.0)
-        };
-        if let Some(row) = (0..ROWS_MAX).find(is_free) {
-            placed.push(Bar { row, ..bar });
-        }
-    }
-    (if placed.len() < all { format!("{name} +{}", all - placed.len()) } else { name }, placed)
+#[derive(Clone, PartialEq, Eq)]
+struct Lane {
+    name: String,
+    bars: Vec<Bar>,
 }
 
-/// An operation as a row of the table: words, attempts and outcome, and the events at which it began and ended.
+impl Lane {
+    /// Puts each bar into the first row with space for it. The name counts those that find none, as in `P1 +3`.
+    fn stack(name: String, bars: Vec<Bar>) -> Self {
+        let total = bars.len();
+        let mut placed = Vec::<Bar>::new();
+        for bar in bars {
+            let overlaps =
+                |other: &Bar| bar.reserved.start < other.reserved.end && other.reserved.start < bar.reserved.end;
+            let is_free = |row: &usize| !placed.iter().any(|other| other.row == *row && overlaps(other));
+            if let Some(row) = (0..LANE_ROWS_MAX).find(is_free) {
+                placed.push(Bar { row, ..bar });
+            }
+        }
+
+        let name = if placed.len() < total { format!("{name} +{}", total - placed.len()) } else { name };
+        Self { name, bars: placed }
+    }
+}
+
+/// An operation in the table.
 #[derive(Clone, PartialEq, Eq)]
-struct Row {
+struct TableRow {
     client: u32,
-    words: String,
+    request: String,
     attempts: String,
+    /// The event and the time of the request.
     asked: (u64, Micros),
+    /// The same for its end.
     ended: Option<(u64, Micros)>,
     sign: &'static str,
     outcome: String,
 }
 
-/// What the window shows.
+/// The content of the panel for one window.
 #[derive(Clone, PartialEq, Eq, Default)]
 struct VisibleHistory {
-    lanes: Vec<(String, Vec<Bar>)>,
-    rows: Vec<Row>,
+    lanes: Vec<Lane>,
+    rows: Vec<TableRow>,
+    /// The number of operations that the table omits.
     left_out: usize,
-    impossible: Option<Impossible>,
+    contradiction: Option<ContradictionText>,
 }
 
-/// An answer that no order explains: words, and the event in which its operation was asked; and the same of those that
-/// contradict it.
+/// A [`Contradiction`] in words. Each operation is its description, and the event of its request.
 #[derive(Clone, PartialEq, Eq)]
-struct Impossible {
+struct ContradictionText {
     culprit: (String, u64),
-    instead: String,
-    conflict: Vec<(String, u64)>,
-    /// Whether those that wrote what these saw are marked.
-    seen: bool,
+    possible_answers: String,
+    conflicts: Vec<(String, u64)>,
+    /// Whether the chart also marks the writes that the conflicting operations have read.
+    marks_writers: bool,
 }
 
-/// How many of those that contradict an answer are listed; all of them are marked.
-const CONFLICTS_SHOWN: usize = 8;
-
-impl Impossible {
-    fn of(found: &Contradiction, operations: &Operations, letter: char) -> Option<Self> {
-        let described = |asked: u64| {
+impl ContradictionText {
+    fn new(contradiction: &Contradiction, operations: &Operations, prefix: char) -> Option<Self> {
+        let describe = |event: u64| {
             let mut all = operations.clients().flat_map(|(_, operations)| operations);
-            let operation = all.find(|operation| operation.asked.event == asked)?;
-            let (_, _, ends) = outcome(operation);
+            let operation = all.find(|operation| operation.asked.event == event)?;
+            let outcome = outcome_style(operation).text;
             let at = seconds(operation.asked.at);
-            Some((format!("{letter}{}'s {} → {ends}, asked at {at}", operation.client, operation.words), asked))
+            Some((format!("{prefix}{}'s {} → {outcome}, asked at {at}", operation.client, operation.words), event))
         };
         Some(Self {
-            culprit: described(found.culprit)?,
-            instead: found.instead.join(" or "),
-            conflict: found.conflict.iter().filter_map(|asked| described(*asked)).collect(),
-            seen: !found.seen.is_empty(),
+            culprit: describe(contradiction.culprit)?,
+            possible_answers: contradiction.instead.join(" or "),
+            conflicts: contradiction.conflict.iter().filter_map(|event| describe(*event)).collect(),
+            marks_writers: !contradiction.seen.is_empty(),
         })
     }
 }
 
-/// How an operation stands to the answer that no order explains: a class, a sign and words.
-fn stands(found: Option<&Contradiction>, asked: u64) -> Option<(&'static str, &'static str, &'static str)> {
-    let found = found?;
-    if found.culprit == asked {
-        Some((" culprit", "‼ ", "; no order of the operations explains this answer"))
-    } else if found.conflict.contains(&asked) {
-        Some((" conflict", "≠ ", "; it contradicts the answer that no order explains"))
-    } else if found.seen.contains(&asked) {
-        Some((" seen", "✎ ", "; it wrote a value that the conflicting operations read"))
+/// A CSS class, a sign for the label, and a text for the tooltip.
+#[derive(Default)]
+struct Style<Text> {
+    class: &'static str,
+    sign: &'static str,
+    text: Text,
+}
+
+/// Returns the additional style of an operation that is part of the contradiction.
+fn contradiction_style(contradiction: Option<&Contradiction>, operation: &Operation) -> Option<Style<&'static str>> {
+    let contradiction = contradiction?;
+    let event = operation.asked.event;
+    if contradiction.culprit == event {
+        Some(Style { class: " culprit", sign: "‼ ", text: "; no order of the operations explains this answer" })
+    } else if contradiction.conflict.contains(&event) {
+        Some(Style { class: " conflict", sign: "≠ ", text: "; it contradicts the answer that no order explains" })
+    } else if contradiction.seen.contains(&event) {
+        Some(Style { class: " seen", sign: "✎ ", text: "; it wrote a value that the conflicting operations read" })
     } else {
         None
     }
 }
 
-/// The letter before a number: C for a client, and P for a process in the history of programs.
-fn letter(has_programs: bool) -> char {
+fn outcome_style(operation: &Operation) -> Style<String> {
+    let Some((_, outcome)) = &operation.ended else {
+        return Style { class: "span open", sign: "…", text: "no answer yet".to_owned() };
+    };
+    let (class, sign) = match outcome {
+        Outcome::Done(_) => ("span done", "✓"),
+        Outcome::Failed => ("span failed", "✗"),
+        Outcome::Unknown => ("span unknown", "?"),
+    };
+    Style { class, sign, text: outcome_words(outcome) }
+}
+
+/// Returns the letter before a lane's number: C for a client, or P for a process in the history of programs.
+fn lane_prefix(has_programs: bool) -> char {
     if has_programs { 'P' } else { 'C' }
 }
 
-/// Where a time is in a window, in thousandths.
-fn place(window: Window, at: Micros) -> u64 {
-    at.clamp(window.from, window.to).saturating_sub(window.from) * 1000 / window.span().max(1)
+/// Converts a time to a horizontal position.
+fn position(window: Window, at: Micros) -> u64 {
+    at.clamp(window.from, window.to).saturating_sub(window.from) * WINDOW_WIDTH / window.span().max(1)
 }
 
-/// Whether and how it ended: a class, a sign and words.
-fn outcome(operation: &Operation) -> (&'static str, &'static str, String) {
-    match &operation.ended {
-        None => ("span open", "…", "no answer yet".to_owned()),
-        Some((_, outcome)) => {
-            let (class, sign) = match outcome {
-                Outcome::Done(_) => ("span done", "✓"),
-                Outcome::Failed => ("span failed", "✗"),
-                Outcome::Unknown => ("span unknown", "?"),
-            };
-            (class, sign, outcome_words(outcome))
-        }
-    }
-}
-
-fn attempts(operation: &Operation) -> String {
+/// Lists the nodes that the client has tried, as in `S1 → S3`, and how each read outside the log was made safe.
+fn describe_attempts(operation: &Operation) -> String {
     let nodes: Vec<_> = operation.attempts.iter().map(|attempt| format!("S{}", attempt.to)).collect();
-    nodes.join(" → ") + &reads(operation)
+    let mut text = nodes.join(" → ");
+    for read in &operation.reads {
+        text += &format!(", read at {} on S{} ({})", read.index, read.node, read_mode(read.mode));
+    }
+    text
 }
 
-/// Which nodes answered a read that is in no log, from which index, and how that was made safe.
-fn reads(operation: &Operation) -> String {
-    let one = |read: &client::Read| format!(", read at {} on S{} ({})", read.index, read.node, read_mode(read.mode));
-    operation.reads.iter().map(one).collect()
-}
+fn operation_bar(operation: &Operation, window: Window, contradiction: Option<&Contradiction>) -> Bar {
+    let outcome = outcome_style(operation);
+    let mark = contradiction_style(contradiction, operation).unwrap_or_default();
 
-fn bar(operation: &Operation, window: Window, found: Option<&Contradiction>) -> Bar {
-    let (class, sign, ends) = outcome(operation);
-    let (marked, mark, why) = stands(found, operation.asked.event).unwrap_or_default();
-    let from = place(window, operation.asked.at);
-    // What nobody knows the end of goes on.
-    let known = operation.ended.as_ref().filter(|(_, outcome)| *outcome != Outcome::Unknown);
-    let to = known.map_or(1000, |(moment, _)| place(window, moment.at)).max(from + 6);
-    let later = operation.attempts.iter().skip(1).filter(|attempt| attempt.asked.at >= window.from);
+    let from = position(window, operation.asked.at);
+    let end = match &operation.ended {
+        // Such an operation can still take effect at any later time.
+        None | Some((_, Outcome::Unknown)) => WINDOW_WIDTH,
+        Some((moment, _)) => position(window, moment.at),
+    };
+
+    let asked_at = seconds(operation.asked.at);
+    let asked_nodes =
+        if operation.attempts.is_empty() { String::new() } else { format!(" of {}", describe_attempts(operation)) };
+    let retries = operation.attempts.iter().skip(1).filter(|attempt| attempt.asked.at >= window.from);
     Bar {
         from,
-        to,
-        class: format!("{class}{marked}"),
-        sign: format!("{mark}{sign}"),
-        words: operation.words.to_string(),
-        title: format!(
-            "{}, asked at {}{}: {ends}{why}",
-            operation.words,
-            seconds(operation.asked.at),
-            if operation.attempts.is_empty() { String::new() } else { format!(" of {}", attempts(operation)) }
-        ),
-        attempts: later.map(|attempt| place(window, attempt.asked.at)).collect(),
+        to: end.max(from + BAR_WIDTH_MIN),
+        class: format!("{}{}", outcome.class, mark.class),
+        sign: format!("{}{}", mark.sign, outcome.sign),
+        label: operation.words.to_string(),
+        tooltip: format!("{}, asked at {asked_at}{asked_nodes}: {}{}", operation.words, outcome.text, mark.text),
+        retries: retries.map(|attempt| position(window, attempt.asked.at)).collect(),
         event: operation.asked.event,
-        room: (0, 0),
+        // A simulated client has one operation at a time, so its bars share one row.
+        reserved: 0..0,
         row: 0,
     }
 }
 
-/// Gives the span of a printed operation a short label with its answer. If the span is too short for the label, that stands beside it.
-fn labelled(operation: &Operation, Printed { words, answer, .. }: &Printed, mut bar: Bar) -> Bar {
-    bar.words = if answer.is_empty() { words.clone() } else { format!("{words} {answer}") };
+/// Labels the bar of an operation that a program has printed, and reserves its space.
+fn add_printed_label(bar: &mut Bar, operation: &Operation, Printed { words, answer, .. }: &Printed) {
+    bar.label = if answer.is_empty() { words.clone() } else { format!("{words} {answer}") };
     if let Some((_, Outcome::Done(_))) = &operation.ended {
-        // The green edge says that it is done.
+        // The green edge replaces the check mark.
         bar.sign.pop();
     }
-    bar.room = (bar.from, bar.to);
-    let needs = LETTER * (2 + bar.sign.len() + bar.words.len()).min(LETTERS_MAX) as u64;
-    if bar.to - bar.from < needs {
-        let is_last = bar.to + needs > 1000;
-        bar.class += if is_last { " short last" } else { " short" };
-        bar.room = if is_last { (bar.from.saturating_sub(needs), bar.to + LETTER) } else { (bar.from, bar.to + needs) };
+
+    // A label that does not fit into its bar stands right of it, or left of it at the end of the window.
+    let label_width = LETTER_WIDTH * (2 + bar.sign.len() + bar.label.len()).min(LABEL_LETTERS_MAX) as u64;
+    if bar.to - bar.from >= label_width {
+        bar.reserved = bar.from..bar.to;
+    } else if bar.to + label_width <= WINDOW_WIDTH {
+        bar.class += " short";
+        bar.reserved = bar.from..bar.to + label_width;
+    } else {
+        bar.class += " short last";
+        bar.reserved = bar.from.saturating_sub(label_width)..bar.to + LETTER_WIDTH;
     }
-    bar
 }
 
-fn row(operation: &Operation) -> Row {
-    let (_, sign, outcome) = outcome(operation);
-    Row {
+fn fault_bar(band: &Band, window: Window) -> Bar {
+    let from = position(window, band.from.at);
+    let to = band.until.map_or(WINDOW_WIDTH, |until| position(window, until.at)).max(from + BAR_WIDTH_MIN);
+    let name = band.fault.name();
+    Bar {
+        from,
+        to,
+        class: "span fault".to_owned(),
+        sign: String::new(),
+        tooltip: name.clone(),
+        label: name,
+        retries: Vec::new(),
+        event: band.from.event,
+        reserved: from..to,
+        row: 0,
+    }
+}
+
+fn table_row(operation: &Operation) -> TableRow {
+    let outcome = outcome_style(operation);
+    TableRow {
         client: operation.client,
-        words: operation.words.to_string(),
-        attempts: attempts(operation),
+        request: operation.words.to_string(),
+        attempts: describe_attempts(operation),
         asked: (operation.asked.event, operation.asked.at),
         ended: operation.ended.as_ref().map(|(moment, _)| (moment.event, moment.at)),
-        sign,
-        outcome,
+        sign: outcome.sign,
+        outcome: outcome.text,
     }
 }
 
 fn visible_history(session: &Session, window: Window) -> VisibleHistory {
     let tables = session.recording().tables();
-    let letter = letter(session.has_programs());
-    let fault = |band: &raftbox_explain::view::band::Band| {
-        let from = place(window, band.from.at);
-        let to = band.until.map_or(1000, |until| place(window, until.at)).max(from + 6);
-        let (words, event) = (band.fault.name(), band.from.event);
-        Bar {
-            from,
-            to,
-            class: "span fault".to_owned(),
-            sign: String::new(),
-            title: words.clone(),
-            words,
-            attempts: Vec::new(),
-            event,
-            room: (from, to),
-            row: 0,
-        }
-    };
-    let faults: Vec<Bar> = tables.bands.between(window.from, window.to).take(MOST).map(fault).collect();
-    let mut lanes = vec![packed("faults".into(), faults)];
-    let mut rows = Vec::new();
-    let found = session.contradiction();
+    let prefix = lane_prefix(session.has_programs());
+    let contradiction = session.contradiction();
+
+    let faults = tables.bands.between(window.from, window.to).take(ITEMS_MAX);
+    let mut lanes = vec![Lane::stack("faults".into(), faults.map(|band| fault_bar(band, window)).collect())];
+
+    let mut all_operations = Vec::new();
     for (client, _) in tables.operations.clients() {
         let operations = tables.operations.between(client, window.from, window.to);
-        let is_shown = |(place, one): &(usize, &Operation)| *place < MOST || stands(found, one.asked.event).is_some();
         let mut bars = Vec::new();
-        for (_, one) in operations.iter().enumerate().filter(is_shown) {
-            // The operations of the contradiction get their rows first.
-            let place = if stands(found, one.asked.event).is_some() { 0 } else { bars.len() };
-            let bar = bar(one, window, found);
-            let label = session.operation_label(one.asked.event);
-            bars.insert(place, if let Some(label) = label { labelled(one, label, bar) } else { bar });
+        for (index, operation) in operations.iter().enumerate() {
+            // The operations of the contradiction are always shown, and get their rows first.
+            let is_marked = contradiction_style(contradiction, operation).is_some();
+            if index >= ITEMS_MAX && !is_marked {
+                continue;
+            }
+            let mut bar = operation_bar(operation, window, contradiction);
+            if let Some(printed) = session.operation_label(operation.asked.event) {
+                add_printed_label(&mut bar, operation, printed);
+            }
+            bars.insert(if is_marked { 0 } else { bars.len() }, bar);
         }
-        lanes.push(packed(format!("{letter}{client}"), bars));
-        rows.extend(operations);
+        lanes.push(Lane::stack(format!("{prefix}{client}"), bars));
+        all_operations.extend(operations);
     }
-    let left_out = rows.len().saturating_sub(MOST);
-    let rows = in_order(rows, |operation| operation.asked.event);
-    let impossible = found.and_then(|found| Impossible::of(found, &tables.operations, letter));
-    VisibleHistory { lanes, rows: rows.into_iter().take(MOST).map(row).collect(), left_out, impossible }
-}
 
-/// How high a row is.
-const ROW_PX: usize = 30;
+    let left_out = all_operations.len().saturating_sub(ITEMS_MAX);
+    let sorted = in_order(all_operations, |operation| operation.asked.event);
+    VisibleHistory {
+        lanes,
+        rows: sorted.into_iter().take(ITEMS_MAX).map(table_row).collect(),
+        left_out,
+        contradiction: contradiction.and_then(|found| ContradictionText::new(found, &tables.operations, prefix)),
+    }
+}
 
 fn percent(thousandths: u64) -> String {
     format!("{}.{}%", thousandths / 10, thousandths % 10)
 }
 
-fn bar_view(page: Page, chosen: RwSignal<Option<u64>>, bar: Bar) -> impl IntoView {
-    let (from, width) = (bar.from, bar.to.min(1000).saturating_sub(bar.from).max(1));
-    let ticks = bar.attempts.into_iter().filter(move |at| *at > from && *at < from + width);
-    let tick = move |at: u64| view! { <i class="again" title="asks again" style:left=percent((at - from) * 1000 / width)></i> };
+/// Draws a bar. A click goes to its event, and stores that in `selected_event`.
+fn bar_view(page: Page, selected_event: RwSignal<Option<u64>>, bar: Bar) -> impl IntoView {
+    let from = bar.from;
+    let width = bar.to.min(WINDOW_WIDTH).saturating_sub(from).max(1);
+    let retries = bar.retries.into_iter().filter(move |at| *at > from && *at < from + width);
+    let retry_mark = move |at: u64| {
+        view! { <i class="again" title="asks again" style:left=percent((at - from) * 1000 / width)></i> }
+    };
+
     view! {
-        <button type="button" class=bar.class title=bar.title.clone() aria-label=bar.title style:left=percent(from) style:width=percent(width)
-            style:top=format!("{}px", 5 + bar.row * ROW_PX)
-            on:click=move |_| { chosen.set(Some(bar.event)); page.pause_after(bar.event); }>
-            <span>{format!("{} {}", bar.sign, bar.words)}</span>{ticks.map(tick).collect_view()}
+        <button type="button" class=bar.class title=bar.tooltip.clone() aria-label=bar.tooltip
+            style:left=percent(from) style:width=percent(width) style:top=format!("{}px", 5 + bar.row * ROW_HEIGHT_PX)
+            on:click=move |_| { selected_event.set(Some(bar.event)); page.pause_after(bar.event); }>
+            <span>{format!("{} {}", bar.sign, bar.label)}</span>{retries.map(retry_mark).collect_view()}
         </button>
     }
 }
 
-fn impossible_view(page: Page, Impossible { culprit, instead, conflict, seen }: Impossible) -> impl IntoView {
-    let to = move |(words, event): (String, u64)| {
-        view! { <button type="button" class="linked" on:click=move |_| page.pause_after(event)>{words}</button> }
+fn contradiction_view(page: Page, text: ContradictionText) -> impl IntoView {
+    let ContradictionText { culprit, possible_answers, conflicts, marks_writers } = text;
+    let link = move |(description, event): (String, u64)| {
+        view! { <button type="button" class="linked" on:click=move |_| page.pause_after(event)>{description}</button> }
     };
-    let more = conflict.len().saturating_sub(CONFLICTS_SHOWN);
-    let listed = conflict.into_iter().take(CONFLICTS_SHOWN).map(|one| view! { <li>"≠ "{to(one)}</li> });
+    let left_out = conflicts.len().saturating_sub(CONFLICTS_MAX);
+    let items = conflicts.into_iter().take(CONFLICTS_MAX).map(|conflict| view! { <li>"≠ "{link(conflict)}</li> });
+
     view! {
         <div class="impossible" id="impossible">
-            <p>"‼ "{to(culprit)}": no order of the operations explains this answer."
-                {(!instead.is_empty()).then(|| format!(" It could have been {instead}."))}" It contradicts, all together:"</p>
-            <ul>{listed.collect_view()}</ul>
-            {(more > 0).then(|| view! { <p>{format!("and {more} more, marked ≠ in the lanes.")}</p> })}
-            {seen.then(|| view! { <p>"The operations marked ✎ wrote the values that they read."</p> })}
+            <p>
+                "‼ "{link(culprit)}": no order of the operations explains this answer."
+                {(!possible_answers.is_empty()).then(|| format!(" It could have been {possible_answers}."))}
+                " It contradicts, all together:"
+            </p>
+            <ul>{items.collect_view()}</ul>
+            {(left_out > 0).then(|| view! { <p>{format!("and {left_out} more, marked ≠ in the lanes.")}</p> })}
+            {marks_writers.then(|| view! { <p>"The operations marked ✎ wrote the values that they read."</p> })}
         </div>
     }
 }
 
-fn row_view(page: Page, row: Row) -> impl IntoView {
-    let to = move |(event, at): (u64, Micros)| {
+fn table_row_view(page: Page, row: TableRow) -> impl IntoView {
+    let time_button = move |(event, at): (u64, Micros)| {
         view! { <button type="button" on:click=move |_| page.pause_after(event)>{seconds(at)}</button> }
     };
     view! {
         <tr>
-            <th scope="row">{letter(page.has_programs.get_untracked())}{row.client}</th>
-            <td>{row.words}</td>
+            <th scope="row">{lane_prefix(page.has_programs.get_untracked())}{row.client}</th>
+            <td>{row.request}</td>
             <td>{row.attempts}</td>
-            <td>{to(row.asked)}</td>
-            <td>{row.ended.map(to)}</td>
+            <td>{time_button(row.asked)}</td>
+            <td>{row.ended.map(time_button)}</td>
             <td><span class="sign">{row.sign}</span>" "{row.outcome}</td>
         </tr>
     }
 }
 
-/// Returns the zoom at which the lanes show all operations of the contradiction, if the page is at its answer.
-fn zoom_of_contradiction(session: &Session, now: Micros) -> Option<usize> {
-    let (found, operations) = (session.contradiction()?, &session.recording().tables().operations);
-    let marked =
-        operations.clients().flat_map(|(_, all)| all).filter(|one| stands(Some(found), one.asked.event).is_some());
-    let span = now.checked_sub(marked.map(|one| one.asked.at).min()?)?;
-    Some(SPANS[LONGER..].iter().position(|(shown, _)| shown / 2 >= span).unwrap_or(SPANS.len() - 1 - LONGER))
+/// Returns the closest zoom level whose window around `now` reaches back to the first operation of the contradiction.
+fn zoom_for_contradiction(session: &Session, now: Micros) -> Option<usize> {
+    let contradiction = session.contradiction()?;
+    let operations = session.recording().tables().operations.clients().flat_map(|(_, operations)| operations);
+    let marked = operations.filter(|operation| contradiction_style(Some(contradiction), operation).is_some());
+    let first_request_at = marked.map(|operation| operation.asked.at).min()?;
+    let age = now.checked_sub(first_request_at)?;
+
+    let spans = &SPANS[CLIENT_ZOOM_OFFSET..];
+    Some(spans.iter().position(|(span, _)| span / 2 >= age).unwrap_or(spans.len() - 1))
 }
 
 #[component]
-pub(crate) fn Lanes() -> impl IntoView {
+pub(crate) fn Clients() -> impl IntoView {
     let page = page();
-    let (window, chosen) = (window(LONGER), RwSignal::new(None));
+    let window_in_run = window(CLIENT_ZOOM_OFFSET);
+    let selected_event = RwSignal::new(None);
+
+    // For a new run, clear the selection, and zoom out until the whole contradiction is visible.
     Effect::new(move |_| {
-        let _ = (page.run.get(), page.is_complete.get());
-        chosen.set(None);
-        let zoom = session::with(|session| zoom_of_contradiction(session, page.time.get_untracked())).flatten();
-        page.zoom.update(|old| *old = zoom.unwrap_or(0).max(*old));
+        page.run.track();
+        page.is_complete.track();
+        selected_event.set(None);
+        let needed = session::with(|session| zoom_for_contradiction(session, page.time.get_untracked())).flatten();
+        page.zoom.update(|zoom| *zoom = needed.unwrap_or(0).max(*zoom));
     });
-    let shown = Memo::new(move |_| {
-        let (_, window) = window.get();
+
+    let window = move || window_in_run.get().1;
+    let history = Memo::new(move |_| {
+        let window = window();
         page.is_complete.track();
         session::with(|session| visible_history(session, window)).unwrap_or_default()
     });
-    let now = move || percent(place(window.get().1, page.time.get()));
-    let lane = move |(place, (name, bars)): (usize, (String, Vec<Bar>))| {
-        // The first lane has the faults.
-        let class = if place == 0 { "row faults" } else { "row" };
+    let now = move || percent(position(window(), page.time.get()));
+    let lane_view = move |(index, Lane { name, bars }): (usize, Lane)| {
+        let class = if index == 0 { "row faults" } else { "row" };
         let rows = bars.iter().map(|bar| bar.row + 1).max().unwrap_or(1);
         view! {
             <div class="lane">
                 <span class="name">{name}</span>
-                <div class=class style:height=format!("{}px", 6 + rows * ROW_PX)>
-                    {bars.into_iter().map(|bar| bar_view(page, chosen, bar)).collect_view()}
+                <div class=class style:height=format!("{}px", 6 + rows * ROW_HEIGHT_PX)>
+                    {bars.into_iter().map(|bar| bar_view(page, selected_event, bar)).collect_view()}
                     <i class="now" style:left=now></i>
                 </div>
             </div>
         }
     };
+
     view! {
-        <div class="pager"><Zoom longer=LONGER />
+        <div class="pager"><Zoom offset=CLIENT_ZOOM_OFFSET />
             <span class="legend">"✓ done · ✗ refused, without effect · ? nobody knows · | asks again"</span>
         </div>
-        {move || page.has_programs.get().then(|| view! { <p class="faint">"The history that the programs print. P0, P1 and so on are the processes of the client."</p> })}
-        {move || shown.get().impossible.map(|found| impossible_view(page, found))}
+        {move || page.has_programs.get().then(|| view! {
+            <p class="faint">"The history that the programs print. P0, P1 and so on are the processes of the client."</p>
+        })}
+        {move || history.get().contradiction.map(|text| contradiction_view(page, text))}
         <div class="lanes" id="lanes">
             <div class="lane axis" aria-hidden="true"><span></span><div class="ends">
-                <span>{move || seconds(window.get().1.from)}</span><span>{move || seconds(window.get().1.to)}</span>
+                <span>{move || seconds(window().from)}</span><span>{move || seconds(window().to)}</span>
             </div></div>
-            {move || shown.get().lanes.into_iter().enumerate().map(lane).collect_view()}
+            {move || history.get().lanes.into_iter().enumerate().map(lane_view).collect_view()}
         </div>
-        {container("operation", Memo::new(move |_| chosen.get()))}
+        {container("operation", Memo::new(move |_| selected_event.get()))}
         <table class="operations" id="operations">
-            <thead><tr><th scope="col">"who"</th><th scope="col">"asks"</th><th scope="col">{move || if page.has_programs.get() { "" } else { "whom" }}</th>
-                <th scope="col">"asked"</th><th scope="col">"ended"</th><th scope="col">"outcome"</th></tr></thead>
-            <tbody>{move || shown.get().rows.into_iter().map(|one| row_view(page, one)).collect_view()}</tbody>
+            <thead><tr>
+                <th scope="col">"who"</th><th scope="col">"asks"</th>
+                <th scope="col">{move || if page.has_programs.get() { "" } else { "whom" }}</th>
+                <th scope="col">"asked"</th><th scope="col">"ended"</th><th scope="col">"outcome"</th>
+            </tr></thead>
+            <tbody>{move || history.get().rows.into_iter().map(|row| table_row_view(page, row)).collect_view()}</tbody>
         </table>
-        {move || (shown.read().left_out > 0).then(|| view! { <p class="faint">{format!("and {} more", shown.read().left_out)}</p> })}
-        {move || shown.read().rows.is_empty().then(|| view! { <p class="faint">"No requests in this time."</p> })}
+        {move || (history.read().left_out > 0).then(|| view! {
+            <p class="faint">{format!("and {} more", history.read().left_out)}</p>
+        })}
+        {move || history.read().rows.is_empty().then(|| view! { <p class="faint">"No requests in this time."</p> })}
     }
 }

@@ -355,7 +355,7 @@ pub(crate) fn Diagram() -> impl IntoView {
         page.zoom.set(session::with(|session| readable_zoom(session, page.time.get_untracked())).unwrap_or(USUAL_ZOOM));
     }
 
-    // The argument 0, like `longer` below, keeps the window at the span of the page's zoom level.
+    // The offset 0, here and in `Zoom` below, keeps the window at the span of the page's zoom level.
     let window = window(0);
     let layout = Memo::new(move |_| {
         let (run, window) = window.get();
@@ -381,7 +381,7 @@ pub(crate) fn Diagram() -> impl IntoView {
     };
     view! {
         <div class="pager">
-            <Zoom longer=0 />
+            <Zoom offset=0 />
             {move || (!page.has_programs.get()).then(|| view! {
                 <label><input type="checkbox" id="with-clients" on:change=move |event| clients.set(event_target_checked(&event)) />" clients"</label>
             })}
@@ -401,7 +401,7 @@ fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>, proport
     let room = NodeRef::<leptos::html::Div>::new();
     Effect::new(move |_| {
         if let Some(room) = room.get() {
-            browser::proportions(&room, move |permille| proportion.set(permille));
+            browser::on_resize(&room, move |permille| proportion.set(permille));
         }
     });
 

@@ -1,4 +1,7 @@
-//! The run as a story: what matters of it, a sentence each; a press goes there.
+//! The panel "Story": a sentence for each notable moment of the run. A click on one goes to that moment.
+//!
+//! The sentences are the *script* of the film, the page's animation of the run. The film shows some of them as captions
+//! below the cluster.
 
 use crate::page::list::keyed;
 use crate::page::state::{Page, page};
@@ -7,17 +10,27 @@ use raftbox_event::Micros;
 use raftbox_explain::timeline::seconds;
 use raftbox_explain::view::film::line::Weight;
 
-/// How many sentences are in the document at the most.
-const SHOWN: usize = 200;
+/// A long story is rendered in chunks of this number of sentences, around the shown moment.
+const CHUNK_LENGTH: usize = 100;
+const CHUNKS_RENDERED: usize = 4;
+/// A click lands this much film time after the start of a caption, so that the caption is visible.
+const CAPTION_OFFSET: Micros = 1_000;
 
-/// A sentence: its place, and that in the script, when it is, and its words.
-type Line = (usize, usize, Micros, String);
+#[derive(Clone, PartialEq, Hash)]
+struct Sentence {
+    /// Its index in the story.
+    index: usize,
+    /// Its index in the script, which has more lines.
+    script_index: usize,
+    at: Micros,
+    text: String,
+}
 
-/// Goes to where a sentence of the script stands on the screen, or else to its event.
-fn go(page: Page, line: usize, at: Micros) {
-    let said = page.film.with_untracked(|film| film.captions.iter().find(|caption| caption.told == line).copied());
-    match said {
-        Some(caption) => page.seek_film_time(caption.from + 1_000),
+/// Goes to the caption with a line of the script. If the film has none, it goes to the line's time.
+fn seek_to_line(page: Page, script_index: usize, at: Micros) {
+    let film = page.film.get_untracked();
+    match film.captions.iter().find(|caption| caption.told == script_index) {
+        Some(caption) => page.seek_film_time(caption.from + CAPTION_OFFSET),
         None => page.seek_time(at),
     }
 }
@@ -27,49 +40,58 @@ pub(super) fn Story() -> impl IntoView {
     let page = page();
     let story = Memo::new(move |_| {
         page.run.track();
-        let script = &page.film.read().script;
-        // What explains a calm cluster is no part of the story.
-        let lines = (0..).zip(script).filter(|(_, line)| line.weight != Weight::Calm);
-        lines
-            .enumerate()
-            .map(|(place, (number, line))| (place, number, line.moment.at, format!("{} {}", line.text, line.more)))
-            .collect::<Vec<Line>>()
+        let mut story = Vec::new();
+        for (script_index, line) in page.film.read().script.iter().enumerate() {
+            // Such a line only explains a cluster in which nothing happens.
+            if line.weight != Weight::Calm {
+                let text = format!("{} {}", line.text, line.more);
+                story.push(Sentence { index: story.len(), script_index, at: line.moment.at, text });
+            }
+        }
+        story
     });
-    let passed = Memo::new(move |_| {
+    let past_count = Memo::new(move |_| {
         let time = page.time.get();
-        story.read().partition_point(|(_, _, at, _)| *at <= time)
+        story.read().partition_point(|sentence| sentence.at <= time)
     });
+
+    // Keep the current sentence in view.
     let list = NodeRef::<leptos::html::Ol>::new();
     Effect::new(move |_| {
-        let _ = (passed.get(), story.read());
-        // The line is marked before the next frame. By then the reader may have chosen another panel.
+        let _ = (past_count.get(), story.read());
+        // The sentence gets its class before the next frame. By then the user may have chosen another panel.
         request_animation_frame(move || {
-            if let Some(Ok(Some(now))) = list.try_get_untracked().flatten().map(|list| list.query_selector(".now")) {
-                crate::page::browser::reveal(&now);
+            if let Some(list) = list.try_get_untracked().flatten()
+                && let Ok(Some(current)) = list.query_selector(".now")
+            {
+                crate::page::browser::scroll_into_view(&current);
             }
         });
     });
-    let item = move |(place, line, at, words): Line| {
-        let class = move || match passed.get() {
-            passed if passed == place + 1 => "now",
-            passed if place < passed => "past",
+
+    let row = move |Sentence { index, script_index, at, text }: Sentence| {
+        let class = move || match past_count.get() {
+            count if count == index + 1 => "now",
+            count if index < count => "past",
             _ => "later",
         };
         view! {
             <li class=class aria-current=move || (class() == "now").then_some("true")>
-                <button type="button" on:click=move |_| go(page, line, at)><time>{seconds(at)}</time><span>{words}</span></button>
+                <button type="button" on:click=move |_| seek_to_line(page, script_index, at)>
+                    <time>{seconds(at)}</time><span>{text}</span>
+                </button>
             </li>
         }
     };
-    // Around what is shown.
-    let window = Memo::new(move |_| passed.get() / (SHOWN / 2));
-    let rows = move || {
-        let start = window.get().saturating_sub(1) * (SHOWN / 2);
-        story.get().into_iter().skip(start).take(2 * SHOWN).collect::<Vec<_>>()
+    let current_chunk = Memo::new(move |_| past_count.get() / CHUNK_LENGTH);
+    let rendered = move || {
+        let start = current_chunk.get().saturating_sub(1) * CHUNK_LENGTH;
+        story.get().into_iter().skip(start).take(CHUNKS_RENDERED * CHUNK_LENGTH).collect::<Vec<_>>()
     };
+
     view! {
         <ol class="story" id="story" node_ref=list>
-            {keyed(rows, Clone::clone, item)}
+            {keyed(rendered, Clone::clone, row)}
         </ol>
     }
 }

@@ -1,6 +1,6 @@
-//! Messages on their way, moved by keys: one is chosen after the other, and arrives sooner or later.
+//! The keyboard's actions on messages in flight: select one, and make it arrive sooner or later, or drop it.
 
-use crate::page::state::{Page, Selected, around, branches};
+use crate::page::state::{Direction, Page, Selected, branches, wrapping_step};
 use leptos::prelude::*;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Span;
@@ -8,11 +8,13 @@ use raftbox_event::{MessageName, Micros};
 use raftbox_explain::view::picture::Flight;
 use raftbox_scenario::step::{Act, Later, Mail};
 
-/// How much sooner or later a message arrives by one press of a key.
-const STEP: Micros = 10_000;
+/// The time by which one key press moves an arrival.
+const SHIFT_STEP: Micros = 10_000;
+/// The time between a message and the duplicate that a key sends.
+const DUPLICATE_DELAY: Span = Span(5_000);
 
-/// Has a message arrive at that time of the run.
-pub(crate) fn arrive(page: Page, name: MessageName, at: Micros) {
+/// Makes a message arrive at a simulated time, or at once if that time has passed.
+pub(crate) fn deliver_at(page: Page, name: MessageName, at: Micros) {
     let act = if at <= page.time.get_untracked() {
         Act::Deliver(name)
     } else {
@@ -21,50 +23,60 @@ pub(crate) fn arrive(page: Page, name: MessageName, at: Micros) {
     branches::act(page, act);
 }
 
-/// Has the selected message arrive a little later, or sooner; `false` if none is selected.
-pub(crate) fn shift(page: Page, later: bool) -> bool {
+/// Moves the arrival of the selected message forward or backward in time. Returns whether a message is selected.
+pub(crate) fn shift_arrival(page: Page, direction: Direction) -> bool {
     let Some(Selected::Message(name)) = page.selected.get_untracked() else { return false };
-    let of = |flight: &&Flight| flight.name == name;
-    let flight = page.picture.with_untracked(|picture| picture.flights.iter().find(of).cloned());
+    let flight =
+        page.picture.with_untracked(|picture| picture.flights.iter().find(|flight| flight.name == name).cloned());
+
     match flight {
         Some(Flight { lost: Some(_), .. }) => {
             page.fail("This message will be lost. Deliver it now, or send another copy.");
         }
-        Some(Flight { ends: Some(at), .. }) => {
-            arrive(page, name, if later { at.saturating_add(STEP) } else { at.saturating_sub(STEP) });
+        Some(Flight { ends: Some(arrival), .. }) => {
+            let shifted = match direction {
+                Direction::Forward => arrival.saturating_add(SHIFT_STEP),
+                Direction::Backward => arrival.saturating_sub(SHIFT_STEP),
+            };
+            deliver_at(page, name, shifted);
         }
         _ => page.fail("This message is held. Deliver it now."),
     }
     true
 }
 
-/// Selects the message on its way that was sent next after the selected one, or before it.
-pub(crate) fn choose(page: Page, forward: bool) {
+/// Pauses, and selects the next or the previous message in flight, in the order in which they were sent.
+pub(crate) fn select_next(page: Page, direction: Direction) {
     page.playing.set(false);
-    let mut names: Vec<(Micros, MessageName)> = page.picture.with_untracked(|picture| {
+    let mut messages: Vec<(Micros, MessageName)> = page.picture.with_untracked(|picture| {
         picture.flights.iter().filter(|flight| flight.flies).map(|flight| (flight.sent, flight.name)).collect()
     });
-    names.shared_sort();
-    let selected = match page.selected.get_untracked() {
-        Some(Selected::Message(name)) => names.iter().position(|(_, other)| *other == name),
-        _ => None,
-    };
-    let count = names.len();
-    if count == 0 {
+    if messages.is_empty() {
         return page.fail("No message is on its way now.");
     }
-    let at = selected.map_or(if forward { 0 } else { count - 1 }, |at| around(count, at, forward));
+    messages.shared_sort();
+
+    let selected_index = match page.selected.get_untracked() {
+        Some(Selected::Message(name)) => messages.iter().position(|(_, other)| *other == name),
+        _ => None,
+    };
+    let index = match (selected_index, direction) {
+        (Some(index), _) => wrapping_step(messages.len(), index, direction),
+        (None, Direction::Forward) => 0,
+        (None, Direction::Backward) => messages.len() - 1,
+    };
+    let (_, name) = messages[index];
     page.problem.set(None);
-    page.selected.set(Some(Selected::Message(names[at].1)));
+    page.selected.set(Some(Selected::Message(name)));
 }
 
-/// What a key does to the selected message; `None` if it means nothing there.
-pub(crate) fn act(name: MessageName, key: &str) -> Option<Act> {
+/// Returns the action of a key on the selected message, if the key has one.
+pub(crate) fn action_for_key(name: MessageName, key: &str) -> Option<Act> {
     Some(match key {
         "d" | "D" => Act::Deliver(name),
         "x" | "X" => Act::Drop(name),
         "h" | "H" => Act::Hold(Mail::One(name)),
-        "u" | "U" => Act::Duplicate(name, Later::By(Span(5_000))),
+        "u" | "U" => Act::Duplicate(name, Later::By(DUPLICATE_DELAY)),
         _ => return None,
     })
 }

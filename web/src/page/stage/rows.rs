@@ -1,4 +1,6 @@
-//! The rows of the lecture's figure, below the ring. `rows.js` draws them.
+//! Shows the Raft log of each node as a row of entries, below the cluster, as in the figures of the Raft paper.
+//!
+//! This file sends the logs to `rows.js` as JSON, and that script draws them.
 
 use crate::page::state::session::Session;
 use leptos::prelude::*;
@@ -11,7 +13,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 #[wasm_bindgen(raw_module = "./rows.js")]
 extern "C" {
     #[wasm_bindgen(js_name = showRows)]
-    fn show_rows(element: &web_sys::Element, figure: &str, marked: f64);
+    fn show_rows(element: &web_sys::Element, figure: &str, marked_index: f64);
 }
 
 /// Returns the rows of a run after a number of events, as JSON.
@@ -20,7 +22,9 @@ pub(super) fn json(session: &mut Session, events: u64) -> String {
     serde_json::to_string(&Figure::live(recording, view)).unwrap_or_default()
 }
 
-/// Shows the rows that belong to a picture, and marks the column of a write. `rows_after` returns the [`json`] of the picture's run.
+/// Shows the logs at the moment of a picture of the cluster, and marks the log index of the write `subject`.
+///
+/// `rows_after` returns the [`json`] of the run that the picture belongs to.
 pub(super) fn rows(
     picture: Memo<Arc<Picture>>,
     subject: Signal<Option<FollowedWrite>>,
@@ -28,11 +32,12 @@ pub(super) fn rows(
 ) -> AnyView {
     let element = NodeRef::<leptos::html::Div>::new();
     Effect::new(move |_| {
-        let (picture, marked) = (picture.get(), subject.get().map_or(0, |write| write.index));
-        // Nobody knows the logs of programs.
+        let picture = picture.get();
+        let marked_index = subject.get().map_or(0, |write| write.index);
+        // The logs of ordinary programs are not known.
         let figure = if picture.programs { None } else { rows_after(picture.events) };
         if let Some(element) = element.get() {
-            show_rows(&element, figure.as_deref().unwrap_or("null"), marked as f64);
+            show_rows(&element, figure.as_deref().unwrap_or("null"), marked_index as f64);
         }
     });
     view! { <div class="rows" node_ref=element></div> }.into_any()

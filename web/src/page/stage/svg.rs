@@ -1,4 +1,6 @@
-//! Places on the screen as text, in hundredths: what writes whole floats weighs more than some panels.
+//! Formats coordinates for SVG and CSS with two decimals, such as `-12.50`.
+//!
+//! It uses integers, because the standard formatting of floats adds more code to the page than some panels do.
 
 use std::fmt;
 
@@ -15,12 +17,12 @@ impl fmt::Display for Px {
     }
 }
 
-/// A number for an attribute.
+/// Formats a number for an attribute.
 pub(crate) fn px(number: f64) -> String {
     Px(number).to_string()
 }
 
-/// The transform that moves something to a place.
+/// Returns the SVG transform that moves the origin to a point.
 pub(crate) fn moved_to(x: f64, y: f64) -> String {
     format!("translate({} {})", Px(x), Px(y))
 }

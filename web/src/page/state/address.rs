@@ -1,13 +1,24 @@
-//! The address names what is shown: the run, all that was done to it, and where in it. So a reload, the way back and a copied
-//! address lead to the same place.
+//! Keeps the shown run in the page's URL, and opens the run that a URL names.
 //!
-//! A list of `name=value` follows the `#`. The run is named by `scenario` and `seed`, by `run` (a run file beside the page or in the
-//! address), or by `link` (a whole plan). `guest` names a guest beside the page, and `at` the time in seconds. `lesson` shows a task or
-//! a challenge, or leads to a lesson, `embed` shows only the cluster, `crash` crashes the leader, `play` plays a link, and `note` shows a text above it.
-//! A link can also follow the `#` without a name.
+//! So a reload, the back button and a copied URL all lead to the same moment of the same run. The *fragment*, the part
+//! after the `#`, is a list of parameters, as in `#scenario=split-vote&seed=7&at=1.250000`.
+//!
+//! | parameter | meaning |
+//! |---|---|
+//! | `scenario=`, `seed=` | a built-in scenario |
+//! | `link=` | a *share link*, which encodes a whole plan: the scenario, the seed and the user's actions |
+//! | `run=` | a run file on the site, or in the URL itself |
+//! | `guest=` | the path of a Raft node, as a WebAssembly module, that replaces the built-in one |
+//! | `at=` | the time to show, in seconds |
+//! | `lesson=` | shows a task or a challenge, or leads to a lesson |
+//! | `play`, `note=` | plays a share link at once, and shows a text above it |
+//! | `embed` | shows only the cluster |
+//! | `crash` | crashes the leader of the default run |
+//!
+//! A fragment can also be a share link alone, without `link=`.
 
 use super::session::{self, RunSpec, Session, UserGuest};
-use super::{FIRST, Goal, Page, branches, library};
+use super::{DEFAULT_SCENARIO, Goal, Page, branches, library};
 use crate::page::browser;
 use leptos::prelude::*;
 use raftbox_event::Micros;
@@ -17,34 +28,40 @@ use raftbox_scenario::step::{Act, Target};
 use raftbox_tools::run_file::RunFile;
 use std::cell::Cell;
 
-/// What names the run that is shown, and whether it is new.
-type Origin = Option<String>;
+/// During playback, the URL is updated at this interval of film time.
+const UPDATE_INTERVAL: Micros = 2_000_000;
+/// The file whose programs `raftbox serve` can run again.
+const SERVED_RUN: &str = "cluster.run";
 
-/// A time in seconds, as an address has it.
-fn seconds(at: Micros) -> String {
+thread_local! {
+    /// An unknown parameter of the URL. Opening a run clears all errors, so this one is reported afterwards.
+    static UNKNOWN_PARAMETER: Cell<Option<String>> = const { Cell::new(None) };
+}
+
+fn format_seconds(at: Micros) -> String {
     format!("{}.{:06}", at / 1_000_000, at % 1_000_000)
 }
 
-/// The time that an address names.
-fn time(text: &str) -> Option<Micros> {
-    let (whole, part) = text.split_once('.').unwrap_or((text, ""));
-    let digits = |text: &str| text.chars().all(|c| c.is_ascii_digit());
-    if !digits(whole) || !digits(part) {
+/// Parses a time such as `1.25`, and ignores decimals after the sixth.
+fn parse_seconds(text: &str) -> Option<Micros> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let is_digits = |text: &str| text.chars().all(|c| c.is_ascii_digit());
+    if !is_digits(whole) || !is_digits(fraction) {
         return None;
     }
-    let part: String = part.chars().chain(std::iter::repeat('0')).take(6).collect();
-    whole.parse::<Micros>().ok()?.checked_mul(1_000_000)?.checked_add(part.parse().ok()?)
+    let micros: String = fraction.chars().chain(std::iter::repeat('0')).take(6).collect();
+    whole.parse::<Micros>().ok()?.checked_mul(1_000_000)?.checked_add(micros.parse().ok()?)
 }
 
-thread_local! {
-    /// A part of the address that means nothing. A new run clears all notices, so this one waits for it.
-    static WRONG_PART: Cell<Option<String>> = const { Cell::new(None) };
+fn parameter<'a>(fragment: &'a str, name: &str) -> Option<&'a str> {
+    let mut pairs = fragment.split('&').filter_map(|part| part.split_once('='));
+    pairs.find(|(key, _)| *key == name).map(|(_, value)| value)
 }
 
-/// Whether the sandbox, or a lesson that it forwards to, understands a part of an address.
+/// Whether the sandbox, or a lesson that it forwards to, understands a parameter.
 fn is_understood(part: &str, has_link: bool) -> bool {
     match part.split_once('=') {
-        Some(("at", value)) => time(value).is_some(),
+        Some(("at", value)) => parse_seconds(value).is_some(),
         Some(("note", _)) => has_link,
         Some((name, _)) => {
             ["scenario", "seed", "link", "run", "guest", "lesson", "beat", "rule", "word"].contains(&name)
@@ -53,224 +70,257 @@ fn is_understood(part: &str, has_link: bool) -> bool {
     }
 }
 
-/// Has the address follow what is shown.
-pub(crate) fn follow(page: Page) {
-    let named = RwSignal::new(Origin::None);
-    // While it plays, the address follows now and then.
-    let at = Memo::new(
-        move |_| if page.playing.get() { Err(page.film_time.get() / 2_000_000) } else { Ok(page.time.get()) },
-    );
-    Effect::new(move |before: Option<Origin>| {
-        let (origin, _) = (named.get(), at.get());
-        if let Some(origin) = &origin {
-            let is_new = before.flatten().is_some_and(|before| before != *origin);
-            let at = page.time.get_untracked();
-            browser::address(&format!("{origin}&at={}", seconds(at)), is_new);
-        }
-        origin
+/// Updates the URL whenever the shown run or time changes.
+pub(crate) fn keep_up_to_date(page: Page) {
+    // The fragment of the shown run, without `at`.
+    let run_fragment = RwSignal::new(None::<String>);
+    // Only a change of this value matters. During playback, it changes once in each interval.
+    let time_trigger = Memo::new(move |_| {
+        let is_playing = page.playing.get();
+        (is_playing, if is_playing { page.film_time.get() / UPDATE_INTERVAL } else { page.time.get() })
     });
-    // Each run is named anew, unless whoever opened it has done so.
+
+    // An effect receives the value that it returned the last time. Only another run adds to the browser's history.
+    Effect::new(move |previous: Option<Option<String>>| {
+        let current = run_fragment.get();
+        let _ = time_trigger.get();
+        if let Some(current) = &current {
+            let is_other_run = previous.flatten().is_some_and(|previous| previous != *current);
+            let at = format_seconds(page.time.get_untracked());
+            browser::set_fragment(&format!("{current}&at={at}"), is_other_run);
+        }
+        current
+    });
+
     Effect::new(move |_| {
         if page.run.get() > 0 {
-            name(page, named);
-            if let Some(part) = WRONG_PART.take() {
+            update_run_fragment(page, run_fragment);
+            if let Some(part) = UNKNOWN_PARAMETER.take() {
                 page.fail(format!("The sandbox has ignored “{part}” in the address. “Settings” changes the cluster."));
             }
         }
     });
 }
 
-/// The run of programs that the command behind this page can run again.
-const CLUSTER: &str = "cluster.run";
-
-/// Finds a name for the run that is shown: that of a built-in scenario, or a link. A link cannot hold programs, so these keep the
-/// name of their file.
-fn name(page: Page, named: RwSignal<Origin>) {
-    let run = page.run.get_untracked();
+/// Names the shown run by its scenario and seed if that suffices, and else by a share link.
+fn update_run_fragment(page: Page, run_fragment: RwSignal<Option<String>>) {
+    // A share link cannot hold ordinary programs, so their run keeps the name of its file.
     if page.has_programs.get_untracked() {
-        let text = browser::fragment();
-        return named.set(value(&text, "run").map(|path| format!("run={path}")));
+        return run_fragment.set(parameter(&browser::fragment(), "run").map(|path| format!("run={path}")));
     }
-    if let Some(Some(plain)) = session::with(|session| plain(page, session)) {
-        return named.set(Some(whole(&plain)));
+    if let Some(Some(parameters)) = session::with(|session| scenario_parameters(page, session)) {
+        return run_fragment.set(Some(with_lesson_and_guest(&parameters)));
     }
+
+    // The link arrives later, and another run may be shown by then.
+    let run = page.run.get_untracked();
     let Some(plan) = session::with(|session| session.plan_file()) else { return };
-    browser::link(&plan, 0, "", move |link| {
+    browser::encode_link(&plan, 0, "", move |link| {
         if let Ok(link) = link
             && page.run.get_untracked() == run
         {
-            named.set(Some(whole(&format!("link={link}"))));
+            run_fragment.set(Some(with_lesson_and_guest(&format!("link={link}"))));
         }
     });
 }
 
-/// The scenario and the seed of the run that is shown, if they are all that makes it.
-fn plain(page: Page, session: &Session) -> Option<String> {
+/// Returns `scenario=…&seed=…`, if the shown run is an unchanged built-in scenario of this release.
+fn scenario_parameters(page: Page, session: &Session) -> Option<String> {
     let plan = &session.header().plan;
-    let is_plain = plan.interventions.is_empty()
-        && library::is_listed(&plan.scenario.name)
+    let is_built_in = plan.interventions.is_empty()
+        && library::was_opened(&plan.scenario.name)
         && page.recorded.with_untracked(Option::is_none);
-    is_plain.then(|| format!("scenario={}&seed={}", plan.scenario.name, plan.seed))
+    if is_built_in { Some(format!("scenario={}&seed={}", plan.scenario.name, plan.seed)) } else { None }
 }
 
-/// What names a run, with the lesson that is shown beside it, and the guest if that lies beside the page.
-fn whole(origin: &str) -> String {
-    let text = browser::fragment();
-    let lesson = value(&text, "lesson").map(|lesson| format!("lesson={lesson}&")).unwrap_or_default();
-    let guest =
-        session::user_guest().and_then(|guest| guest.path).map(|path| format!("&guest={path}")).unwrap_or_default();
-    format!("{lesson}{origin}{guest}")
+/// Adds the current lesson, and the path of the user's guest, to the parameters of a run.
+fn with_lesson_and_guest(run_parameters: &str) -> String {
+    let fragment = browser::fragment();
+    let lesson = parameter(&fragment, "lesson").map(|lesson| format!("lesson={lesson}&")).unwrap_or_default();
+    let guest_path = session::user_guest().and_then(|guest| guest.path);
+    let guest = guest_path.map(|path| format!("&guest={path}")).unwrap_or_default();
+    format!("{lesson}{run_parameters}{guest}")
 }
 
-/// Copies the address of what is shown, and calls `then` with whether that worked.
+/// Copies the URL of the shown moment, and calls `then` with whether that worked.
 pub(crate) fn share(page: Page, then: impl FnMut(bool) + 'static) {
-    let at = seconds(page.time.get_untracked());
+    let at = format_seconds(page.time.get_untracked());
     let shown = session::with(|session| {
         let digest = if page.is_complete.get_untracked() { session.digest().to_string() } else { String::new() };
-        (plain(page, session), session.plan_file(), digest)
+        (scenario_parameters(page, session), session.plan_file(), digest)
     });
-    let Some((plain, plan, digest)) = shown else { return };
-    if let Some(plain) = plain {
-        browser::address(&format!("{}&at={at}", whole(&plain)), false);
-        return browser::copy(then);
+    let Some((built_in, plan, digest)) = shown else { return };
+
+    let adds_history_entry = false;
+    if let Some(parameters) = built_in {
+        browser::set_fragment(&format!("{}&at={at}", with_lesson_and_guest(&parameters)), adds_history_entry);
+        return browser::copy_url(then);
     }
+
+    // Unlike the link in `update_run_fragment`, this one has the event and the digest.
     let mut then = Some(then);
-    browser::link(&plan, page.cursor.get_untracked(), &digest, move |link| match link {
+    browser::encode_link(&plan, page.cursor.get_untracked(), &digest, move |link| match link {
         Ok(link) => {
-            browser::address(&format!("{}&at={at}", whole(&format!("link={link}"))), false);
+            let fragment = with_lesson_and_guest(&format!("link={link}"));
+            browser::set_fragment(&format!("{fragment}&at={at}"), adds_history_entry);
             if let Some(then) = then.take() {
-                browser::copy(then);
+                browser::copy_url(then);
             }
         }
         Err(problem) => page.fail(format!("This run has no link: {problem}.")),
     });
 }
 
-/// Opens what is shown in a page of its own.
-pub(crate) fn leave(page: Page) {
-    let at = seconds(page.time.get_untracked());
+/// Opens the shown moment in the full sandbox, from a page that is embedded in another one.
+pub(crate) fn open_in_new_window(page: Page) {
+    let at = format_seconds(page.time.get_untracked());
     let Some(plan) = session::with(|session| session.plan_file()) else { return };
-    browser::link(&plan, page.cursor.get_untracked(), "", move |link| match link {
-        Ok(link) => browser::open(&format!("link={link}&at={at}")),
+    browser::encode_link(&plan, page.cursor.get_untracked(), "", move |link| match link {
+        Ok(link) => browser::open_window(&format!("link={link}&at={at}")),
         Err(problem) => page.fail(format!("This run has no link: {problem}.")),
     });
 }
 
-fn value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    text.split('&').filter_map(|part| part.split_once('=')).find(|(key, _)| *key == name).map(|(_, value)| value)
-}
+/// Opens the run that a fragment names, or the default run for an empty one. After an error, the shown run stays.
+pub(crate) fn open(page: Page, fragment: &str) {
+    let Some(guest_path) = parameter(fragment, "guest").map(str::to_owned) else { return open_run(page, fragment) };
 
-/// Opens what an address names; by itself the run that the page opens with. What was shown stays if there is no such thing.
-pub(crate) fn open(page: Page, text: &str) {
-    let Some(guest) = value(text, "guest").map(str::to_owned) else { return open_run(page, text) };
-    let (is_wanted, text) = (page.begin_download(), text.to_owned());
-    browser::bring_from(&guest.clone(), Scenario::default().arena.0, move |read| match read {
+    // The guest must load first.
+    let is_wanted = page.begin_download();
+    let fragment = fragment.to_owned();
+    browser::admit_from_site(&guest_path.clone(), Scenario::default().arena.0, move |result| match result {
         _ if !is_wanted() => {}
         Ok(admitted) => {
-            session::set_user_guest(UserGuest::read(&admitted, Some(guest)));
-            open_run(page, &text);
+            session::set_user_guest(UserGuest::read(&admitted, Some(guest_path)));
+            open_run(page, &fragment);
         }
         Err(problem) => page.fail(problem),
     });
 }
 
-/// Opens the run that an address names.
-fn open_run(page: Page, text: &str) {
-    let value = |name: &str| value(text, name);
-    let has = |name: &str| text.split('&').any(|part| part == name);
-    if has("embed") {
+/// Handles all parameters but `guest`.
+fn open_run(page: Page, fragment: &str) {
+    let value = |name: &str| parameter(fragment, name);
+    let has_flag = |name: &str| fragment.split('&').any(|part| part == name);
+    if has_flag("embed") {
         browser::embed();
     }
-    // A link without a name is the whole address, and has no `=`.
-    let has_names = text.contains('=');
+
+    // A share link alone has no `=`.
+    let has_names = fragment.contains('=');
     let has_link = value("link").is_some();
-    WRONG_PART.set(text.split('&').find(|part| has_names && !is_understood(part, has_link)).map(str::to_owned));
-    let at = value("at").and_then(time);
-    let name = value("scenario").or(value("lesson")).map(|name| name.replace("%3A", ":"));
-    let shown = if value("run").is_none() { name.as_deref() } else { None };
-    // A lesson shows its own run if the address asks for no other.
-    let begins = ["run", "link", "at"].iter().all(|key| value(key).is_none()) && shown == value("lesson");
-    browser::lesson(value("lesson").unwrap_or_default(), begins);
-    if begins && value("lesson").is_some() && browser::holds("lessons.json") {
+    let unknown = fragment.split('&').find(|part| has_names && !is_understood(part, has_link));
+    UNKNOWN_PARAMETER.set(unknown.map(str::to_owned));
+
+    // A lesson has a scenario of the same name. It opens that run itself, unless the URL asks for another.
+    let lesson = value("lesson");
+    let scenario = value("scenario").or(lesson).map(|name| name.replace("%3A", ":"));
+    let lesson_opens_run =
+        ["run", "link", "at"].iter().all(|key| value(key).is_none()) && scenario.as_deref() == lesson;
+    browser::show_lesson(lesson.unwrap_or_default(), lesson_opens_run);
+    if lesson_opens_run && lesson.is_some() && browser::has_file("lessons.json") {
         return;
     }
-    let goal = at.map_or(Goal::Violation, Goal::At);
+
+    let at = value("at").and_then(parse_seconds);
     if let Some(path) = value("run") {
-        let (is_wanted, is_served) = (page.begin_download(), path == CLUSTER);
-        browser::load(path, move |read| match read {
-            _ if !is_wanted() => {}
-            Ok(bytes) => {
-                if is_served && let Ok(file) = RunFile::read(&bytes) {
-                    session::set_served_programs(file.head.header.guests);
-                }
-                branches::open_file(page, &bytes, goal);
-            }
-            Err(problem) => page.fail(problem),
-        });
+        open_run_file(page, path, at.map_or(Goal::Violation, Goal::At));
     } else if let Some(link) = value("link") {
-        linked(page, link, at, has("play"), value("note").map(browser::decoded));
-    } else if let Some(name) = name {
-        let seed = value("seed").unwrap_or("1");
-        match seed.parse() {
-            Ok(seed) if name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | ':')) => {
-                library::open(page, &name, seed, at.map_or(Goal::Start, Goal::At));
-            }
-            _ => page
-                .fail(format!("The address names scenario {name:?} and seed {seed:?}, but needs a name and a number.")),
-        }
-    } else if text.is_empty() || has_names || has("crash") || has("embed") {
-        let crash = has("crash");
-        first(page, crash);
+        let note = value("note").map(browser::percent_decode);
+        open_link(page, link, LinkOptions { at, plays: has_flag("play"), note });
+    } else if let Some(name) = scenario {
+        open_scenario(page, &name, value("seed").unwrap_or("1"), at.map_or(Goal::Start, Goal::At));
+    } else if fragment.is_empty() || has_names || has_flag("crash") || has_flag("embed") {
+        open_default_run(page, has_flag("crash"));
     } else {
-        linked(page, text, at, false, None);
+        open_link(page, fragment, LinkOptions { at, plays: false, note: None });
     }
 }
 
-/// Opens the run that the page begins with, where its cluster works; and crashes the leader, if somebody is impatient.
-fn first(page: Page, crash: bool) {
-    library::open_then(page, FIRST, 1, Goal::Opening, move || {
-        // The film that played meanwhile is of the same run, and goes on.
-        if let Some(at) = browser::opening() {
+fn open_run_file(page: Page, path: &str, goal: Goal) {
+    let is_wanted = page.begin_download();
+    let is_served = path == SERVED_RUN;
+    browser::load(path, move |result| match result {
+        _ if !is_wanted() => {}
+        Ok(bytes) => {
+            if is_served && let Ok(file) = RunFile::read(&bytes) {
+                session::set_served_programs(file.head.header.guests);
+            }
+            branches::open_file(page, &bytes, goal);
+        }
+        Err(problem) => page.fail(problem),
+    });
+}
+
+fn open_scenario(page: Page, name: &str, seed: &str, goal: Goal) {
+    let is_valid_name = name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | ':'));
+    match seed.parse() {
+        Ok(seed) if is_valid_name => library::open(page, name, seed, goal),
+        _ => {
+            page.fail(format!("The address names scenario {name:?} and seed {seed:?}, but needs a name and a number."));
+        }
+    }
+}
+
+/// Opens the default run at a moment when its cluster works.
+fn open_default_run(page: Page, crashes_leader: bool) {
+    library::open_then(page, DEFAULT_SCENARIO, 1, Goal::Opening, move || {
+        // A recording of the same run has played while the page loaded, so continue from there.
+        if let Some(at) = browser::stop_opening_film() {
             page.seek_time(at);
         }
-        if crash || browser::hurried() {
+        if crashes_leader || browser::has_early_crash_request() {
             branches::act(page, Act::Crash(Target::Leader, None));
         }
     });
 }
 
-/// Opens what a link leads to. The run waits there, unless it `plays`.
-fn linked(page: Page, text: &str, at: Option<Micros>, plays: bool, note: Option<String>) {
+/// The parameters that can accompany a share link.
+struct LinkOptions {
+    at: Option<Micros>,
+    plays: bool,
+    note: Option<String>,
+}
+
+fn open_link(page: Page, text: &str, options: LinkOptions) {
     let is_wanted = page.begin_download();
-    browser::linked(text, &session::default_guest_hash(), move |read| match read {
+    browser::decode_link(text, &session::default_guest_hash(), move |result| match result {
         _ if !is_wanted() => {}
-        Ok(link) => {
-            let Ok(file) = RunFile::read(&link.file) else { return };
-            // A link without an event shows the start of its run, where the nodes have booted.
-            let goal = at.or((link.events == 0).then_some(0)).map_or(Goal::Events(link.events), Goal::At);
-            let digest = Some(link.digest).filter(|digest| !digest.is_empty());
-            let arrive = move || {
-                page.link_digest.set(digest);
-                page.link_note.set(note);
-                if plays && !page.reduced_motion {
-                    page.playing.set(true);
-                }
-            };
-            let Header { plan, guests, .. } = &file.header();
-            // A link names the usual guest alone; those that its scenario names come with the page.
-            if *guests == [session::default_guest_hash()] && plan.scenario.guests().iter().any(Option::is_some) {
-                let plan = plan.clone();
-                return branches::once_loaded(page, &plan.clone(), move || {
-                    branches::open_run(page, RunSpec::new(plan), goal, arrive);
-                });
-            }
-            let then = move |opened| {
-                if opened {
-                    arrive();
-                }
-            };
-            branches::open_recorded(page, file, goal, Box::new(then));
-        }
+        Ok(link) => open_decoded_link(page, link, options),
         Err(problem) => page.fail(format!("The link in the address leads nowhere: {problem}.")),
     });
+}
+
+fn open_decoded_link(page: Page, link: browser::DecodedLink, LinkOptions { at, plays, note }: LinkOptions) {
+    let Ok(file) = RunFile::read(&link.file) else { return };
+    let goal = match at {
+        Some(at) => Goal::At(at),
+        // A link without an event shows the start of its run, where the nodes have booted.
+        None if link.events == 0 => Goal::At(0),
+        None => Goal::Events(link.events),
+    };
+    let digest = if link.digest.is_empty() { None } else { Some(link.digest) };
+    let on_open = move || {
+        page.link_digest.set(digest);
+        page.link_note.set(note);
+        if plays && !page.reduced_motion {
+            page.playing.set(true);
+        }
+    };
+
+    // A link has only the hash of the default guest. The site has the other guests that its scenario names.
+    let Header { plan, guests, .. } = &file.header();
+    if *guests == [session::default_guest_hash()] && plan.scenario.guests().iter().any(Option::is_some) {
+        let plan = plan.clone();
+        return branches::after_loading_guests(page, &plan.clone(), move || {
+            branches::open_run(page, RunSpec::new(plan), goal, on_open);
+        });
+    }
+
+    let then = move |is_open| {
+        if is_open {
+            on_open();
+        }
+    };
+    branches::open_recorded(page, file, goal, Box::new(then));
 }

@@ -1,9 +1,10 @@
-//! Another run beside the one that is shown: a branch, or the same run with a [rule](super::rule) that its nodes break. It is made a
-//! little at a time. This tells where the two part.
+//! The state of a comparison: a second run, which the page shows *beside* the main one.
 //!
-//! Two branches are equal up to the first event that differs, so until then they are compared event by event. After it
-//! their events have different numbers, so they are compared by time. Only one other run is open at a time, since a
-//! browser has room for few.
+//! This file opens that run, simulates it in the background, and finds the first event at which the two runs differ.
+//! Up to that event, the page shows both runs after the same number of events. Later their events no longer correspond,
+//! so it shows both at the same time.
+//!
+//! Only one such run is open at a time, because each needs much memory.
 
 use super::session::{self, RunSpec, Session};
 use super::{Page, STEPS_PER_SLICE, branches};
@@ -14,55 +15,56 @@ use raftbox_tools::branch::BranchId;
 use std::cell::Cell;
 use std::time::Duration;
 
-/// The kind of the other run.
+/// The kind of the second run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Other {
-    /// Another branch.
+    /// A run with other actions of the user.
     Branch(BranchId),
-    /// The same run, with the rule. Somebody has guessed whether its promise is broken, too.
+    /// The same run, with the [rule](super::rule) of Raft that the shown nodes lack. `breaks` is the user's guess that
+    /// it fails too.
     Rule { breaks: bool },
 }
 
-/// The run that is shown beside the other one.
+/// The reactive state of the second run. The run itself is in [`session`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Beside {
     pub(crate) other: Other,
-    /// Counts what was shown beside, so that what grows knows when it is no longer wanted.
-    pub(crate) opened: u64,
-    /// How many of its events are known.
-    pub(crate) known: u64,
-    /// Whether it is known to its end.
-    pub(crate) over: bool,
+    /// Differs for each run that is opened, so that the timer of an earlier one stops.
+    pub(crate) generation: u64,
+    /// The number of events that have been simulated.
+    pub(crate) known_events: u64,
+    /// Whether it has been simulated to its end.
+    pub(crate) is_complete: bool,
 }
 
 thread_local! {
-    /// How often something was shown beside. It never goes back, so that what still grows of an earlier one knows that it is over.
-    static OPENED: Cell<u64> = const { Cell::new(0) };
+    static NEXT_GENERATION: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Shows a branch beside the one that is shown.
+/// Compares the shown run with another branch.
 pub(crate) fn open(page: Page, branch: BranchId) {
-    if let Some(run) = branches::run(branch) {
+    if let Some(run) = branches::run_spec(branch) {
         open_run(page, run, Other::Branch(branch));
     }
 }
 
-/// Shows a run beside the one that is shown.
+/// Compares the shown run with any other.
 pub(super) fn open_run(page: Page, run: RunSpec, other: Other) {
-    let done = move |run: Result<_, _>| match run.and_then(session::open_beside) {
+    let on_ready = move |run: Result<_, _>| match run.and_then(session::open_beside) {
         Ok(()) => show(page, other),
         Err(problem) => page.fail(problem),
     };
-    session::fetch_if_needed(run, Box::new(done));
+    session::fetch_if_needed(run, Box::new(on_ready));
 }
 
 fn show(page: Page, other: Other) {
-    let opened = OPENED.with(|opened| opened.replace(opened.get() + 1));
-    page.beside.set(Some(Beside { other, opened, known: 0, over: false }));
-    grow(page, opened);
+    let generation = NEXT_GENERATION.get();
+    NEXT_GENERATION.set(generation + 1);
+    page.beside.set(Some(Beside { other, generation, known_events: 0, is_complete: false }));
+    simulate_in_background(page, generation);
 }
 
-/// Shows one branch alone again.
+/// Ends the comparison.
 pub(crate) fn close(page: Page) {
     session::close_beside();
     if page.beside.with_untracked(Option::is_some) {
@@ -70,83 +72,88 @@ pub(crate) fn close(page: Page) {
     }
 }
 
-/// Compares what is shown with the branch that it left, or stops comparing.
-pub(crate) fn compare(page: Page) {
+/// Compares the shown branch with its parent, or ends the current comparison.
+pub(crate) fn toggle(page: Page) {
     if page.beside.with_untracked(Option::is_some) {
         return close(page);
     }
-    let parent = branches::list().into_iter().find(|branch| branch.shown).and_then(|branch| branch.parent);
+    let parent = branches::list().into_iter().find(|branch| branch.is_shown).and_then(|branch| branch.parent);
     match parent {
         Some(parent) => open(page, parent),
         None => page.fail("There is no other branch to compare with. Change the run first."),
     }
 }
 
-/// Simulates on, a little at a time, until the run is over or something else is shown.
-fn grow(page: Page, opened: u64) {
-    let wanted = |beside: &Option<Beside>| beside.as_ref().is_some_and(|beside| beside.opened == opened);
-    if !page.beside.with_untracked(wanted) {
+/// Simulates some steps of the second run, and schedules the next ones, until it ends or is closed.
+fn simulate_in_background(page: Page, generation: u64) {
+    let is_current = |beside: &Option<Beside>| beside.as_ref().is_some_and(|beside| beside.generation == generation);
+    if !page.beside.with_untracked(is_current) {
         return;
     }
-    match session::with_beside(|session| {
-        session.advance(STEPS_PER_SLICE).map(|more| (more, session.recording().events()))
-    }) {
-        Some(Ok((more, known))) => {
-            page.beside.update(|beside| {
-                if let Some(beside) = beside {
-                    (beside.known, beside.over) = (known, !more);
-                }
-            });
-            if more {
-                set_timeout(move || grow(page, opened), Duration::ZERO);
-            }
+
+    let progress = session::with_beside(|session| {
+        let has_more = session.advance(STEPS_PER_SLICE)?;
+        Ok::<_, String>((session.recording().events(), has_more))
+    });
+    let (known_events, has_more) = match progress {
+        Some(Ok(progress)) => progress,
+        Some(Err(problem)) => return page.fail(problem),
+        None => return,
+    };
+
+    page.beside.update(|beside| {
+        if let Some(beside) = beside {
+            beside.known_events = known_events;
+            beside.is_complete = !has_more;
         }
-        Some(Err(problem)) => page.fail(problem),
-        None => {}
+    });
+    if has_more {
+        set_timeout(move || simulate_in_background(page, generation), Duration::ZERO);
     }
 }
 
-/// Where two runs part: the event, when it is, and what it is in each.
+/// The first event at which the two runs differ.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Parting {
+pub(crate) struct Divergence {
     pub(crate) event: u64,
     pub(crate) at: Micros,
-    pub(crate) here: String,
-    pub(crate) beside: String,
+    /// The description of that event in each run.
+    pub(crate) in_shown: String,
+    pub(crate) in_other: String,
 }
 
-/// Makes known to all components where the two runs part; there is nothing to know as long as they do not, or there is one.
+/// Puts the memo for [`divergence`] into the Leptos context.
 pub(crate) fn provide(page: Page) {
-    let known = Memo::new(move |_| page.beside.read().as_ref().map(|beside| (beside.opened, beside.known)));
-    let parting = Memo::new(move |_| {
-        known.get()?;
-        let _ = (page.run.get(), page.known_events.get());
-        find()
+    let progress =
+        Memo::new(move |_| page.beside.read().as_ref().map(|beside| (beside.generation, beside.known_events)));
+    let divergence = Memo::new(move |_| {
+        // Search again whenever one of the runs grows or is replaced.
+        progress.get()?;
+        page.run.track();
+        page.known_events.track();
+        session::with_both(|shown, other| find_divergence(shown, other)).flatten()
     });
-    provide_context(parting);
+    provide_context(divergence);
 }
 
-/// Where the run that is shown and the one beside it part.
-pub(crate) fn parting() -> Memo<Option<Parting>> {
+/// Returns a memo that is `None` without a comparison, and as long as the two runs are equal.
+pub(crate) fn divergence() -> Memo<Option<Divergence>> {
     expect_context()
 }
 
-fn find() -> Option<Parting> {
-    let parting = session::with_both(|shown, beside| {
-        let (shown, beside) = (shown.recording(), beside.recording());
-        let event = shown.parts_from(beside)?;
-        let text = |sentence: Option<Entry>| sentence.map(|entry| entry.text).unwrap_or_default();
-        let (here, beside) = (text(shown.sentence(event)), text(beside.sentence(event)));
-        Some(Parting { event, at: shown.event(event)?.0, here, beside })
-    });
-    parting.flatten()
+fn find_divergence(shown: &Session, other: &Session) -> Option<Divergence> {
+    let event = shown.recording().parts_from(other.recording())?;
+    let text = |sentence: Option<Entry>| sentence.map(|entry| entry.text).unwrap_or_default();
+    let in_shown = text(shown.recording().sentence(event));
+    let in_other = text(other.recording().sentence(event));
+    let (at, _) = shown.recording().event(event)?;
+    Some(Divergence { event, at, in_shown, in_other })
 }
 
-/// How many events of the other run are shown along with so many of the one that is shown: as many, as long as the two are
-/// the same; from there on, those that have happened by then.
-pub(crate) fn along(beside: &Session, parting: Option<&Parting>, events: u64, at: Micros) -> u64 {
-    match parting {
-        Some(parting) if events > parting.event => beside.recording().events_at(at),
-        _ => events,
+/// Returns the number of the other run's events to show, when the main run is shown after `cursor` events at `time`.
+pub(crate) fn matching_cursor(other: &Session, divergence: Option<&Divergence>, cursor: u64, time: Micros) -> u64 {
+    match divergence {
+        Some(divergence) if cursor > divergence.event => other.recording().events_at(time),
+        _ => cursor,
     }
 }

@@ -1,135 +1,156 @@
-//! Which runs are opened, what people do to them, and the branches that come of it.
+//! Opens runs, applies the user's actions to them, and keeps the branches that those actions create.
 //!
-//! When another run is opened the branches of the one before are kept, and so they are when the tab is loaded anew; whoever
-//! opens one of their runs again finds them. Nothing changes here before the run that is to be shown is known to open: a
-//! tree, its names and the branch that is shown stay as they are if it does not.
+//! A *plan* determines a run: it has the scenario, the seed and the user's actions. An action adds a step to the plan,
+//! and the run is simulated again. If the user has already seen what came later, that future stays as a *branch*:
+//!
+//! ```text
+//!          0 s      2 s      3 s
+//! branch 0 ─────────┬──────────────────   the original run
+//! branch 1          └────────┬─────────   crash S1 at 2 s
+//! branch 2                   └─────────   and split the network at 3 s
+//! ```
+//!
+//! A [`History`] holds all branches of one original run. Earlier histories survive when the user opens another run or
+//! reloads the tab, and opening any of their runs brings them back. No history changes until the new run has opened.
+//!
+//! *Guests* are the WebAssembly modules of the nodes, named by their hashes. A [`Goal`] is the moment to open a run at.
 
 use super::beside::Other;
 use super::session::{RunSpec, UserGuest};
-use super::{Goal, Page, Recorded, Then, around, beside, library, session};
+use super::{Direction, Goal, Page, Recorded, Then, beside, library, session, wrapping_step};
 use crate::compat;
 use crate::guest::Admitted;
 use crate::page::browser;
 use leptos::prelude::*;
 use raftbox_event::Micros;
 use raftbox_explain::timeline::seconds;
+use raftbox_explain::view::Recording;
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
 use raftbox_scenario::plan::{Header, Plan};
-use raftbox_scenario::step::{Act, Step};
-use raftbox_tools::branch::{BranchId, Tree};
+use raftbox_scenario::step::{Act, Step, When};
+use raftbox_tools::branch::{Branch, BranchId, Tree};
 use raftbox_tools::run_file::RunFile;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
+use std::rc::Rc;
 
-/// Every course of a run that was opened.
+/// The branch without any action of the user.
+const ORIGINAL: BranchId = 0;
+
+/// All branches of one run. The tab's storage holds it as JSON.
 #[derive(Clone, Serialize, Deserialize)]
-struct Kept {
-    /// The hashes of the guests that run it.
+struct History {
     guests: Vec<String>,
-    /// The bytes with which the digest of the first branch starts, if it was recorded with others than today's.
+    /// The bytes with which the digest of the original run starts, if an earlier release encoded them differently.
     #[serde(default)]
     identity: Option<Vec<u8>>,
     tree: Tree,
     shown: BranchId,
-    /// When each branch left its parent, and how far it is known.
+    /// For each branch: the time at which it left its parent, and the time up to which it has been simulated.
     spans: Vec<(Micros, Micros)>,
 }
 
 thread_local! {
-    static KEPT: RefCell<Option<Kept>> = const { RefCell::new(None) };
-    /// Those of runs that were opened before, if anything was done to them; the last one comes last.
-    static FORMER: RefCell<Vec<Kept>> = const { RefCell::new(Vec::new()) };
+    /// The history of the shown run.
+    static CURRENT: RefCell<Option<History>> = const { RefCell::new(None) };
+    /// The histories of earlier runs that the user has changed, the oldest first.
+    static EARLIER: RefCell<Vec<History>> = const { RefCell::new(Vec::new()) };
 }
 
-impl Kept {
-    /// The branch that has this plan.
-    fn branch(&self, plan: &Plan) -> Option<BranchId> {
+impl History {
+    fn branch_with_plan(&self, plan: &Plan) -> Option<BranchId> {
         self.tree.iter().map(|(id, _)| id).find(|id| self.tree.plan(*id) == Ok(plan.store()))
     }
 
-    /// The run of a branch.
-    fn run(&self, id: BranchId) -> Option<RunSpec> {
+    fn run_spec(&self, id: BranchId) -> Option<RunSpec> {
         let run = RunSpec::of(Header::by(self.tree.plan(id).ok()?.load(), self.guests.clone()));
-        let identity = if id == 0 { self.identity.clone() } else { None };
+        let identity = if id == ORIGINAL { self.identity.clone() } else { None };
         Some(RunSpec { identity: identity.unwrap_or(run.identity), header: run.header, recorded: None })
     }
 
-    /// Whether anything was done to the run.
-    fn branches(&self) -> bool {
+    /// Whether the user has changed the run.
+    fn has_branches(&self) -> bool {
         self.tree.iter().count() > 1
     }
 }
 
-/// What was kept when the page was loaded before, in this tab.
-pub(crate) fn remember() {
-    let stored = browser::remembered();
-    if let Ok(former) = serde_json::from_slice::<Vec<Kept>>(stored.as_bytes()) {
-        // What was stored by another build may not fit together.
-        let sound = |kept: &Kept| {
-            let count = kept.tree.iter().count();
-            kept.spans.len() == count && (kept.shown as usize) < count
-        };
-        FORMER.set(former.into_iter().filter(sound).collect());
-    }
+/// Restores the histories that this tab had before it was reloaded.
+pub(crate) fn restore_from_storage() {
+    let Ok(stored) = serde_json::from_slice::<Vec<History>>(browser::stored_text().as_bytes()) else { return };
+
+    // Another build of the page may have stored them.
+    let is_consistent = |history: &History| {
+        let count = history.tree.iter().count();
+        history.spans.len() == count && (history.shown as usize) < count
+    };
+    EARLIER.set(stored.into_iter().filter(is_consistent).collect());
 }
 
-/// The branches that a run is one of, if there are any, and which it is; else a tree of its own.
-fn at_hand(RunSpec { header, identity, .. }: &RunSpec) -> Kept {
+/// Returns the known history that contains a run, or else a new one. Its shown branch is that run.
+fn history_for(RunSpec { header, identity, .. }: &RunSpec) -> History {
     let Header { plan, guests, .. } = header;
-    let fits = |kept: &Kept| kept.guests == *guests && kept.branch(plan).is_some();
-    let found = kept()
-        .filter(fits)
-        .or_else(|| FORMER.with_borrow(|former| former.iter().rev().find(|kept| fits(kept)).cloned()));
-    let identity = Some(identity.clone()).filter(|identity| *identity != header.bytes());
-    let (guests, tree) = (guests.clone(), Tree::new(plan.store()));
-    let mut kept = found.unwrap_or_else(|| Kept { guests, identity, tree, shown: 0, spans: vec![(0, 0)] });
-    kept.shown = kept.branch(plan).unwrap_or(0);
-    kept
+    let contains_run = |history: &History| history.guests == *guests && history.branch_with_plan(plan).is_some();
+    let known = current_history()
+        .filter(contains_run)
+        .or_else(|| EARLIER.with_borrow(|earlier| earlier.iter().rev().find(|history| contains_run(history)).cloned()));
+
+    let mut history = known.unwrap_or_else(|| History {
+        guests: guests.clone(),
+        identity: if *identity == header.bytes() { None } else { Some(identity.clone()) },
+        tree: Tree::new(plan.store()),
+        shown: ORIGINAL,
+        spans: vec![(0, 0)],
+    });
+    history.shown = history.branch_with_plan(plan).unwrap_or(ORIGINAL);
+    history
 }
 
-/// Opens the run of a plan by the guests in use, at a place in it; `false` if it cannot be opened.
+/// Opens a plan with the guests in use, which must be loaded. Returns `false` if the run cannot start.
 pub(crate) fn open(page: Page, plan: &Plan, goal: Goal) -> bool {
     open_run(page, RunSpec::new(plan.clone()), goal, || ())
 }
 
-/// Opens a run, at a place in it, and then does something; `false` if it cannot be opened.
+/// Opens a run, and calls `then` once it is shown. Returns `false` if it cannot start.
 pub(crate) fn open_run(page: Page, run: RunSpec, goal: Goal, then: impl FnOnce() + 'static) -> bool {
-    open_then(page, run, goal, Box::new(then))
+    open_run_boxed(page, run, goal, Box::new(then))
 }
 
-fn open_then(page: Page, run: RunSpec, goal: Goal, then: Then) -> bool {
-    let (opened, before) = (at_hand(&run), kept());
-    let opens = move || {
+/// This part is not generic, so the page has only one copy of it.
+fn open_run_boxed(page: Page, run: RunSpec, goal: Goal, then: Then) -> bool {
+    let opened = history_for(&run);
+    let previous = current_history();
+    let on_shown = move || {
         beside::close(page);
-        FORMER.with_borrow_mut(|former| {
-            former.extend(before.filter(Kept::branches));
-            // It is shown now, and may grow; so it is no former one. Others may have a branch with the same plan.
-            former.retain(|kept| kept.guests != opened.guests || kept.tree != opened.tree);
+        EARLIER.with_borrow_mut(|earlier| {
+            earlier.extend(previous.filter(History::has_branches));
+            // Compare whole trees, because other histories can have a branch with the same plan.
+            earlier.retain(|history| history.guests != opened.guests || history.tree != opened.tree);
         });
-        keep(page, opened);
+        save_history(page, opened);
         then();
     };
-    page.show(run, goal, Box::new(opens))
+    page.show(run, goal, Box::new(on_shown))
 }
 
-/// The former runs to which something was done: what they are called, and the plan that was shown last.
-pub(crate) fn former() -> Vec<(String, Plan)> {
-    // The usual guest is the one that it was; others that a plan names can be had again.
-    let is_here = |kept: &&Kept| {
-        let is_usual =
-            |plan: Plan| session::first_missing_guest(&plan).is_some() || session::guest_hashes(&plan) == kept.guests;
-        kept.tree.plan(kept.shown).is_ok_and(|plan| is_usual(plan.load()))
+/// Lists the earlier runs that the user has changed, the newest first: a label, and the plan that was shown last.
+pub(crate) fn earlier_runs() -> Vec<(String, Plan)> {
+    // A run with another default guest cannot be opened now. Guests that a plan names can be loaded again.
+    let can_open = |history: &&History| {
+        let has_its_guests = |plan: Plan| {
+            session::first_missing_guest(&plan).is_some() || session::guest_hashes(&plan) == history.guests
+        };
+        history.tree.plan(history.shown).is_ok_and(|plan| has_its_guests(plan.load()))
     };
-    let describe = |kept: &Kept| {
-        let plan = kept.tree.plan(kept.shown).ok()?.load();
-        let count = kept.tree.iter().count();
+    let describe = |history: &History| {
+        let plan = history.tree.plan(history.shown).ok()?.load();
+        let count = history.tree.iter().count();
         Some((format!("{}, seed {}, {count} branches", plan.scenario.name, plan.seed), plan))
     };
-    FORMER.with_borrow(|former| former.iter().rev().filter(is_here).filter_map(describe).collect())
+    EARLIER.with_borrow(|earlier| earlier.iter().rev().filter(can_open).filter_map(describe).collect())
 }
 
-/// Opens another seed of the shown run of programs.
+/// Opens the shown run of ordinary programs with another seed.
 pub(crate) fn open_seed(page: Page, seed: u64) {
     let Some(Header { mut plan, guests, .. }) = session::with(|session| session.header().clone()) else { return };
     plan.seed = seed;
@@ -137,21 +158,19 @@ pub(crate) fn open_seed(page: Page, seed: u64) {
     open_run(page, RunSpec::of(Header::by(plan, guests)), Goal::Violation, || ());
 }
 
-/// Has the guests that a plan names loaded, and then does something; at once, if they are here.
-pub(crate) fn once_loaded(page: Page, plan: &Plan, then: impl FnOnce() + 'static) {
-    load_guests(
-        plan.clone(),
-        Box::new(move |loaded| match loaded {
-            Ok(()) => then(),
-            Err(problem) => page.fail(problem),
-        }),
-    );
+/// Calls `then` once the guests that a plan names are loaded, or else shows the error.
+pub(crate) fn after_loading_guests(page: Page, plan: &Plan, then: impl FnOnce() + 'static) {
+    let on_loaded = move |result: Result<(), String>| match result {
+        Ok(()) => then(),
+        Err(problem) => page.fail(problem),
+    };
+    load_guests(plan.clone(), Box::new(on_loaded));
 }
 
-/// Has the guests that a plan names loaded; `then` receives what went wrong, if anything did.
+/// Downloads the missing guests that a plan names, one after the other.
 fn load_guests(plan: Plan, then: Box<dyn FnOnce(Result<(), String>)>) {
     let Some(name) = session::first_missing_guest(&plan) else { return then(Ok(())) };
-    browser::bring_from(&format!("guests/{name}.wasm"), plan.scenario.arena.0, move |read| match read {
+    browser::admit_from_site(&format!("guests/{name}.wasm"), plan.scenario.arena.0, move |result| match result {
         Ok(admitted) => {
             let sha256 = Admitted::read(&admitted).map(|guest| guest.sha256);
             session::register_named_guest(name, sha256.unwrap_or_default());
@@ -161,14 +180,14 @@ fn load_guests(plan: Plan, then: Box<dyn FnOnce(Result<(), String>)>) {
     });
 }
 
-/// Opens the run of a plan, at a place in it, once the guests that it names are here.
-pub(crate) fn load(page: Page, plan: Plan, goal: Goal) {
-    once_loaded(page, &plan.clone(), move || {
+/// Like [`open`], but first loads the guests that the plan names.
+pub(crate) fn load_and_open(page: Page, plan: Plan, goal: Goal) {
+    after_loading_guests(page, &plan.clone(), move || {
         open(page, &plan, goal);
     });
 }
 
-/// Opens the run of a run file, at a place in it.
+/// Parses a run file, and opens its run.
 pub(crate) fn open_file(page: Page, bytes: &[u8], goal: Goal) {
     match RunFile::read(bytes) {
         Ok(file) => open_recorded(page, file, goal, Box::new(|_| ())),
@@ -176,84 +195,96 @@ pub(crate) fn open_file(page: Page, bytes: &[u8], goal: Goal) {
     }
 }
 
-/// Opens the run of a run file as it was recorded: its guests are here, or in the file, or they are those of an earlier release, or the
-/// broken nodes that its scenario names. `then` receives whether it is open.
+/// Opens the run of a file with the same guests that recorded it. `then` receives whether that worked.
 pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(bool)>) {
     if file.head.header.plan.scenario.has_programs() || raftbox_explain::watched_run::is_one(&file.header()) {
         return open_programs(page, file, goal, then);
     }
-    let Header { plan, guests, .. } = &file.header();
-    let Some(missing) = guests.iter().find(|hash| !session::is_guest_loaded(hash)).cloned() else {
-        // Other seeds of the scenario need its modules too.
-        for (name, hash) in plan.scenario.guests().into_iter().zip(guests) {
-            if let Some(name) = name.filter(|name| is_module(name)) {
-                session::register_named_guest(name.to_owned(), hash.clone());
-            }
+    match file.head.header.guests.iter().find(|hash| !session::is_guest_loaded(hash)).cloned() {
+        Some(missing) => load_guest_and_retry(page, file, missing, goal, then),
+        None => open_with_loaded_guests(page, &file, goal, then),
+    }
+}
+
+fn open_with_loaded_guests(page: Page, file: &RunFile, goal: Goal, then: Box<dyn FnOnce(bool)>) {
+    // Other seeds of the scenario need its modules too.
+    let header = file.header();
+    for (name, hash) in header.plan.scenario.guests().into_iter().zip(&header.guests) {
+        if let Some(name) = name.filter(|name| is_module(name)) {
+            session::register_named_guest(name.to_owned(), hash.clone());
         }
-        let version = release(&file);
-        let run = RunSpec { identity: file.identity().to_vec(), header: file.header(), recorded: None };
-        let recorded = version.map(|version| Recorded { version, run: run.clone(), current: false });
-        let then = std::rc::Rc::new(RefCell::new(Some(then)));
-        let opened = std::rc::Rc::clone(&then);
-        let is_open = open_run(page, run, goal, move || {
-            page.recorded.set(recorded);
-            if let Some(then) = opened.take() {
-                then(true);
-            }
-        });
-        if let Some(then) = then.take()
-            && !is_open
-        {
-            then(false);
+    }
+
+    let run = RunSpec { identity: file.identity().to_vec(), header, recorded: None };
+    let recorded = earlier_release(file).map(|version| Recorded { version, run: run.clone(), current: false });
+
+    // Both outcomes share `then`. The first one to take it may call it.
+    let then = Rc::new(RefCell::new(Some(then)));
+    let then_on_success = Rc::clone(&then);
+    let has_started = open_run(page, run, goal, move || {
+        page.recorded.set(recorded);
+        if let Some(then) = then_on_success.take() {
+            then(true);
         }
-        return;
-    };
-    let arena = plan.scenario.arena.0;
-    let held = file.guests().iter().find(|guest| guest.sha256 == missing).map(|guest| guest.gzip.clone());
-    let path = format!("guests/{}.wasm.gz", missing.get(..8).unwrap_or_default());
-    browser::bring_packed(&path, &held.unwrap_or_default(), arena, move |read| {
-        let came = read.ok().and_then(|admitted| Admitted::read(&admitted));
-        if came.is_some_and(|guest| guest.sha256 == missing) {
+    });
+    if let Some(then) = then.take()
+        && !has_started
+    {
+        then(false);
+    }
+}
+
+/// Looks for the guest with the hash `missing`, and then calls [`open_recorded`] again.
+fn load_guest_and_retry(page: Page, file: RunFile, missing: String, goal: Goal, then: Box<dyn FnOnce(bool)>) {
+    // The file itself can contain the guest. The site has those of earlier releases.
+    let in_file = file.guests().iter().find(|guest| guest.sha256 == missing).map(|guest| guest.gzip.clone());
+    let path_on_site = format!("guests/{}.wasm.gz", missing.get(..8).unwrap_or_default());
+    let arena = file.header().plan.scenario.arena.0;
+
+    browser::admit_compressed(&path_on_site, &in_file.unwrap_or_default(), arena, move |result| {
+        let loaded = result.ok().and_then(|admitted| Admitted::read(&admitted));
+        if loaded.is_some_and(|guest| guest.sha256 == missing) {
             return open_recorded(page, file, goal, then);
         }
-        let plan = file.header().plan.clone();
-        let has_more = session::first_missing_guest(&plan).is_some();
-        load_guests(
-            plan,
-            Box::new(move |loaded| {
-                if has_more && loaded.is_ok() {
-                    return open_recorded(page, file, goal, then);
-                }
-                let here = session::default_guest_hash();
-                page.fail(format!(
-                    "This run was made with another guest, {missing}; open that guest first: the one here is {here}."
-                ));
-                then(false);
-            }),
-        );
+
+        // Otherwise, it may be one of the deliberately broken nodes that the scenario names.
+        let plan = file.header().plan;
+        let has_more_to_load = session::first_missing_guest(&plan).is_some();
+        let on_loaded = move |result: Result<(), String>| {
+            if has_more_to_load && result.is_ok() {
+                return open_recorded(page, file, goal, then);
+            }
+            let here = session::default_guest_hash();
+            page.fail(format!(
+                "This run was made with another guest, {missing}; open that guest first: the one here is {here}."
+            ));
+            then(false);
+        };
+        load_guests(plan, Box::new(on_loaded));
     });
 }
 
-/// Opens the recorded run of some programs.
+/// Opens a run of ordinary programs. The browser cannot simulate those, so it shows the events in the file.
 fn open_programs(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(bool)>) {
     let is_wanted = page.begin_download();
-    browser::programs(&file.write(), false, move |read| match read {
+    let run_first = false;
+    browser::judge_programs(&file.write(), run_first, move |result| match result {
         _ if !is_wanted() => {}
-        Ok((_, account)) => {
-            open_run(page, RunSpec::recorded(file, &account), goal, move || then(true));
+        Ok((_, judged)) => {
+            open_run(page, RunSpec::recorded(file, &judged), goal, move || then(true));
         }
         Err(problem) => page.fail(problem),
     });
 }
 
 /// Returns the version of the earlier release that recorded a run.
-fn release(file: &RunFile) -> Option<&'static str> {
+fn earlier_release(file: &RunFile) -> Option<&'static str> {
     let format = file.header().format_of(file.identity());
     let has_its_node = |release: &&Release| file.head.header.guests.iter().any(|hash| hash == release.guest);
 
     // Two releases can have the same node, so the format decides which one is tried first.
     if let Some(release) = compat::release_of_format(format).into_iter().chain(RELEASES).find(has_its_node) {
-        // A release may have had the node of today.
+        // A release may have had the current node.
         let is_current = file.identity() == file.header().bytes() && release.guest == session::built_in_hash();
         if !is_current {
             return Some(release.version);
@@ -267,89 +298,92 @@ pub(crate) fn toggle_release(page: Page) {
     let Some(Recorded { version, run, current }) = page.recorded.get_untracked() else { return };
     let plan = run.header.plan.clone();
     let goal = Goal::At(page.time.get_untracked());
-    once_loaded(page, &plan.clone(), move || {
+    after_loading_guests(page, &plan.clone(), move || {
         let opened = if current { run.clone() } else { RunSpec::new(plan) };
         open_run(page, opened, goal, move || page.recorded.set(Some(Recorded { version, run, current: !current })));
     });
 }
 
-/// Runs what is shown anew by a guest, or by the built-in one. What was shown stays if it cannot.
-pub(crate) fn run_by(page: Page, guest: Option<UserGuest>) {
+/// Runs the shown scenario with a user's guest, or with the built-in one. After an error, the shown run stays.
+pub(crate) fn rerun_with_guest(page: Page, guest: Option<UserGuest>) {
     let Some(mut plan) = session::with(|session| session.header().plan.clone()) else { return };
-    // What was done to the other guest's run was done after so many of its events.
+    // The user's actions refer to event numbers, which differ with another guest.
     plan.interventions.clear();
-    if library::is_listed(&plan.scenario.name) {
+
+    // A built-in scenario adapts to the features of its guest.
+    if library::was_opened(&plan.scenario.name) {
         match &guest {
             Some(guest) => plan.scenario.fit_guest(&guest.declaration),
-            // What is shown was fitted to the other guest.
+            // The shown scenario was adapted to the previous guest, so load the original.
             None => {
                 session::set_user_guest(None);
                 return library::open(page, &plan.scenario.name, plan.seed, Goal::Violation);
             }
         }
     }
-    let before = session::user_guest();
+
+    let previous_guest = session::user_guest();
     session::set_user_guest(guest);
     if !open(page, &plan, Goal::Violation) {
-        session::set_user_guest(before);
+        session::set_user_guest(previous_guest);
     }
 }
 
-fn keep(page: Page, kept: Kept) {
-    FORMER.with_borrow(|former| {
-        let all: Vec<&Kept> = former.iter().chain([&kept]).filter(|kept| kept.branches()).collect();
+/// Makes a history the current one, and writes all histories with branches to the tab's storage.
+fn save_history(page: Page, history: History) {
+    EARLIER.with_borrow(|earlier| {
+        let all: Vec<&History> = earlier.iter().chain([&history]).filter(|history| history.has_branches()).collect();
         if !browser::store(&serde_json::to_string(&all).unwrap_or_default()) {
             page.fail(
                 "The browser has no room for these branches, so they are lost when the page is reloaded. Save the runs that matter.",
             );
         }
     });
-    KEPT.set(Some(kept));
-    page.branch_revision.update(|changes| *changes += 1);
+    CURRENT.set(Some(history));
+    page.branch_revision.update(|revision| *revision += 1);
 }
 
-/// The branches, with what is known of the one that is shown.
-fn kept() -> Option<Kept> {
-    let end = session::with(|session| session.recording().at()).unwrap_or(0);
-    let mut kept = KEPT.with_borrow(Clone::clone)?;
-    let span = &mut kept.spans[kept.shown as usize];
-    span.1 = span.1.max(end);
-    Some(kept)
+/// Returns a copy of the current history, with the progress of the shown branch. [`save_history`] writes it back.
+fn current_history() -> Option<History> {
+    let simulated_until = session::with(|session| session.recording().at()).unwrap_or(0);
+    let mut history = CURRENT.with_borrow(Clone::clone)?;
+    let (_, end) = &mut history.spans[history.shown as usize];
+    *end = simulated_until.max(*end);
+    Some(history)
 }
 
-/// A branch, for people.
+/// A branch as the page lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Listed {
+pub(crate) struct BranchInfo {
     pub(crate) id: BranchId,
     pub(crate) name: String,
-    /// The branch that it left.
+    /// `None` for the original run.
     pub(crate) parent: Option<BranchId>,
-    /// When it left it, and how far it is known.
+    /// The time at which it left its parent, and the time up to which it has been simulated.
     pub(crate) span: (Micros, Micros),
-    pub(crate) shown: bool,
+    pub(crate) is_shown: bool,
 }
 
-/// The branches, those that were there first before others.
-pub(crate) fn list() -> Vec<Listed> {
-    let Some(Kept { tree, shown, spans, .. }) = kept() else { return Vec::new() };
-    let row = |(id, branch): (BranchId, &raftbox_tools::branch::Branch)| Listed {
+/// Returns the branches of the shown run, the oldest first.
+pub(crate) fn list() -> Vec<BranchInfo> {
+    let Some(History { tree, shown, spans, .. }) = current_history() else { return Vec::new() };
+    let info = |(id, branch): (BranchId, &Branch)| BranchInfo {
         id,
         name: branch.name.clone(),
         parent: branch.parent.map(|fork| fork.branch),
         span: spans[id as usize],
-        shown: id == shown,
+        is_shown: id == shown,
     };
-    tree.iter().map(row).collect()
+    tree.iter().map(info).collect()
 }
 
-/// The run of a branch.
-pub(crate) fn run(id: BranchId) -> Option<RunSpec> {
-    kept()?.run(id)
+pub(crate) fn run_spec(id: BranchId) -> Option<RunSpec> {
+    current_history()?.run_spec(id)
 }
 
-/// Does something to the run at the time that is shown, and goes on from there in the branch that comes of it.
+/// Applies an action at the shown moment, and plays on from there in the resulting branch.
 pub(crate) fn act(page: Page, act: Act) {
-    // Whoever is quicker than the run acts in the one that is coming.
+    // If a run is still loading, the action is meant for that one.
     page.finish_loading();
     if page.is_loading.get_untracked() {
         return;
@@ -362,111 +396,122 @@ pub(crate) fn act(page: Page, act: Act) {
     {
         return page.fail("Only Raft guests know requests and elections of raftbox.");
     }
-    let (events, time) = (page.cursor.get_untracked(), page.time.get_untracked());
-    let at = session::with(|session| session.view(events).at()).unwrap_or(0);
-    let Some(mut kept) = kept() else { return };
-    let seen = kept.tree.see(kept.shown, page.known_events.get_untracked());
-    // Between two events it is the time that counts; at one of them, which of all that happen then.
-    let acted = seen.and_then(|()| {
-        if time > at {
-            kept.tree.act_at(kept.shown, events, time, act.store())
+
+    let cursor = page.cursor.get_untracked();
+    let time = page.time.get_untracked();
+    let last_event_at = session::with(|session| session.view(cursor).at()).unwrap_or(0);
+    let Some(mut history) = current_history() else { return };
+
+    // The tree forks only if later events have been seen. Between two events, the time says when the action happens.
+    // At an event, the cursor does, because several events can share one time.
+    let seen = history.tree.see(history.shown, page.known_events.get_untracked());
+    let result = seen.and_then(|()| {
+        if time > last_event_at {
+            history.tree.act_at(history.shown, cursor, time, act.store())
         } else {
-            kept.tree.act(kept.shown, events, at, act.store())
+            history.tree.act(history.shown, cursor, last_event_at, act.store())
         }
     });
-    match acted {
+
+    match result {
         Ok(branch) => {
-            // One that nobody has seen more of goes on from here.
-            kept.spans.resize((branch as usize + 1).max(kept.spans.len()), (time, time));
-            kept.shown = branch;
-            go_on(page, kept, time, !page.reduced_motion);
+            // Only a new branch needs a span.
+            history.spans.resize((branch as usize + 1).max(history.spans.len()), (time, time));
+            history.shown = branch;
+            show_branch(page, history, time, !page.reduced_motion);
         }
-        Err(wrong) => page.fail(format!("That isn't possible here: {wrong}.")),
+        Err(problem) => page.fail(format!("That isn't possible here: {problem}.")),
     }
 }
 
-/// Shows the branch that is to be shown, at a time.
-fn go_on(page: Page, kept: Kept, time: Micros, plays: bool) {
-    let Some(run) = kept.run(kept.shown) else { return };
-    let shown = kept.shown;
-    let then = move || {
+/// Shows the branch `history.shown` at a time, and then saves the history.
+fn show_branch(page: Page, history: History, time: Micros, plays: bool) {
+    let Some(run) = history.run_spec(history.shown) else { return };
+    let shown = history.shown;
+    let on_shown = move || {
         let compared = page.beside.with_untracked(|beside| match beside.as_ref()?.other {
             Other::Branch(branch) => Some(branch),
             Other::Rule { .. } => None,
         });
-        let before = KEPT.with_borrow(|kept| kept.as_ref().map_or(0, |kept| kept.shown));
-        keep(page, kept);
-        match compared {
-            Some(branch) if branch == shown && before != shown => beside::open(page, before),
-            _ => {}
+        let previous = CURRENT.with_borrow(|current| current.as_ref().map_or(ORIGINAL, |current| current.shown));
+        save_history(page, history);
+
+        // A branch is not compared with itself, so the two swap sides.
+        if compared == Some(shown) && previous != shown {
+            beside::open(page, previous);
         }
     };
-    page.show_playing(run, Goal::At(time), plays, Box::new(then));
+    page.show_playing(run, Goal::At(time), plays, Box::new(on_shown));
 }
 
 /// Shows another branch, at the same time.
 pub(crate) fn switch(page: Page, id: BranchId) {
-    let Some(mut kept) = kept() else { return };
-    // What was seen of this one is not forgotten.
-    drop(kept.tree.see(kept.shown, page.known_events.get_untracked()));
-    if id != kept.shown {
-        kept.shown = id;
-        go_on(page, kept, page.time.get_untracked(), page.playing.get_untracked());
+    let Some(mut history) = current_history() else { return };
+    drop(history.tree.see(history.shown, page.known_events.get_untracked()));
+    if id != history.shown {
+        history.shown = id;
+        show_branch(page, history, page.time.get_untracked(), page.playing.get_untracked());
     }
 }
 
-/// Shows the branch that the shown one left, where it left it: what was done last is undone.
+/// Undoes the last action: shows the parent of the shown branch, at the time of the fork.
 pub(crate) fn undo(page: Page) {
-    let Some(shown) = list().into_iter().find(|branch| branch.shown) else { return };
-    let (Some(parent), Some(mut kept)) = (shown.parent, kept()) else {
+    let Some(shown) = list().into_iter().find(|branch| branch.is_shown) else { return };
+    let (Some(parent), Some(mut history)) = (shown.parent, current_history()) else {
         return page.fail("There is nothing to undo.");
     };
-    drop(kept.tree.see(kept.shown, page.known_events.get_untracked()));
-    kept.shown = parent;
-    go_on(page, kept, shown.span.0, page.playing.get_untracked());
+
+    drop(history.tree.see(history.shown, page.known_events.get_untracked()));
+    history.shown = parent;
+    let (forked_at, _) = shown.span;
+    show_branch(page, history, forked_at, page.playing.get_untracked());
 }
 
-/// Shows the next branch of the list, or the one before.
-pub(crate) fn turn(page: Page, forward: bool) {
-    let list = list();
-    let (count, shown) = (list.len(), list.iter().position(|branch| branch.shown).unwrap_or(0));
-    if count > 1 {
-        switch(page, list[around(count, shown, forward)].id);
+/// Shows the next or the previous branch of the list.
+pub(crate) fn cycle(page: Page, direction: Direction) {
+    let branches = list();
+    if branches.len() > 1 {
+        let shown_index = branches.iter().position(|branch| branch.is_shown).unwrap_or(0);
+        switch(page, branches[wrapping_step(branches.len(), shown_index, direction)].id);
     }
 }
 
-/// Gives a branch another name; `false` if it keeps the one that it has.
+/// Renames a branch. Returns `false` if it keeps its name.
 pub(crate) fn rename(page: Page, id: BranchId, name: &str) -> bool {
-    let Some(mut kept) = kept() else { return false };
-    if let Err(wrong) = kept.tree.rename(id, name) {
-        page.fail(format!("The branch keeps its name: {wrong}."));
+    let Some(mut history) = current_history() else { return false };
+    if let Err(problem) = history.tree.rename(id, name) {
+        page.fail(format!("The branch keeps its name: {problem}."));
         return false;
     }
     page.problem.set(None);
-    keep(page, kept);
+    save_history(page, history);
     true
 }
 
-/// Deletes a branch. If it is the one that is shown, its parent is shown.
+/// Deletes a branch. If it is the shown one, the page first shows its parent.
 pub(crate) fn remove(page: Page, id: BranchId) {
-    if list().iter().any(|branch| branch.shown && branch.id == id) {
+    if list().iter().any(|branch| branch.is_shown && branch.id == id) {
         undo(page);
         page.finish_loading();
     }
-    let Some(mut kept) = kept() else { return };
-    if let Err(wrong) = kept.tree.remove(id) {
-        return page.fail(format!("The branch stays: {wrong}."));
+
+    let Some(mut history) = current_history() else { return };
+    if let Err(problem) = history.tree.remove(id) {
+        return page.fail(format!("The branch stays: {problem}."));
     }
-    kept.spans.remove(id as usize);
-    kept.shown -= u32::from(kept.shown > id);
+
+    // The IDs of all later branches decrease by one.
+    history.spans.remove(id as usize);
+    if history.shown > id {
+        history.shown -= 1;
+    }
     beside::close(page);
-    keep(page, kept);
+    save_history(page, history);
 }
 
-/// What was done to the run that is shown, in the order in which it was done: in words.
-pub(crate) fn changes() -> Vec<String> {
-    let describe = |recording: &raftbox_explain::view::Recording, step: &Step| {
-        use raftbox_scenario::step::When;
+/// Describes the user's actions in the shown run, each with its time, in the order in which the user took them.
+pub(crate) fn describe_actions() -> Vec<String> {
+    let describe = |recording: &Recording, step: &Step| {
         let at = match step.when {
             When::At(at) => Some(at.0),
             When::After(events) => recording.event(events).map(|(at, _)| at),
@@ -475,9 +520,9 @@ pub(crate) fn changes() -> Vec<String> {
         let at = at.map(|at| format!(" at {}", seconds(at))).unwrap_or_default();
         format!("{}{at}", step.sentence())
     };
-    let changes = session::with(|session| {
+    let actions = session::with(|session| {
         let recording = session.recording();
         session.header().plan.interventions.iter().map(|step| describe(recording, step)).collect()
     });
-    changes.unwrap_or_default()
+    actions.unwrap_or_default()
 }

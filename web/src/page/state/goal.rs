@@ -1,4 +1,7 @@
-//! Where a run is shown when it is opened.
+//! The moment at which a newly opened run is first shown.
+//!
+//! The page simulates the run in slices, and asks [`Goal::reached`] after each one. The old run stays on the screen
+//! until the new one has reached its goal.
 
 use super::LOOKAHEAD;
 use super::session::Session;
@@ -6,17 +9,17 @@ use raftbox_event::Micros;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::marker::Kind;
 
-/// A run is shown once it is known so much farther: what happens next sets the pace before it.
-const AHEAD: Micros = 1_500_000;
+/// A run must be simulated this far beyond its goal, because playback slows down ahead of important events.
+const MARGIN: Micros = 1_500_000;
 
-/// Where a run is shown when it is opened, as soon as it has come so far.
+/// The moment at which to show a run first.
 #[derive(Clone, Copy)]
 pub(crate) enum Goal {
     /// At its start.
     Start,
-    /// Where its cluster works and nothing is wrong.
+    /// At a moment when its cluster works and has no fault.
     Opening,
-    /// When so many events have happened.
+    /// After this number of events.
     Events(u64),
     /// At a time.
     At(Micros),
@@ -45,19 +48,19 @@ impl Goal {
         let is_known = |time: Micros| is_complete || known_until >= time;
 
         match self {
-            // The nodes have booted: that takes no time.
-            Self::Start if is_known(AHEAD) => Some(RunPosition::at_time(session, 0)),
+            // The events at the time 0 boot the nodes.
+            Self::Start if is_known(MARGIN) => Some(RunPosition::at_time(session, 0)),
             Self::Opening if is_known(LOOKAHEAD) => {
                 let film = Film::new(session.recording(), Speed::Detail(0), Vec::new());
                 Some(RunPosition::at_time(session, film.opening().unwrap_or(0)))
             }
-            Self::At(time) if is_known(time.saturating_add(AHEAD)) => {
+            Self::At(time) if is_known(time.saturating_add(MARGIN)) => {
                 Some(RunPosition::at_time(session, time.min(known_until)))
             }
             Self::Events(events) if is_complete || session.recording().events() >= events => {
                 let time = session.view(events).at();
                 let events = events.min(session.recording().events());
-                if is_known(time.saturating_add(AHEAD)) { Some(RunPosition { events, time }) } else { None }
+                if is_known(time.saturating_add(MARGIN)) { Some(RunPosition { events, time }) } else { None }
             }
             Self::Violation => match session.recording().tables().ticks.of(Kind::Violation).first() {
                 Some(marker) => Some(RunPosition { events: marker.moment.event + 1, time: marker.moment.at }),
@@ -68,7 +71,7 @@ impl Goal {
         }
     }
 
-    /// Whether the run plays when it is opened there.
+    /// Whether playback starts by itself at this goal.
     pub(super) fn plays(self) -> bool {
         matches!(self, Self::Start | Self::Opening)
     }

@@ -1,6 +1,10 @@
-//! The built-in scenarios, as the bundler lists them and leaves them beside the page.
+//! Lists and opens the built-in scenarios.
+//!
+//! The site has their list in `scenarios/list.json`, and each one as a run file without events. A scenario can have
+//! *variants*, with other settings or with deliberately broken nodes. The variant `split-vote:fixed` is in
+//! `scenarios/split-vote.fixed.run`. A *guest* is the WebAssembly module of a node.
 
-use super::{FIRST, Goal, Page, branches, session};
+use super::{DEFAULT_SCENARIO, Goal, Page, branches, session};
 use crate::page::browser;
 use crate::settings;
 use leptos::prelude::*;
@@ -10,9 +14,9 @@ use raftbox_tools::run_file::RunFile;
 use serde::Deserialize;
 use std::cell::RefCell;
 
-/// A built-in scenario.
+/// An entry of the list.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-pub(crate) struct Listed {
+pub(crate) struct BuiltInScenario {
     pub(crate) name: String,
     pub(crate) about: String,
     /// Whether there is a lesson about it.
@@ -20,60 +24,64 @@ pub(crate) struct Listed {
     pub(crate) variants: Vec<Variant>,
 }
 
-/// A variant of one.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub(crate) struct Variant {
     pub(crate) name: String,
     pub(crate) about: String,
-    /// What is wrong with the node that runs it, if it is a broken one.
+    /// The description of its nodes' bug, if they have one.
     pub(crate) broken: Option<String>,
-    /// The broken nodes that run it.
+    /// The names of the broken guests that it needs.
     pub(crate) guests: Vec<String>,
 }
 
 impl Variant {
-    /// Whether the page has what runs it.
-    pub(crate) fn is_here(&self) -> bool {
-        self.guests.iter().all(|name| browser::holds(&format!("guests/{name}.wasm")))
+    /// Whether the site has all of its guests.
+    pub(crate) fn is_available(&self) -> bool {
+        self.guests.iter().all(|name| browser::has_file(&format!("guests/{name}.wasm")))
     }
 }
 
-/// What is known of the built-in scenarios, for all components.
+/// The signals that components get from the Leptos context.
 #[derive(Clone, Copy)]
-pub(crate) struct Known {
-    /// The list.
-    pub(crate) listed: RwSignal<Vec<Listed>>,
-    /// The settings of the run that differ from those of its scenario.
-    pub(crate) settings: RwSignal<Vec<String>>,
+pub(crate) struct Library {
+    /// Empty until the list has loaded.
+    pub(crate) scenarios: RwSignal<Vec<BuiltInScenario>>,
+    /// The settings of the shown run that differ from its built-in scenario.
+    pub(crate) changed_settings: RwSignal<Vec<String>>,
 }
 
-/// Loads the list, and makes it known to all components.
+/// Starts to load the list, and puts the [`Library`] into the context.
 pub(crate) fn provide(page: Page) {
-    let listed = list(page);
-    provide_context(Known { listed, settings: changed(page, listed) });
+    let scenarios = load_list(page);
+    provide_context(Library { scenarios, changed_settings: track_changed_settings(page, scenarios) });
 }
 
 thread_local! {
-    /// The names of those that were opened from the list.
+    /// The names of the scenarios that [`open_then`] has loaded.
     static OPENED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Whether a scenario that is shown is a built-in one.
-pub(crate) fn is_listed(name: &str) -> bool {
+/// Whether this page has opened a built-in scenario of this name.
+pub(crate) fn was_opened(name: &str) -> bool {
     OPENED.with_borrow(|opened| opened.iter().any(|known| known == name))
 }
 
-/// Opens a built-in scenario under a seed, at a place in it.
+fn path_of(name: &str) -> String {
+    format!("scenarios/{}.run", name.replace(':', "."))
+}
+
+/// Opens a built-in scenario, and shows it at the moment `goal`.
 pub(crate) fn open(page: Page, name: &str, seed: u64, goal: Goal) {
     open_then(page, name, seed, goal, || ());
 }
 
-/// The same, and then does something.
+/// Like [`open`], and calls `then` once the run is shown.
 pub(crate) fn open_then(page: Page, name: &str, seed: u64, goal: Goal, then: impl FnOnce() + 'static) {
-    let path = format!("scenarios/{}.run", name.replace(':', "."));
+    let path = path_of(name);
     let name = name.to_owned();
     let is_wanted = page.begin_download();
-    browser::load(&path.clone(), move |read| match read.map(|file| RunFile::read(&file)) {
+
+    browser::load(&path.clone(), move |result| match result.map(|file| RunFile::read(&file)) {
         _ if !is_wanted() => {}
         Ok(Ok(file)) => {
             let mut plan = file.header().plan;
@@ -82,7 +90,7 @@ pub(crate) fn open_then(page: Page, name: &str, seed: u64, goal: Goal, then: imp
                 plan.scenario.fit_guest(&guest.declaration);
             }
             OPENED.with_borrow_mut(|opened| opened.push(name));
-            branches::once_loaded(page, &plan.clone(), move || {
+            branches::after_loading_guests(page, &plan.clone(), move || {
                 branches::open_run(page, session::RunSpec::new(plan), goal, then);
             });
         }
@@ -91,80 +99,85 @@ pub(crate) fn open_then(page: Page, name: &str, seed: u64, goal: Goal, then: imp
     });
 }
 
-/// Opens the run that the page begins with if the one that was asked for cannot be opened, and says why; tells whether not even that
-/// is possible.
-pub(crate) fn open_first_if_none(page: Page) -> RwSignal<bool> {
-    let is_lost = RwSignal::new(false);
-    Effect::new(move |tried: Option<bool>| {
-        let tried = tried.unwrap_or(false);
-        let Some(problem) = page.problem.get() else { return tried };
-        if page.run.get_untracked() != 0 {
-            return tried;
+/// Opens the default scenario if an error occurs before the page has any run, and then shows that error again.
+///
+/// The returned signal becomes `true` if that fails too.
+pub(crate) fn fall_back_to_default(page: Page) -> RwSignal<bool> {
+    let has_failed = RwSignal::new(false);
+
+    // An effect receives the value that it returned the last time.
+    Effect::new(move |has_tried: Option<bool>| {
+        let has_tried = has_tried.unwrap_or(false);
+        let Some(problem) = page.problem.get() else { return has_tried };
+        let has_run = page.run.get_untracked() != 0;
+        if has_run {
+            return has_tried;
         }
-        if tried {
-            is_lost.set(true);
+
+        if has_tried {
+            has_failed.set(true);
         } else {
-            open_then(page, FIRST, 1, Goal::Opening, move || page.fail(problem));
+            open_then(page, DEFAULT_SCENARIO, 1, Goal::Opening, move || page.fail(problem));
         }
         true
     });
-    is_lost
+    has_failed
 }
 
-/// Shows a scenario under seed 1, to which nobody has done anything, at a time. It plays from there, or waits.
-pub(crate) fn play(page: Page, name: &str, from: Micros, waits: bool) {
+/// Shows a scenario with the seed 1 and without the user's actions. It plays from a time unless `stays_paused` is set.
+pub(crate) fn play(page: Page, name: &str, from: Micros, stays_paused: bool) {
     let is_shown = session::with(|session| {
         let plan = &session.header().plan;
         plan.scenario.name == name && plan.seed == 1 && plan.interventions.is_empty()
     });
     if is_shown == Some(true) && !page.is_loading.get_untracked() {
-        return page.play_from(from, waits);
+        return page.play_from(from, stays_paused);
     }
-    open_then(page, name, 1, Goal::At(from), move || page.play_from(from, waits));
+    open_then(page, name, 1, Goal::At(from), move || page.play_from(from, stays_paused));
 }
 
-/// The settings of the run that differ from its built-in scenario. A run of somebody's own scenario has none.
-fn changed(page: Page, list: RwSignal<Vec<Listed>>) -> RwSignal<Vec<String>> {
+/// Returns the signal for [`Library::changed_settings`]. It is empty for a scenario that is not in the list.
+fn track_changed_settings(page: Page, scenarios: RwSignal<Vec<BuiltInScenario>>) -> RwSignal<Vec<String>> {
     let changed = RwSignal::new(Vec::new());
     Effect::new(move |_| {
         page.run.track();
         changed.set(Vec::new());
-        let Some(ours) = session::with(|session| session.header().plan.scenario.clone()) else { return };
-        let is_plain = is_listed(&ours.name) && page.recorded.with_untracked(Option::is_none);
-        if is_plain || find(&list.read(), &ours.name).is_none() {
+        let Some(shown) = session::with(|session| session.header().plan.scenario.clone()) else { return };
+        let is_from_library = was_opened(&shown.name) && page.recorded.with_untracked(Option::is_none);
+        if is_from_library || find(&scenarios.read(), &shown.name).is_none() {
             return;
         }
+
+        // The run came from a link or a file. Download the original, and compare unless another run is shown by then.
         let run = page.run.get_untracked();
-        browser::load(&format!("scenarios/{}.run", ours.name.replace(':', ".")), move |read| {
-            let theirs = read.ok().and_then(|file| RunFile::read(&file).ok());
-            if let Some(theirs) = theirs
+        browser::load(&path_of(&shown.name), move |result| {
+            if let Some(original) = result.ok().and_then(|file| RunFile::read(&file).ok())
                 && page.run.get_untracked() == run
             {
-                changed.set(settings::changed(&theirs.header().plan.scenario, &ours));
+                changed.set(settings::changed(&original.header().plan.scenario, &shown));
             }
         });
     });
     changed
 }
 
-/// The list, as soon as it is there.
-fn list(page: Page) -> RwSignal<Vec<Listed>> {
-    let listed = RwSignal::new(Vec::new());
-    browser::load("scenarios/list.json", move |read| {
-        let list = read
-            .and_then(|bytes| serde_json::from_slice(&bytes).map_err(|error| format!("scenarios/list.json: {error}")));
-        match list {
-            Ok(list) => listed.set(list),
+fn load_list(page: Page) -> RwSignal<Vec<BuiltInScenario>> {
+    let scenarios = RwSignal::new(Vec::new());
+    browser::load("scenarios/list.json", move |result| {
+        let parse =
+            |bytes: Vec<u8>| serde_json::from_slice(&bytes).map_err(|error| format!("scenarios/list.json: {error}"));
+        match result.and_then(parse) {
+            Ok(list) => scenarios.set(list),
             Err(problem) => page.fail(problem),
         }
     });
-    listed
+    scenarios
 }
 
-/// The listed scenario that is shown, and the variant of it.
-pub(crate) fn find(list: &[Listed], name: &str) -> Option<(Listed, Option<Variant>)> {
-    let (whole, variant) = parted(name);
-    let listed = list.iter().find(|item| item.name == whole)?.clone();
-    let variant = listed.variants.iter().find(|item| Some(item.name.as_str()) == variant).cloned();
-    Some((listed, variant))
+/// Looks up a name of the form `scenario` or `scenario:variant`.
+pub(crate) fn find(scenarios: &[BuiltInScenario], name: &str) -> Option<(BuiltInScenario, Option<Variant>)> {
+    let (scenario_name, variant_name) = parted(name);
+    let scenario = scenarios.iter().find(|scenario| scenario.name == scenario_name)?.clone();
+    let variant = scenario.variants.iter().find(|variant| Some(variant.name.as_str()) == variant_name).cloned();
+    Some((scenario, variant))
 }

@@ -103,7 +103,7 @@ impl Page {
         }
     }
 
-    /// Simulates one slice of the pending run, and shows it if it has reached its goal. Returns whether loading is over.
+    /// Simulates one slice of the pending run, and shows it once it reaches its goal. Returns whether loading is over.
     fn load_slice(self) -> bool {
         let Some(goal) = PENDING.with_borrow(|pending| Some(pending.as_ref()?.goal)) else { return true };
         let progress = session::with_pending(|session| {

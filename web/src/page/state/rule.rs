@@ -1,4 +1,8 @@
-//! The same run with the rule that its nodes break: the same seed and the same acts, one rule apart.
+//! Repeats a failing run with correct nodes, to show why a rule of Raft matters.
+//!
+//! The shown nodes lack a rule: they have a planted bug, or the user has changed a setting. The second run has the same
+//! seed and the same actions of the user, but the built-in node or the original settings. It opens [`beside`] the
+//! first.
 
 use super::beside::{self, Other};
 use super::session::{self, RunSpec, Session};
@@ -13,51 +17,61 @@ use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::When;
 use raftbox_tools::run_file::RunFile;
 
-/// How long before the promise is broken both runs begin to play, and how long after that they stop.
-const AROUND: (Micros, Micros) = (300_000, 20_000);
+/// Both runs play from this long before the violation until this long after it.
+const PLAY_BEFORE: Micros = 300_000;
+const PLAY_AFTER: Micros = 20_000;
 
-/// When a promise is broken in the run, if that is known.
-pub(crate) fn broken_at(session: &Session) -> Option<Micros> {
-    session.recording().tables().ticks.of(Kind::Violation).first().map(|tick| tick.moment.at)
+pub(crate) fn first_violation_time(session: &Session) -> Option<Micros> {
+    session.recording().tables().ticks.of(Kind::Violation).first().map(|marker| marker.moment.at)
 }
 
-/// Whether the nodes lack a rule: they run a guest with a bug, or other settings than the scenario has.
-pub(crate) fn lacks_one(page: Page) -> Memo<bool> {
-    let library::Known { settings, .. } = expect_context();
+/// Whether the nodes of the shown run lack a rule.
+pub(crate) fn is_missing(page: Page) -> Memo<bool> {
+    let library::Library { changed_settings, .. } = expect_context();
     Memo::new(move |_| {
         page.run.track();
-        // The node of a user may follow rules of its own.
+        // The user's own node may follow other rules.
+        if session::user_guest().is_some() {
+            return false;
+        }
         let has_bug = |session: &mut Session| session::has_planted_bug(session.header());
-        session::user_guest().is_none() && (!settings.read().is_empty() || session::with(has_bug).unwrap_or(false))
+        !changed_settings.read().is_empty() || session::with(has_bug).unwrap_or(false)
     })
 }
 
-/// The plan that is shown. What was done at an event is done at its time: the other run has other events.
-fn timed(session: &Session) -> Plan {
+/// Returns the plan of a run, with a time for each action of the user. Event numbers would not fit the second run.
+fn plan_with_times(session: &Session) -> Plan {
     let mut plan = session.header().plan.clone();
     for step in &mut plan.interventions {
         if let When::After(events) = step.when {
-            let before = session.recording().event(events.saturating_sub(1));
-            step.when = When::At(Span(before.map_or(0, |(at, _)| at)));
+            let last_event = session.recording().event(events.saturating_sub(1));
+            step.when = When::At(Span(last_event.map_or(0, |(at, _)| at)));
         }
     }
     plan
 }
 
-/// Shows the same run with the rule beside the one that is shown, and plays both to where the promise is broken.
+/// Opens the run with the rule, and plays both runs up to the violation. `breaks` is the user's guess that it fails.
 pub(crate) fn open(page: Page, breaks: bool) {
-    let Some(mut plan) = session::with(|session| timed(session)) else { return };
+    let Some(mut plan) = session::with(|session| plan_with_times(session)) else { return };
     let scenario = &mut plan.scenario;
     scenario.expect = None;
+
+    // If the scenario names broken nodes, use the built-in one.
     if scenario.guests().iter().any(Option::is_some) {
         scenario.guest = None;
-        scenario.version.iter_mut().for_each(|version| version.guest = None);
+        for version in &mut scenario.version {
+            version.guest = None;
+        }
         return show(page, plan, breaks);
     }
-    let path = format!("scenarios/{}.run", parted(&scenario.name).0);
-    browser::load(&path, move |read| match read.map(|file| RunFile::read(&file)) {
-        Ok(Ok(file)) => {
-            plan.scenario.node = file.header().plan.scenario.node;
+
+    // Otherwise, take the nodes' settings from the built-in scenario, without its variant.
+    let (original_name, _) = parted(&scenario.name);
+    let path = format!("scenarios/{original_name}.run");
+    browser::load(&path, move |result| match result.map(|file| RunFile::read(&file)) {
+        Ok(Ok(original)) => {
+            plan.scenario.node = original.header().plan.scenario.node;
             show(page, plan, breaks);
         }
         Ok(Err(error)) => page.fail(error.to_string()),
@@ -67,7 +81,7 @@ pub(crate) fn open(page: Page, breaks: bool) {
 
 fn show(page: Page, plan: Plan, breaks: bool) {
     beside::open_run(page, RunSpec::new(plan), Other::Rule { breaks });
-    if let Some(at) = session::with(|session| broken_at(session)).flatten() {
-        page.play_between(at.saturating_sub(AROUND.0), at + AROUND.1);
+    if let Some(at) = session::with(|session| first_violation_time(session)).flatten() {
+        page.play_between(at.saturating_sub(PLAY_BEFORE), at + PLAY_AFTER);
     }
 }

@@ -215,8 +215,9 @@ pub(crate) fn fetch_if_needed(spec: RunSpec, then: Box<dyn FnOnce(Result<RunSpec
     // The request is a run file that has only the plan.
     let RunSpec { header, identity, .. } = spec;
     let plan = RunFile::of(header.store(), &Trace::new(&identity, Keep::Nothing)).write();
-    browser::programs(&plan, true, move |read| {
-        then(read.and_then(|(file, judged)| {
+    let run_first = true;
+    browser::judge_programs(&plan, run_first, move |result| {
+        then(result.and_then(|(file, judged)| {
             let file = RunFile::read(&file).map_err(|broken| broken.to_string())?;
             Ok(RunSpec::recorded(file, &judged))
         }));

@@ -1,4 +1,13 @@
-//! The caption: whether writes can commit, and one sentence about the latest event. On request it shows the compared values and the rule.
+//! The text below the cluster, which explains the shown moment of a run.
+//!
+//! | line | example |
+//! |---|---|
+//! | the [`Outlook`]: whether new writes can commit | no, because no majority is connected |
+//! | the caption, a [`FilmLine`] | S2 has won the election |
+//! | the last event, while the run is paused | Event 130 at 0.267 s: … |
+//!
+//! The button "Why?" pauses the run, and opens a dialog with the reason for the caption. For a node's decision, it also
+//! has the values that the node compared, and the rule of the Raft paper.
 
 use crate::page::state::{page, session};
 use leptos::prelude::*;
@@ -7,68 +16,84 @@ use raftbox_explain::view::film::line::{FilmLine, Weight};
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::why::Why;
 
+/// The outlook, the caption, and the dialog "Why?".
 #[component]
 pub(crate) fn Caption() -> impl IntoView {
     let page = page();
-    let (line, asked) = (page.caption, RwSignal::new(false));
-    // The answer stays until somebody goes on.
+    let caption = page.caption;
+
+    // The dialog stays open until playback continues.
+    let is_why_open = RwSignal::new(false);
     Effect::new(move |_| {
         if page.playing.get() {
-            asked.set(false);
+            is_why_open.set(false);
         }
     });
-    // The caption of a paused run can be about a later write.
-    let about = StoredValue::new(None);
-    let ask = move |_| {
-        about.set_value(line.get_untracked());
+
+    // Pausing can change the caption, so keep the one that the user asked about.
+    let asked_caption = StoredValue::new(None);
+    let open_why = move |_| {
+        asked_caption.set_value(caption.get_untracked());
         page.playing.set(false);
-        asked.set(true);
+        is_why_open.set(true);
     };
-    let close = move |event: leptos::ev::KeyboardEvent| {
+    let close_on_escape = move |event: leptos::ev::KeyboardEvent| {
         if event.key() == "Escape" {
             event.stop_propagation();
-            asked.set(false);
+            is_why_open.set(false);
         }
     };
-    let on = NodeRef::<leptos::html::Button>::new();
+    let resume = move |_| {
+        is_why_open.set(false);
+        page.playing.set(!page.reduced_motion);
+    };
+    let resume_button = NodeRef::<leptos::html::Button>::new();
     Effect::new(move |_| {
-        if let Some(on) = on.get()
-            && asked.get()
+        if let Some(button) = resume_button.get()
+            && is_why_open.get()
         {
-            drop(on.focus());
+            drop(button.focus());
         }
     });
+
     let outlook = Memo::new(move |_| {
         let events = page.picture.read().events;
         session::with(|session| session.outlook(events)).flatten()
     });
-    // News about single servers would distract from a cluster that is stuck.
+    // A minor caption about a single server would distract from a cluster that is stuck.
     let is_silent = move || {
         outlook.read().as_ref().is_some_and(Outlook::is_stuck)
-            && line.read().as_ref().is_some_and(|line| line.weight < Weight::Now)
+            && caption.read().as_ref().is_some_and(|line| line.weight < Weight::Now)
     };
+    let has_reason = move || caption.read().as_ref().is_some_and(|line| !line.because.is_empty());
+
     view! {
         <div class="caption" id="caption">
-        <div class="commits" id="commits" role="status">{move || { page.run.track(); outlook.get().as_ref().map(commits) }}</div>
-        <p aria-live="polite" class:silent=is_silent>
-            {move || line.get().map(|line| view! { <span id="sentence">{line.text}</span>" "<i>{line.more}</i>" " })}
-            {move || line.read().as_ref().is_some_and(|line| !line.because.is_empty()).then(|| view! {
-                <button type="button" class="why" id="why" aria-expanded=move || asked.get().to_string() on:click=ask>"Why?"</button>
-            })}
-        </p></div>
-        {move || asked.get().then(|| view! {
-            <div class="because" id="because" role="dialog" aria-label="Why?" on:keydown=close>
-                {about.read_value().as_ref().map(because)}
-                <button type="button" class="act go" node_ref=on on:click=move |_| { asked.set(false); page.playing.set(!page.reduced_motion); }>"Go on"</button>
+            <div class="commits" id="commits" role="status">
+                {move || { page.run.track(); outlook.get().as_ref().map(outlook_view) }}
+            </div>
+            <p aria-live="polite" class:silent=is_silent>
+                {move || caption.get().map(|line| view! { <span id="sentence">{line.text}</span>" "<i>{line.more}</i>" " })}
+                {move || has_reason().then(|| view! {
+                    <button type="button" class="why" id="why" aria-expanded=move || is_why_open.get().to_string()
+                        on:click=open_why>"Why?"</button>
+                })}
+            </p>
+        </div>
+        {move || is_why_open.get().then(|| view! {
+            <div class="because" id="because" role="dialog" aria-label="Why?" on:keydown=close_on_escape>
+                {asked_caption.read_value().as_ref().map(reason_view)}
+                <button type="button" class="act go" node_ref=resume_button on:click=resume>"Go on"</button>
             </div>
         })}
     }
 }
 
 /// Says whether new writes can commit.
-fn commits(outlook: &Outlook) -> AnyView {
+fn outlook_view(outlook: &Outlook) -> AnyView {
     let has_bugs = session::with(|session| session.recording().tables().has_bugs).unwrap_or_default();
-    let (verdict, reason) = outlook.words(has_bugs || session::user_guest().is_some());
+    let may_be_buggy = has_bugs || session::user_guest().is_some();
+    let (verdict, reason) = outlook.words(may_be_buggy);
     let class = match outlook {
         Outlook::Commits(_) => "can",
         _ if outlook.is_stuck() => "stuck",
@@ -77,20 +102,21 @@ fn commits(outlook: &Outlook) -> AnyView {
     view! { <b class=class>{verdict}</b>" "<span>{reason}</span> }.into_any()
 }
 
-/// Why something is so: in plain words, then the values that were compared, and the rule.
-fn because(line: &FilmLine) -> impl IntoView + use<> {
-    let why = session::with(|session| session.recording().why(line.moment.event)).flatten();
+/// The content of the dialog "Why?".
+fn reason_view(line: &FilmLine) -> impl IntoView + use<> {
+    let decision = session::with(|session| session.recording().why(line.moment.event)).flatten();
     view! {
         <div>
             <p><b>{line.text.clone()}</b>" "{line.because.clone()}</p>
-            {why.filter(|why| !why.rows.is_empty()).map(|why| view! {
-                <details><summary>"Compared values"</summary>{compared(why)}</details>
+            {decision.filter(|why| !why.rows.is_empty()).map(|why| view! {
+                <details><summary>"Compared values"</summary>{decision_view(why)}</details>
             })}
         </div>
     }
 }
 
-fn compared(why: Why) -> impl IntoView {
+/// Shows a node's decision: the values that it compared, and the rule that it followed.
+fn decision_view(why: Why) -> impl IntoView {
     let rule = format!("{} ({})", why.rule.text, why.rule.section);
     view! {
         <p>{why.headline}</p>
@@ -101,7 +127,7 @@ fn compared(why: Why) -> impl IntoView {
     }
 }
 
-/// The event that is shown, where somebody steps from one to the next.
+/// Describes the last event while the run is paused, for a user who steps from event to event.
 #[component]
 pub(crate) fn CurrentEvent() -> impl IntoView {
     let page = page();
@@ -113,7 +139,7 @@ pub(crate) fn CurrentEvent() -> impl IntoView {
         }
         session::with(|session| session.recording().sentence(last)).flatten()
     });
-    view! {
-        <p class="event" id="event">{move || entry.get().map(|entry| format!("Event {} at {}: {}", entry.event, seconds(entry.at), entry.text))}</p>
-    }
+    let text =
+        move || entry.get().map(|entry| format!("Event {} at {}: {}", entry.event, seconds(entry.at), entry.text));
+    view! { <p class="event" id="event">{text}</p> }
 }

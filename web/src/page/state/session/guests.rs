@@ -87,7 +87,7 @@ pub(crate) fn guest_hashes(plan: &Plan) -> Vec<String> {
 
 /// Whether the guest with this hash can run: it is the built-in one, or the gate has admitted it.
 pub(crate) fn is_guest_loaded(hash: &str) -> bool {
-    hash == built_in_hash() || browser::has(hash)
+    hash == built_in_hash() || browser::is_admitted(hash)
 }
 
 /// Returns an engine for these guests, with `arena` bytes of memory for each node. It reuses the last one if it can.

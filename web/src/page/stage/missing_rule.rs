@@ -30,10 +30,10 @@ pub(crate) fn Failure() -> impl IntoView {
 }
 
 /// Says how the nodes differ from correct ones: by a planted bug, or else by their settings.
-fn describe_defect(known: &library::Known) -> Option<String> {
+fn describe_defect(library: &library::Library) -> Option<String> {
     let name = session::with(|session| session.header().plan.scenario.name.clone())?;
-    let bug = library::find(&known.listed.read(), &name).and_then(|(_, variant)| variant?.broken);
-    let settings = known.settings.get();
+    let bug = library::find(&library.scenarios.read(), &name).and_then(|(_, variant)| variant?.broken);
+    let settings = library.changed_settings.get();
 
     match bug {
         Some(bug) => Some(format!("Their bug: {bug} ")),
@@ -46,7 +46,7 @@ fn describe_defect(known: &library::Known) -> Option<String> {
 #[component]
 pub(crate) fn Question() -> impl IntoView {
     let page = page();
-    let lacks_rule = rule::lacks_one(page);
+    let lacks_rule = rule::is_missing(page);
     let is_visible = Memo::new(move |_| {
         page.run.track();
         page.known_events.track();
@@ -56,8 +56,8 @@ pub(crate) fn Question() -> impl IntoView {
         is_after_violation && is_paused_alone(page) && !page.has_programs.get() && lacks_rule.get()
     });
 
-    let known: library::Known = expect_context();
-    let defect = move || describe_defect(&known);
+    let library: library::Library = expect_context();
+    let defect = move || describe_defect(&library);
     let guess_button = move |label: &'static str, breaks: bool| {
         view! { <button type="button" class="act" on:click=move |_| rule::open(page, breaks)>{label}</button> }
     };
@@ -132,10 +132,10 @@ pub(super) fn Fates(breaks: bool, evidence: Memo<Option<LostWrite>>, others: Mem
 
     // Only the end of the other run shows whether its promise holds.
     let verdict = move || {
-        if !page.beside.read().as_ref()?.over {
+        if !page.beside.read().as_ref()?.is_complete {
             return None;
         }
-        let is_broken = session::with_beside(|session| rule::broken_at(session).is_some())?;
+        let is_broken = session::with_beside(|session| rule::first_violation_time(session).is_some())?;
         let answer = if is_broken { "It goes wrong with the rule, too." } else { "With the rule, the promise holds." };
         let grade = if is_broken == breaks { "Correct. " } else { "Not quite. " };
         Some(view! { <p class="verdict" role="status" id="verdict-of-rule"><b>{grade}</b>{answer}</p> })
