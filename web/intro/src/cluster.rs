@@ -1,14 +1,24 @@
-//! Runs the nodes at a pace for people.
+//! Simulates one Raft cluster for the introduction to Raft, slowly enough for a person to follow each message.
 //!
-//! Time is that of the film: a heartbeat every 1.5 s, and copies that arrive one after the other. The nodes do not know the
-//! difference. They never time out by themselves: their timeouts are chosen here, and an alarm rings when one ends.
+//! The *reader* of the page is client 1, and stores a *word* in the cluster. [`Cluster`] tracks which logs have that
+//! write. Some chapters have a second client, the *other* one.
+//!
+//! The nodes are real Raft nodes in a [`World`], which applies one input (a `Cause`) at a time. This file replaces
+//! the usual scheduler, and decides when each input happens: heartbeats come every 1.5 s, and messages take about a
+//! second. The nodes' own election timeouts never end. This file wakes a node when the [`Scene`] wants it to time out.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `messages` | classifies, delays and delivers messages |
+//! | `prepare` | brings the cluster into the first state of its scene |
+//! | `request` | sends and repeats the clients' writes |
 
 mod messages;
 mod prepare;
 mod request;
 
 use crate::computer::Computer;
-use crate::scene::{Scene, Wish};
+use crate::scene::{Scene, ScriptedEvent};
 use raftbox_abi::client::{Attempt, Outcome, Reply};
 use raftbox_abi::note::{Body, Role};
 use raftbox_abi::{Boot, Note};
@@ -25,108 +35,128 @@ use std::rc::Rc;
 pub use messages::{Flight, Kind};
 use request::encode;
 
-/// A second.
+/// A second, in the unit of all times.
 pub const SECOND: Micros = 1_000_000;
-/// The memory of each node.
+/// The memory of each node, in bytes.
 pub const ARENA: u64 = 1 << 20;
-/// The reader, as a client.
-pub const YOU: Endpoint = Endpoint::Client(1);
-/// Another client.
+/// The ID of the reader as a client.
+const READER: u32 = 1;
+/// The ID of the other client.
 pub const OTHER: u32 = 2;
+
+const SYNC_TIME: Micros = SECOND / 50;
+/// The bounds of the election timeout of a node that has already campaigned.
+const REPEATED_TIMEOUT: (Micros, Micros) = (7 * SECOND, 12 * SECOND);
 
 const SETTINGS: &str = "arena=1048576\nheartbeat=1500000\nelection_min=3000000000\nelection_max=3000000001\npre_vote=false\n\
                         check_quorum=false\nsticky_leader=false\ndisk_stall=0\nsnapshot_bytes=0\n";
 
-/// The reader's request.
+/// The state of the reader's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Receipt {
-    /// It was not sent yet.
-    Hand,
-    /// It has no answer.
+    /// It has not been sent yet. The page shows the word in the reader's hand.
+    #[serde(rename = "hand")]
+    Unsent,
+    /// It has been sent, and has no answer yet.
     Asked,
     /// The answer is "done".
     Done,
 }
 
+/// An item of the queue. `boot` and `alarm` are counters, which show whether it is still current.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Due {
-    /// A heartbeat is seen at its receiver, whose timeout begins again.
-    Seen(MessageName),
+    /// A message reaches its receiver on the screen, while its delivery waits for an earlier one.
+    AppearsToArrive(MessageName),
     Arrive(MessageName),
-    Synced(NodeId, u32, u64),
-    /// The timeout of a node ends, if it still ends at that time.
-    Ring(NodeId, Micros),
-    /// The alarm of a leader.
-    Heartbeat(NodeId, u32, u64),
-    /// The reader looks whether the request has to be repeated.
-    Look,
+    Synced {
+        node: NodeId,
+        boot: u32,
+        sync: u64,
+    },
+    ElectionTimeout {
+        node: NodeId,
+        ends_at: Micros,
+    },
+    Heartbeat {
+        node: NodeId,
+        boot: u32,
+        alarm: u64,
+    },
+    /// The reader's client checks whether it must repeat its request.
+    CheckRequest,
     /// A vote request is about to reach the node whose vote the reader decides.
     Question,
-    Wish(Wish),
+    Scripted(ScriptedEvent),
 }
 
 /// A cluster, and the reader's write in it.
 pub struct Cluster<E: Engine<Turn>> {
     world: World<E>,
-    /// A node that only describes messages.
-    reader: E::Node,
+    /// This node never boots. It only describes messages.
+    describer: E::Node,
     pub(crate) scene: Scene,
-    /// Scheduled items, with their times. Those of equal times keep their order.
+    /// The scheduled items, by their time and their serial number.
     queue: BTreeMap<(Micros, u64), Due>,
+    /// The last serial number.
     scheduled: u64,
-    /// The time.
+    /// The simulated time.
     pub now: Micros,
-    /// The nodes.
+    /// Whether the scene is still being prepared. Messages then take almost no time, and no timeout runs.
+    is_preparing: bool,
+
+    /// The state of each node.
     pub nodes: Vec<Computer>,
-    /// The messages on their way.
+    /// The messages in flight.
     pub flights: Vec<Flight>,
     /// The time of the last arrival on each link, because messages keep their order.
-    last: BTreeMap<(Endpoint, Endpoint), Micros>,
-    /// The nodes on one side of the cut.
+    last_arrivals: BTreeMap<(Endpoint, Endpoint), Micros>,
+    /// The nodes on one side of the network's partition; empty without one.
     pub side: Vec<NodeId>,
+
     /// The state of the reader's request.
     pub receipt: Receipt,
-    /// The node that got the last request, and the time.
+    /// The node that got the reader's last attempt, and the time.
     pub asked: Option<(NodeId, Micros)>,
     /// The time of the answer "done".
     pub done_at: Micros,
-    /// The number of attempts.
+    /// The number of times that the reader has sent the request.
     pub attempts: u64,
-    /// The hash of the request, which marks its entry in each log.
-    word: u64,
+    /// The encoded request.
+    request: Vec<u8>,
+    /// Its hash, which identifies its entry in each log.
+    write_hash: u64,
     /// The hash and the word of each of the reader's requests, the current one last.
     pub words: Vec<(u64, String)>,
-    /// The hash of the other client's write.
-    other: u64,
-    request: Vec<u8>,
-    /// The sessions of the clients.
+    /// The hash of the other client's write; 0 until that is sent.
+    other_hash: u64,
+    /// The session ID of each client.
     sessions: BTreeMap<u32, u64>,
-    /// The nodes that have accepted an entry in the term in which it was written: by index and term.
+    /// For each index and term: the nodes that have stored that entry while they were in its term.
     accepted: BTreeMap<(u64, u64), BTreeSet<NodeId>>,
-    /// Whether no later leader can be without the write.
+    /// Whether every later leader must have the write.
     pub is_safe: bool,
-    /// Whether the vote request for the reader is about to arrive.
+
+    /// Whether the vote request that the reader is to answer is about to arrive.
     pub has_question: bool,
-    /// The number of elections since the scene began.
+    /// The number of elections that were won since the scene began.
     pub elections: u32,
-    /// The number of campaigns since the scene began.
+    /// The number of elections that were started since the scene began.
     pub campaigns: u32,
-    /// If the leader crashed: the number of copies at that time.
+    /// If a leader has crashed: the number of nodes that had the write at that time.
     pub copies_at_crash: Option<usize>,
-    /// The number of cuts.
+    /// The number of times that the network was split.
     pub cuts: u32,
-    /// When the network was cut last.
+    /// The time of the last split.
     pub cut_at: Micros,
-    /// Whether messages take no time, while the scene is prepared.
-    is_quick: bool,
 }
 
 impl<E: Engine<Turn>> Cluster<E> {
-    /// A cluster with a leader, before its scene begins. `guests` has the engine's guest for each node.
+    /// Returns a cluster at the beginning of its scene. `word` is the value of the reader's write.
     ///
     /// # Errors
-    /// If the engine has no room for the nodes.
+    /// If the engine cannot create the nodes.
     pub fn new(engine: Rc<E>, scene: Scene, word: &str) -> Result<Self, Abort> {
         let ids = 1..=scene.nodes;
         let voters: Vec<u32> = ids.clone().collect();
@@ -139,24 +169,25 @@ impl<E: Engine<Turn>> Cluster<E> {
         };
         let nodes = ids.clone().map(|node| (scene.guest(node), vec![(1, boot(node).encode())])).collect();
         let setup = Setup { seed: scene.seed, nodes, changes: Vec::new(), clients: OTHER, servers: None };
-        let reader = engine.node(0)?;
+        let describer = engine.node(0)?;
+
         let mut cluster = Self {
             world: World::new(engine, Rc::new(setup), Injector::default())?,
-            reader,
+            describer,
             queue: BTreeMap::new(),
             scheduled: 0,
             now: 0,
             nodes: ids.map(Computer::new).collect(),
             flights: Vec::new(),
-            last: BTreeMap::new(),
+            last_arrivals: BTreeMap::new(),
             side: Vec::new(),
-            receipt: Receipt::Hand,
+            receipt: Receipt::Unsent,
             asked: None,
             done_at: 0,
             attempts: 0,
-            word: 0,
+            write_hash: 0,
             words: Vec::new(),
-            other: 0,
+            other_hash: 0,
             request: Vec::new(),
             sessions: BTreeMap::new(),
             accepted: BTreeMap::new(),
@@ -167,7 +198,7 @@ impl<E: Engine<Turn>> Cluster<E> {
             copies_at_crash: None,
             cuts: 0,
             cut_at: 0,
-            is_quick: true,
+            is_preparing: true,
             scene,
         };
         cluster.prepare(word)?;
@@ -193,7 +224,7 @@ impl<E: Engine<Turn>> Cluster<E> {
         self.nodes.iter().filter(|node| node.leads()).max_by_key(|node| node.term)
     }
 
-    /// The number of nodes that are more than half.
+    /// The size of a majority.
     #[must_use]
     pub fn majority(&self) -> usize {
         self.nodes.len() / 2 + 1
@@ -205,35 +236,35 @@ impl<E: Engine<Turn>> Cluster<E> {
         self.side.is_empty() || self.side.contains(&one) == self.side.contains(&other)
     }
 
-    /// The index and the term of the write in a node's log.
+    /// Returns the index and the term of the reader's write on a node's disk.
     #[must_use]
-    pub fn word_of(&self, node: &Computer) -> Option<(u64, u64)> {
-        node.find(self.word)
+    pub fn find_write(&self, node: &Computer) -> Option<(u64, u64)> {
+        node.find(self.write_hash)
     }
 
-    /// The index of the other client's write in a node's log.
+    /// Returns the index of the other client's write on a node's disk.
     #[must_use]
-    pub fn other_of(&self, node: &Computer) -> Option<u64> {
-        if self.other == 0 { None } else { node.find(self.other).map(|(index, _)| index) }
+    pub fn find_other_write(&self, node: &Computer) -> Option<u64> {
+        if self.other_hash == 0 { None } else { node.find(self.other_hash).map(|(index, _)| index) }
     }
 
-    /// The term of the write that counts: that of the leader, or else the latest.
-    fn current(&self) -> u64 {
-        let term = |node: &Computer| self.word_of(node).map(|(_, term)| term);
+    /// A repeated write can have entries of several terms. Returns that of the leader's entry, or else the highest.
+    fn term_of_write(&self) -> u64 {
+        let term = |node: &Computer| self.find_write(node).map(|(_, term)| term);
         self.leader().and_then(term).or_else(|| self.nodes.iter().filter_map(term).max()).unwrap_or_default()
     }
 
     /// Whether a node has the write. A copy that the leader's log has replaced does not count.
     #[must_use]
     pub fn has_word(&self, node: &Computer) -> bool {
-        self.word_of(node).is_some_and(|(_, term)| term == self.current())
+        self.find_write(node).is_some_and(|(_, term)| term == self.term_of_write())
     }
 
     /// Whether the write is on its way, or a node is writing it to its disk.
     #[must_use]
     pub fn is_on_its_way(&self) -> bool {
-        let is_written = |node: &Computer| node.is_up && node.log.iter().any(|entry| entry.hash == self.word);
-        self.flights.iter().any(|flight| flight.kind == Kind::Ask) || self.nodes.iter().any(is_written)
+        let is_written = |node: &Computer| node.is_up && node.log.iter().any(|entry| entry.hash == self.write_hash);
+        self.flights.iter().any(|flight| flight.kind == Kind::Request) || self.nodes.iter().any(is_written)
     }
 
     /// The number of nodes with the write.
@@ -244,26 +275,26 @@ impl<E: Engine<Turn>> Cluster<E> {
 
     /// Whether the newest leader reaches a majority.
     #[must_use]
-    pub fn decides(&self) -> bool {
+    pub fn leader_has_majority(&self) -> bool {
         self.leader().is_some_and(|leader| {
             let reached = self.nodes.iter().filter(|node| node.is_up && self.reaches(node.node, leader.node));
             reached.count() >= self.majority()
         })
     }
 
-    /// Whether the write is lost although the answer was "done". An old leader behind a cut may not know it yet.
+    /// Whether the write is lost although the answer was "done". A cut-off old leader may still have it.
     #[must_use]
     pub fn is_lost(&self) -> bool {
         self.receipt == Receipt::Done
             && self.leader().is_some_and(|leader| {
-                self.word_of(leader).is_none() && self.nodes.iter().all(|node| node.term <= leader.term)
+                self.find_write(leader).is_none() && self.nodes.iter().all(|node| node.term <= leader.term)
             })
     }
 
-    /// Whether a request, a copy of the write or the answer is on its way.
+    /// Whether a message with a client's write is in flight.
     #[must_use]
-    pub fn is_bright(&self) -> bool {
-        self.flights.iter().any(|flight| matches!(flight.kind, Kind::Ask | Kind::Append { is_bright: true, .. }))
+    pub fn is_write_in_flight(&self) -> bool {
+        self.flights.iter().any(|flight| matches!(flight.kind, Kind::Request | Kind::Append { has_write: true, .. }))
     }
 
     fn schedule(&mut self, at: Micros, due: Due) {
@@ -271,7 +302,7 @@ impl<E: Engine<Turn>> Cluster<E> {
         self.queue.insert((at, self.scheduled), due);
     }
 
-    /// Processes the next scheduled item, if it is due by then. Otherwise it is that time now.
+    /// Processes the next scheduled item if it is due by `until`. Otherwise, moves to that time and returns `false`.
     ///
     /// # Errors
     /// If the engine failed.
@@ -282,13 +313,14 @@ impl<E: Engine<Turn>> Cluster<E> {
             return Ok(false);
         };
         self.now = self.now.max(at);
-        self.happens(due)?;
+        self.process(due)?;
         Ok(true)
     }
 
-    fn happens(&mut self, due: Due) -> Result<(), Abort> {
+    fn process(&mut self, due: Due) -> Result<(), Abort> {
         match due {
-            Due::Seen(name) => {
+            // The reader sees a heartbeat arrive, and expects the follower's timeout to begin again.
+            Due::AppearsToArrive(name) => {
                 let is_cut = self.flights.iter().any(|flight| flight.name == name && flight.is_cut);
                 self.flights.retain(|flight| flight.name != name);
                 if let Endpoint::Node(node) = name.to
@@ -296,130 +328,137 @@ impl<E: Engine<Turn>> Cluster<E> {
                     && self.computer(node).is_up
                     && !self.computer(node).leads()
                 {
-                    self.wait(node);
+                    self.restart_timeout(node);
                 }
             }
             Due::Arrive(name) => self.arrive(name)?,
-            Due::Synced(node, boot, sync) => {
+            Due::Synced { node, boot, sync } => {
                 if self.computer(node).is_up && self.computer(node).boot == boot {
                     self.apply(&Cause::Synced { node, boot, sync, status: 0 })?;
                 }
             }
-            Due::Ring(node, until) => {
+            Due::ElectionTimeout { node, ends_at } => {
                 let computer = self.computer(node);
-                if computer.is_up && computer.ring.is_some_and(|(_, ends)| ends == until) {
+                if computer.is_up && computer.timeout.is_some_and(|(_, current_end)| current_end == ends_at) {
                     self.wake(node)?;
                 }
             }
-            Due::Heartbeat(node, boot, alarm) => {
+            Due::Heartbeat { node, boot, alarm } => {
                 let computer = self.computer(node);
-                if computer.leads() && (computer.boot, computer.alarm) == (boot, alarm) {
+                if computer.leads() && computer.boot == boot && computer.alarm == alarm {
                     self.wake(node)?;
                 }
             }
-            Due::Look => self.look()?,
+            Due::CheckRequest => self.check_request()?,
             Due::Question => self.has_question = true,
-            Due::Wish(wish) => self.grant(wish)?,
+            Due::Scripted(event) => self.perform(event)?,
         }
         Ok(())
     }
 
-    /// Does what the scene wants.
-    fn grant(&mut self, wish: Wish) -> Result<(), Abort> {
-        match wish {
-            Wish::Ask => self.ask(),
-            Wish::Other(node) => self.ask_other(node),
-            Wish::Crash(node) if self.computer(node).is_up => self.crash(node),
-            Wish::Start(node) if !self.computer(node).is_up => self.start(node),
-            Wish::Crash(_) | Wish::Start(_) => Ok(()),
+    fn perform(&mut self, event: ScriptedEvent) -> Result<(), Abort> {
+        match event {
+            ScriptedEvent::ReaderWrites => self.send_write(),
+            ScriptedEvent::OtherWrites(node) => self.send_other_write(node),
+            ScriptedEvent::Crash(node) if self.computer(node).is_up => self.crash(node),
+            ScriptedEvent::Start(node) if !self.computer(node).is_up => self.start(node),
+            ScriptedEvent::Crash(_) | ScriptedEvent::Start(_) => Ok(()),
         }
     }
 
-    /// Applies a cause, and takes note of its effects.
+    /// Gives an input to the world, and handles the node's response.
     fn apply(&mut self, cause: &Cause) -> Result<(), Abort> {
+        // The first event of a step is the cause itself. The others borrow from the world, so copy them.
         let step = self.world.apply(self.now, cause)?;
         let effects: Vec<NodeEffect> =
             (1..step.ends().len()).filter_map(|number| NodeEffect::of(&step.event(number))).collect();
-        effects.into_iter().try_for_each(|effect| self.take(effect))
+        for effect in effects {
+            self.handle_effect(effect)?;
+        }
+        Ok(())
     }
 
-    fn take(&mut self, effect: NodeEffect) -> Result<(), Abort> {
+    fn handle_effect(&mut self, effect: NodeEffect) -> Result<(), Abort> {
         match effect {
-            NodeEffect::Sent(name, bytes) => self.fly(name, &bytes),
+            NodeEffect::Sent(name, bytes) => self.launch(name, &bytes),
             NodeEffect::Alarm { node, alarm, at } => {
                 self.computer_mut(node).alarm = alarm;
                 if self.computer(node).leads() {
                     let boot = self.computer(node).boot;
-                    self.schedule(at.max(self.now), Due::Heartbeat(node, boot, alarm));
+                    self.schedule(at.max(self.now), Due::Heartbeat { node, boot, alarm });
                 } else {
-                    self.wait(node);
+                    self.restart_timeout(node);
                 }
             }
             NodeEffect::Sync { node, sync } => {
                 let boot = self.computer(node).boot;
-                self.schedule(self.now + SECOND / 50, Due::Synced(node, boot, sync));
+                self.schedule(self.now + SYNC_TIME, Due::Synced { node, boot, sync });
             }
-            NodeEffect::Note(node, body) => self.note(node, &body),
-            NodeEffect::Answer(client, operation, bytes) => match Reply::decode(&bytes) {
+            NodeEffect::Note(node, body) => self.handle_note(node, &body),
+            NodeEffect::Answer { client, operation, bytes } => match Reply::decode(&bytes) {
                 Some(Reply::Ok(Outcome::Session(session))) => _ = self.sessions.insert(client, session),
-                Some(Reply::Ok(_)) if client == 1 && operation == self.words.len() as u64 => {
-                    (self.receipt, self.done_at) = (Receipt::Done, self.now);
+                Some(Reply::Ok(_)) if client == READER && operation == self.words.len() as u64 => {
+                    self.receipt = Receipt::Done;
+                    self.done_at = self.now;
                 }
                 _ => {}
             },
-            // A correct node gives up rather than replace a confirmed write. As with any server, it is started again, and by then
-            // it has forgotten what was confirmed.
-            NodeEffect::GaveUp(node) => {
-                self.leave(node)?;
+            // A correct node halts rather than replace a committed entry. Like any server, it is started again, and has
+            // then forgotten its commit index.
+            NodeEffect::Halted(node) => {
+                self.mark_down(node)?;
                 self.start(node)?;
             }
         }
         Ok(())
     }
 
-    fn note(&mut self, node: NodeId, body: &Body) {
+    /// Handles a *note*, in which a node reports a change of its state.
+    fn handle_note(&mut self, node: NodeId, body: &Body) {
         self.computer_mut(node).note(body);
         match body {
             Body::Role { role: Role::Candidate, .. } => self.campaigns += 1,
             Body::Role { role: Role::Leader, .. } => {
                 self.elections += 1;
-                for (after, wish) in self.scene.after_election.clone() {
-                    self.schedule(self.now + after, Due::Wish(wish));
+                for (delay, event) in std::mem::take(&mut self.scene.after_election) {
+                    self.schedule(self.now + delay, Due::Scripted(event));
                 }
-                self.scene.after_election.clear();
             }
-            Body::Durable { .. } => self.accept(node),
+            Body::Durable { .. } => self.update_safety(node),
             _ => {}
         }
     }
 
-    /// An entry is safe when a majority has accepted it in the term in which it was written, with everything before it.
-    fn accept(&mut self, node: NodeId) {
+    /// Records the entries on a node's disk, and decides whether the write is safe.
+    ///
+    /// As in the paper's commit rule, a majority must store it, or a later entry, during the term of that entry.
+    fn update_safety(&mut self, node: NodeId) {
         let computer = &self.nodes[node as usize - 1];
-        let Some((word, _)) = self.word_of(computer) else { return };
+        let Some((write_index, _)) = self.find_write(computer) else { return };
         let majority = self.majority();
         for (index, entry) in (1..=computer.durable).zip(&computer.log) {
             if entry.term == computer.term {
                 let nodes = self.accepted.entry((index, entry.term)).or_default();
                 nodes.insert(node);
-                self.is_safe |= index >= word && nodes.len() >= majority;
+                self.is_safe |= index >= write_index && nodes.len() >= majority;
             }
         }
     }
 
-    /// The timeout of a node begins.
-    fn wait(&mut self, node: NodeId) {
-        if self.is_quick || self.nodes.len() < 3 {
+    /// Draws a new election timeout for a node. The chapters with one or two nodes have no elections.
+    fn restart_timeout(&mut self, node: NodeId) {
+        if self.is_preparing || self.nodes.len() < 3 {
             return;
         }
-        let (low, high) = match self.computer(node).campaigns {
-            0 => self.scene.patience(node),
-            _ => (7 * SECOND, 12 * SECOND),
+        let (shortest, longest) = match self.computer(node).campaigns {
+            0 => self.scene.first_timeout(node),
+            _ => REPEATED_TIMEOUT,
         };
+
         let mut draw = Draw::new(self.scene.seed, Concern::Clock, [u64::from(node), self.scheduled, 0]);
-        let ends = self.now + low + draw.below(high - low);
-        self.computer_mut(node).ring = Some((self.now, ends));
-        self.schedule(ends, Due::Ring(node, ends));
+        let ends_at = self.now + shortest + draw.below(longest - shortest);
+        self.computer_mut(node).timeout = Some((self.now, ends_at));
+        self.schedule(ends_at, Due::ElectionTimeout { node, ends_at });
     }
 
     /// Crashes a node. The messages that it is sending are lost.
@@ -431,15 +470,18 @@ impl<E: Engine<Turn>> Cluster<E> {
             self.copies_at_crash = Some(self.copies());
         }
         self.apply(&Cause::Crash { node })?;
-        self.leave(node)
+        self.mark_down(node)
     }
 
-    /// A node is down. The messages that it was sending are lost.
-    fn leave(&mut self, node: NodeId) -> Result<(), Abort> {
+    /// Records that a node is down, and drops its messages in flight.
+    fn mark_down(&mut self, node: NodeId) -> Result<(), Abort> {
         self.computer_mut(node).crash();
-        let sent = self.flights.iter().filter(|flight| flight.name.from == Endpoint::Node(node));
-        let sent: Vec<MessageName> = sent.map(|flight| flight.name).collect();
-        sent.into_iter().try_for_each(|name| self.lose(name))
+        let names = self.flights.iter().map(|flight| flight.name);
+        let sent: Vec<MessageName> = names.filter(|name| name.from == Endpoint::Node(node)).collect();
+        for name in sent {
+            self.lose(name)?;
+        }
+        Ok(())
     }
 
     /// Starts a node.
@@ -448,18 +490,19 @@ impl<E: Engine<Turn>> Cluster<E> {
     /// If the engine failed.
     pub fn start(&mut self, node: NodeId) -> Result<(), Abort> {
         let computer = self.computer_mut(node);
-        (computer.is_up, computer.boot) = (true, computer.boot + 1);
+        computer.is_up = true;
+        computer.boot += 1;
         self.apply(&Cause::Boot { node, survivors: Vec::new() })
     }
 
-    /// The alarm of a node rings: a leader sends heartbeats, and any other node asks for votes.
+    /// Fires the timer of a node: a leader sends heartbeats, and any other node starts an election.
     pub(crate) fn wake(&mut self, node: NodeId) -> Result<(), Abort> {
         let Computer { boot, alarm, .. } = *self.computer(node);
         self.apply(&Cause::Wake { node, boot, alarm })
     }
 }
 
-/// An effect, as far as this crate needs it.
+/// An owned copy of those responses of a node that this crate needs.
 enum NodeEffect {
     Sent(MessageName, Vec<u8>),
     Alarm {
@@ -473,8 +516,12 @@ enum NodeEffect {
     },
     Note(NodeId, Body),
     /// A client gets an answer to an operation.
-    Answer(u32, u64, Vec<u8>),
-    GaveUp(NodeId),
+    Answer {
+        client: u32,
+        operation: u64,
+        bytes: Vec<u8>,
+    },
+    Halted(NodeId),
 }
 
 impl NodeEffect {
@@ -486,9 +533,9 @@ impl NodeEffect {
             Effect::Sync { node, sync, .. } => Self::Sync { node, sync },
             Effect::Note { node, kind, body } => Self::Note(node, Note::decode(kind, body)?.body),
             Effect::Received { client, operation, body } => {
-                Self::Answer(client, Attempt::unpack(operation).operation, body.to_vec())
+                Self::Answer { client, operation: Attempt::unpack(operation).operation, bytes: body.to_vec() }
             }
-            Effect::Halted { node, .. } | Effect::Trapped { node, .. } => Self::GaveUp(node),
+            Effect::Halted { node, .. } | Effect::Trapped { node, .. } => Self::Halted(node),
             _ => return None,
         })
     }

@@ -1,4 +1,7 @@
-//! The state of a node, as its notes report it.
+//! The state of one Raft node, as the introduction to Raft displays it.
+//!
+//! The node itself is an opaque WebAssembly module. It reports each change of its role and its log in a *note*, and
+//! [`Computer::note`] applies those. The cluster sets the other fields, such as the votes and the timeout.
 
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::{Micros, NodeId};
@@ -26,13 +29,13 @@ pub struct Computer {
     pub term: u64,
     /// The nodes that voted for it in its term.
     pub votes: BTreeSet<NodeId>,
-    /// When its timeout began, and when it ends. A leader has none.
-    pub ring: Option<(Micros, Micros)>,
-    /// The number of its campaigns since it last heard from a leader.
+    /// The start and the end of its election timeout. A leader has none.
+    pub timeout: Option<(Micros, Micros)>,
+    /// The number of elections that it has started since it last led or crashed.
     pub campaigns: u32,
     /// The number of its boots.
     pub boot: u32,
-    /// The number of its latest alarm.
+    /// The number of its latest timer.
     pub alarm: u64,
     /// Its log, from index 1 on. Nodes take no snapshots here.
     pub log: Vec<Entry>,
@@ -42,8 +45,7 @@ pub struct Computer {
     pub commit: u64,
 }
 
-/// The place of an index in a log.
-fn place(index: u64) -> usize {
+fn to_usize(index: u64) -> usize {
     usize::try_from(index).unwrap_or(usize::MAX)
 }
 
@@ -57,7 +59,7 @@ impl Computer {
             role: Role::Follower,
             term: 0,
             votes: BTreeSet::new(),
-            ring: None,
+            timeout: None,
             campaigns: 0,
             boot: 0,
             alarm: 0,
@@ -73,32 +75,34 @@ impl Computer {
         self.is_up && self.role == Role::Leader
     }
 
-    /// Whether it runs and asks for votes.
+    /// Whether it runs and is a candidate.
     #[must_use]
     pub fn campaigns_now(&self) -> bool {
         self.is_up && self.role == Role::Candidate
     }
 
-    /// The index and the term of the first entry with this command on its disk.
+    /// Returns the index and the term of the first entry on its disk whose command has this hash.
     #[must_use]
-    pub fn find(&self, command: u64) -> Option<(u64, u64)> {
-        let on_disk = self.log.iter().take(place(self.durable));
-        (1..).zip(on_disk).find(|(_, entry)| entry.hash == command).map(|(index, entry)| (index, entry.term))
+    pub fn find(&self, hash: u64) -> Option<(u64, u64)> {
+        let on_disk = self.log.iter().take(to_usize(self.durable));
+        (1..).zip(on_disk).find(|(_, entry)| entry.hash == hash).map(|(index, entry)| (index, entry.term))
     }
 
     /// The term of an entry; 0 if there is none.
     #[must_use]
     pub fn term_of(&self, index: u64) -> u64 {
-        self.log.get(place(index.wrapping_sub(1))).map_or(0, |entry| entry.term)
+        self.log.get(to_usize(index.wrapping_sub(1))).map_or(0, |entry| entry.term)
     }
 
     /// Processes a note of the node.
     pub fn note(&mut self, body: &Body) {
         match *body {
-            Body::Recovered { term, last, .. } => {
+            // The node has booted, and has read its log.
+            Body::Recovered { term, last: (last_index, _), .. } => {
                 self.term = term;
-                self.log.truncate(place(last.0));
-                (self.durable, self.commit) = (last.0, 0);
+                self.log.truncate(to_usize(last_index));
+                self.durable = last_index;
+                self.commit = 0;
             }
             Body::Role { role, term, .. } => {
                 if role != self.role || term != self.term {
@@ -106,17 +110,21 @@ impl Computer {
                 }
                 match role {
                     Role::Candidate => self.campaigns += 1,
-                    Role::Leader => (self.campaigns, self.ring) = (0, None),
+                    Role::Leader => {
+                        self.campaigns = 0;
+                        self.timeout = None;
+                    }
                     _ => {}
                 }
-                (self.role, self.term) = (role, term);
+                self.role = role;
+                self.term = term;
             }
             Body::Append { index, term, hash, .. } => {
-                self.log.truncate(place(index.saturating_sub(1)));
+                self.log.truncate(to_usize(index.saturating_sub(1)));
                 self.log.push(Entry { term, hash });
             }
             Body::Truncate { from } => {
-                self.log.truncate(place(from.saturating_sub(1)));
+                self.log.truncate(to_usize(from.saturating_sub(1)));
                 self.durable = self.durable.min(from.saturating_sub(1));
             }
             Body::Durable { last } => self.durable = last,
@@ -125,9 +133,12 @@ impl Computer {
         }
     }
 
-    /// The node crashes. Its log stays, as far as it is on the disk.
+    /// Records a crash. The log stays, and the next boot cuts off the part that was not on the disk.
     pub fn crash(&mut self) {
-        (self.is_up, self.role, self.ring, self.campaigns) = (false, Role::Follower, None, 0);
+        self.is_up = false;
+        self.role = Role::Follower;
+        self.timeout = None;
+        self.campaigns = 0;
         self.votes.clear();
     }
 }

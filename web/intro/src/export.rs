@@ -1,4 +1,7 @@
-//! A chapter, for the page's script.
+//! The classes through which JavaScript runs the introduction to Raft.
+//!
+//! The script creates [`Nodes`] once, and a [`Film`] for each chapter. It then calls [`Film::frame`] in each animation
+//! frame, and draws the result. A *broken* node is a Raft node with a deliberate bug.
 
 use crate::scene::{BROKEN, Chapter};
 use crate::tale::Tale;
@@ -34,16 +37,16 @@ impl Nodes {
     }
 }
 
-/// A chapter under way.
+/// A running chapter.
 #[wasm_bindgen]
 pub struct Film(Tale<Browser>);
 
 #[wasm_bindgen]
 impl Film {
-    /// Begins a chapter.
+    /// Begins a chapter. `word` is the value that the reader writes, and `has_word` says whether the reader typed it.
     ///
     /// # Errors
-    /// If there is no such chapter, or the browser has no room.
+    /// If there is no such chapter, or the browser is out of memory.
     #[wasm_bindgen(constructor)]
     pub fn new(nodes: &Nodes, chapter: &str, word: &str, has_word: bool) -> Result<Film, JsError> {
         let chapter = Chapter::named(chapter).ok_or_else(|| JsError::new("there is no such chapter"))?;
@@ -59,7 +62,7 @@ impl Film {
         Ok(serde_json::to_string(&self.0.picture())?)
     }
 
-    /// Does something.
+    /// Performs an action of the reader, such as `crash:1`. [`Tale::act`] lists them.
     ///
     /// # Errors
     /// If the browser failed.

@@ -1,19 +1,20 @@
-//! The page that explains Raft: the reader's write among real nodes.
+//! The introduction to Raft on the front page, in which the reader follows one write through a real cluster.
 //!
-//! A [`Tale`](tale::Tale) is one chapter of the page. It runs one cluster, or two that differ in one rule, and says where the write is.
-//! The nodes are the built-in guest, and broken ones of `node-guest/mutants`. They decide everything; this crate only chooses how long
-//! messages and timeouts take, so that people can follow them.
+//! The reader stores a *word*, such as "plum". Each chapter then lets the reader break something, and says in a
+//! sentence where the word is. The nodes are raftbox's own Raft node, and broken ones from `node-guest/mutants`. They
+//! decide everything; this crate only chooses how long messages and timeouts take, so that a person can follow them.
 //!
 //! | file | content |
 //! |---|---|
-//! | [`cluster`] | runs the nodes, at a pace for people |
-//! | [`computer`] | the state of a node, as its notes report it |
-//! | [`scene`] | how each chapter begins |
-//! | [`tale`] | a chapter: what the reader can do, when time stops, and when the answer has been shown |
+//! | [`cluster`] | runs the nodes slowly |
+//! | [`computer`] | the state of one node |
+//! | [`scene`] | the first state of each chapter |
+//! | [`tale`] | runs a chapter: its buttons, its speed, and the moments at which time stops |
 //! | [`welcome`] | the first screen, where words arrive by themselves |
 //! | `rule_off` | the first screen with a broken node, where the reader can lose a word |
 //! | [`sentence`] | says where the write is |
-//! | [`picture`] | all of it as JSON, for the page's script |
+//! | [`picture`] | one frame as JSON |
+//! | `export` | the classes that JavaScript calls |
 
 pub mod cluster;
 pub mod computer;

@@ -1,4 +1,7 @@
-//! All that the page shows, as JSON. Times are seconds of the film.
+//! One frame of the introduction to Raft, as the JSON that the page's script draws.
+//!
+//! A [`Picture`] has one cluster, or a correct and a broken one side by side. The *reader* of the page is a client, and
+//! writes a word. Some chapters have an *other* client. The script depends on the names of all fields.
 
 use crate::cluster::{Cluster, Flight, Kind, OTHER, Receipt};
 use crate::computer::Computer;
@@ -9,8 +12,8 @@ use raftbox_sim::engine::Engine;
 use raftbox_sim::world::turn::Turn;
 use serde::Serialize;
 
-/// The most blocks in a node. The first one can stand for all older writes, and then has no term.
-const WRITES: usize = 3;
+/// The most writes of the reader that a node shows. The first can stand for all older ones, as in "4 older".
+const WRITES_MAX: usize = 3;
 
 /// A node.
 #[derive(Clone, Debug, Serialize)]
@@ -20,7 +23,7 @@ pub struct Node {
     role: &'static str,
     term: u64,
     votes: usize,
-    /// How much of its timeout is left, in thousandths.
+    /// The rest of its election timeout, in thousandths.
     left: u64,
     /// The last writes on its disk, in order.
     log: Vec<Entry>,
@@ -29,7 +32,7 @@ pub struct Node {
 /// A write in the log of a node.
 #[derive(Clone, Debug, Serialize)]
 pub struct Entry {
-    /// The reader's write is `here`, or `replaced` by the leader's log. Each `other` one has its word.
+    /// The reader's current write is `here`, or `replaced` by the leader's log. Any `other` write has its word.
     write: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     word: Option<String>,
@@ -42,14 +45,16 @@ pub struct Entry {
 #[derive(Clone, Debug, Serialize)]
 pub struct Message {
     name: String,
-    /// The sender and the receiver; 0 is the reader.
+    /// The sender and the receiver; 0 is a client.
     from: NodeId,
     to: NodeId,
+    /// Its kind.
     what: &'static str,
     /// Whether it belongs to the other client.
     other: bool,
-    /// How far it is, in thousandths.
+    /// The part of its way that it has travelled, in thousandths.
     part: u64,
+    /// Whether a partition will drop it.
     cut: bool,
 }
 
@@ -58,7 +63,9 @@ pub struct Message {
 pub struct World {
     nodes: Vec<Node>,
     messages: Vec<Message>,
+    /// The nodes on one side of the partition.
     side: Vec<NodeId>,
+    /// The number of nodes with the reader's write.
     copies: usize,
     /// The state of the reader's request: `hand`, `asked` or `done`.
     receipt: Receipt,
@@ -66,97 +73,112 @@ pub struct World {
     word: String,
     /// The word of the other client.
     other: &'static str,
+    /// Whether the write was confirmed, and is now lost, or is now safe.
     lost: bool,
     kept: bool,
-    /// Whether the crowns show their terms, because the network was cut.
+    /// Whether leaders show their terms, because a partition can lead to two of them.
     numbered: bool,
     /// The name of the cluster, if there are two.
     name: Option<String>,
 }
 
-/// All that the page shows.
+/// A whole frame.
 #[derive(Clone, Debug, Serialize)]
 pub struct Picture {
     worlds: Vec<World>,
+    /// The caption: a fact, and its meaning.
     say: (String, String),
+    /// The buttons.
     acts: Vec<Act>,
-    /// The answer that the picture has shown.
+    /// The name of the chapter's outcome, once it is visible.
     answer: Option<&'static str>,
+    /// Whether time waits for the reader.
     held: bool,
-    /// Whether nodes, links and messages can be touched.
+    /// Whether the reader may crash nodes, cut links and drop messages.
     free: bool,
 }
 
-/// A part of a time span in thousandths.
-fn part(begins: Micros, now: Micros, ends: Micros) -> u64 {
-    let done = now.saturating_sub(begins) * 1_000;
-    (done / ends.saturating_sub(begins).max(1)).min(1_000)
+/// Returns how much of a time span has passed, in thousandths.
+fn progress(begins: Micros, now: Micros, ends: Micros) -> u64 {
+    let elapsed = now.saturating_sub(begins);
+    let length = ends.saturating_sub(begins).max(1);
+    (elapsed * 1_000 / length).min(1_000)
+}
+
+/// Returns the clients' writes on a node's disk, the oldest first.
+fn shown_log<E: Engine<Turn>>(cluster: &Cluster<E>, node: &Computer) -> Vec<Entry> {
+    let entry = |index, write, word| Entry { write, word, term: node.term_of(index), committed: index <= node.commit };
+
+    // Collect the reader's writes, the newest first.
+    let mut log = Vec::new();
+    let current_index = cluster.find_write(node).map(|(index, _)| index);
+    if let Some(index) = current_index {
+        log.push(entry(index, if cluster.has_word(node) { "here" } else { "replaced" }, None));
+    }
+    for (hash, word) in cluster.words.iter().rev().skip(1) {
+        if let Some((index, _)) = node.find(*hash) {
+            log.push(entry(index, "other", Some(word.clone())));
+        }
+    }
+
+    // A summary has the index 0, and so no term.
+    if log.len() > WRITES_MAX {
+        let older = log.split_off(WRITES_MAX - 1).len();
+        log.push(entry(0, "other", Some(format!("{older} older"))));
+    }
+    log.reverse();
+
+    if let Some(index) = cluster.find_other_write(node) {
+        let is_last = current_index.is_none_or(|current_index| current_index < index);
+        log.insert(if is_last { log.len() } else { 0 }, entry(index, "other", Some(cluster.scene.other.into())));
+    }
+    log
 }
 
 impl Node {
     fn of<E: Engine<Turn>>(cluster: &Cluster<E>, node: &Computer) -> Self {
-        let ring = if node.is_up && !node.leads() { node.ring } else { None };
-        let entry =
-            |index, write, word| Entry { write, word, term: node.term_of(index), committed: index <= node.commit };
-        let own = cluster.word_of(node).map(|(index, _)| index);
-        let earlier = cluster
-            .words
-            .iter()
-            .rev()
-            .skip(1)
-            .filter_map(|(hash, word)| Some(entry(node.find(*hash)?.0, "other", Some(word.clone()))));
-        let mut log = Vec::from_iter(
-            own.map(|index| entry(index, if cluster.has_word(node) { "here" } else { "replaced" }, None)),
-        );
-        let mut earlier = Vec::from_iter(earlier);
-        if log.len() + earlier.len() > WRITES {
-            let older = earlier.split_off(WRITES - 1 - log.len()).len();
-            earlier.push(entry(0, "other", Some(format!("{older} older"))));
-        }
-        for write in earlier {
-            log.insert(0, write);
-        }
-        if let Some(index) = cluster.other_of(node) {
-            log.insert(
-                if own < Some(index) { log.len() } else { 0 },
-                entry(index, "other", Some(cluster.scene.other.into())),
-            );
-        }
         let role = match node.role {
             _ if !node.is_up => "",
             Role::Leader => "leader",
             Role::Candidate => "candidate",
             _ => "follower",
         };
-        let left = ring.map_or(0, |(begins, ends)| 1_000 - part(begins, cluster.now, ends));
+        let left = match node.timeout {
+            Some((begins, ends)) if node.is_up && !node.leads() => 1_000 - progress(begins, cluster.now, ends),
+            _ => 0,
+        };
+        let log = shown_log(cluster, node);
         Self { id: node.node, up: node.is_up, role, term: node.term, votes: node.votes.len(), left, log }
     }
 }
 
 impl Message {
+    /// Returns `None` for a message that is not visible.
     fn of(flight: &Flight, now: Micros) -> Option<Self> {
+        if now < flight.leaves {
+            return None;
+        }
         let what = match flight.kind {
             Kind::Refusal => return None,
-            Kind::Ask => "ask",
+            Kind::Request => "ask",
             Kind::Done => "done",
-            Kind::Append { is_bright: true, .. } => "copy",
+            Kind::Append { has_write: true, .. } => "copy",
             Kind::Append { .. } => "beat",
-            Kind::Answer => "ok",
+            Kind::AppendReply => "ok",
             Kind::Vote => "vote",
             Kind::Voted(true) => "yes",
             Kind::Voted(false) => "no",
         };
-        let id = |end| if let Endpoint::Node(node) = end { node } else { 0 };
-        let (from, to) = (id(flight.name.from), id(flight.name.to));
-        let is_shown = now >= flight.leaves;
-        is_shown.then(|| Self {
+
+        let id = |endpoint| if let Endpoint::Node(node) = endpoint { node } else { 0 };
+        let involves_other = [flight.name.from, flight.name.to].contains(&Endpoint::Client(OTHER));
+        Some(Self {
             name: flight.name.to_string(),
-            from,
-            to,
+            from: id(flight.name.from),
+            to: id(flight.name.to),
             what,
-            other: matches!(flight.kind, Kind::Append { is_other: true, .. })
-                || [flight.name.from, flight.name.to].contains(&Endpoint::Client(OTHER)),
-            part: part(flight.leaves, now, flight.arrives),
+            other: involves_other || matches!(flight.kind, Kind::Append { is_other: true, .. }),
+            part: progress(flight.leaves, now, flight.arrives),
             cut: flight.is_cut,
         })
     }
@@ -186,11 +208,12 @@ impl Picture {
     #[must_use]
     pub fn of<E: Engine<Turn>>(tale: &Tale<E>) -> Self {
         let names = if tale.clusters.len() == 2 { tale.chapter.names() } else { None };
-        let name = |place: usize| {
-            let is_own = tale.vote == Some(place == 1);
-            names.map(|names| format!("{}{}", names[place], if is_own { ", like you" } else { "" }))
+        let name = |index: usize| {
+            // If the reader has decided a vote, the first cluster shows "no", and the second one "yes".
+            let suffix = if tale.vote == Some(index == 1) { ", like you" } else { "" };
+            names.map(|names| format!("{}{suffix}", names[index]))
         };
-        let worlds = tale.clusters.iter().enumerate().map(|(place, cluster)| World::of(cluster, name(place)));
+        let worlds = tale.clusters.iter().enumerate().map(|(index, cluster)| World::of(cluster, name(index)));
         Self {
             worlds: worlds.collect(),
             say: tale.sentence(),

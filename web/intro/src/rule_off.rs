@@ -1,4 +1,6 @@
-//! The first screen with one rule switched off: a leader answers "done" when two of five nodes have a word.
+//! The first screen of the introduction to Raft, with one rule switched off.
+//!
+//! A client writes one *word* after the other. The leader here answers "done" when only two of five nodes have a word.
 //!
 //! The reader can now lose a confirmed word. The [`Progress`] towards that follows from the state of the cluster:
 //!
@@ -67,7 +69,7 @@ impl Progress {
 
 /// Returns the nodes that have the current word on their disks.
 fn holders<E: Engine<Turn>>(cluster: &Cluster<E>) -> Vec<NodeId> {
-    cluster.nodes.iter().filter(|node| cluster.word_of(node).is_some()).map(|node| node.node).collect()
+    cluster.nodes.iter().filter(|node| cluster.find_write(node).is_some()).map(|node| node.node).collect()
 }
 
 /// Returns the buttons.

@@ -1,14 +1,18 @@
-//! How each chapter begins: the nodes, who leads, who has the write, and how long messages and timeouts take.
+//! The first state of each chapter of the introduction to Raft, and its timing.
+//!
+//! The *reader* of the page writes a *word* to the cluster, and a *copy* is a message or a log entry with that write.
+//! A [`Scene`] says who leads and who has the word. Its timeouts and delays are tuned, so that the real nodes produce
+//! the story that the chapter tells.
 
 use crate::cluster::SECOND;
 use raftbox_event::{Micros, NodeId};
 
-/// A chapter of the page. Its name is its address.
+/// A chapter of the page. Its name is part of the URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Chapter {
     /// A cluster stores one word after the other, and the reader can break it.
     Welcome,
-    /// The same, but the leader answers after two copies. It takes the place of the first screen, and has no address.
+    /// The same, but the leader answers after two copies. It replaces the first screen, and has no URL.
     RuleOff,
     /// One computer stores the word.
     OneComputer,
@@ -67,7 +71,7 @@ impl Chapter {
         matches!(self, Self::Welcome | Self::RuleOff)
     }
 
-    /// Whether the reader can crash nodes and cut links. Two clusters have to stay one rule apart, and a race has to stay close.
+    /// Whether the reader can crash nodes and cut links. That would spoil a close race, or a comparison.
     #[must_use]
     pub fn is_free(self) -> bool {
         !matches!(self, Self::Order | Self::Tie | Self::OldLog | Self::Bug)
@@ -84,7 +88,7 @@ impl Chapter {
     }
 }
 
-/// The node that breaks a rule.
+/// The rule of Raft that some nodes break.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
     /// All nodes are correct.
@@ -95,16 +99,16 @@ pub enum Rule {
     AnswersTooEarly,
 }
 
-/// The broken nodes of `node-guest/mutants` that the chapters use, in the order of the engine's guests. The correct node comes first.
+/// The broken nodes of `node-guest/mutants` that the chapters use. They are the engine's modules 1 and 2.
 pub const BROKEN: [&str; 2] = ["log_not_compared", "quorum_too_small"];
 
-/// Something that happens by itself.
+/// An event of a scene that needs no action of the reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wish {
-    /// The reader sends the word.
-    Ask,
-    /// Another client sends its word to this node.
-    Other(NodeId),
+pub enum ScriptedEvent {
+    /// The reader's word is sent.
+    ReaderWrites,
+    /// The other client sends its word to this node.
+    OtherWrites(NodeId),
     /// A node crashes.
     Crash(NodeId),
     /// A node starts.
@@ -118,30 +122,30 @@ pub struct Scene {
     pub nodes: NodeId,
     /// The seed of timeouts.
     pub seed: u64,
-    /// The first leader. If another one follows, it has an old write that nobody else has, and is down.
+    /// The first leader. If `leader` is another node, this one is down, with an old write that no other node has.
     pub first_leader: NodeId,
     /// The leader when the scene begins.
     pub leader: Option<NodeId>,
     /// The nodes with the word. The others are down.
     pub holders: Vec<NodeId>,
-    /// The shortest and the longest first timeout of each node, in tenths of a second.
-    patience: [(u64, u64); 5],
-    /// A node that sends to the others in another order.
-    near: Option<(NodeId, [NodeId; 4])>,
-    /// By how much all but the first copy are later, and the same for vote requests.
-    pub late: Micros,
-    /// See `late`.
+    /// The bounds of each node's first election timeout, in tenths of a second.
+    timeouts: [(u64, u64); 5],
+    /// A node, and the order in which its broadcasts arrive. Those of other nodes go around the ring.
+    broadcast_order: Option<(NodeId, [NodeId; 4])>,
+    /// An extra delay for all copies but the first.
+    pub late_copies: Micros,
+    /// An extra delay for all vote requests but the first.
     pub late_votes: Micros,
-    /// By how much the last two copies are later still.
-    pub last_late: Micros,
+    /// A further delay for the last two copies.
+    pub late_last_copies: Micros,
     /// The word of the other client.
     pub other: &'static str,
-    /// The node whose vote the reader decides.
-    pub asks: Option<NodeId>,
-    /// Events that happen by themselves, each with its time after the start.
-    pub wishes: Vec<(Micros, Wish)>,
-    /// The same, with times after the first election.
-    pub after_election: Vec<(Micros, Wish)>,
+    /// The node on whose behalf the reader votes.
+    pub reader_votes_for: Option<NodeId>,
+    /// Events, each with its delay after the start of the scene.
+    pub after_start: Vec<(Micros, ScriptedEvent)>,
+    /// Events, each with its delay after the first election.
+    pub after_election: Vec<(Micros, ScriptedEvent)>,
     rule: Rule,
 }
 
@@ -156,14 +160,14 @@ impl Scene {
             first_leader: 1,
             leader: Some(1),
             holders: Vec::new(),
-            patience: [(44, 62); 5],
-            near: None,
-            late: 0,
+            timeouts: [(44, 62); 5],
+            broadcast_order: None,
+            late_copies: 0,
             late_votes: 0,
-            last_late: 0,
+            late_last_copies: 0,
             other: "",
-            asks: None,
-            wishes: Vec::new(),
+            reader_votes_for: None,
+            after_start: Vec::new(),
             after_election: Vec::new(),
             rule,
         }
@@ -176,39 +180,39 @@ impl Scene {
         let s4_first = Some((4, [5, 3, 2, 1]));
         match chapter {
             Chapter::Welcome => {
-                Self { holders: ALL.into(), patience: [(86, 88), (44, 46), (30, 32), (72, 74), (58, 60)], ..five }
+                Self { holders: ALL.into(), timeouts: [(86, 88), (44, 46), (30, 32), (72, 74), (58, 60)], ..five }
             }
             // The timeouts are long enough for a cut-off leader to confirm a word before another one is elected.
             Chapter::RuleOff => {
-                Self { holders: ALL.into(), patience: [(120, 122), (78, 80), (64, 66), (106, 108), (92, 94)], ..five }
+                Self { holders: ALL.into(), timeouts: [(120, 122), (78, 80), (64, 66), (106, 108), (92, 94)], ..five }
             }
             Chapter::OneComputer => {
-                let wishes = if has_word { vec![(0, Wish::Ask)] } else { Vec::new() };
-                Self { nodes: 1, wishes, ..five }
+                let after_start = if has_word { vec![(0, ScriptedEvent::ReaderWrites)] } else { Vec::new() };
+                Self { nodes: 1, after_start, ..five }
             }
             Chapter::Copy => Self { nodes: 2, holders: vec![1, 2], ..five },
             // So that the answer comes before the fourth copy.
-            Chapter::Leader => Self { last_late: SECOND, ..five },
+            Chapter::Leader => Self { late_last_copies: SECOND, ..five },
             Chapter::Order => Self { other: "pear", ..five },
             Chapter::Silence => {
-                Self { holders: ALL.into(), patience: [(60, 70), (60, 70), (33, 35), (60, 70), (60, 70)], ..five }
+                Self { holders: ALL.into(), timeouts: [(60, 70), (60, 70), (33, 35), (60, 70), (60, 70)], ..five }
             }
             Chapter::Votes => Self {
                 leader: None,
                 holders: ALL.into(),
-                patience: [(44, 62), (40, 50), (50, 60), (45, 60), (50, 70)],
+                timeouts: [(44, 62), (40, 50), (50, 60), (45, 60), (50, 70)],
                 ..five
             },
             Chapter::Tie => Self {
                 leader: None,
                 holders: ALL.into(),
-                patience: [(44, 62), (28, 29), (44, 46), (28, 29), (75, 90)],
+                timeouts: [(44, 62), (28, 29), (44, 46), (28, 29), (75, 90)],
                 ..five
             },
             Chapter::Majority => Self {
-                patience: [(80, 90), (80, 90), (50, 51), (33, 35), (80, 90)],
-                near: s4_first,
-                wishes: vec![(SECOND * 9 / 10, Wish::Ask)],
+                timeouts: [(80, 90), (80, 90), (50, 51), (33, 35), (80, 90)],
+                broadcast_order: s4_first,
+                after_start: vec![(SECOND * 9 / 10, ScriptedEvent::ReaderWrites)],
                 ..five
             },
             Chapter::Split => Self {
@@ -216,32 +220,34 @@ impl Scene {
                 first_leader: 4,
                 leader: Some(4),
                 holders: ALL.into(),
-                patience: [(34, 37), (60, 70), (80, 90), (44, 62), (60, 70)],
+                timeouts: [(34, 37), (60, 70), (80, 90), (44, 62), (60, 70)],
                 ..five
             },
             Chapter::OldLog => Self {
                 holders: vec![1, 2, 3],
-                patience: [(90, 100), (90, 100), (64, 65), (22, 23), (90, 100)],
-                near: s4_first,
+                timeouts: [(90, 100), (90, 100), (64, 65), (22, 23), (90, 100)],
+                broadcast_order: s4_first,
                 late_votes: SECOND * 7 / 10,
-                asks: Some(3),
-                wishes: [Wish::Crash(1), Wish::Start(4), Wish::Start(5)].map(|wish| (SECOND * 17 / 10, wish)).into(),
-                after_election: vec![(4 * SECOND, Wish::Start(1))],
+                reader_votes_for: Some(3),
+                after_start: [ScriptedEvent::Crash(1), ScriptedEvent::Start(4), ScriptedEvent::Start(5)]
+                    .map(|event| (SECOND * 17 / 10, event))
+                    .into(),
+                after_election: vec![(4 * SECOND, ScriptedEvent::Start(1))],
                 ..five
             },
             Chapter::Repair => Self { leader: Some(3), holders: vec![2, 3, 4, 5], other: "old", ..five },
             Chapter::Bug => Self {
-                patience: [(110, 120), (110, 120), (110, 120), (33, 35), (110, 120)],
+                timeouts: [(110, 120), (110, 120), (110, 120), (33, 35), (110, 120)],
                 // So that the answer of the broken node comes before the third copy.
-                late: SECOND * 19 / 10,
-                wishes: vec![(SECOND * 9 / 10, Wish::Ask)],
-                after_election: vec![(7 * SECOND, Wish::Start(1))],
+                late_copies: SECOND * 19 / 10,
+                after_start: vec![(SECOND * 9 / 10, ScriptedEvent::ReaderWrites)],
+                after_election: vec![(7 * SECOND, ScriptedEvent::Start(1))],
                 ..five
             },
         }
     }
 
-    /// The engine's guest for a node.
+    /// Returns the index of the engine's module that a node runs: 0 for the correct one, or one of [`BROKEN`].
     #[must_use]
     pub fn guest(&self, node: NodeId) -> usize {
         match self.rule {
@@ -251,20 +257,20 @@ impl Scene {
         }
     }
 
-    /// The shortest and the longest first timeout of a node.
+    /// Returns the bounds of a node's first election timeout.
     #[must_use]
-    pub fn patience(&self, node: NodeId) -> (Micros, Micros) {
-        let (low, high) = self.patience[node as usize - 1];
-        (low * SECOND / 10, high * SECOND / 10)
+    pub fn first_timeout(&self, node: NodeId) -> (Micros, Micros) {
+        let (shortest, longest) = self.timeouts[node as usize - 1];
+        (shortest * SECOND / 10, longest * SECOND / 10)
     }
 
-    /// The place of a node among those that another one sends to, from 0.
+    /// Returns the position of a receiver in a broadcast, from 0. For S4, the usual order is S5, S1, S2, S3.
     #[must_use]
-    pub fn place(&self, from: NodeId, to: NodeId) -> u64 {
-        let place = match self.near {
+    pub fn rank(&self, from: NodeId, to: NodeId) -> u64 {
+        let rank = match self.broadcast_order {
             Some((node, order)) if node == from => order.iter().position(|other| *other == to).unwrap_or_default(),
             _ => ((to + self.nodes - from) % self.nodes).saturating_sub(1) as usize,
         };
-        place as u64
+        rank as u64
     }
 }

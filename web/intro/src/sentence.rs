@@ -1,4 +1,8 @@
-//! Says where the write is, and what that means. It follows from the state of the cluster alone.
+//! The caption in the introduction to Raft, which tells the reader of the page where their write is.
+//!
+//! The write is a *word*, and each node that has it on its disk holds a *copy*. A caption has a fact and its meaning,
+//! such as "On 2 of 5." and "One more copy, and it can’t get lost." It follows from the state of the cluster alone.
+//! "In your hand" means that no node has the word.
 
 use crate::cluster::{Cluster, Receipt};
 use raftbox_event::NodeId;
@@ -17,16 +21,19 @@ pub(crate) fn names(nodes: &[NodeId]) -> String {
     raftbox_event::names(nodes.iter().map(|node| format!("S{node}")))
 }
 
-/// The sentence for one cluster.
+/// Returns the caption for one cluster.
 #[must_use]
 pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
-    if cluster.receipt == Receipt::Hand {
+    if cluster.receipt == Receipt::Unsent {
         return say("Still in your hand.", "");
     }
     if cluster.nodes.len() < 5 {
         return of_few(cluster);
     }
-    let (copies, leader) = (cluster.copies(), cluster.leader());
+
+    // No node has the write, or the nodes that have it no longer matter.
+    let copies = cluster.copies();
+    let leader = cluster.leader();
     if cluster.is_lost() {
         let fact = if copies > 0 { format!("Only on {copies} of 5, and soon gone.") } else { "Gone.".into() };
         return say(fact, "And yet you were told “done”.");
@@ -38,12 +45,12 @@ pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
             (_, None) => say("In your hand again.", "Nobody leads, so nobody can take it."),
         };
     }
+
     let on = format!("On {copies} of 5");
-    let down: Vec<NodeId> = cluster.nodes.iter().filter(|node| !node.is_up).map(|node| node.node).collect();
     if !cluster.is_safe {
         return match leader {
             None => say(format!("{on}, and nobody leads."), "It can still get lost."),
-            Some(leader) => match cluster.word_of(leader) {
+            Some(leader) => match cluster.find_write(leader) {
                 None => {
                     let fact = format!("{on}, but S{} leads now and never had it.", leader.node);
                     say(fact, "You heard no “done”, so you send it again.")
@@ -56,6 +63,8 @@ pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
             },
         };
     }
+
+    let down: Vec<NodeId> = cluster.nodes.iter().filter(|node| !node.is_up).map(|node| node.node).collect();
     if copies == 3 && cluster.receipt != Receipt::Done {
         let meaning = if down.is_empty() { "" } else { "Each new leader will have it." };
         return say(format!("{on}: now it can’t get lost."), meaning);
@@ -63,31 +72,36 @@ pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
     of_safe(cluster, &on, copies, &down)
 }
 
-/// The sentence for a write that cannot get lost.
+/// Returns the caption for a write that cannot get lost. `on` is a text such as "On 4 of 5".
 fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down: &[NodeId]) -> Sentence {
     let running = cluster.nodes.len() - down.len();
     if running < cluster.majority() {
         let running = ["no server runs", "only one server runs", "only two servers run"][running];
         return say(format!("{on}, but {running}."), "Nobody can change it until three run.");
     }
+
+    // The network is split.
     if !cluster.side.is_empty() {
-        let is_on = |inside: bool| {
-            cluster.nodes.iter().any(|node| cluster.side.contains(&node.node) == inside && cluster.has_word(node))
-        };
-        let fact = if is_on(true) && is_on(false) {
+        let holders = || cluster.nodes.iter().filter(|node| cluster.has_word(node));
+        let is_on_one_side = holders().any(|node| cluster.side.contains(&node.node));
+        let is_on_other_side = holders().any(|node| !cluster.side.contains(&node.node));
+        let fact = if is_on_one_side && is_on_other_side {
             "On both sides of the cut.".into()
         } else {
             format!("{on}, on one side of the cut.")
         };
         let meaning = match cluster.leader() {
-            Some(leader) if cluster.decides() => format!("Only S{}’s side can still save new words.", leader.node),
+            Some(leader) if cluster.leader_has_majority() => {
+                format!("Only S{}’s side can still save new words.", leader.node)
+            }
             _ => "The smaller side can’t save anything now.".into(),
         };
-        return say(stuck(cluster).unwrap_or(fact), meaning);
+        return say(describe_stuck_leader(cluster).unwrap_or(fact), meaning);
     }
-    let without: Vec<NodeId> = down.iter().copied().filter(|node| !cluster.has_word(cluster.computer(*node))).collect();
-    let meaning = match (without.len(), down.len()) {
-        (1.., _) => format!("{} will get it later.", names(&without)),
+
+    let lacking: Vec<NodeId> = down.iter().copied().filter(|node| !cluster.has_word(cluster.computer(*node))).collect();
+    let meaning = match (lacking.len(), down.len()) {
+        (1.., _) => format!("{} will get it later.", names(&lacking)),
         (_, 2..) => format!("{} are down, but their disks keep the copies.", names(down)),
         (_, 1) => format!("{} is down, but its disk keeps the copy.", names(down)),
         _ if copies == 5 => "Everybody has it.".into(),
@@ -96,51 +110,48 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
     say(of_election(cluster).unwrap_or_else(|| format!("{on}.")), meaning)
 }
 
-/// The fact that a cut-off leader has the other client's write, and cannot commit it.
-fn stuck<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
-    let have = || cluster.nodes.iter().filter(|node| cluster.other_of(node).is_some());
-    if have().count() >= cluster.majority() {
+/// Says that a cut-off leader has the other client's write and cannot commit it, if that is so.
+fn describe_stuck_leader<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
+    let holders = || cluster.nodes.iter().filter(|node| cluster.find_other_write(node).is_some());
+    let copies = holders().count();
+    if copies >= cluster.majority() {
         return None;
     }
-    let leader = have().find(|node| node.leads())?;
-    Some(format!(
-        "S{} has the next word, “{}”, on only {} of 5: no “done”.",
-        leader.node,
-        cluster.scene.other,
-        have().count()
-    ))
+    let leader = holders().find(|node| node.leads())?.node;
+    Some(format!("S{leader} has the next word, “{}”, on only {copies} of 5: no “done”.", cluster.scene.other))
 }
 
-/// The state of an election, from the crash of the leader to the new one.
+/// Describes the current or the last election. Returns `None` while the first leader of the scene still leads.
 pub(crate) fn of_election<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
     if let Some(leader) = cluster.leader() {
         return (cluster.elections > 0).then(|| format!("S{} leads now.", leader.node));
     }
-    let newest = cluster.nodes.iter().map(|node| node.term).max();
-    let asking: Vec<_> =
-        cluster.nodes.iter().filter(|node| node.campaigns_now() && Some(node.term) == newest).collect();
-    Some(match asking[..] {
+
+    let newest_term = cluster.nodes.iter().map(|node| node.term).max();
+    let candidates: Vec<_> =
+        cluster.nodes.iter().filter(|node| node.campaigns_now() && Some(node.term) == newest_term).collect();
+    Some(match candidates[..] {
         [] => "Nobody leads.".into(),
         [one] => format!("S{} needs 3 votes, and has {}.", one.node, one.votes.len()),
         [one, other] if one.votes.len() == 2 && other.votes.len() == 2 => {
             format!("S{} and S{} have two votes each. Nobody wins.", one.node, other.node)
         }
-        _ => format!("{} ask for votes.", names(&asking.iter().map(|node| node.node).collect::<Vec<_>>())),
+        _ => format!("{} ask for votes.", names(&candidates.iter().map(|node| node.node).collect::<Vec<_>>())),
     })
 }
 
-/// The sentence for two writes at the same time.
+/// Returns the caption for the chapter in which two clients write at the same time.
 #[must_use]
 pub fn of_order<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
     match cluster.copies() {
-        _ if cluster.receipt == Receipt::Hand => say("Still in your hand.", "Somebody else has a word, too."),
+        _ if cluster.receipt == Receipt::Unsent => say("Still in your hand.", "Somebody else has a word, too."),
         0 => say("Two words are on their way.", "The leader takes them in the order in which they arrive."),
         5 => say("The same order on all five.", "The other word is first, and yours is second."),
         copies => say(format!("On {copies} of 5."), "Your word is second in each log that has it."),
     }
 }
 
-/// The sentence for one or two computers.
+/// Returns the caption for a cluster of one or two nodes.
 fn of_few<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
     let copies = cluster.copies();
     let running: Vec<NodeId> = cluster.nodes.iter().filter(|node| node.is_up).map(|node| node.node).collect();
@@ -155,7 +166,7 @@ fn of_few<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
     }
 }
 
-/// The sentence for two clusters, of which the second breaks a rule.
+/// Returns the caption for a correct cluster on the left, and a broken one on the right.
 #[must_use]
 pub fn of_two<E: Engine<Turn>>(correct: &Cluster<E>, broken: &Cluster<E>) -> Sentence {
     let copies = correct.copies();
@@ -164,15 +175,21 @@ pub fn of_two<E: Engine<Turn>>(correct: &Cluster<E>, broken: &Cluster<E>) -> Sen
         other => format!("On {copies} of 5 on the left, on {other} of 5 on the right."),
     };
     let fate = if broken.copies() > 0 { "doomed" } else { "gone" };
-    match (correct.receipt == Receipt::Done, broken.receipt == Receipt::Done, broken.is_lost()) {
-        (true, _, true) => {
-            say(format!("Safe on the left, {fate} on the right."), "You were told “done” on both sides.")
-        }
-        (false, _, true) => say(format!("On the right it is {fate}."), "On the left you send it again."),
-        (true, ..) => say(on, "Only one vote is different."),
-        (false, true, _) => say(on, "But the right side already says “done”."),
-        _ if copies > 0 => say(on, ""),
-        _ if correct.receipt == Receipt::Hand => say("Still in your hand.", ""),
-        _ => say("On its way to both leaders.", ""),
+
+    let is_left_done = correct.receipt == Receipt::Done;
+    if broken.is_lost() && is_left_done {
+        say(format!("Safe on the left, {fate} on the right."), "You were told “done” on both sides.")
+    } else if broken.is_lost() {
+        say(format!("On the right it is {fate}."), "On the left you send it again.")
+    } else if is_left_done {
+        say(on, "Only one vote is different.")
+    } else if broken.receipt == Receipt::Done {
+        say(on, "But the right side already says “done”.")
+    } else if copies > 0 {
+        say(on, "")
+    } else if correct.receipt == Receipt::Unsent {
+        say("Still in your hand.", "")
+    } else {
+        say("On its way to both leaders.", "")
     }
 }

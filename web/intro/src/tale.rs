@@ -1,4 +1,10 @@
-//! A chapter: what the reader can do, when time stops, and when the picture has shown the answer.
+//! Runs one chapter of the introduction to Raft, as a [`Tale`].
+//!
+//! The *reader* of the page writes a *word* to a cluster, and each node that stores it has a *copy*. Most chapters ask
+//! a *question*, such as "What if the leader crashes now?". Time can stop there until the reader presses a button.
+//! The *answer* is the outcome that the cluster then shows. Two chapters compare a correct cluster with a broken one.
+//!
+//! JavaScript calls [`Tale::frame`] and [`Tale::picture`] in each animation frame, and [`Tale::act`] for each click.
 
 use crate::cluster::{Cluster, Kind, Receipt, SECOND};
 use crate::picture::Picture;
@@ -11,11 +17,19 @@ use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
 
-/// Normal speed, in thousandths.
+/// Speeds are in thousandths of real time.
 const NORMAL: u64 = 1_000;
+/// The speed while a write travels that can still get lost, and while any other one does.
+const UNSAFE_WRITE_SPEED: u64 = 600;
+const WRITE_SPEED: u64 = 900;
+const ELECTION_SPEED: u64 = 700;
+const FAST_FORWARD_MAX: u64 = 4 * NORMAL;
+/// The speed during a pause for reading, in percent of the usual one.
+const READING_SPEED_PERCENT: u64 = 8;
+
 /// Each chapter reaches its question within this time, unless the reader has broken its cluster.
 const TIME_TO_QUESTION_MAX: Micros = 15 * SECOND;
-/// The time passes in such steps on the way there, so that two clusters stay together.
+/// A skip to the question advances in steps of this length, so that two clusters stay together.
 const SKIP_STEP: Micros = SECOND / 100;
 
 /// A button of the chapter.
@@ -23,7 +37,7 @@ const SKIP_STEP: Micros = SECOND / 100;
 pub struct Act {
     /// Its text.
     pub text: &'static str,
-    /// The act, for [`Tale::act`].
+    /// The argument for [`Tale::act`]. An empty one disables the button.
     pub act: &'static str,
     /// Its look: `danger`, `you`, `next`, `quiet`, or nothing.
     pub style: &'static str,
@@ -33,26 +47,34 @@ pub(crate) const fn act(text: &'static str, act: &'static str, style: &'static s
     Act { text, act, style }
 }
 
-/// One chapter under way.
+/// The facts about the reader's write whose changes deserve a pause for reading.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct WriteStatus {
+    copies: usize,
+    is_safe: bool,
+    /// Whether the broken cluster has lost it.
+    is_lost: bool,
+}
+
+/// A running chapter.
 pub struct Tale<E: Engine<Turn>> {
     engine: Rc<E>,
     pub(crate) chapter: Chapter,
     word: String,
+    /// Whether the reader has typed the word.
     has_word: bool,
     /// One cluster, or a correct and a broken one.
     pub clusters: Vec<Cluster<E>>,
     /// Whether time waits for the reader.
     pub is_held: bool,
-    /// The number of copies at which time has stopped last.
-    stopped_at: usize,
+    /// The number of copies at which time last stopped, in [`Chapter::Majority`].
+    stopped_at_copies: usize,
     /// The reader's vote in [`Chapter::OldLog`].
     pub(crate) vote: Option<bool>,
-    /// The speed of time, in thousandths.
     speed: u64,
-    /// For how long time nearly stands still, so that a change can be read.
-    rest: Micros,
-    /// The state of the write in the frame before.
-    before: (usize, bool, bool),
+    /// The remaining real time of a pause for reading, in which the simulation nearly stands still.
+    reading_time: Micros,
+    previous_status: WriteStatus,
 }
 
 impl<E: Engine<Turn>> Tale<E> {
@@ -68,18 +90,20 @@ impl<E: Engine<Turn>> Tale<E> {
             has_word,
             clusters: Vec::new(),
             is_held: false,
-            stopped_at: 0,
+            stopped_at_copies: 0,
             vote: None,
             speed: NORMAL,
-            rest: 0,
-            before: (0, false, false),
+            reading_time: 0,
+            previous_status: WriteStatus::default(),
         };
         let rules: &[Rule] = match chapter {
             Chapter::Bug => &[Rule::Kept, Rule::AnswersTooEarly],
             Chapter::RuleOff => &[Rule::AnswersTooEarly],
             _ => &[Rule::Kept],
         };
-        tale.begin(rules)?;
+        tale.create_clusters(rules)?;
+
+        // These chapters open shortly before the first timeout ends.
         if matches!(chapter, Chapter::Votes | Chapter::Tie) {
             tale.run(SECOND * 8 / 5)?;
             tale.is_held = true;
@@ -87,7 +111,7 @@ impl<E: Engine<Turn>> Tale<E> {
         Ok(tale)
     }
 
-    fn begin(&mut self, rules: &[Rule]) -> Result<(), Abort> {
+    fn create_clusters(&mut self, rules: &[Rule]) -> Result<(), Abort> {
         let scene = |rule: &Rule| Scene::of(self.chapter, *rule, self.has_word);
         let cluster = |rule: &Rule| Cluster::new(Rc::clone(&self.engine), scene(rule), &self.word);
         self.clusters = rules.iter().map(cluster).collect::<Result<_, _>>()?;
@@ -103,26 +127,27 @@ impl<E: Engine<Turn>> Tale<E> {
         self.clusters.get(1)
     }
 
-    /// Runs all clusters for so long, or until time stops.
-    fn run(&mut self, time: Micros) -> Result<(), Abort> {
-        for place in 0..self.clusters.len() {
-            let until = self.clusters[place].now + time;
-            while !self.is_held && self.clusters[place].step(until)? {
-                self.is_held = self.stops();
+    /// Simulates all clusters for a duration, or until time stops.
+    fn run(&mut self, duration: Micros) -> Result<(), Abort> {
+        for index in 0..self.clusters.len() {
+            let until = self.clusters[index].now + duration;
+            while !self.is_held && self.clusters[index].step(until)? {
+                self.is_held = self.reaches_stop();
             }
         }
         Ok(())
     }
 
-    /// Whether time waits for the reader now.
-    fn stops(&mut self) -> bool {
+    /// Whether time must stop now, and wait for the reader.
+    fn reaches_stop(&mut self) -> bool {
         let first = &self.clusters[0];
         match self.chapter {
+            // Stop once just before a majority has the write, and once just after.
             Chapter::Majority if first.copies_at_crash.is_none() && first.attempts == 1 => {
                 let copies = first.copies();
-                let stops = (2..=3).contains(&copies) && copies != self.stopped_at;
+                let stops = (2..=3).contains(&copies) && copies != self.stopped_at_copies;
                 if stops {
-                    self.stopped_at = copies;
+                    self.stopped_at_copies = copies;
                 }
                 stops
             }
@@ -132,76 +157,88 @@ impl<E: Engine<Turn>> Tale<E> {
         }
     }
 
-    /// The speed of time: slow while the write can get lost, and fast through empty waiting.
-    fn pace(&self) -> u64 {
-        let of = |cluster: &Cluster<E>| {
-            let votes = |kind: Kind| matches!(kind, Kind::Vote | Kind::Voted(_));
-            if cluster.is_bright() && !self.chapter.is_first_screen() {
-                return if cluster.is_safe || cluster.attempts > 1 { 900 } else { 600 };
-            }
-            if cluster.flights.iter().any(|flight| votes(flight.kind)) {
-                return if self.chapter.is_first_screen() { NORMAL } else { 700 };
-            }
-            if cluster.nodes.len() < 5 || cluster.leader().is_some() {
-                return NORMAL;
-            }
-            let rings =
-                cluster.nodes.iter().filter_map(|node| node.ring).map(|(_, ends)| ends.saturating_sub(cluster.now));
-            rings.min().map_or(NORMAL, |left| (left / 1_400).clamp(NORMAL, 4 * NORMAL))
-        };
-        self.clusters.iter().map(of).min().unwrap_or(NORMAL)
+    /// Returns the speed that suits a cluster: slow while something important travels, and fast while all nodes wait.
+    fn speed_for(&self, cluster: &Cluster<E>) -> u64 {
+        let is_first_screen = self.chapter.is_first_screen();
+        if cluster.is_write_in_flight() && !is_first_screen {
+            return if cluster.is_safe || cluster.attempts > 1 { WRITE_SPEED } else { UNSAFE_WRITE_SPEED };
+        }
+        if cluster.flights.iter().any(|flight| matches!(flight.kind, Kind::Vote | Kind::Voted(_))) {
+            return if is_first_screen { NORMAL } else { ELECTION_SPEED };
+        }
+        if cluster.nodes.len() < 5 || cluster.leader().is_some() {
+            return NORMAL;
+        }
+
+        // Without a leader, hurry towards the next timeout. From 1.4 s before it, the speed is normal again.
+        let timeouts = cluster.nodes.iter().filter_map(|node| node.timeout);
+        match timeouts.map(|(_, ends)| ends.saturating_sub(cluster.now)).min() {
+            Some(time_left) => (time_left / 1_400).clamp(NORMAL, FAST_FORWARD_MAX),
+            None => NORMAL,
+        }
     }
 
-    /// Runs the film for so long on the screen.
+    /// Advances by one animation frame, after `elapsed` microseconds of real time.
     ///
     /// # Errors
     /// If the engine failed.
-    pub fn frame(&mut self, time: Micros) -> Result<(), Abort> {
+    pub fn frame(&mut self, elapsed: Micros) -> Result<(), Abort> {
         if self.is_held {
             self.speed = 0;
             return Ok(());
         }
-        let wanted = if self.rest > 0 { self.pace() * 8 / 100 } else { self.pace() };
-        self.rest = self.rest.saturating_sub(time);
-        // The speed changes within a tenth of a second.
-        let part = (time * 9).min(SECOND);
-        self.speed = (self.speed * (SECOND - part) + wanted * part) / SECOND;
-        self.run(time * self.speed / NORMAL)?;
+
+        let mut target = self.clusters.iter().map(|cluster| self.speed_for(cluster)).min().unwrap_or(NORMAL);
+        if self.reading_time > 0 {
+            target = target * READING_SPEED_PERCENT / 100;
+        }
+        self.reading_time = self.reading_time.saturating_sub(elapsed);
+
+        // The speed approaches its target as a moving average, within about a ninth of a second.
+        let weight = (elapsed * 9).min(SECOND);
+        self.speed = (self.speed * (SECOND - weight) + target * weight) / SECOND;
+        self.run(elapsed * self.speed / NORMAL)?;
+
         match self.chapter {
             Chapter::RuleOff if Progress::of(self.first()).holds_next_word() => {}
             chapter if chapter.is_first_screen() && self.first().words.len() > welcome::WORDS_MAX => {
                 self.act("again")?;
             }
-            Chapter::Welcome | Chapter::RuleOff => welcome::write_on(&mut self.clusters[0])?,
-            _ => self.notice(),
+            Chapter::Welcome | Chapter::RuleOff => welcome::write_next_word(&mut self.clusters[0])?,
+            _ => self.pause_for_reading(),
         }
         Ok(())
     }
 
-    /// Lets time rest for a moment when the write has another copy, is safe, or is lost.
-    fn notice(&mut self) {
+    /// Starts a pause if the write has another copy, has become safe, or is lost, so that the caption can be read.
+    fn pause_for_reading(&mut self) {
         let first = self.first();
-        let lost = self.second().is_some_and(Cluster::is_lost);
-        let now = (first.copies(), first.is_safe, lost);
-        let (_, was_safe, was_lost) = self.before;
-        let rest = match self.clusters.len() {
-            _ if now == self.before => 0,
-            2 if lost && !was_lost => 1_400,
-            2 => 0,
-            _ if first.nodes.len() < 5 || !first.is_bright() => 0,
-            _ if first.is_safe && !was_safe => 1_900,
-            _ if first.is_safe => 300,
-            _ => 700,
+        let is_lost = self.second().is_some_and(Cluster::is_lost);
+        let status = WriteStatus { copies: first.copies(), is_safe: first.is_safe, is_lost };
+        let previous = self.previous_status;
+
+        let millis = if status == previous {
+            0
+        } else if self.clusters.len() == 2 {
+            if is_lost && !previous.is_lost { 1_400 } else { 0 }
+        } else if first.nodes.len() < 5 || !first.is_write_in_flight() {
+            0
+        } else if !status.is_safe {
+            700
+        } else if previous.is_safe {
+            300
+        } else {
+            1_900
         };
-        self.before = now;
-        self.rest = self.rest.max(rest * 1_000);
+        self.previous_status = status;
+        self.reading_time = self.reading_time.max(millis * 1_000);
     }
 
     /// Whether the chapter has reached the moment of its question.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         match self.chapter {
-            Chapter::Majority => self.stopped_at > 0 || self.first().copies_at_crash.is_some(),
+            Chapter::Majority => self.stopped_at_copies > 0 || self.first().copies_at_crash.is_some(),
             Chapter::OldLog => self.first().has_question || self.vote.is_some(),
             Chapter::Bug => self.second().is_some_and(|broken| broken.receipt == Receipt::Done),
             _ => true,
@@ -221,8 +258,8 @@ impl<E: Engine<Turn>> Tale<E> {
             Chapter::OneComputer => vec![],
             Chapter::Copy if first.computer(1).is_up => vec![act("Crash S1", "crash:1", "danger")],
             Chapter::Copy => vec![act("Start S1", "start:1", "quiet")],
-            Chapter::Leader if first.receipt == Receipt::Hand => vec![act("Send it", "ask", "you")],
-            Chapter::Order if first.receipt == Receipt::Hand => vec![act("Send both", "ask", "you")],
+            Chapter::Leader if first.receipt == Receipt::Unsent => vec![act("Send it", "ask", "you")],
+            Chapter::Order if first.receipt == Receipt::Unsent => vec![act("Send both", "ask", "you")],
             Chapter::Tie if self.is_held => vec![act("Let them ask", "go", "next")],
             Chapter::Silence if !has_crashed => vec![CRASH],
             Chapter::Votes if self.is_held => vec![
@@ -233,8 +270,11 @@ impl<E: Engine<Turn>> Tale<E> {
                 act("Let the rings decide", "go", ""),
             ],
             Chapter::Majority if !(has_crashed || first.copies() == 5 && first.receipt == Receipt::Done) => {
-                let wait = (self.is_held || !self.is_ready()).then_some(act("Wait", "go", ""));
-                [CRASH].into_iter().chain(wait).collect()
+                let mut buttons = vec![CRASH];
+                if self.is_held || !self.is_ready() {
+                    buttons.push(act("Wait", "go", ""));
+                }
+                buttons
             }
             Chapter::Majority if self.answer() == Some("forgot") => {
                 vec![act("Try it with three copies", "again", "you")]
@@ -248,7 +288,7 @@ impl<E: Engine<Turn>> Tale<E> {
         }
     }
 
-    /// The name of the answer that the picture has shown; `None` if it has shown none yet.
+    /// Returns the name of the answer that the cluster has shown, if it has. The page has a text for each name.
     #[must_use]
     pub fn answer(&self) -> Option<&'static str> {
         let first = self.first();
@@ -271,7 +311,8 @@ impl<E: Engine<Turn>> Tale<E> {
             Chapter::Split if first.cuts == 0 => None,
             Chapter::Split if first.nodes.iter().filter(|node| node.leads()).count() > 1 => Some("two"),
             Chapter::Split => {
-                let goes_on = !first.side.is_empty() && first.decides() && first.now > first.cut_at + 5 * SECOND / 2;
+                let goes_on =
+                    !first.side.is_empty() && first.leader_has_majority() && first.now > first.cut_at + 5 * SECOND / 2;
                 goes_on.then_some("one")
             }
             Chapter::OldLog if is_lost && first.elections > 0 => self.vote.map(|yes| if yes { "yes" } else { "no" }),
@@ -281,7 +322,17 @@ impl<E: Engine<Turn>> Tale<E> {
         }
     }
 
-    /// Does something. An act has a name, and maybe its object after a colon.
+    /// Performs an action of the reader. Each action also lets time continue, and `go` does nothing else.
+    ///
+    /// | action | effect |
+    /// |---|---|
+    /// | `again` | restarts the chapter |
+    /// | `ask` | sends the reader's write |
+    /// | `crash:1`, `crash-leader`, `start:1` | crashes or starts a node |
+    /// | `campaign:2`, `vote:yes` | lets a node time out, or decides its vote |
+    /// | `cut:3,4`, `cut-leader`, `mend` | splits or heals the network |
+    /// | `repair` | heals the network, and starts all nodes |
+    /// | `throw:NAME` | drops a message |
     ///
     /// # Errors
     /// If the engine failed.
@@ -295,7 +346,8 @@ impl<E: Engine<Turn>> Tale<E> {
 
         let (verb, object) = act.split_once(':').unwrap_or((act, ""));
         let nodes: Vec<NodeId> = object.split(',').filter_map(|node| node.parse().ok()).collect();
-        let node = nodes.first().copied().filter(|node| self.first().nodes.iter().any(|one| one.node == *node));
+        let node = nodes.first().copied().filter(|id| self.first().nodes.iter().any(|node| node.node == *id));
+
         self.is_held = false;
         match (verb, node) {
             ("again", _) => *self = Self::new(Rc::clone(&self.engine), self.chapter, &self.word, self.has_word)?,
@@ -319,19 +371,22 @@ impl<E: Engine<Turn>> Tale<E> {
             }
             ("ask", _) => {
                 if self.chapter == Chapter::Order {
-                    self.clusters[0].ask_other(1)?;
+                    self.clusters[0].send_other_write(1)?;
                 }
-                self.clusters[0].ask()?;
+                self.clusters[0].send_write()?;
             }
             ("campaign", Some(node)) if self.first().computer(node).is_up => self.clusters[0].wake(node)?,
             ("cut", Some(_)) => self.clusters[0].cut(&nodes),
             ("cut-leader", _) => {
+                // The leader takes its next neighbour along.
                 let leader = self.first().leader().map_or(1, |leader| leader.node);
                 self.clusters[0].cut(&[leader, leader % 5 + 1]);
             }
             ("repair", _) => {
                 self.clusters[0].cut(&[]);
-                (1..=5).try_for_each(|node| self.act(&format!("start:{node}")))?;
+                for node in 1..=5 {
+                    self.act(&format!("start:{node}"))?;
+                }
             }
             ("mend", _) => self.clusters[0].cut(&[]),
             ("throw", _) => {
@@ -345,10 +400,12 @@ impl<E: Engine<Turn>> Tale<E> {
         Ok(())
     }
 
-    /// The picture splits: on the left S3 keeps the rule, on the right it votes for the old log. Both runs are the same up to this vote.
+    /// Shows both outcomes of the reader's vote: on the left S3 denies it, and on the right it votes for the old log.
+    ///
+    /// Both clusters are simulated again from the start, and are equal up to this vote.
     fn vote(&mut self, yes: bool) -> Result<(), Abort> {
         let time = self.first().now;
-        self.begin(&[Rule::Kept, Rule::VotesForOldLogs])?;
+        self.create_clusters(&[Rule::Kept, Rule::VotesForOldLogs])?;
         self.vote = Some(yes);
         for cluster in &mut self.clusters {
             while cluster.step(time)? {}

@@ -1,4 +1,7 @@
-//! The first screen: a cluster stores one word after the other, while the reader breaks it.
+//! The first screen of the introduction to Raft: its writes, its buttons and its caption.
+//!
+//! A client writes one *word* after the other, while the reader of the page crashes nodes and splits the network. The
+//! caption counts the saved words and the lost ones, to show that correct nodes lose none.
 
 use crate::cluster::{Cluster, Receipt, SECOND};
 use crate::sentence::{Sentence, names, of_election, say};
@@ -12,23 +15,23 @@ const WORDS: [&str; 7] = ["plum", "pear", "fig", "kiwi", "lime", "peach", "melon
 /// These nodes take no snapshots, so the chapter begins again after this number of words.
 pub(crate) const WORDS_MAX: usize = 100;
 
-/// Sends the next word, when the reader has had time to see the answer to the last one. The first word is there from the start.
-pub(crate) fn write_on<E: Engine<Turn>>(cluster: &mut Cluster<E>) -> Result<(), Abort> {
+/// Sends the next word, once the reader has had time to see the last answer. The first word is stored from the start.
+pub(crate) fn write_next_word<E: Engine<Turn>>(cluster: &mut Cluster<E>) -> Result<(), Abort> {
     let count = cluster.words.len();
     if cluster.receipt == Receipt::Done && (count == 1 || cluster.now > cluster.done_at + 2 * SECOND) {
-        cluster.take_word(WORDS[count % WORDS.len()]);
-        cluster.ask()?;
+        cluster.set_word(WORDS[count % WORDS.len()]);
+        cluster.send_write()?;
     }
     Ok(())
 }
 
-/// Whether some running nodes are a connected majority, without this one.
+/// Whether some running nodes are a connected majority. The node `without` does not count.
 fn has_majority<E: Engine<Turn>>(cluster: &Cluster<E>, without: Option<NodeId>) -> bool {
     let running = || cluster.nodes.iter().filter(|node| node.is_up && Some(node.node) != without);
     running().any(|one| running().filter(|other| cluster.reaches(one.node, other.node)).count() >= cluster.majority())
 }
 
-/// Returns the buttons. One without an act is disabled, and its text is the reason.
+/// Returns the buttons, each with its text, its action and its style. One without an action is disabled.
 pub(crate) fn acts<E: Engine<Turn>>(cluster: &Cluster<E>) -> Vec<Act> {
     let crash = match cluster.leader() {
         None => act("No leader to crash", "", "danger"),
@@ -40,7 +43,9 @@ pub(crate) fn acts<E: Engine<Turn>>(cluster: &Cluster<E>) -> Vec<Act> {
 
     let is_whole = !is_split && cluster.nodes.iter().all(|node| node.is_up);
     let mut acts = vec![crash, split];
-    acts.extend((!is_whole).then(|| act("Repair everything", "repair", "you")));
+    if !is_whole {
+        acts.push(act("Repair everything", "repair", "you"));
+    }
     acts
 }
 
@@ -54,7 +59,9 @@ pub(crate) fn describe_cluster<E: Engine<Turn>>(cluster: &Cluster<E>) -> String 
     match cluster.leader().map(|leader| leader.node) {
         _ if !has_majority(cluster, None) => "No three servers reach each other. New words wait.".into(),
         None => format!("{} New words wait.", of_election(cluster).unwrap_or_default()),
-        Some(leader) if !cluster.decides() => format!("S{leader} is cut off. New words wait for a new leader."),
+        Some(leader) if !cluster.leader_has_majority() => {
+            format!("S{leader} is cut off. New words wait for a new leader.")
+        }
         Some(leader) => {
             let missing = cluster.nodes.iter().filter(|node| !node.is_up || !cluster.reaches(leader, node.node));
             match Vec::from_iter(missing.map(|node| node.node)).as_slice() {
