@@ -1,11 +1,18 @@
-//! A module of three functions that copy bytes between the page's memory and a guest's, and find what of it is used.
+//! A tiny WebAssembly module that copies bytes between the page's memory and that of a *guest*, a simulated Raft node.
 //!
-//! Neither module sees the other's memory, and JavaScript between them costs a view and a call for each note of a few
-//! bytes, more than the rest of a turn. One small instance for each guest that imports both memories copies at the speed
-//! of memory. It needs a browser that knows several memories in a module; in others `engine.js` does the same.
+//! Neither can access the other's memory. A copy through JavaScript needs a typed array and a call for every few bytes,
+//! which costs more than the guest's own work. This module imports both memories, so it copies at full speed. It needs
+//! a browser that supports multiple memories; in others, `engine.js` has the same functions.
+//!
+//! | export | purpose |
+//! |---|---|
+//! | `read(into, at, len)` | copies from the guest's address `at` to the page |
+//! | `write(at, from, len)` | copies from the page to the guest's address `at` |
+//! | `used(at, end)` | returns the address of the first block of 32 bytes that is not all zeros, or else `end` |
+//!
+//! Both arguments of `used` are multiples of 32.
 
-/// The module, as text; [`BYTES`] is the same. `used` looks for what is not zero from one place on and before another, both
-/// multiples of 32, and tells the 32 bytes in which it is, or the other place.
+/// The module as text. A test compares it with [`BYTES`].
 pub const TEXT: &str = r#"
 (module
   (import "guest" "memory" (memory $guest 0))
@@ -43,26 +50,34 @@ pub const TEXT: &str = r#"
     end
     local.get $at))"#;
 
-/// The module.
+/// The module, assembled by hand, so that the page needs no assembler. Each section begins with its ID and its length.
 #[rustfmt::skip]
 pub const BYTES: &[u8] = &[
     0x00, b'a', b's', b'm', 1, 0, 0, 0,
-    // Two types: three integers, and no result; two, and one.
+    // The types `(i32, i32, i32) -> ()` and `(i32, i32) -> i32`.
     0x01, 13, 2, 0x60, 3, 0x7f, 0x7f, 0x7f, 0, 0x60, 2, 0x7f, 0x7f, 1, 0x7f,
-    // The two memories.
+    // The imports: two memories.
     0x02, 32, 2,
     5, b'g', b'u', b'e', b's', b't', 6, b'm', b'e', b'm', b'o', b'r', b'y', 0x02, 0, 0,
     4, b'p', b'a', b'g', b'e', 6, b'm', b'e', b'm', b'o', b'r', b'y', 0x02, 0, 0,
-    // Three functions of those types, and their names.
+    // The type of each function.
     0x03, 4, 3, 0, 0, 1,
-    0x07, 23, 3, 4, b'r', b'e', b'a', b'd', 0, 0, 5, b'w', b'r', b'i', b't', b'e', 0, 1, 4, b'u', b's', b'e', b'd', 0, 2,
-    // Two hand their three parameters to `memory.copy`.
+    // The exports.
+    0x07, 23, 3,
+    4, b'r', b'e', b'a', b'd', 0, 0,
+    5, b'w', b'r', b'i', b't', b'e', 0, 1,
+    4, b'u', b's', b'e', b'd', 0, 2,
+    // The code. `read` and `write` pass their three parameters to `memory.copy`.
     0x0a, 79, 3,
     12, 0, 0x20, 0, 0x20, 1, 0x20, 2, 0xfc, 0x0a, 1, 0, 0x0b,
     12, 0, 0x20, 0, 0x20, 1, 0x20, 2, 0xfc, 0x0a, 0, 1, 0x0b,
-    // The third is a loop: while there is more, and four words of it are zeros.
+    // `used`: loop, if at < end,
     51, 0, 0x03, 0x40, 0x20, 0, 0x20, 1, 0x49, 0x04, 0x40,
-    0x20, 0, 0x29, 3, 0, 0x20, 0, 0x29, 3, 8, 0x84, 0x20, 0, 0x29, 3, 16, 0x20, 0, 0x29, 3, 24, 0x84, 0x84, 0x50, 0x04, 0x40,
+    // and if the four words there are zero,
+    0x20, 0, 0x29, 3, 0, 0x20, 0, 0x29, 3, 8, 0x84,
+    0x20, 0, 0x29, 3, 16, 0x20, 0, 0x29, 3, 24, 0x84,
+    0x84, 0x50, 0x04, 0x40,
+    // then add 32 and repeat. Return `at`.
     0x20, 0, 0x41, 32, 0x6a, 0x21, 0, 0x0c, 2, 0x0b, 0x0b, 0x0b, 0x20, 0, 0x0b,
 ];
 
@@ -78,7 +93,7 @@ mod tests {
                 found.push((*id, body.to_vec()));
                 rest = tail;
             }
-            // What things are called is in a section of its own, which does nothing.
+            // Ignore the custom section with the names.
             found.retain(|(id, _)| *id != 0);
             found
         };

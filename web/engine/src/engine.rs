@@ -1,28 +1,28 @@
-//! The browser's own WebAssembly as an [`Engine`]; with `engine.js`, all of the project that names it.
+//! Runs *guests*, Raft nodes as WebAssembly modules, with the browser's own WebAssembly API.
 //!
-//! A [`Browser`] holds compiled modules, each with a pool of instances: a page may have little more than a hundred memories,
-//! and what is dropped is freed late. A node that is dropped gives its instance back, and the next is that instance, put
-//! into its first state in place.
+//! [`Browser`] implements the simulator's [`Engine`], as wasmtime does in the command. `engine.js` makes the calls that
+//! Rust cannot. A browser allows little more than a hundred memories, and frees them late. So each module has a pool of
+//! instances: a dropped node returns its instance, and the next node resets it in place.
 //!
-//! **A turn.** The guest's imports are functions of this module ([`import`]), linked straight to the guest, so that they cost
-//! a call. What they serve lies in [`SERVED`] during the turn. An import that ends the turn keeps the [`Stop`] there and
-//! traps; the trap unwinds the guest up to a `catch` in `engine.js`, as a trap of the guest's own does. It also unwinds the
-//! frames of the import, whose destructors do not run: so an import owns nothing when it traps, and `engine.js` puts the
-//! stack pointer back.
+//! **A turn** is one call into a guest. The guest calls back through its *imports*, which are exports of the page's
+//! module, so no JavaScript runs in between. They reach the simulator (the *host*, a [`Turn`]) through [`CONTEXT`]:
 //!
-//! **A snapshot** is the memory, in pages, and the mutable globals, as everywhere. Pages of zeros are left out, and pages
-//! that are as in the image before are shared with it.
+//! ```text
+//! BrowserNode::call ──▶ engine.js ──▶ guest ──▶ raftbox_send ──▶ Turn::send
+//!  puts the host         catches                 takes CONTEXT,
+//!  into CONTEXT          traps                   and puts it back
+//! ```
 //!
-//! Any exception but a trap (a native stack overflow, first of all) says nothing about the guest: it aborts the run. A turn
-//! that never ends cannot be ended from here. So the gate adds counters to a user's guest, which traps when it has used up
-//! the [budget] of a turn, as it does in the command.
+//! An import can end the turn, for example to crash the node. It then stores a [`Stop`], and traps. That unwinds the
+//! import without running destructors. So an import owns nothing when it traps, and `engine.js` restores the stack
+//! pointer.
 //!
-//! An import takes the [`Turn`](raftbox_sim::world::turn::Turn) out of its cell while it works. If the browser aborts
-//! an import, for example because the stack is full, the cell stays empty. The engine then aborts the run, and the page
-//! keeps working.
+//! Any exception but a trap, such as an overflow of the native stack, is no fault of the guest, and aborts the run. If
+//! it interrupts an import, `CONTEXT` stays empty, which `call` detects. Nothing here can end an endless turn. So a
+//! user's guest is rewritten to count its work, and traps when it has used up the [budget] of a turn.
 //!
-//! Most of a guest's memory was never used. Only its used pages are copied at a boot or a step back. Before that, boots
-//! took a quarter of the time of a run.
+//! **A snapshot** ([`Image`]) has the memory and the mutable globals. Most of a memory is never used, so a snapshot
+//! omits the pages that are all zeros. It shares unchanged pages with the previous snapshot.
 
 use crate::guest::Admitted;
 use raftbox_abi::boundary::TRANSFER_BYTES_MAX;
@@ -35,7 +35,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use wasm_bindgen::JsValue;
 
-/// What `engine.js` does.
+/// The bindings to `engine.js`. `at` is always an address in the guest's memory.
 mod js {
     use wasm_bindgen::JsValue;
     use wasm_bindgen::prelude::wasm_bindgen;
@@ -43,8 +43,12 @@ mod js {
     #[wasm_bindgen(module = "/src/engine.js")]
     extern "C" {
         pub(super) fn prepare(exports: &JsValue, memory: &JsValue, copier: &[u8]);
-        pub(super) fn why() -> String;
-        pub(super) fn functions() -> String;
+        /// Describes the last exception.
+        #[wasm_bindgen(js_name = why)]
+        pub(super) fn last_error() -> String;
+        /// Returns the guest's functions on the stack of the last exception, one in each line.
+        #[wasm_bindgen(js_name = functions)]
+        pub(super) fn last_stack() -> String;
         pub(super) fn text(thrown: &JsValue) -> String;
 
         pub(super) type Guest;
@@ -60,14 +64,18 @@ mod js {
         pub(super) fn read(this: &Instance, into: *mut u8, at: u32, len: u32);
         #[wasm_bindgen(method)]
         pub(super) fn write(this: &Instance, at: u32, from: *const u8, len: u32);
+        /// Returns the start of the first block in this range that is not all zeros, or else `end`.
         #[wasm_bindgen(method)]
         pub(super) fn used(this: &Instance, at: u32, end: u32) -> u32;
+        /// Returns the mutable globals.
         #[wasm_bindgen(method)]
         pub(super) fn state(this: &Instance) -> Vec<u64>;
         #[wasm_bindgen(method)]
         pub(super) fn set_state(this: &Instance, values: &[u64]);
-        #[wasm_bindgen(method)]
-        pub(super) fn left(this: &Instance) -> Vec<i64>;
+        #[wasm_bindgen(method, js_name = left)]
+        pub(super) fn budget_left(this: &Instance) -> Vec<i64>;
+
+        // These call the guest's exports. Those that start a turn return its status.
         #[wasm_bindgen(method)]
         pub(super) fn initialize(this: &Instance) -> u32;
         #[wasm_bindgen(method)]
@@ -93,7 +101,7 @@ mod js {
     }
 }
 
-/// How a call into a guest ended, as `engine.js` numbers it.
+/// The statuses of a call into a guest, as `engine.js` numbers them. Any other number is another exception.
 const RETURNED: u32 = 0;
 const TRAPPED: u32 = 1;
 
@@ -109,12 +117,12 @@ impl Memory {
         at.checked_add(len).is_some_and(|end| end <= self.size)
     }
 
-    /// Copies from the guest. The caller has seen to it that the place exists.
+    /// Copies from the guest. The caller has checked the range.
     fn read(&self, at: u32, into: &mut [u8]) {
         self.instance.read(into.as_mut_ptr(), at, length(into));
     }
 
-    /// Copies to the guest. The caller has seen to it that the place exists.
+    /// Copies to the guest. The caller has checked the range.
     fn write(&self, at: u32, bytes: &[u8]) {
         self.instance.write(at, bytes.as_ptr(), length(bytes));
     }
@@ -124,25 +132,23 @@ fn length(bytes: &[u8]) -> u32 {
     u32::try_from(bytes.len()).expect("addresses have 32 bits here")
 }
 
-/// What imports need.
+/// The state that imports work with.
 #[derive(Default)]
-struct Served {
+struct ImportContext {
     /// The host, and the memory of the guest whose turn it is; `None` between turns.
     turn: Option<(Box<Turn>, Memory)>,
-    /// Why an import ended the turn.
+    /// The reason why an import has ended the turn.
     stop: Option<Stop>,
-    /// Room for bytes on their way between guest and host.
+    /// A buffer for copies of the guest's bytes.
     scratch: Vec<u8>,
 }
 
 thread_local! {
-    /// Taken by an import while it works: if an exception ever leaves one in the middle, it stays taken, and the turn is
-    /// known to be lost.
-    static SERVED: Cell<Option<Box<Served>>> = Cell::new(Some(Box::default()));
+    /// An import takes the context out while it works. So the cell is empty after an exception inside an import.
+    static CONTEXT: Cell<Option<Box<ImportContext>>> = Cell::new(Some(Box::default()));
 }
 
-impl Served {
-    /// The host.
+impl ImportContext {
     fn host(&mut self) -> Result<&mut Turn, Stop> {
         match &mut self.turn {
             Some((turn, _)) => Ok(turn),
@@ -150,28 +156,29 @@ impl Served {
         }
     }
 
-    /// The host, and a copy of the guest's bytes from `at` on, `len` of them.
+    /// Returns the host, and a copy of `len` bytes from the guest's address `at`.
     fn bytes(&mut self, at: u32, len: u32) -> Result<(&mut Turn, &mut [u8]), Stop> {
         self.host()?;
         let Some((turn, memory)) = &mut self.turn else { unreachable!("there is a host") };
         if !memory.contains(at, len) {
             return Err(Stop::Forbidden(format!("{len} bytes at {at} lie outside the guest's memory")));
         }
-        let room = len as usize;
-        if self.scratch.len() < room {
-            self.scratch.resize(room, 0);
+
+        let len = len as usize;
+        if self.scratch.len() < len {
+            self.scratch.resize(len, 0);
         }
-        let scratch = &mut self.scratch[..room];
+        let scratch = &mut self.scratch[..len];
         memory.read(at, scratch);
         Ok((turn, scratch))
     }
 }
 
 /// Runs an import, and traps if that ends the turn.
-fn import<R>(serve: impl FnOnce(&mut Served) -> Result<R, Stop>) -> R {
-    let result = SERVED.take().map(|mut served| {
-        let result = serve(&mut served).map_err(|stop| served.stop = Some(stop));
-        SERVED.set(Some(served));
+fn import<R>(body: impl FnOnce(&mut ImportContext) -> Result<R, Stop>) -> R {
+    let result = CONTEXT.take().map(|mut context| {
+        let result = body(&mut context).map_err(|stop| context.stop = Some(stop));
+        CONTEXT.set(Some(context));
         result
     });
     match result {
@@ -180,11 +187,11 @@ fn import<R>(serve: impl FnOnce(&mut Served) -> Result<R, Stop>) -> R {
     }
 }
 
-/// The imports, each under the name that `engine.js` links it by: one line each, so that the list can be compared.
+/// The imports, under the names by which `engine.js` links them. Each has one line, which a test compares with the ABI.
 #[rustfmt::skip]
-#[allow(unsafe_code, reason = "an export has the name that it is linked by; nothing else in this module is called so")]
+#[allow(unsafe_code, reason = "guests link to these names, and no other symbol of the page has them")]
 mod imports {
-    use super::{import, read};
+    use super::{disk_read, import};
     use raftbox_sim::engine::Host as _;
 
     type Status = i32;
@@ -193,7 +200,7 @@ mod imports {
     #[unsafe(no_mangle)] extern "C" fn raftbox_send(to: u32, at: u32, len: u32) { import(|s| { let (host, bytes) = s.bytes(at, len)?; host.send(to, bytes) }); }
     #[unsafe(no_mangle)] extern "C" fn raftbox_wake_at(at: u64) { import(|s| s.host()?.wake_at(at)); }
     #[unsafe(no_mangle)] extern "C" fn raftbox_disk_len(file: u32) -> u64 { import(|s| s.host()?.disk_len(file)) }
-    #[unsafe(no_mangle)] extern "C" fn raftbox_disk_read(file: u32, offset: u64, at: u32, len: u32) -> Status { import(|s| read(s, file, offset, at, len)) }
+    #[unsafe(no_mangle)] extern "C" fn raftbox_disk_read(file: u32, offset: u64, at: u32, len: u32) -> Status { import(|s| disk_read(s, file, offset, at, len)) }
     #[unsafe(no_mangle)] extern "C" fn raftbox_disk_write(file: u32, offset: u64, at: u32, len: u32) -> Status { import(|s| { let (host, bytes) = s.bytes(at, len)?; host.disk_write(file, offset, bytes) }) }
     #[unsafe(no_mangle)] extern "C" fn raftbox_disk_truncate(file: u32, len: u64) -> Status { import(|s| s.host()?.disk_truncate(file, len)) }
     #[unsafe(no_mangle)] extern "C" fn raftbox_disk_sync(ticket: u64) { import(|s| s.host()?.disk_sync(ticket)); }
@@ -204,12 +211,12 @@ mod imports {
     #[unsafe(no_mangle)] extern "C" fn raftbox_log(level: u32, at: u32, len: u32) { import(|s| { let (host, bytes) = s.bytes(at, len)?; host.log(level, bytes) }); }
 }
 
-/// Reads from the disk into the guest. What the disk does not fill stays as the guest had it, since that was copied first.
-fn read(served: &mut Served, file: u32, offset: u64, at: u32, len: u32) -> Result<i32, Stop> {
-    let (host, room) = served.bytes(at, len)?;
-    let status = host.disk_read(file, offset, room)?;
-    let Some((_, memory)) = &served.turn else { unreachable!("there is a host") };
-    memory.write(at, &served.scratch[..len as usize]);
+/// Reads from the disk into the guest. The buffer starts as a copy, so bytes that the disk does not fill are unchanged.
+fn disk_read(context: &mut ImportContext, file: u32, offset: u64, at: u32, len: u32) -> Result<i32, Stop> {
+    let (host, buffer) = context.bytes(at, len)?;
+    let status = host.disk_read(file, offset, buffer)?;
+    let Some((_, memory)) = &context.turn else { unreachable!("there is a host") };
+    memory.write(at, &context.scratch[..len as usize]);
     Ok(status)
 }
 
@@ -218,8 +225,8 @@ struct Guest {
     compiled: js::Guest,
     admitted: Admitted,
     idle: RefCell<Vec<Instance>>,
-    /// What an instance is like before its boot; known once there was one.
-    first: RefCell<Option<Image>>,
+    /// The state of an instance before its boot. The first instance provides it.
+    initial_image: RefCell<Option<Image>>,
 }
 
 /// The page's engine.
@@ -227,13 +234,13 @@ pub struct Browser {
     guests: Vec<Rc<Guest>>,
 }
 
-/// What was thrown, as an abort.
+/// Converts a JavaScript exception to the error that ends a run.
 fn abort(what: &str, thrown: &JsValue) -> Abort {
     Abort(format!("{what}: {}", js::text(thrown)))
 }
 
 impl Browser {
-    /// Compiles admitted modules.
+    /// Compiles modules that have been checked (*admitted*) as guests.
     ///
     /// # Errors
     /// If the browser does not compile one of them.
@@ -243,7 +250,7 @@ impl Browser {
             let (module, text) = script::split(&admitted.bytes);
             let compiled = js::Guest::new(module, text.map(str::as_bytes));
             let compiled = compiled.map_err(|thrown| abort("the browser does not compile the guest", &thrown))?;
-            Ok(Rc::new(Guest { compiled, admitted, idle: RefCell::default(), first: RefCell::default() }))
+            Ok(Rc::new(Guest { compiled, admitted, idle: RefCell::default(), initial_image: RefCell::default() }))
         };
         Ok(Self { guests: guests.into_iter().map(compile).collect::<Result<_, Abort>>()? })
     }
@@ -260,9 +267,9 @@ impl Engine<Turn> for Browser {
             None => Instance::new(&guest)?,
         };
         let mut node = BrowserNode { guest, instance: Some(instance) };
-        if node.guest.first.borrow().is_none() {
-            let first = node.save();
-            *node.guest.first.borrow_mut() = Some(first);
+        if node.guest.initial_image.borrow().is_none() {
+            let image = node.save();
+            *node.guest.initial_image.borrow_mut() = Some(image);
         }
         Ok(node)
     }
@@ -271,57 +278,59 @@ impl Engine<Turn> for Browser {
 /// An instance of a guest.
 struct Instance {
     memory: Memory,
-    /// The image that was last taken of it or put into it, whose pages the next one may share.
-    last: Option<Image>,
-    /// Whether nothing was called since it was made.
-    fresh: bool,
+    /// The image that was last saved or restored. The next one shares its unchanged pages.
+    last_image: Option<Image>,
+    /// Whether it still has its initial state.
+    is_fresh: bool,
 }
 
 impl Instance {
     fn new(guest: &Guest) -> Result<Self, Abort> {
         let instance = js::Instance::new(&guest.compiled, guest.admitted.globals.clone());
         let instance = Rc::new(instance.map_err(|thrown| abort("the browser cannot make a node", &thrown))?);
-        let refused = |what: String| {
-            let what = match stopped() {
-                Some(Stop::Forbidden(why)) => why,
-                _ => budget::exceeded(&instance.left()).unwrap_or(what),
+        let refused = |fallback: String| {
+            let reason = match take_stop() {
+                Some(Stop::Forbidden(reason)) => reason,
+                _ => budget::exceeded(&instance.budget_left()).unwrap_or(fallback),
             };
-            Abort(format!("the browser cannot make a node: {what}"))
+            Abort(format!("the browser cannot make a node: {reason}"))
         };
+
         if instance.initialize() != RETURNED {
-            return Err(refused(js::why()));
+            return Err(refused(js::last_error()));
         }
-        let version = instance.version().ok_or_else(|| refused(js::why()))?;
+        let version = instance.version().ok_or_else(|| refused(js::last_error()))?;
         if version != raftbox_abi::VERSION {
             let expected = raftbox_abi::VERSION;
             return Err(refused(format!(
                 "the guest speaks version {version} of the boundary, this host speaks {expected}; rebuild the guest"
             )));
         }
+
         let size = instance.size();
-        Ok(Self { memory: Memory { instance, size }, last: None, fresh: true })
+        Ok(Self { memory: Memory { instance, size }, last_image: None, is_fresh: true })
     }
 
     fn js(&self) -> &js::Instance {
         &self.memory.instance
     }
 
-    /// Puts an argument into the guest's buffer; returns its length, or how the guest ended.
-    fn give(&self, bytes: &[u8]) -> Result<u32, Result<Ended, Abort>> {
+    /// Asks the guest for a buffer, and copies an argument into it. Returns its length, or else the result of the turn.
+    fn write_argument(&self, bytes: &[u8]) -> Result<u32, Result<Ended, Abort>> {
         let len = length(bytes);
         assert!(len <= TRANSFER_BYTES_MAX, "no argument is larger than a transfer");
         let at = self.js().buffer(len);
         if !self.memory.contains(at, len) {
             return Err(match self.js().failure() {
                 RETURNED => Ok(Ended::Trapped("the guest's buffer lies outside its memory".into())),
-                status => leave(self.js(), status),
+                status => abnormal_end(self.js(), status),
             });
         }
         self.memory.write(at, bytes);
         Ok(len)
     }
 
-    /// Enters the guest, with an argument of that length in its buffer.
+    /// Calls the guest, whose buffer has an argument of `len` bytes. Returns the status.
     fn enter(&self, call: Call<'_>, len: u32) -> u32 {
         let js = self.js();
         match call {
@@ -333,10 +342,10 @@ impl Instance {
         }
     }
 
-    /// The text at a packed place in the guest's memory.
-    fn text(&self, place: u64) -> Option<String> {
-        let at = u32::try_from(place >> 32).ok()?;
-        let len = u32::try_from(place & u64::from(u32::MAX)).ok()?;
+    /// Reads a text from the guest. The high half of `packed` is its address, and the low half its length.
+    fn read_text(&self, packed: u64) -> Option<String> {
+        let at = u32::try_from(packed >> 32).ok()?;
+        let len = u32::try_from(packed & u64::from(u32::MAX)).ok()?;
         if !self.memory.contains(at, len) {
             return None;
         }
@@ -346,31 +355,32 @@ impl Instance {
     }
 }
 
-/// Why an import ended the turn, if one did.
-fn stopped() -> Option<Stop> {
-    SERVED.take().and_then(|mut served| {
-        let stop = served.stop.take();
-        SERVED.set(Some(served));
-        stop
-    })
+/// Returns and clears the reason why an import has ended the turn.
+fn take_stop() -> Option<Stop> {
+    let mut context = CONTEXT.take()?;
+    let stop = context.stop.take();
+    CONTEXT.set(Some(context));
+    stop
 }
 
-/// What it means that a call ended with this status, and not by returning.
-fn leave(instance: &js::Instance, status: u32) -> Result<Ended, Abort> {
-    match (stopped(), status, budget::exceeded(&instance.left())) {
-        (Some(Stop::Down), ..) => Ok(Ended::Down),
-        (Some(Stop::Forbidden(what)), ..) | (None, _, Some(what)) => Ok(Ended::trapped(what, js::functions().lines())),
-        (None, TRAPPED, None) => Ok(Ended::trapped(js::why(), js::functions().lines())),
-        (None, ..) => Err(Abort(format!("the browser gave up on a guest's turn: {}", js::why()))),
-    }
+/// Returns the result of a call that has thrown an exception.
+fn abnormal_end(instance: &js::Instance, status: u32) -> Result<Ended, Abort> {
+    let stop = take_stop();
+    let exceeded_budget = budget::exceeded(&instance.budget_left());
+    let reason = match (stop, exceeded_budget) {
+        (Some(Stop::Down), _) => return Ok(Ended::Down),
+        (Some(Stop::Forbidden(reason)), _) | (None, Some(reason)) => reason,
+        (None, None) if status == TRAPPED => js::last_error(),
+        (None, None) => return Err(Abort(format!("the browser gave up on a guest's turn: {}", js::last_error()))),
+    };
+    Ok(Ended::trapped(reason, js::last_stack().lines()))
 }
 
-/// A page of memory. It is the unit of images, and has nothing to do with the pages of 64 KiB that wasm counts in, of which
-/// it is a part.
+/// The size of a page in an [`Image`]. It divides WebAssembly's own pages of 64 KiB.
 const PAGE: u32 = 4096;
 type Page = [u8; PAGE as usize];
 
-/// The state of an instance; shared, not copied, when it is cloned.
+/// A snapshot of an instance. Its clones share the data.
 #[derive(Clone)]
 pub struct Image(Rc<Saved>);
 
@@ -381,7 +391,7 @@ struct Saved {
     globals: Vec<u64>,
 }
 
-/// A guest in the browser.
+/// A node of the simulation: an instance that is borrowed from the pool of its guest.
 pub struct BrowserNode {
     guest: Rc<Guest>,
     /// `None` only while it is being dropped.
@@ -403,20 +413,19 @@ impl BrowserNode {
 }
 
 impl Memory {
-    /// How many pages there are.
-    fn pages(&self) -> u32 {
-        self.size / PAGE
+    fn all_pages(&self) -> Range<u32> {
+        0..self.size / PAGE
     }
 
-    /// The first of these pages that is not all zeros. Most of a memory never is anything else, so this has to be quick.
-    fn used(&self, pages: Range<u32>) -> Option<u32> {
+    /// Returns the first of these pages that is not all zeros.
+    fn first_used(&self, pages: Range<u32>) -> Option<u32> {
         let page = self.instance.used(pages.start * PAGE, pages.end * PAGE) / PAGE;
         (page < pages.end).then_some(page)
     }
 
-    /// Makes zeros of these pages.
+    /// Fills these pages with zeros.
     fn clear(&self, mut pages: Range<u32>) {
-        while let Some(page) = self.used(pages.clone()) {
+        while let Some(page) = self.first_used(pages.clone()) {
             self.write(page * PAGE, &[0; PAGE as usize]);
             pages.start = page + 1;
         }
@@ -428,73 +437,92 @@ impl Node<Turn> for BrowserNode {
 
     fn call(&mut self, host: Box<Turn>, call: Call<'_>) -> (Box<Turn>, Result<Ended, Abort>) {
         let instance = self.instance();
-        instance.fresh = false;
+        instance.is_fresh = false;
         let len = match call {
-            Call::Boot(bytes) | Call::Deliver(_, bytes) | Call::Request(_, _, bytes) => match instance.give(bytes) {
-                Ok(len) => len,
-                Err(ended) => return (host, ended),
-            },
+            Call::Boot(bytes) | Call::Deliver(_, bytes) | Call::Request(_, _, bytes) => {
+                match instance.write_argument(bytes) {
+                    Ok(len) => len,
+                    Err(ended) => return (host, ended),
+                }
+            }
             Call::Wake | Call::Synced(..) => 0,
         };
-        let mut served = SERVED.take().unwrap_or_default();
-        (served.turn, served.stop) = (Some((host, instance.memory.clone())), None);
-        SERVED.set(Some(served));
+
+        // Lend the host to the imports.
+        let mut context = CONTEXT.take().unwrap_or_default();
+        context.turn = Some((host, instance.memory.clone()));
+        context.stop = None;
+        CONTEXT.set(Some(context));
+
         let status = instance.enter(call, len);
-        let Some(mut served) = SERVED.take() else {
-            SERVED.set(Some(Box::default()));
-            return (lost(), Err(Abort(format!("the browser gave up within an import: {}", js::why()))));
+
+        // Take the host back, unless an exception inside an import has lost it.
+        let Some(mut context) = CONTEXT.take() else {
+            CONTEXT.set(Some(Box::default()));
+            let abort = Abort(format!("the browser gave up within an import: {}", js::last_error()));
+            return (placeholder_host(), Err(abort));
         };
-        let (host, _) = served.turn.take().expect("nobody else takes it");
-        SERVED.set(Some(served));
-        (host, if status == RETURNED { Ok(Ended::Returned) } else { leave(instance.js(), status) })
+        let (host, _) = context.turn.take().expect("nobody else takes it");
+        CONTEXT.set(Some(context));
+        (host, if status == RETURNED { Ok(Ended::Returned) } else { abnormal_end(instance.js(), status) })
     }
 
     fn reset(&mut self) {
-        if !self.instance().fresh {
-            let first = self.guest.first.borrow().clone().expect("it was saved when the first node was made");
-            self.restore(&first);
+        if !self.instance().is_fresh {
+            let image = self.guest.initial_image.borrow().clone().expect("it was saved when the first node was made");
+            self.restore(&image);
         }
     }
 
     fn save(&mut self) -> Image {
         let instance = self.instance();
-        let known = instance.last.as_ref().map(|image| &image.0.pages);
+        let previous_pages = instance.last_image.as_ref().map(|image| &image.0.pages);
+
         let mut pages = BTreeMap::new();
-        let mut page = [0; PAGE as usize];
-        let mut left = 0..instance.memory.pages();
-        while let Some(number) = instance.memory.used(left.clone()) {
-            instance.memory.read(number * PAGE, &mut page);
-            let known = known.and_then(|pages| pages.get(&number)).filter(|known| ***known == page);
-            pages.insert(number, known.map_or_else(|| Rc::new(page), Rc::clone));
-            left.start = number + 1;
+        let mut content = [0; PAGE as usize];
+        let mut remaining = instance.memory.all_pages();
+        while let Some(number) = instance.memory.first_used(remaining.clone()) {
+            instance.memory.read(number * PAGE, &mut content);
+            let page = match previous_pages.and_then(|pages| pages.get(&number)) {
+                Some(previous) if **previous == content => Rc::clone(previous),
+                _ => Rc::new(content),
+            };
+            pages.insert(number, page);
+            remaining.start = number + 1;
         }
+
         let image = Image(Rc::new(Saved { pages, globals: instance.js().state() }));
-        instance.last = Some(image.clone());
+        instance.last_image = Some(image.clone());
         image
     }
 
     fn restore(&mut self, image: &Image) {
         let instance = self.instance();
-        let mut left = 0..instance.memory.pages();
+
+        // Write the saved pages, and clear the gaps between them.
+        let mut remaining = instance.memory.all_pages();
         for (number, page) in &image.0.pages {
-            instance.memory.clear(left.start..*number);
+            instance.memory.clear(remaining.start..*number);
             instance.memory.write(number * PAGE, page.as_ref());
-            left.start = number + 1;
+            remaining.start = number + 1;
         }
-        instance.memory.clear(left);
+        instance.memory.clear(remaining);
+
         instance.js().set_state(&image.0.globals);
-        instance.last = Some(image.clone());
-        instance.fresh = false;
+        instance.last_image = Some(image.clone());
+        instance.is_fresh = false;
     }
 
     fn inspect(&mut self) -> Option<String> {
         if !self.guest.admitted.has_inspect {
             return None;
         }
+
+        // The call must not change the run, so undo whatever it does.
         let before = self.save();
         let instance = self.instance();
-        let text = instance.js().inspect().and_then(|place| instance.text(place));
-        stopped();
+        let text = instance.js().inspect().and_then(|packed| instance.read_text(packed));
+        take_stop();
         self.restore(&before);
         text
     }
@@ -504,16 +532,16 @@ impl Node<Turn> for BrowserNode {
             return None;
         }
         let instance = self.instance();
-        instance.fresh = false;
-        let len = instance.give(datagram).ok()?;
-        let text = instance.js().describe(len).and_then(|place| instance.text(place));
-        stopped();
+        instance.is_fresh = false;
+        let len = instance.write_argument(datagram).ok()?;
+        let text = instance.js().describe(len).and_then(|packed| instance.read_text(packed));
+        take_stop();
         text
     }
 }
 
-/// A host in the place of one that an exception took with it, so that there is one to give back. The run is aborted.
-fn lost() -> Box<Turn> {
+/// Returns a host to replace one that an exception has lost, because `call` must return one. The run is aborted.
+fn placeholder_host() -> Box<Turn> {
     use raftbox_sim::world::{injector::Injector, turn::NodeContext};
     let mut turn = Turn::new(Injector::default());
     turn.begin(Box::new(NodeContext::new(0, 0)), 0);

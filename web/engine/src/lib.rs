@@ -1,11 +1,11 @@
-//! Runs guests with the browser's own WebAssembly. The sandbox and the page that explains Raft use it.
+//! Runs *guests*, Raft nodes as WebAssembly modules, in the browser. The sandbox, the intro and the workers use it.
 //!
 //! | file | content |
 //! |---|---|
-//! | `engine` | the browser as an [`Engine`](raftbox_sim::engine::Engine); with `engine.js`, all code that uses `WebAssembly` |
+//! | `engine` | the simulator's [`Engine`](raftbox_sim::engine::Engine), on the browser's own API |
 //! | [`copier`] | a module that copies between a guest's memory and the page's |
-//! | [`guest`] | a guest that may run, and its description for the engine |
-//! | [`built_in`] | the built-in guest |
+//! | [`guest`] | a guest that has been checked, with the properties that the engine needs |
+//! | [`built_in`] | raftbox's own Raft node |
 
 pub mod built_in;
 pub mod copier;
