@@ -1,12 +1,17 @@
-//! What few need of the page, as a module of its own that is loaded when somebody does: the module gate, which is as large as
-//! all the rest, `link`, for which TOML is read and written, `programs`, which judges runs of programs, `inquiry`,
-//! which explains failures, and `challenge`, which judges attempts at a challenge.
+//! The part of the page's code that few users need. It is a separate WebAssembly module, which loads on demand.
 //!
-//! The built-in guest was proved when it was built; a guest that somebody brings to the page is proved here before it runs,
-//! as the command does, and refused with the same words.
+//! | file | purpose |
+//! |---|---|
+//! | this one | checks a user's *guest*, a Raft node as a WebAssembly module, before it may run |
+//! | `challenge` | judges an attempt at a challenge |
+//! | `inquiry` | explains a failure |
+//! | `link` | encodes and decodes share links, which needs a TOML parser |
+//! | `programs` | judges a recorded run of ordinary programs |
+//! | `scope` | lists the faults and checks that a run has had |
 //!
-//! The gate writes the size of a guest's memory into the module. So the page keeps a person's guest as it was, by its
-//! hash, and asks the gate again when a scenario has another `arena`.
+//! The *gate* (`raftbox_sim::gate`) checks guests here as it does in the command, and with the same errors. The
+//! built-in guest has passed it during the build. The gate also writes the memory size, `arena`, into the module. So
+//! the page keeps the original of a user's guest, and calls the gate again for a scenario with another size.
 
 #[cfg(target_arch = "wasm32")]
 pub mod challenge;
@@ -22,27 +27,28 @@ pub mod scope;
 use raftbox_sim::gate;
 use raftbox_sim::gate::portable::Admitted;
 
-/// Proves that a module may run as a guest, with so much memory, and returns it as the page's `Run` takes it: one that ends
-/// each turn.
+/// Checks that a module may run as a guest with `arena` bytes of memory, and returns it encoded for the page's `Run`.
+///
+/// The result is *metered*: it traps if one call runs for too long, so it cannot freeze the page.
 ///
 /// # Errors
-/// All that keeps it out.
+/// All reasons why the module may not run.
 pub fn prove(guest: &[u8], arena: u64) -> Result<Vec<u8>, gate::Refusal> {
     let admitted = gate::admit(guest, Some(arena))?.metered();
     gate::fits_browser(&admitted.bytes)?;
     Ok(Admitted::of(guest, admitted).write())
 }
 
-/// The same for the page's script.
+/// The binding for JavaScript.
 #[cfg(target_arch = "wasm32")]
 pub mod export {
     use wasm_bindgen::JsError;
     use wasm_bindgen::prelude::wasm_bindgen;
 
-    /// Proves that a module may run as a guest.
+    /// Calls [`prove`](super::prove).
     ///
     /// # Errors
-    /// All that keeps it out.
+    /// All reasons why the module may not run.
     #[wasm_bindgen]
     pub fn admit(guest: &[u8], arena: u64) -> Result<Vec<u8>, JsError> {
         Ok(super::prove(guest, arena)?)

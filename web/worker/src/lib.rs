@@ -1,4 +1,6 @@
-//! The module for the page's workers. A run can take any time there, because the page can end a worker.
+//! The WebAssembly module for the page's web workers. A run can take any time there, because the page can end a worker.
+//!
+//! Two pages use it. In the *workshop*, users write a Raft node in JavaScript. The *experiments* measure many seeds.
 //!
 //! Workers share no memory. So a run travels between them as a *plan file*: a run file without events. Structured
 //! results are JSON, and `workshop-types.d.ts` and `settings-types.d.ts` have their types.

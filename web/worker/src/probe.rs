@@ -1,4 +1,4 @@
-//! Finds the variables and the latest log lines of each server at a moment of a run.
+//! Finds the variables and the latest log lines of each server at a moment of a run, for the workshop's debugger.
 //!
 //! No event has them, so a second simulation follows the viewer. To go back, it restores an earlier checkpoint.
 
@@ -56,8 +56,9 @@ impl Probe {
         self.simulation.record().trace.events()
     }
 
-    /// Takes at most one step towards `target`, the number of events at the end of a step. Returns whether it took one.
+    /// Simulates at most one step towards a number of events, which must end a step. Returns whether it did.
     pub(crate) fn approach(&mut self, target: u64) -> Result<bool, Abort> {
+        // Restore the last checkpoint before the target, unless the simulation is between the two already.
         if let Some(nearest) = self.checkpoints.iter().rfind(|checkpoint| checkpoint.events <= target)
             && !(nearest.events..=target).contains(&self.events())
         {

@@ -1,8 +1,11 @@
-//! Records a run, and returns the data that the page draws for any moment of it.
+//! Records a run in a web worker, and returns the data that the page draws for any moment of it, as JSON.
 //!
-//! A *step* is one cause with its effects, mostly one call into one server. The page shows only the ends of steps,
+//! A *step* is one input with its effects, mostly one call into one server. The page shows only the ends of steps,
 //! because a server's variables are known only there. A call of this file simulates at most one step. So the worker
 //! can watch its clock, and answer other requests in between.
+//!
+//! The page plays the run as a *film*, which slows down where much happens. Its *pace* converts between the simulated
+//! time and the *film time* on the screen.
 
 use crate::probe::{Probe, for_page};
 use crate::workshop::Account;
@@ -75,8 +78,11 @@ impl Replay {
         for (moment, event) in self.recording.iter(start).take_while(|(moment, _)| moment.event < end) {
             match event {
                 Event::Effect(Effect::Note { kind: source::LOCATION, body, .. }) => {
-                    let line = source::decode(body).and_then(|stack| Some(stack.first()?.line));
-                    lines.extend(line.filter(|line| !lines.contains(line)));
+                    if let Some(line) = source::decode(body).and_then(|stack| Some(stack.first()?.line))
+                        && !lines.contains(&line)
+                    {
+                        lines.push(line);
+                    }
                 }
                 Event::Effect(Effect::Sent { .. } | Effect::Trapped { .. }) => effects.push(moment.event),
                 _ if note(&event).is_some() => effects.push(moment.event),
@@ -141,6 +147,7 @@ impl Replay {
         self.frame(event, None)
     }
 
+    /// Describes the step that has an event. During playback, `film_time` adds the caption and the recent messages.
     fn frame(&mut self, event: u64, film_time: Option<Micros>) -> String {
         let event = event.min(self.events().saturating_sub(1));
         let step = self.step_ends.partition_point(|end| *end <= event);
@@ -148,9 +155,11 @@ impl Replay {
         let end = self.step_ends.get(step).copied().unwrap_or(0);
         self.recording.seek(&mut self.view, end.saturating_sub(1));
 
+        // A message stays in the picture for the film time `TRAIL` after its arrival.
         let since = film_time.map_or(self.view.at(), |time| self.film.pace.run(time.saturating_sub(TRAIL)));
-        // The second sentence of a caption explains a correct Raft, which this guest need not be.
-        let caption = film_time.and_then(|time| self.film.said(time, &self.recording, &self.view, false));
+        // Only the first sentence of a caption is used. The second explains a correct Raft, which this need not be.
+        let is_still = false;
+        let caption = film_time.and_then(|time| self.film.said(time, &self.recording, &self.view, is_still));
         let frame = json!({
             "start": start,
             "end": end,

@@ -1,4 +1,7 @@
-//! Reads and changes the text of a scenario, for the settings of the sandbox and for the experiments.
+//! Reads and changes the TOML text of a scenario, for the sandbox's dialog "Settings" and for the experiments.
+//!
+//! A *control* is a row of that dialog, such as the election timeout. It has one or more text fields, and stands for
+//! some keys of the text. A *guest* is the WebAssembly module of the nodes. The exported functions return JSON.
 //!
 //! A user's mistake is an ordinary result here, because an exception would end the worker.
 
@@ -29,7 +32,7 @@ fn built_in_hash() -> String {
     BUILT_IN_HASH.with(|hash| (**hash).clone())
 }
 
-/// Returns an engine with the built-in node, and the header of a seed for it.
+/// Returns an engine with the built-in node, and the description of a run of this scenario and seed.
 pub(crate) fn prepare(scenario: &Scenario, seed: u64) -> Result<(Rc<Browser>, Header), JsError> {
     let arena = scenario.arena.0;
     let engine = match ENGINE.take() {
@@ -42,16 +45,16 @@ pub(crate) fn prepare(scenario: &Scenario, seed: u64) -> Result<(Rc<Browser>, He
     Ok((engine, Header::by(plan, vec![built_in_hash()])))
 }
 
-/// Returns the text, the seed and the guest of a plan file. The guest is `null` for the built-in node.
+/// Returns the scenario's text, the seed and the guest of a run file. The guest is `null` unless it is the user's own.
 ///
 /// # Errors
 /// If the file is damaged.
 #[wasm_bindgen]
 pub fn plan_as_text(file: &[u8]) -> Result<String, JsError> {
     let Header { plan, guests, .. } = RunFile::read(file)?.header();
-    // The scenario itself names a broken node.
-    let is_usual = plan.scenario.guests().first().is_none_or(Option::is_none);
-    let guest = guests.into_iter().next().filter(|guest| is_usual && *guest != built_in_hash());
+    // A scenario that names a broken node needs no hash for it.
+    let has_default_guest = plan.scenario.guests().first().is_none_or(Option::is_none);
+    let guest = guests.into_iter().next().filter(|guest| has_default_guest && *guest != built_in_hash());
 
     let content = json!({
         "text": experiment::write(&plan.scenario),
@@ -116,12 +119,12 @@ pub fn change_control(
     has_built_in_node: bool,
 ) -> Result<String, JsError> {
     let control: Control = serde_json::from_value(control.into())?;
-    let new_text = match changed(text, control, &fields) {
+    let new_text = match with_control(text, control, &fields) {
         Ok(new_text) => new_text,
         Err(error) => return Ok(json!({ "error": error }).to_string()),
     };
 
-    // The user may never have seen the text. So a mistake that the control has caused belongs to its field, not to a line.
+    // The user may never have seen the text. So a mistake that the control has caused names the control, not a line.
     let read = |text: &str| experiment::read(FILE, text, has_built_in_node);
     if let (Ok(_), Err(mistake)) = (read(text), read(&new_text)) {
         let (label, _) = control.label();
@@ -131,10 +134,12 @@ pub fn change_control(
     Ok(json!({ "text": new_text }).to_string())
 }
 
-fn changed(text: &str, control: Control, fields: &[String]) -> Result<String, String> {
+/// Writes the values of a control into the text, and keeps its layout and comments.
+fn with_control(text: &str, control: Control, fields: &[String]) -> Result<String, String> {
     let invalid = || "The scenario has a mistake. Correct its text first.".to_owned();
     let mut document: DocumentMut = text.parse().map_err(|_| invalid())?;
 
+    // Each path is `key` or `table.key`.
     for (path, value) in control.write(fields, &text.parse().map_err(|_| invalid())?)? {
         let (table, key) = match path.split_once('.') {
             Some((table, key)) => (document.entry(table).or_insert(toml_edit::table()), key),

@@ -1,4 +1,7 @@
-//! Measures the seeds of an experiment, and draws them. Several workers run seeds, and one collects their results.
+//! Runs and plots the page's *experiments*, which measure a quantity, such as the length of an outage, over many seeds.
+//!
+//! Several workers run seeds with a [`Setup`], and one collects their results in a [`Study`]. A *curve* is the
+//! distribution of the quantity for one variant of the scenario, with a dot for each seed. Results travel as JSON.
 
 use crate::settings::prepare;
 use raftbox_scenario::Scenario;
@@ -31,7 +34,8 @@ impl Setup {
     /// If it is invalid.
     #[wasm_bindgen(constructor)]
     pub fn new(text: &str) -> Result<Setup, JsError> {
-        let (scenario, _) = experiment::read(FILE, text, true)?;
+        let has_built_in_node = true;
+        let (scenario, _) = experiment::read(FILE, text, has_built_in_node)?;
         Ok(Self(scenario))
     }
 
@@ -45,7 +49,7 @@ impl Setup {
     }
 }
 
-/// The measurements of all curves, each under a number that the page has chosen.
+/// The measurement of each seed in each curve. The page chooses the numbers of the curves.
 #[wasm_bindgen]
 #[derive(Default)]
 pub struct Study(BTreeMap<u32, BTreeMap<u64, Measurement>>);
@@ -74,9 +78,9 @@ impl Study {
         self.0.remove(&curve);
     }
 
-    /// Returns the plot of some curves, its dots, its answer, and a row of the table for each curve.
+    /// Returns the plot of some curves, its dots, a sentence that compares them, and a row of the table for each.
     ///
-    /// Each curve has its number, its label, and the phrase that names it in the answer.
+    /// `curves` is a list of `[number, label, phrase]`. The phrase names the curve in that sentence.
     ///
     /// # Errors
     /// If `curves` is no such list, or there is no such quantity.

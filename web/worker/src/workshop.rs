@@ -1,6 +1,9 @@
-//! Exports the library of the workshop to JavaScript.
+//! The JavaScript bindings for the *workshop*, the page on which users write a Raft node in JavaScript (a *script*).
 //!
-//! Only [`script`] executes a script, and only workers call it. The page itself calls this file and [`link`].
+//! The user begins with a *skeleton*, and completes it in *stages*, each of which has runs that the script must pass.
+//! An *invitation* is a suggested edit of one line of a script. All results are JSON.
+//!
+//! Only [`script`] executes a script, and only web workers call it. The page itself calls this file and [`link`].
 
 pub mod link;
 pub mod script;
@@ -26,7 +29,7 @@ pub fn catalog() -> String {
     catalog.to_string()
 }
 
-/// Returns the invitations whose lines a script still has.
+/// Returns the invitations that apply to a script, because it still has their lines.
 #[wasm_bindgen]
 #[must_use]
 pub fn invitations(script: &str) -> String {
@@ -41,7 +44,7 @@ pub fn apply_invitation(script: &str, id: &str) -> Option<String> {
     Some(invitation.apply(script))
 }
 
-/// The account of a failure, which a worker has sent.
+/// The *account* of a failure: the chain of events that led to it. A worker has sent it as JSON.
 #[wasm_bindgen]
 pub struct Account(pub(crate) FailureAccount);
 
@@ -52,7 +55,7 @@ impl Account {
         json!([account, account.breach]).to_string()
     }
 
-    /// Reads the field `account` of a finding.
+    /// Reads the field `account` in the JSON of a failed run.
     ///
     /// # Errors
     /// If the text is something else.

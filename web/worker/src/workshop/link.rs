@@ -1,4 +1,8 @@
-//! Reads and writes links with a script and one of its runs.
+//! Encodes and decodes links to the workshop, the page on which users write a Raft node in JavaScript (a *script*).
+//!
+//! A link has the script, the current *stage* of the exercise, and optionally one run. That run repeats exactly only
+//! with the same *interpreter*, the WebAssembly module that executes scripts. So the link also has its hash. A *plan
+//! file* is a run file without events, and the *digest* is the hash of a run's events.
 
 use crate::plan_file;
 use raftbox_scenario::plan::{Header, sha256};
@@ -56,7 +60,7 @@ impl Link {
         if WorkshopLink::is_one(text) { Ok(Some(Self(WorkshopLink::decode(text)?))) } else { Ok(None) }
     }
 
-    /// Returns its content, for a page with this interpreter. `kept` is the hash of the earlier one that it needs.
+    /// Returns its content as JSON. If it needs the interpreter of an earlier release, `kept` is the hash of that one.
     #[must_use]
     pub fn content(&self, interpreter: &[u8]) -> String {
         let choice = self.0.choose_interpreter(&sha256(interpreter));

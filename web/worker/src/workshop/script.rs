@@ -1,4 +1,8 @@
-//! Runs a script in its guest: judges its runs, shrinks a failure, and starts a replay.
+//! Runs a user's Raft node in JavaScript (a *script*) in a web worker: judges its runs, shrinks a failure, or replays.
+//!
+//! The *interpreter* is a WebAssembly module that executes scripts. With the script's text attached, it is a *guest*,
+//! a node that the simulator can run. A *stage* of the workshop is a list of runs that the script must pass, and a
+//! *finding* describes a failure. A run travels between workers as a *plan file*, a run file without events.
 
 use super::Account;
 use crate::plan_file;
@@ -22,7 +26,7 @@ extern "C" {
     fn report(this: &Progress, trials: u64);
 }
 
-/// Passes an interpreter through the gate. That is slow, so the page keeps the result for all scripts and workers.
+/// Checks an interpreter, and adds a limit on its work in one call. That is slow, so the page keeps the result.
 ///
 /// # Errors
 /// If the module is not a guest.
@@ -43,6 +47,7 @@ pub struct Run {
 }
 
 impl Run {
+    /// `identity` has the bytes with which the hash of the run starts.
     fn new(header: &Header, identity: &[u8], verdict: Option<&Verdict>) -> Self {
         let (finding, not_set_up) = match verdict {
             Some(Verdict::Failed(finding)) => (Some(finding), None),
@@ -62,7 +67,12 @@ impl Run {
             })
         });
         let plan = &header.plan;
-        let json = json!({ "about": plan.scenario.about, "seed": plan.seed.to_string(), "finding": finding, "notSetUp": not_set_up });
+        let json = json!({
+            "about": plan.scenario.about,
+            "seed": plan.seed.to_string(),
+            "finding": finding,
+            "notSetUp": not_set_up,
+        });
         Self { file: plan_file(header, identity), json: json.to_string() }
     }
 
@@ -119,7 +129,7 @@ impl Script {
         let verdict = workshop::judge(&self.engine(&header)?, &header)?;
         self.finding = if let Verdict::Failed(finding) = &verdict { Some(Finding::clone(finding)) } else { None };
 
-        // A flood or a further attempt has another plan. Any other run keeps its identity, and so its digest.
+        // Judging can find the failure in a changed plan. Any other run keeps its identity, and so its hash.
         Ok(match verdict {
             Verdict::Failed(finding) if finding.header != header => Run::of_finding(*finding),
             _ => Run::new(&header, file.identity(), Some(&verdict)),
