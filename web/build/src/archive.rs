@@ -1,4 +1,12 @@
-//! Packs files into one archive, as `raftbox::scenario::release::archive` reads it.
+//! Packs files into one archive, which `raftbox::scenario::release::archive` reads.
+//!
+//! The command embeds the page in this form. An archive is compressed as a whole with Brotli. It has one line of JSON
+//! with the name and the length of each file, and then their contents:
+//!
+//! ```text
+//! [["a.txt",2],["b/c.txt",3]]
+//! hibye
+//! ```
 
 use crate::{broken_nodes, code, kept, target};
 use anyhow::{Context as _, Result};
@@ -6,6 +14,11 @@ use brotli::enc::BrotliEncoderParams;
 use brotli::enc::backward_references::BrotliEncoderMode::{BROTLI_FORCE_SIGNED_PRIOR, BROTLI_MODE_GENERIC};
 use std::fs;
 use std::path::Path;
+
+/// The window is 16 MiB, because the similar modules of the broken nodes lie up to that far apart.
+const ARCHIVE_WINDOW_BITS: i32 = 24;
+/// Everybody who installs the command waits for the compression, and the two higher qualities take many times as long.
+const SITE_QUALITY: i32 = 9;
 
 /// Compresses bytes with Brotli. The window has 2^`window` bytes.
 ///
@@ -21,7 +34,7 @@ pub fn brotli(bytes: &[u8], quality: i32, window: i32) -> Result<Vec<u8>> {
     Ok(packed)
 }
 
-/// Compresses files together, with a quality from 0 to 11.
+/// Returns the archive of some files, each a name and a content. `quality` is from 0 to 11.
 ///
 /// # Errors
 /// If that fails.
@@ -29,26 +42,31 @@ pub fn of(files: &[(String, Vec<u8>)], quality: i32) -> Result<Vec<u8>> {
     let index: Vec<(&str, usize)> = files.iter().map(|(name, bytes)| (name.as_str(), bytes.len())).collect();
     let mut bytes = serde_json::to_vec(&index)?;
     bytes.push(b'\n');
-    files.iter().for_each(|(_, file)| bytes.extend_from_slice(file));
-    // Guests are alike, and lie up to 16 MiB apart.
-    brotli(&bytes, quality, 24)
+    for (_, content) in files {
+        bytes.extend_from_slice(content);
+    }
+    brotli(&bytes, quality, ARCHIVE_WINDOW_BITS)
 }
 
-/// Writes the code of the page and all broken nodes into one archive. Each broken node has a text with its description.
+/// Writes an archive with the page's code and all *broken nodes*, the Raft nodes with a deliberate bug.
 ///
 /// # Errors
 /// If something does not build, or the file cannot be written.
 pub fn pack(file: &Path) -> Result<()> {
+    // Build the page in a temporary folder, which is removed even after an error.
     let folder = target().join(format!("site-{}", std::process::id()));
     let mut files = Vec::new();
-    let gathered = code(&folder).and_then(|()| gather(&folder, "", &mut files));
+    let result = code(&folder).and_then(|()| gather(&folder, "", &mut files));
     drop(fs::remove_dir_all(&folder));
-    gathered?;
-    for (name, (about, module)) in broken_nodes(None)? {
-        files.extend([(format!("guests/{name}.txt"), about.into_bytes()), (format!("guests/{name}.wasm"), module)]);
+    result?;
+
+    for (name, (description, module)) in broken_nodes(None)? {
+        files.push((format!("guests/{name}.txt"), description.into_bytes()));
+        files.push((format!("guests/{name}.wasm"), module));
     }
-    // Everybody who installs the command waits for this, and the two highest qualities take many times as long.
-    let compress = |folder: &Path| Ok(fs::write(folder.join("site.br"), of(&files, 9)?)?);
+
+    // `kept` caches the archive until the files or this code change.
+    let compress = |folder: &Path| Ok(fs::write(folder.join("site.br"), of(&files, SITE_QUALITY)?)?);
     let packed = kept("packed", &(&files, include_str!("archive.rs")), compress)?.join("site.br");
     fs::write(file, fs::read(packed)?).with_context(|| format!("{} cannot be written", file.display()))
 }

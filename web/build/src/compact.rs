@@ -1,22 +1,39 @@
 //! Removes the text that a browser does not need from scripts and style sheets.
 
-/// A script or a style sheet without the lines that are comments alone. Outside of templates, indentation, empty lines and
-/// casts go too.
+/// Removes the lines of a script or a style sheet that hold only a comment.
+///
+/// It also removes indentation, empty lines and JSDoc casts, except inside a JavaScript template literal.
 pub(crate) fn without_comments(script: &str) -> String {
-    let mut bare = String::new();
-    let (mut is_comment, mut is_template) = (false, false);
+    let mut compact = String::new();
+    let mut in_block_comment = false;
+    let mut in_template = false;
+
     for line in script.lines() {
         let text = line.trim();
-        is_comment |= text.starts_with("/*");
-        let is_spacing = text.is_empty() && !is_template;
-        if !is_comment && !is_spacing && !text.starts_with("//") {
-            bare += &if is_template { line.to_owned() } else { without_casts(line.trim_start()) };
-            bare.push('\n');
-            is_template ^= line.matches('`').count() % 2 == 1;
+        if text.starts_with("/*") {
+            in_block_comment = true;
         }
-        is_comment &= !text.ends_with("*/");
+
+        let is_spacing = text.is_empty() && !in_template;
+        if !in_block_comment && !is_spacing && !text.starts_with("//") {
+            if in_template {
+                compact += line;
+            } else {
+                compact += &without_casts(line.trim_start());
+            }
+            compact.push('\n');
+
+            // An odd number of backticks opens or closes a template.
+            if line.matches('`').count() % 2 == 1 {
+                in_template = !in_template;
+            }
+        }
+
+        if text.ends_with("*/") {
+            in_block_comment = false;
+        }
     }
-    bare
+    compact
 }
 
 /// Removes each comment such as `/** @type {number} */ ` from a line.

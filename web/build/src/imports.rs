@@ -1,30 +1,38 @@
-//! Replaces the names of imports with numbers. wasm-bindgen appends a random hash to each name, which does not compress.
+//! Replaces the names of a WebAssembly module's imports with numbers, so that the page downloads faster.
+//!
+//! wasm-bindgen appends a hash to each name, and hashes do not compress. A new name has the same length as the old one,
+//! so nothing moves in the module:
+//!
+//! ```text
+//! __wbg_get_0123456789abcdef   becomes   _________________________7   if it is import number 7
+//! ```
 
 use anyhow::{Context as _, Result};
 use wasmparser::{Parser, Payload};
 
-/// Returns a module and its script with numbered imports. Each name keeps its length, so nothing moves in the module.
+/// Returns a module and its JavaScript with the new names.
 ///
 /// # Errors
-/// If these bytes are no module.
+/// If `module` is not valid WebAssembly.
 pub(crate) fn shortened(module: &[u8], mut script: String) -> Result<(Vec<u8>, String)> {
-    let mut written = module.to_vec();
+    let mut renamed = module.to_vec();
     for payload in Parser::new(0).parse_all(module) {
         let Payload::ImportSection(section) = payload? else { continue };
-        let bytes = &mut written[section.range()];
+        let section_bytes = &mut renamed[section.range()];
+
         for (number, import) in section.into_imports().enumerate() {
             let name = import?.name;
             if !has_hash(name) {
                 continue;
             }
-            let short = format!("{number:_>0$}", name.len());
-            let start = bytes.windows(name.len()).position(|window| window == name.as_bytes());
+            let new_name = format!("{number:_>width$}", width = name.len());
+            let start = section_bytes.windows(name.len()).position(|window| window == name.as_bytes());
             let start = start.with_context(|| format!("the import {name} is not in its section"))?;
-            bytes[start..][..name.len()].copy_from_slice(short.as_bytes());
-            script = script.replace(name, &short);
+            section_bytes[start..][..name.len()].copy_from_slice(new_name.as_bytes());
+            script = script.replace(name, &new_name);
         }
     }
-    Ok((written, script))
+    Ok((renamed, script))
 }
 
 fn has_hash(name: &str) -> bool {

@@ -1,20 +1,20 @@
-//! Builds the code of the page: its modules, the JavaScript that goes with them, the static files, and the manual.
+//! Builds the code of the page: its WebAssembly modules with their JavaScript, the static files, and the manual.
 //!
-//! Crates and the cargo at hand do all the work, and no tool is downloaded. This crate does not use the library `raftbox`, so
+//! It needs only cargo and crates, and downloads no tool. It does not use the library `raftbox`, so
 //! `cargo install --features full` need not compile that a second time. The command adds the page's data itself.
 //!
 //! | file | purpose |
 //! |---|---|
-//! | [`archive`] | the page and the broken nodes as one file, for the command |
-//! | `compact` | scripts and style sheets without their comments |
-//! | `header` | the header of all pages |
-//! | `imports` | shorter names for a module's imports |
-//! | [`kept`] | the results of slow steps |
-//! | `manual` | the Markdown files of the repository as pages, with the index of their search |
-//! | `order` | a module that packs well |
-//! | [`script`] | the interpreter of scripts |
+//! | [`archive`] | packs the page and the deliberately broken Raft nodes into one file, for the command |
+//! | `compact` | removes the comments of scripts and style sheets |
+//! | `header` | inserts the header of all pages |
+//! | `imports` | renames a module's imports, so that it compresses better |
+//! | [`kept`] | caches the results of slow steps |
+//! | `manual` | converts the repository's Markdown files to pages, with a search index |
+//! | `order` | sorts a module's functions, so that it compresses better |
+//! | [`script`] | adds the interpreter for Raft nodes in JavaScript |
 //!
-//! Left out: `wasm-opt`. It takes an eighth off the module, but the result compresses worse, so more bytes are sent.
+//! `wasm-opt` is not used. It takes an eighth off the module, but the result compresses worse, so more bytes are sent.
 
 pub mod archive;
 mod compact;
@@ -35,7 +35,7 @@ use wasm_bindgen_cli_support::Bindgen;
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
-/// The modules: the package that each is built from, and the name of its files. The first is the page itself.
+/// The modules: the package that each is built from, and the name by which the scripts load it. The first is the page.
 const MODULES: [(&str, &str); 4] = [
     ("raftbox-web", "raftbox"),
     ("raftbox-web-analysis", "gate"),
@@ -43,19 +43,20 @@ const MODULES: [(&str, &str); 4] = [
     ("raftbox-web-worker", "worker"),
 ];
 
-/// The code that [`bind`] runs. The version of wasm-bindgen is in the modules.
+/// The code that [`bind`] runs, as part of its cache key. The modules contain the version of wasm-bindgen.
 const SOURCES: [&str; 3] = [include_str!("lib.rs"), include_str!("imports.rs"), include_str!("order.rs")];
 
-/// The flags of the compiler. They name no folder, so all checkouts with one target folder share the crates of others.
+/// The flags of the compiler. They name no folder, so checkouts with one target folder share their dependencies.
 const FLAGS: [&str; 2] = [
-    // Leptos then compiles each component once, and not once for each place where it stands.
+    // Leptos then compiles each component once, and not once for each use.
     "--cfg=erase_components",
     // `engine.js` puts the stack pointer back when a trap unwinds an import.
     "-Clink-arg=--export=__stack_pointer",
 ];
 
-/// The checkout that contains the current folder, or else the one that this was built in. Checkouts that share a target folder
-/// also share this program.
+/// Returns the checkout that contains the current folder, or else the one that this program was built in.
+///
+/// The two can differ, because checkouts that share a target folder also share this program.
 #[must_use]
 pub fn workspace() -> PathBuf {
     let current = env::current_dir().unwrap_or_default();
@@ -75,10 +76,12 @@ pub fn target() -> PathBuf {
 /// # Errors
 /// If a module does not build, or a file cannot be written.
 pub fn code(folder: &Path) -> Result<()> {
-    let modules = modules()?;
+    let modules = compile_modules()?;
     let paths = MODULES.map(|(package, _)| modules.join(file_name(package)));
-    let [page, gate, explain, worker] =
+    let [page, analysis, intro, worker] =
         paths.map(|path| fs::read(&path).with_context(|| format!("{} cannot be read", path.display())));
+
+    // The page must contain the same built-in Raft node (the guest) as the command.
     let page = page?;
     let guest = raftbox_guest_bytes::BYTES;
     ensure!(
@@ -86,8 +89,10 @@ pub fn code(folder: &Path) -> Result<()> {
         "the page's guest is another than the command's, so that their runs would differ; remove the target folder, and \
          build both again"
     );
-    let input = ([page, gate?, explain?, worker?], SOURCES);
-    copy(&kept("bound", &input, |folder| bind(&modules, folder))?, folder)?;
+
+    let cache_key = ([page, analysis?, intro?, worker?], SOURCES);
+    let bound = kept("bound", &cache_key, |folder| bind(&modules, folder))?;
+    copy(&bound, folder)?;
     copy(&workspace().join("web").join("static"), folder)?;
     copy(&workspace().join("web").join("pictures"), &folder.join("pictures"))?;
     header::insert_into_pages(folder)?;
@@ -95,7 +100,7 @@ pub fn code(folder: &Path) -> Result<()> {
     manual::write(&workspace(), folder)
 }
 
-/// Writes the modules, made small, and their JavaScript into a folder.
+/// Runs wasm-bindgen on each module, and prepares its output for compression.
 fn bind(modules: &Path, folder: &Path) -> Result<()> {
     for (package, name) in MODULES {
         Bindgen::new()
@@ -107,10 +112,13 @@ fn bind(modules: &Path, folder: &Path) -> Result<()> {
             .out_name(name)
             .generate(folder)
             .with_context(|| format!("wasm-bindgen cannot make the JavaScript of {package}"))?;
-        let [module, script] = ["_bg.wasm", ".js"].map(|end| folder.join([name, end].concat()));
-        let (bytes, text) = imports::shortened(&order::ordered(&fs::read(&module)?)?, fs::read_to_string(&script)?)?;
-        fs::write(module, bytes)?;
-        fs::write(script, text)?;
+
+        let module_path = folder.join(format!("{name}_bg.wasm"));
+        let script_path = folder.join(format!("{name}.js"));
+        let module = order::ordered(&fs::read(&module_path)?)?;
+        let (module, script) = imports::shortened(&module, fs::read_to_string(&script_path)?)?;
+        fs::write(module_path, module)?;
+        fs::write(script_path, script)?;
     }
     Ok(())
 }
@@ -122,21 +130,26 @@ fn bind(modules: &Path, folder: &Path) -> Result<()> {
 pub fn broken_nodes(names: Option<&[&str]>) -> Result<BTreeMap<String, (String, Vec<u8>)>> {
     let all = raftbox_mutants::all(&workspace()).map_err(Error::msg)?;
     let mut built = raftbox_mutants::build(&workspace(), &all, names).map_err(Error::msg)?;
-    let described =
-        all.into_iter().filter_map(|node| Some((node.name.clone(), (node.about, built.remove(&node.name)?))));
-    Ok(described.collect())
+
+    let mut described = BTreeMap::new();
+    for node in all {
+        if let Some(module) = built.remove(&node.name) {
+            described.insert(node.name, (node.about, module));
+        }
+    }
+    Ok(described)
 }
 
-/// The file that cargo makes of a package.
+/// Returns the name of the file that cargo builds from a package.
 fn file_name(package: &str) -> String {
     format!("{}.wasm", package.replace('-', "_"))
 }
 
 /// Builds the modules, and returns the folder that they are in.
-fn modules() -> Result<PathBuf> {
+fn compile_modules() -> Result<PathBuf> {
     let workspace = workspace();
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    // One folder for all profiles of the outer build, and another than its own, which is locked while tests are built.
+    // The outer build locks its folder while it builds tests. So use another one, which all of its profiles share.
     let outer_target = std::path::absolute(target())?;
     let target = outer_target.join("web");
     let status = nested_cargo(&cargo)
@@ -153,14 +166,14 @@ fn modules() -> Result<PathBuf> {
     Ok(target.join(TARGET).join("web"))
 }
 
-/// Copies what a folder holds, and all below it. Scripts and style sheets lose their comments.
+/// Copies a folder recursively. Scripts and style sheets lose their comments.
 fn copy(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from).with_context(|| format!("{} cannot be read", from.display()))? {
         let entry = entry?;
         let target = to.join(entry.file_name());
         if entry.file_name().to_string_lossy().ends_with(".d.ts") {
-            // Types are for whoever changes the scripts.
+            // A browser needs no type declarations.
             continue;
         }
         if entry.file_type()?.is_dir() {

@@ -1,4 +1,6 @@
-//! `raftbox-pack FILE` writes the archive that the feature `full` puts into the command. The build of `raftbox-site` runs it.
+//! `raftbox-pack FILE` builds the page, and writes it as one archive.
+//!
+//! The build script of `raftbox-site` runs it, and the feature `full` embeds the archive in the command.
 
 use anyhow::{Context as _, Result};
 use std::path::Path;

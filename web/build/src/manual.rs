@@ -1,4 +1,4 @@
-//! The manual on the site: a page for each Markdown *document* of the repository, a list of them, and the index of the search.
+//! Writes the manual of the site: a page for each Markdown *document* of the repository, a list, and a search index.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -7,8 +7,8 @@
 //! | `markdown` | one document as HTML |
 //! | `search` | the passages of a document that the search can find |
 //!
-//! `manual.html` is the frame of each page. The address of the repository is unknown here, so the pages only mark the places
-//! that need it. `host/src/site/repository.rs` fills them in.
+//! `manual.html` is the frame of each page. The address of the repository is unknown here, so the pages only mark the
+//! places that need it. `host/src/site/repository.rs` fills them in.
 
 mod catalog;
 mod links;
@@ -26,7 +26,7 @@ use std::path::Path;
 /// The address of the list of all pages.
 const LIST_ADDRESS: &str = "manual/index.html";
 
-/// The addresses that two documents had in earlier releases. They get copies, because a static redirect would lose the anchor.
+/// Two documents had these addresses in earlier releases. They get copies, because a redirect would lose the anchor.
 const EARLIER_ADDRESSES: [(&str, &str); 2] =
     [("host/scenarios/README.md", "guide.html"), ("docs/install.md", "install.html")];
 

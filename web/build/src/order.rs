@@ -1,15 +1,18 @@
-//! Puts functions that look alike next to each other, so that a module is packed smaller.
+//! Sorts the functions of a WebAssembly module, and merges equal ones, so that the module compresses better.
 //!
-//! gzip finds again what it has seen in the last 32 KiB. A generic function is compiled once for each type it is used
-//! with, into bodies that differ in a few bytes; a linker lays them wherever, and most of them too far apart to be found.
-//! Here the functions of a module are sorted by the name that they have without their types, and then by their bodies. That
-//! takes about an eighth off the page, and nothing of what it does.
+//! gzip finds repetitions only within 32 KiB. A generic function is compiled once for each type, into bodies that
+//! differ in a few bytes, but the linker scatters them. So this file sorts the functions by their *family*, the name
+//! without types, and then by their bodies. That takes about an eighth off the compressed page.
 //!
-//! | what | where |
-//! |---|---|
-//! | the new place of each function | [`places`] |
-//! | the module with every use of a function renumbered | [`Ordering`], by wasm-encoder's reencoder |
-//! | functions that do the same, of which one stays | [`originals`] |
+//! ```text
+//! before                   after
+//! 0  push<u64>             0  pop<u8>, which pop<i8> now shares, because their code is equal
+//! 1  pop<u8>               1  push<u8>
+//! 2  push<u8>              2  push<u64>
+//! 3  pop<i8>
+//! ```
+//!
+//! Imported functions have the lowest indices, and keep them. The module's *own* functions count from 0 in this file.
 
 use anyhow::{Context as _, Result};
 use std::collections::BTreeMap;
@@ -20,21 +23,22 @@ use wasmparser::{
     Payload,
 };
 
-/// A module with its functions in the order in which they pack best, and without names.
+/// Returns the module with its functions sorted and merged, and without its names.
 ///
 /// # Errors
-/// If these bytes are no module.
+/// If `module` is not valid WebAssembly.
 pub(crate) fn ordered(module: &[u8]) -> Result<Vec<u8>> {
-    let mut ordering = places(module).context("the module's functions cannot be read")?;
+    let mut ordering = choose_order(module).context("the module's functions cannot be read")?;
     let mut written = Module::new();
     ordering.parse_core_module(&mut written, Parser::new(0), module).context("the module cannot be written anew")?;
     Ok(written.finish())
 }
 
-/// Where each function goes.
-fn places(module: &[u8]) -> Result<Ordering> {
-    let (mut imported, mut bodies, mut names) = (0, Vec::new(), BTreeMap::new());
+fn choose_order(module: &[u8]) -> Result<Ordering> {
+    let mut imported = 0;
     let mut types = Vec::new();
+    let mut bodies = Vec::new();
+    let mut families = BTreeMap::new();
     for payload in Parser::new(0).parse_all(module) {
         match payload? {
             Payload::FunctionSection(section) => types = section.into_iter().collect::<Result<_, _>>()?,
@@ -44,55 +48,67 @@ fn places(module: &[u8]) -> Result<Ordering> {
                 }
             }
             Payload::CodeSectionEntry(body) => bodies.push(Body::read(module, &body, imported)?),
-            Payload::CustomSection(section) => families(&section, &mut names)?,
+            Payload::CustomSection(section) => read_families(&section, &mut families)?,
             _ => {}
         }
     }
-    let originals = originals(&types, &bodies);
+
+    // Keep one of each set of equal functions, and sort those.
+    let originals = find_originals(&types, &bodies);
     let mut order: Vec<usize> = (0..bodies.len()).filter(|old| originals[*old] == *old).collect();
-    order.sort_by_key(|&old| (names.get(&(imported + u32::try_from(old).unwrap_or(u32::MAX))), &bodies[old]));
-    let mut place = vec![0; bodies.len()];
+    order.sort_by_key(|&old| (families.get(&(imported + u32::try_from(old).unwrap_or(u32::MAX))), &bodies[old]));
+
+    // A duplicate gets the new index of its original.
+    let mut index_of_original = vec![0; bodies.len()];
     for (new, old) in order.iter().enumerate() {
-        place[*old] = imported + u32::try_from(new)?;
+        index_of_original[*old] = imported + u32::try_from(new)?;
     }
-    Ok(Ordering { imported, order, place: originals.iter().map(|original| place[*original]).collect() })
+    let new_indices = originals.iter().map(|original| index_of_original[*original]).collect();
+    Ok(Ordering { imported, order, new_indices })
 }
 
-/// The code of a function: the bytes between its calls of the module's own functions, and these functions.
+/// The code of a function, split at its calls of own functions, whose indices will change.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Body<'a> {
+    /// The bytes before, between and after those calls.
     parts: Vec<&'a [u8]>,
-    calls: Vec<usize>,
+    callees: Vec<usize>,
 }
 
 impl<'a> Body<'a> {
     fn read(module: &'a [u8], body: &FunctionBody<'_>, imported: u32) -> Result<Self> {
-        let (mut parts, mut calls) = (Vec::new(), Vec::new());
-        let (mut start, mut operators) = (body.range().start, body.get_operators_reader()?);
+        let mut parts = Vec::new();
+        let mut callees = Vec::new();
+        let mut part_start = body.range().start;
+
+        let mut operators = body.get_operators_reader()?;
         while !operators.eof() {
-            if let (Operator::Call { function_index }, at) = operators.read_with_offset()?
-                && let Some(own) = function_index.checked_sub(imported)
+            if let (Operator::Call { function_index }, offset) = operators.read_with_offset()?
+                && let Some(callee) = function_index.checked_sub(imported)
             {
-                parts.push(&module[start..at]);
-                calls.push(own as usize);
-                start = operators.original_position();
+                parts.push(&module[part_start..offset]);
+                callees.push(callee as usize);
+                part_start = operators.original_position();
             }
         }
-        parts.push(&module[start..body.range().end]);
-        Ok(Self { parts, calls })
+        parts.push(&module[part_start..body.range().end]);
+        Ok(Self { parts, callees })
     }
 }
 
-/// Returns for each function the first one that has the same type and code, and calls the same originals.
-fn originals(types: &[u32], bodies: &[Body<'_>]) -> Vec<usize> {
+/// Returns the *original* of each function: the first one with the same type and code that calls the same originals.
+///
+/// Merging two functions can make their callers equal. So this repeats until nothing changes.
+fn find_originals(types: &[u32], bodies: &[Body<'_>]) -> Vec<usize> {
     let mut originals: Vec<usize> = (0..bodies.len()).collect();
     loop {
-        let mut firsts = BTreeMap::new();
-        let first = |(place, (kind, Body { calls, .. })): (usize, (&u32, &Body<'_>))| {
-            let calls: Vec<usize> = calls.iter().map(|call| originals[*call]).collect();
-            *firsts.entry((*kind, calls, &bodies[place].parts)).or_insert(place)
-        };
-        let next: Vec<usize> = types.iter().zip(bodies).enumerate().map(first).collect();
+        let mut first_by_content = BTreeMap::new();
+        let mut next = Vec::new();
+        for (index, (type_index, body)) in types.iter().zip(bodies).enumerate() {
+            let callees: Vec<usize> = body.callees.iter().map(|callee| originals[*callee]).collect();
+            next.push(*first_by_content.entry((*type_index, callees, &body.parts)).or_insert(index));
+        }
+
         if next == originals {
             return originals;
         }
@@ -100,8 +116,8 @@ fn originals(types: &[u32], bodies: &[Body<'_>]) -> Vec<usize> {
     }
 }
 
-/// The family of each function that a section of names names.
-fn families(section: &CustomSectionReader<'_>, families: &mut BTreeMap<u32, String>) -> Result<()> {
+/// Adds the family of each function, by its index, if this is the section with the names.
+fn read_families(section: &CustomSectionReader<'_>, families: &mut BTreeMap<u32, String>) -> Result<()> {
     let KnownCustom::Name(subsections) = section.as_known() else { return Ok(()) };
     for subsection in subsections {
         let Name::Function(functions) = subsection? else { continue };
@@ -113,45 +129,51 @@ fn families(section: &CustomSectionReader<'_>, families: &mut BTreeMap<u32, Stri
     Ok(())
 }
 
-/// A function's name without what is between angle brackets, and without the hash at its end: what all functions have in
-/// common that come of one generic function.
+/// Removes the types and the hash from a name: `Vec<T,A>::push::h0123456789abcdef` becomes `Vec::push`.
 fn family(name: &str) -> String {
-    let (mut depth, mut last) = (0_u32, ' ');
+    const HASH_LENGTH: usize = "::h0123456789abcdef".len();
+
     let mut family = String::new();
+    let mut depth = 0_u32;
+    let mut previous = ' ';
     for letter in name.chars() {
         match letter {
             '<' => depth += 1,
             // The arrow of a function's type closes nothing.
-            '>' if last != '-' => depth = depth.saturating_sub(1),
+            '>' if previous != '-' => depth = depth.saturating_sub(1),
             _ if depth == 0 => family.push(letter),
             _ => {}
         }
-        last = letter;
+        previous = letter;
     }
-    let hash = family.rfind("::h").filter(|at| family.len() - at == 19);
-    family.truncate(hash.unwrap_or(family.len()));
+
+    if let Some(hash_start) = family.rfind("::h")
+        && family.len() - hash_start == HASH_LENGTH
+    {
+        family.truncate(hash_start);
+    }
     family
 }
 
-/// Writes a module with its functions in another order.
+/// The new order. As a [`Reencode`], it copies a module, and replaces each index of a function.
 struct Ordering {
-    /// How many functions are imported. They come first, and stay.
+    /// The number of imported functions.
     imported: u32,
-    /// Which of the module's own functions comes first, second, and so on.
+    /// The own functions that stay, in their new order.
     order: Vec<usize>,
-    /// The new number of each.
-    place: Vec<u32>,
+    /// The index in the new module for each own function.
+    new_indices: Vec<u32>,
 }
 
 impl Reencode for Ordering {
     type Error = std::convert::Infallible;
 
     fn function_index(&mut self, function: u32) -> Result<u32, Error<Self::Error>> {
-        let own = function.checked_sub(self.imported).and_then(|own| self.place.get(own as usize));
-        Ok(own.copied().unwrap_or(function))
+        let new_index = function.checked_sub(self.imported).and_then(|own| self.new_indices.get(own as usize));
+        Ok(new_index.copied().unwrap_or(function))
     }
 
-    /// An alignment is only a hint, and equal ones pack better. The page has no atomic instructions, which would need theirs.
+    /// An alignment is only a hint, and equal ones compress better. Atomics would need theirs, but the page has none.
     fn mem_arg(&mut self, access: wasmparser::MemArg) -> Result<MemArg, Error<Self::Error>> {
         Ok(MemArg { align: 0, ..utils::mem_arg(self, access)? })
     }
@@ -190,10 +212,13 @@ impl Reencode for Ordering {
 mod tests {
     use super::*;
 
-    /// What the functions of a module return, each being one constant, and which of them are exported, started from a table
-    /// and called.
+    /// Returns the first instruction of each function, the exports, and the indices in the table.
+    ///
+    /// An instruction is its constant, or the negated index that it calls.
     fn read(module: &[u8]) -> (Vec<i32>, Vec<(String, u32)>, Vec<u32>) {
-        let (mut constants, mut exports, mut elements) = (Vec::new(), Vec::new(), Vec::new());
+        let mut constants = Vec::new();
+        let mut exports = Vec::new();
+        let mut elements = Vec::new();
         wasmparser::validate(module).unwrap();
         for payload in Parser::new(0).parse_all(module) {
             match payload.unwrap() {
@@ -222,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn what_looks_alike_lies_together_and_everything_finds_it() {
+    fn similar_functions_become_neighbours_and_all_indices_follow() {
         let module = r#"(module
             (import "a" "b" (func (result i32)))
             (table funcref (elem $"push<u64>::h0123456789abcdef" $"pop<u8>"))
@@ -258,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_module_is_told() {
+    fn invalid_bytes_are_an_error() {
         assert!(ordered(b"no module").is_err());
     }
 }

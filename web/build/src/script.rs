@@ -1,4 +1,7 @@
-//! Writes the page's folder `script`: the interpreter of scripts, a complete Raft, and the type declarations.
+//! Writes the files for the workshop, the page on which users write a Raft node in JavaScript (a *script*).
+//!
+//! The folder `script` gets a complete example, its type declarations, and the *interpreter*: a WebAssembly module
+//! around QuickJS that runs a script as a node.
 
 use crate::target;
 use anyhow::Result;

@@ -1,6 +1,6 @@
-//! Compressed copies of files, which lie beside them: a server can send these as they are.
+//! Writes compressed copies beside the files of the built page, which a web server can send as they are.
 //!
-//! To compress as far as that goes takes a minute, so copies are kept in the target folder by the hash of what they hold.
+//! The best compression takes a minute, so the copies are cached in the target folder by the hash of their content.
 
 use crate::{FileSize, Result};
 use raftbox::scenario::release::gzip;
@@ -8,36 +8,46 @@ use raftbox_web_build::{archive, kept};
 use std::fs;
 use std::path::Path;
 
-/// What is text, or packs like text.
-const PACKS: [&str; 6] = ["html", "css", "js", "json", "svg", "wasm"];
-/// A smaller file gains too little.
-const SMALL: usize = 500;
+const COMPRESSIBLE_EXTENSIONS: [&str; 6] = ["html", "css", "js", "json", "svg", "wasm"];
+/// A file of at most this number of bytes gains too little.
+const SMALL_FILE_BYTES: usize = 500;
+const BROTLI_QUALITY: i32 = 11;
+const BROTLI_WINDOW_BITS: i32 = 22;
 
-/// Writes `FILE.br` and `FILE.gz` beside each file below a folder that gets smaller by it, and measures all.
+/// Writes `FILE.br` and `FILE.gz` beside each suitable file below a folder. Returns the sizes of all files.
 ///
 /// # Errors
 /// If a file cannot be read or written.
 pub(crate) fn write_compressed_copies(folder: &Path) -> Result<Vec<FileSize>> {
-    let (mut contents, mut files) = (Vec::new(), Vec::new());
-    archive::gather(folder, "", &mut contents)?;
-    for (path, content) in contents {
-        let packs = path.rsplit_once('.').is_some_and(|(_, end)| PACKS.contains(&end)) && content.len() > SMALL;
-        // Broken nodes are many, and few people load one.
-        let sent =
-            if packs && !path.starts_with("guests/") { copies(&folder.join(&path), &content)? } else { content.len() };
-        files.push(FileSize { path, bytes: content.len() as u64, sent: sent as u64 });
+    let mut files = Vec::new();
+    archive::gather(folder, "", &mut files)?;
+
+    let mut sizes = Vec::new();
+    for (path, content) in files {
+        let sent = if is_worth_compressing(&path, &content) {
+            write_copies(&folder.join(&path), &content)?
+        } else {
+            content.len() as u64
+        };
+        sizes.push(FileSize { path, bytes: content.len() as u64, sent });
     }
-    Ok(files)
+    Ok(sizes)
 }
 
-/// Writes both copies, and returns the size of the smaller one.
-fn copies(file: &Path, content: &[u8]) -> Result<usize> {
-    let folder = kept("compressed", &content, |folder| {
-        fs::write(folder.join("br"), archive::brotli(content, 11, 22)?)?;
+fn is_worth_compressing(path: &str, content: &[u8]) -> bool {
+    let is_compressible =
+        path.rsplit_once('.').is_some_and(|(_, extension)| COMPRESSIBLE_EXTENSIONS.contains(&extension));
+    // This folder has the many deliberately broken Raft nodes, and few users load one.
+    is_compressible && content.len() > SMALL_FILE_BYTES && !path.starts_with("guests/")
+}
+
+/// Writes both copies, and returns the size of the one with Brotli.
+fn write_copies(file: &Path, content: &[u8]) -> Result<u64> {
+    let cache = kept("compressed", &content, |folder| {
+        fs::write(folder.join("br"), archive::brotli(content, BROTLI_QUALITY, BROTLI_WINDOW_BITS)?)?;
         Ok(fs::write(folder.join("gz"), gzip::pack(content))?)
     })?;
-    let [brotli, gzip] = ["br", "gz"].map(|end| folder.join(end));
-    let sent = fs::copy(brotli, format!("{}.br", file.display()))?;
-    fs::copy(gzip, format!("{}.gz", file.display()))?;
-    Ok(usize::try_from(sent)?)
+    let brotli_size = fs::copy(cache.join("br"), format!("{}.br", file.display()))?;
+    fs::copy(cache.join("gz"), format!("{}.gz", file.display()))?;
+    Ok(brotli_size)
 }

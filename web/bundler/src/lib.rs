@@ -5,7 +5,7 @@
 //!
 //! 1. The code of the page and its manual, which the crate `raftbox-web-build` compiles.
 //! 2. Its scenarios, and their *broken nodes*: Raft nodes with a deliberate bug. The crate `raftbox` writes these.
-//! 3. The steps (*beats*) of each lesson with their figures, and the first curves of each experiment. Both come from runs.
+//! 3. The steps (*beats*) of each lesson with their figures, and the first curves of each experiment. Both need runs.
 //! 4. Compressed copies of the files.
 //!
 //! The command `raftbox` can also serve the page itself, and needs only the first two: see [`build_for_command`].
@@ -119,7 +119,7 @@ pub fn build(dist: &Path) -> Result<Vec<FileSize>> {
 
 /// Builds only the files that the command needs, for `cargo web --quick`. If `dist` has a page by then, that one stays.
 ///
-/// The command runs a lesson or an experiment when somebody opens it, and needs no compressed copies to serve this machine.
+/// The command runs a lesson or an experiment on demand, and needs no compressed copies to serve this machine.
 ///
 /// # Errors
 /// As for [`build`], and if `dist` has files but no page.

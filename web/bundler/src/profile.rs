@@ -1,7 +1,11 @@
-//! Builds the command with a profile: a first build counts what runs often, and the compiler optimises the second one for that.
+//! Builds the command `raftbox` with profile-guided optimisation (PGO), for `cargo dist`.
 //!
-//! Only the crates of the host get the profile. So cargo calls this program in place of the compiler, and it adds the flags for
-//! these crates. The crates of others are built once.
+//! 1. Build it with `-Cprofile-generate`, which adds counters.
+//! 2. Run it on a few scenarios, and merge their counts with `llvm-profdata`.
+//! 3. Build it again with `-Cprofile-use`.
+//!
+//! Only some of our crates get these flags, so that all others are built once. For that, cargo runs this program as a
+//! wrapper of rustc, and it adds the flag for those crates.
 
 use crate::release::cargo;
 use anyhow::{Context as _, Result, ensure};
@@ -10,10 +14,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
-/// The variable with the flag to add.
-const FLAG: &str = "RAFTBOX_PROFILE_FLAG";
-/// The name of the command.
-const COMMAND: &str = "raftbox";
+/// The environment variable with the flag that the wrapper adds.
+const FLAG_VARIABLE: &str = "RAFTBOX_PROFILE_FLAG";
 /// The packages that are built with a profile.
 const PACKAGES: [&str; 9] = [
     "raftbox-event",
@@ -26,84 +28,95 @@ const PACKAGES: [&str; 9] = [
     "raftbox-tools",
     "raftbox",
 ];
-/// The settings that optimise across all crates, so that the calls between wasmtime and the host are inlined. It takes minutes.
+/// Optimises across all crates, so that the calls between wasmtime and the host are inlined. That takes minutes.
 const WHOLE_PROGRAM: [&str; 2] = ["--config=profile.release.lto=\"fat\"", "--config=profile.release.panic=\"abort\""];
-/// The runs that are counted: random faults, steady work, and large snapshots on slow links.
-const RUNS: [&[&str]; 4] = [
+/// The arguments of the runs for the profile: random faults, steady work, and large snapshots on slow links.
+const TRAINING_RUNS: [&[&str]; 4] = [
     &["hunt", "chaos", "--seeds", "0..6", "--jobs", "1"],
     &["hunt", "slow-links", "--seeds", "0..2", "--jobs", "1"],
     &["run", "calm", "--seed", "1"],
     &["run", "chaos", "--seed", "7"],
 ];
 
-/// Runs the compiler if cargo has called this program in place of it.
+/// Runs rustc, if cargo has called this program as its wrapper. `args` begins with the path of rustc.
 #[must_use]
-pub fn compiles(args: &[OsString]) -> Option<std::io::Result<ExitStatus>> {
-    let flag = std::env::var_os(FLAG)?;
+pub fn run_as_rustc_wrapper(args: &[OsString]) -> Option<std::io::Result<ExitStatus>> {
+    let flag = std::env::var_os(FLAG_VARIABLE)?;
     let (rustc, args) = args.split_first()?;
-    let is_meant =
-        std::env::var_os("CARGO_PKG_NAME").is_some_and(|name| PACKAGES.iter().any(|package| name == *package));
-    Some(Command::new(rustc).args(args).args(is_meant.then_some(flag)).status())
+
+    let mut command = Command::new(rustc);
+    command.args(args);
+    if std::env::var_os("CARGO_PKG_NAME").is_some_and(|name| PACKAGES.iter().any(|package| name == *package)) {
+        command.arg(flag);
+    }
+    Some(command.status())
 }
 
-/// Returns LLVM's tool that merges counts, if rustup has it.
-fn merger() -> Option<PathBuf> {
-    let told = |what: &str| {
-        let output = Command::new("rustc").args(["--print", what]).output().ok()?;
+/// Returns the path of `llvm-profdata`, if rustup has installed it.
+fn find_profdata() -> Option<PathBuf> {
+    let ask_rustc = |subject: &str| {
+        let output = Command::new("rustc").args(["--print", subject]).output().ok()?;
         Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
     };
-    let tool = Path::new(&told("sysroot")?).join("lib/rustlib").join(told("host-tuple")?).join("bin/llvm-profdata");
-    let tool = tool.with_extension(std::env::consts::EXE_EXTENSION);
-    tool.is_file().then_some(tool)
+    let tools = Path::new(&ask_rustc("sysroot")?).join("lib/rustlib").join(ask_rustc("host-tuple")?);
+    let profdata = tools.join("bin/llvm-profdata").with_extension(std::env::consts::EXE_EXTENSION);
+    profdata.is_file().then_some(profdata)
 }
 
-/// Runs cargo with all optimisations for these packages. The profile `release` has fewer, for a quick first build.
-fn optimised(args: &[&str], target: &Path, variables: &[(&str, OsString)]) -> Result<()> {
-    let settings = |package| {
-        ["opt-level=3", "codegen-units=1"]
-            .map(|setting| format!("--config=profile.release.package.{package}.{setting}"))
-    };
-    let settings = PACKAGES.map(settings);
-    let settings = settings.iter().flatten().map(String::as_str);
-    cargo(&args.iter().copied().chain(settings).collect::<Vec<_>>(), target, variables)
+/// Runs cargo with all optimisations for [`PACKAGES`]. The profile `release` has fewer, for a quick first build.
+fn cargo_optimised(args: &[&str], target: &Path, variables: &[(&str, OsString)]) -> Result<()> {
+    let mut settings = Vec::new();
+    for package in PACKAGES {
+        for setting in ["opt-level=3", "codegen-units=1"] {
+            settings.push(format!("--config=profile.release.package.{package}.{setting}"));
+        }
+    }
+    let mut args = args.to_vec();
+    args.extend(settings.iter().map(String::as_str));
+    cargo(&args, target, variables)
 }
 
-/// Builds the command. Cargo takes a package for unchanged if only the flag differs, so the packages are cleaned first.
-fn build(args: &[&str], target: &Path, flag: OsString) -> Result<()> {
-    let packages = PACKAGES.into_iter().flat_map(|package| ["--package", package]);
-    cargo(&["clean", "--release"].into_iter().chain(packages).collect::<Vec<_>>(), target, &[])?;
+/// Builds the command, and passes rustc an `option` with a path for [`PACKAGES`].
+fn build_with_flag(args: &[&str], target: &Path, option: &str, path: &Path) -> Result<()> {
+    // Cargo does not see the flag, so it would take the packages for unchanged.
+    let mut clean = vec!["clean", "--release"];
+    for package in PACKAGES {
+        clean.extend(["--package", package]);
+    }
+    cargo(&clean, target, &[])?;
+
+    let mut flag = OsString::from(option);
+    flag.push(path);
     let wrapper = std::env::current_exe()?.into_os_string();
-    optimised(args, target, &[("RUSTC_WORKSPACE_WRAPPER", wrapper), (FLAG, flag)])
+    cargo_optimised(args, target, &[("RUSTC_WORKSPACE_WRAPPER", wrapper), (FLAG_VARIABLE, flag)])
 }
 
-/// Builds the command for a release, with a profile if rustup has `llvm-tools`.
+/// Builds the command for a release, with PGO if rustup has `llvm-tools`. `args` are the arguments of cargo.
 ///
 /// # Errors
 /// If something does not build, or a run fails.
-pub fn command(args: &[&str], target: &Path) -> Result<()> {
-    let Some(merger) = merger() else {
+pub fn build_command(args: &[&str], target: &Path) -> Result<()> {
+    let Some(profdata) = find_profdata() else {
         println!("Run `rustup component add llvm-tools` for a faster command. This one is built without a profile.");
-        return optimised(args, target, &[]);
+        return cargo_optimised(args, target, &[]);
     };
+
     // The settings are part of the names of functions, so both builds need them.
     let args = &[args, &WHOLE_PROGRAM].concat();
     let counts = target.join("profile");
     if counts.exists() {
         fs::remove_dir_all(&counts)?;
     }
-    let flag = |name: &str, path: &Path| {
-        let mut flag = OsString::from(name);
-        flag.push(path);
-        flag
-    };
-    build(args, target, flag("-Cprofile-generate=", &counts))?;
-    let counted = target.join("release").join(COMMAND).with_extension(std::env::consts::EXE_EXTENSION);
-    for run in RUNS {
-        let status = Command::new(&counted).args(run).output().context("the counting command does not start")?.status;
-        ensure!(status.success(), "`raftbox {}` fails ({status})", run.join(" "));
+    build_with_flag(args, target, "-Cprofile-generate=", &counts)?;
+
+    let instrumented = target.join("release").join("raftbox").with_extension(std::env::consts::EXE_EXTENSION);
+    for run in TRAINING_RUNS {
+        let output = Command::new(&instrumented).args(run).output().context("the counting command does not start")?;
+        ensure!(output.status.success(), "`raftbox {}` fails ({})", run.join(" "), output.status);
     }
     let merged = counts.join("merged.profdata");
-    let status = Command::new(merger).arg("merge").arg("-o").arg(&merged).arg(&counts).status()?;
+    let status = Command::new(profdata).arg("merge").arg("-o").arg(&merged).arg(&counts).status()?;
     ensure!(status.success(), "llvm-profdata fails ({status})");
-    build(args, target, flag("-Cprofile-use=", &merged))
+
+    build_with_flag(args, target, "-Cprofile-use=", &merged)
 }

@@ -1,4 +1,6 @@
-//! Renders one document as HTML. Its headings get the anchors that GitHub gives them, so the same links work in both places.
+//! Renders one Markdown document of the manual as HTML.
+//!
+//! Its headings get the anchors that GitHub gives them, so the same links work in both places.
 
 use super::links::{Links, Target};
 use super::search::{self, Passage};
@@ -125,7 +127,7 @@ fn assign_anchors(events: &mut [Event<'_>]) -> Vec<Heading> {
     headings
 }
 
-/// Translates HTML inside Markdown. The documents use it for comments and pictures. Anything else, such as `<NAME>`, is text.
+/// Translates HTML inside Markdown. The documents use it for comments and pictures. Anything else is text.
 fn raw_html(raw: &str, links: &Links<'_>) -> Result<String> {
     if raw.starts_with("<!--") {
         return Ok(String::new());
