@@ -24,7 +24,7 @@ mod sockets;
 mod undo;
 
 use crate::{Disk, Ending, Outcome, Program, ProgramError, Recording, Schedule, Settings};
-use cluster::{Cluster, Member, Report, TimedFaults};
+use cluster::{Cluster, Member, Report, Step};
 use log::{Event, Kind};
 use network::Latencies;
 use raftbox_check::history::edn;
@@ -67,7 +67,7 @@ struct Head {
     sync: (u64, u64),
     duration: u64,
     settle: u64,
-    steps: Vec<TimedFaults>,
+    steps: Vec<Step>,
     /// Whether the client is a Go test.
     is_tested: bool,
     digest: Digest,

@@ -63,7 +63,7 @@ pub(super) enum Fault {
 /// Faults with the same time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct TimedFaults {
+pub(super) struct Step {
     /// The time since the start, in nanoseconds.
     pub(super) at: u64,
     /// A description.
@@ -107,7 +107,7 @@ pub(super) struct Report {
 /// An item of the queue.
 pub(super) enum Item {
     Packet(Packet),
-    TimedFaults(TimedFaults),
+    Step(Step),
     /// All faults are healed.
     Heal,
 }
@@ -141,7 +141,7 @@ impl Cluster {
         &self,
         seed: u64,
         schedule: Schedule,
-        steps: &[TimedFaults],
+        steps: &[Step],
         hashes: bool,
     ) -> Result<Report, ProgramError> {
         let mut run = Run {
@@ -158,7 +158,7 @@ impl Cluster {
             memory: 0,
         };
         for step in steps {
-            run.push(START + step.at, Item::TimedFaults(step.clone()));
+            run.push(START + step.at, Item::Step(step.clone()));
         }
         let mut machines: Vec<Machine> = (0..self.members.len()).map(Machine::new).collect();
         for (id, machine) in machines.iter_mut().enumerate() {
@@ -236,7 +236,7 @@ impl Run<'_> {
                 self.log.packet_arrived(now, &packet);
                 self.send_input(machines, id, now, Input::Packet(packet))
             }
-            Item::TimedFaults(step) => {
+            Item::Step(step) => {
                 self.log.step(now, step.text);
                 step.faults.into_iter().try_for_each(|fault| self.apply(machines, now, fault))?;
                 self.resend(now, machines);

@@ -15,9 +15,9 @@ pub(crate) enum Kind {
     /// A program started or ended.
     Program,
     /// A step of the scenario.
-    TimedFaults,
+    Step,
     /// A program failed.
-    ProgramError,
+    Failure,
 }
 
 /// An event of a run.
@@ -63,7 +63,7 @@ impl EventLog {
     }
 
     pub(super) fn step(&mut self, now: u64, text: String) {
-        self.add(None, now, Kind::TimedFaults, text);
+        self.add(None, now, Kind::Step, text);
     }
 
     pub(super) fn program_started(&mut self, id: MachineId, now: u64, boots: u32) {
@@ -112,7 +112,7 @@ impl EventLog {
 
     pub(super) fn failure(&mut self, id: MachineId, now: u64, text: &str) {
         self.failures.push((self.names[id].clone(), text.to_owned()));
-        self.add(Some(id), now, Kind::ProgramError, text.to_owned());
+        self.add(Some(id), now, Kind::Failure, text.to_owned());
     }
 
     pub(super) fn packet_sent(&mut self, packet: &Packet) {
