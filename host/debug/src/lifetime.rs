@@ -15,7 +15,7 @@ use crate::dwarf::scopes::{Function, Variable};
 use crate::image::Image;
 use crate::moment::Moment;
 use crate::tracker::Activation;
-use crate::value::{Missing, Place, Read};
+use crate::value::{Missing, Place, ReadResult};
 
 /// A variable in one call of its function.
 pub(crate) struct Lifetime<'a> {
@@ -27,7 +27,7 @@ pub(crate) struct Lifetime<'a> {
 
 impl Lifetime<'_> {
     /// Returns the place of the variable at a line, with the moment since which it is constant.
-    pub(crate) fn check(&self, place: Place, line: &Line) -> Read<Place> {
+    pub(crate) fn check(&self, place: Place, line: &Line) -> ReadResult<Place> {
         let last_outside = self.visits(false).max();
 
         // The first statement of an `async` body only jumps to the `.await` at which it continues.

@@ -20,10 +20,10 @@ use crate::answer::NamedValue;
 use crate::error::{Error, Result};
 use crate::expression::Expression;
 use crate::expression::evaluate::Value;
-use crate::stack::{Frame, Waiting};
+use crate::stack::{Frame, TaskStack};
 use crate::tracker::Paused;
 use crate::value::text::without_paths;
-use crate::value::{Missing, Read, Reader};
+use crate::value::{Missing, ReadResult, Reader};
 
 /// The frame in which expressions are evaluated, and the detail of their values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl Default for Focus {
 }
 
 impl Reader<'_> {
-    pub(crate) fn named_value(&self, name: &str, value: Read<Value>, depth: u32) -> NamedValue {
+    pub(crate) fn named_value(&self, name: &str, value: ReadResult<Value>, depth: u32) -> NamedValue {
         let type_name =
             if let Ok(Value::Stored(place)) = &value { Some(without_paths(place.of_type.name)) } else { None };
         let text = value.and_then(|value| self.value_text(&value, depth));
@@ -58,10 +58,10 @@ impl Reader<'_> {
 
 impl Paused<'_> {
     /// Returns a task with its frames. Of the running one it may return only the first `least`.
-    pub(crate) fn task(&self, id: Option<u64>, least: usize) -> Result<Waiting> {
+    pub(crate) fn task(&self, id: Option<u64>, least: usize) -> Result<TaskStack> {
         let running = self.state.task;
         let Some(id) = id.filter(|id| *id != running) else {
-            return Ok(Waiting { id: running, is_async: false, reason: None, frames: self.frames(least) });
+            return Ok(TaskStack { id: running, is_async: false, reason: None, frames: self.frames(least) });
         };
         // The numbers of threads and of tokio's tasks can be the same. The latter come last, and have more to show.
         let task = self.waiting_tasks().into_iter().rfind(|task| task.id == id);
@@ -85,12 +85,17 @@ impl Paused<'_> {
         Ok(frames.swap_remove(self.frame_index(&frames, focus.frame)?))
     }
 
-    pub(crate) fn evaluate(&self, frame: &Frame, expression: &Expression) -> Read<Value> {
+    pub(crate) fn evaluate(&self, frame: &Frame, expression: &Expression) -> ReadResult<Value> {
         self.reader().evaluate(&expression.root, &|name| self.lookup(frame, name))
     }
 
     /// Does the same in one of several frames. If the expression fits only another one, the mistake names that.
-    pub(crate) fn evaluate_in_stack(&self, frames: &[Frame], index: usize, expression: &Expression) -> Read<Value> {
+    pub(crate) fn evaluate_in_stack(
+        &self,
+        frames: &[Frame],
+        index: usize,
+        expression: &Expression,
+    ) -> ReadResult<Value> {
         let result = self.evaluate(&frames[index], expression);
         let fits = |frame: &Frame| !matches!(self.evaluate(frame, expression), Err(Missing::Mistake(_)));
         match result {

@@ -13,7 +13,7 @@ use crate::dwarf::scopes::Variable;
 use crate::dwarf::types::Layout;
 use crate::lifetime::Lifetime;
 use crate::tracker::{Activation, Paused, read_word};
-use crate::value::{Missing, Place, Read, Reader, Shape, is_added_by_raftbox};
+use crate::value::{Missing, Place, ReadResult, Reader, Shape, is_added_by_raftbox};
 
 /// The most frames of a stack, and the most futures that wait for each other.
 const FRAMES_MAX: usize = 100;
@@ -34,13 +34,13 @@ pub(crate) struct Frame {
 #[derive(Clone, Debug)]
 pub(crate) struct FrameVariable {
     pub(crate) name: String,
-    pub(crate) place: Read<Place>,
+    pub(crate) place: ReadResult<Place>,
     /// Whether it lies on the heap, and so can outlive the call.
     pub(crate) is_on_heap: bool,
 }
 
 /// A goroutine, a thread or a task of tokio that does not run.
-pub(crate) struct Waiting {
+pub(crate) struct TaskStack {
     pub(crate) id: u64,
     pub(crate) is_async: bool,
     /// The thing that it waits for, if its runtime says so.
@@ -69,7 +69,7 @@ impl<'a> Paused<'a> {
     }
 
     /// Returns a variable of a frame, or else a global one.
-    pub(crate) fn lookup(&self, frame: &Frame, name: &str) -> Option<Read<Place>> {
+    pub(crate) fn lookup(&self, frame: &Frame, name: &str) -> Option<ReadResult<Place>> {
         frame.variable(name).map(|variable| variable.place.clone()).or_else(|| self.global(frame, name).map(Ok))
     }
 
@@ -224,14 +224,14 @@ impl<'a> Paused<'a> {
     }
 
     /// Returns the other tasks of the process.
-    pub(crate) fn waiting_tasks(&self) -> Vec<Waiting> {
+    pub(crate) fn waiting_tasks(&self) -> Vec<TaskStack> {
         if self.image.language() == Language::Go {
             return self.goroutines().unwrap_or_default();
         }
 
         let mut waiting = Vec::new();
         for (thread, calls) in self.state.calls.iter().filter(|(thread, _)| **thread != self.state.task) {
-            waiting.push(Waiting { id: *thread, is_async: false, reason: None, frames: self.rust_frames(calls) });
+            waiting.push(TaskStack { id: *thread, is_async: false, reason: None, frames: self.rust_frames(calls) });
         }
         // A task that a thread polls is on the stack of that thread.
         let is_polled = |address: &u64| self.state.polled.values().any(|polled| polled == address);
@@ -241,7 +241,7 @@ impl<'a> Paused<'a> {
         waiting
     }
 
-    fn goroutines(&self) -> Read<Vec<Waiting>> {
+    fn goroutines(&self) -> ReadResult<Vec<TaskStack>> {
         /// The values of `atomicstatus` for a goroutine that is ready to run, and for one that waits.
         const RUNNABLE: u64 = 1;
         const WAITING: u64 = 4;
@@ -268,7 +268,7 @@ impl<'a> Paused<'a> {
                 reader.raw_word(&goroutine, "sched.sp")?,
                 &mut frames,
             );
-            waiting.push(Waiting {
+            waiting.push(TaskStack {
                 id: reader.raw_word(&goroutine, "goid")?,
                 is_async: false,
                 reason: Some(reason),
@@ -279,7 +279,7 @@ impl<'a> Paused<'a> {
     }
 
     /// Follows the future of a task through the futures that it awaits. Each `async` function is a frame.
-    fn async_task(&self, address: u64, cell: EntryId) -> Read<Waiting> {
+    fn async_task(&self, address: u64, cell: EntryId) -> ReadResult<TaskStack> {
         let reader = self.reader();
         let core = reader.raw_field(&reader.at(address, cell)?, "core")?;
         let mut future = match reader.content(&reader.raw_field(&core, "stage.stage")?)?.1 {
@@ -311,7 +311,7 @@ impl<'a> Paused<'a> {
             let Some((_, awaited)) = fields.into_iter().find(|(name, _)| name == "__awaitee") else { break };
             future = awaited;
         }
-        Ok(Waiting { id: reader.raw_word(&core, "task_id")?, is_async: true, reason, frames })
+        Ok(TaskStack { id: reader.raw_word(&core, "task_id")?, is_async: true, reason, frames })
     }
 }
 

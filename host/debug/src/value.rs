@@ -78,7 +78,7 @@ impl fmt::Display for Missing {
     }
 }
 
-pub(crate) type Read<T> = Result<T, Missing>;
+pub(crate) type ReadResult<T> = Result<T, Missing>;
 
 /// A value that has not been read yet.
 #[derive(Clone, Debug)]
@@ -133,7 +133,7 @@ pub(crate) struct List {
 }
 
 impl List {
-    pub(crate) fn get(&self, index: u64) -> Read<Place> {
+    pub(crate) fn get(&self, index: u64) -> ReadResult<Place> {
         if index >= self.len {
             return Err(Missing::OutOfRange);
         }
@@ -182,11 +182,11 @@ impl<'a> Reader<'a> {
         Self { image, memory, heap, reads: RefCell::default() }
     }
 
-    pub(crate) fn type_of(&self, id: EntryId) -> Read<Arc<Type>> {
+    pub(crate) fn type_of(&self, id: EntryId) -> ReadResult<Arc<Type>> {
         self.image.dwarf.type_of(id).ok_or(Missing::Unreadable)
     }
 
-    pub(crate) fn at(&self, address: u64, type_id: EntryId) -> Read<Place> {
+    pub(crate) fn at(&self, address: u64, type_id: EntryId) -> ReadResult<Place> {
         Ok(Place::new(self.type_of(type_id)?, Location::Memory(address)))
     }
 
@@ -196,7 +196,7 @@ impl<'a> Reader<'a> {
         self.at(global.address, global.type_id).ok()
     }
 
-    pub(crate) fn memory(&self, address: u64, size: u64) -> Read<&'a [u8]> {
+    pub(crate) fn memory(&self, address: u64, size: u64) -> ReadResult<&'a [u8]> {
         let range = usize::try_from(address).ok().zip(usize::try_from(size).ok());
         let bytes = range.and_then(|(start, size)| self.memory.get(start..)?.get(..size)).ok_or(Missing::Unreadable)?;
         self.reads.borrow_mut().push(address..address + size);
@@ -204,7 +204,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the first bytes of a place.
-    pub(crate) fn bytes(&self, place: &Place, size: u64) -> Read<Cow<'a, [u8]>> {
+    pub(crate) fn bytes(&self, place: &Place, size: u64) -> ReadResult<Cow<'a, [u8]>> {
         match &place.location {
             Location::Memory(address) => self.memory(*address, size).map(Cow::Borrowed),
             Location::Bytes(bytes) => {
@@ -216,21 +216,21 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the first bytes of a list of bytes.
-    pub(crate) fn list_bytes(&self, list: &List, most: u64) -> Read<Cow<'a, [u8]>> {
+    pub(crate) fn list_bytes(&self, list: &List, most: u64) -> ReadResult<Cow<'a, [u8]>> {
         if list.len == 0 { Ok(Cow::Borrowed(&[])) } else { self.bytes(&list.first, list.len.min(most)) }
     }
 
     /// Reads a number or a pointer of at most 8 bytes, also one inside structs with a single field.
-    pub(crate) fn word(&self, place: &Place) -> Read<u64> {
+    pub(crate) fn word(&self, place: &Place) -> ReadResult<u64> {
         Ok(little_endian(&self.bytes(place, place.of_type.size.min(8))?))
     }
 
-    pub(crate) fn member(&self, place: &Place, field: &Field) -> Read<Place> {
+    pub(crate) fn member(&self, place: &Place, field: &Field) -> ReadResult<Place> {
         Ok(place.part(field.offset, self.type_of(field.type_id)?))
     }
 
     /// Follows the names of fields as the compiler has laid them out, such as `buf.inner.ptr`.
-    pub(crate) fn raw_field(&self, place: &Place, path: &str) -> Read<Place> {
+    pub(crate) fn raw_field(&self, place: &Place, path: &str) -> ReadResult<Place> {
         let mut current = place.clone();
         for name in path.split('.') {
             let mistake =
@@ -240,18 +240,18 @@ impl<'a> Reader<'a> {
         Ok(current)
     }
 
-    pub(crate) fn raw_word(&self, place: &Place, path: &str) -> Read<u64> {
+    pub(crate) fn raw_word(&self, place: &Place, path: &str) -> ReadResult<u64> {
         self.word(&self.raw_field(place, path)?)
     }
 
     /// Reads a pointer, unless it has outlived its target.
-    fn address_in(&self, pointer: &Place) -> Read<u64> {
+    fn address_in(&self, pointer: &Place) -> ReadResult<u64> {
         let address = self.word(pointer)?;
         if self.heap.is_dangling(address, pointer.constant_since) { Err(Missing::Freed) } else { Ok(address) }
     }
 
     /// Returns the target of a plain pointer.
-    pub(crate) fn target(&self, pointer: &Place) -> Read<Place> {
+    pub(crate) fn target(&self, pointer: &Place) -> ReadResult<Place> {
         let Layout::Pointer(Some(target)) = pointer.of_type.layout else { return Err(Missing::Unreadable) };
         match self.address_in(pointer)? {
             0 => Err(Missing::Nil),
@@ -260,25 +260,25 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns `len` elements from the target of a plain pointer on.
-    fn list(&self, pointer: &Place, len: u64) -> Read<List> {
+    fn list(&self, pointer: &Place, len: u64) -> ReadResult<List> {
         let Layout::Pointer(Some(element)) = pointer.of_type.layout else { return Err(Missing::Unreadable) };
         self.list_behind(pointer, element, len)
     }
 
     /// Does the same for a pointer of another type. The pointer of an empty list needs no target.
-    fn list_behind(&self, pointer: &Place, element: EntryId, len: u64) -> Read<List> {
+    fn list_behind(&self, pointer: &Place, element: EntryId, len: u64) -> ReadResult<List> {
         let address = if len == 0 { self.word(pointer)? } else { self.address_in(pointer)? };
         self.list_at(address, element, len)
     }
 
-    fn list_at(&self, address: u64, element: EntryId, len: u64) -> Read<List> {
+    fn list_at(&self, address: u64, element: EntryId, len: u64) -> ReadResult<List> {
         let first = self.at(address, element)?;
         let end = len.checked_mul(first.of_type.size).and_then(|size| size.checked_add(address));
         let fits = len == 0 || end.is_some_and(|end| end <= self.memory.len() as u64);
         if fits { Ok(List { first, len, ring: None }) } else { Err(Missing::Unreadable) }
     }
 
-    pub(crate) fn shape(&self, place: &Place) -> Read<Shape> {
+    pub(crate) fn shape(&self, place: &Place) -> ReadResult<Shape> {
         let own_shape = match self.image.language() {
             Language::Go => go::shape(self, place)?,
             Language::Rust => rust::shape(self, place)?,
@@ -287,7 +287,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Follows pointers, wrappers and interfaces. Returns the value behind them with its shape.
-    pub(crate) fn content(&self, place: &Place) -> Read<(Place, Shape)> {
+    pub(crate) fn content(&self, place: &Place) -> ReadResult<(Place, Shape)> {
         let mut current = place.clone();
         for _ in 0..WRAPPERS_MAX {
             match self.shape(&current)? {
@@ -299,7 +299,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the keys and the values of a place with the shape of a map, in the order of their storage.
-    pub(crate) fn entries(&self, map: &Place) -> Read<Vec<(Place, Place)>> {
+    pub(crate) fn entries(&self, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
         match self.image.language() {
             Language::Go => go::entries(self, map),
             Language::Rust => rust_maps::entries(self, map),
@@ -307,7 +307,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the shape that the layout of a type has in both languages.
-    fn plain_shape(&self, place: &Place) -> Read<Shape> {
+    fn plain_shape(&self, place: &Place) -> ReadResult<Shape> {
         Ok(match &place.of_type.layout {
             _ if place.of_type.name == "()" => Shape::Opaque("()".into()),
             Layout::Bool => Shape::Scalar(Scalar::Bool(self.word(place)? & 1 == 1)),
@@ -346,7 +346,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the fields of a struct, without those that raftbox has added. Those of a tuple have numbers as names.
-    fn fields(&self, place: &Place) -> Read<Vec<(String, Place)>> {
+    fn fields(&self, place: &Place) -> ReadResult<Vec<(String, Place)>> {
         let mut fields = Vec::new();
         for field in place.of_type.fields().iter().filter(|field| field.name != "_" && !is_added_by_raftbox(field.name))
         {
@@ -356,7 +356,7 @@ impl<'a> Reader<'a> {
         Ok(fields)
     }
 
-    fn integer(&self, place: &Place) -> Read<i128> {
+    fn integer(&self, place: &Place) -> ReadResult<i128> {
         let bytes = self.bytes(place, place.of_type.size.min(16))?;
         let is_negative =
             matches!(place.of_type.layout, Layout::Signed) && bytes.last().is_some_and(|last| *last >= 0x80);

@@ -10,9 +10,9 @@ use crate::expression::evaluate::Value;
 use crate::image::Image;
 use crate::moment::Moment;
 use crate::session::Session;
-use crate::stack::{Frame, Waiting};
+use crate::stack::{Frame, TaskStack};
 use crate::tracker::{Paused, ProcessState};
-use crate::value::{Place, Read, Reader, Shape};
+use crate::value::{Place, ReadResult, Reader, Shape};
 use raftbox_event::units::seconds;
 use serde_json::{Value as Json, json};
 use std::sync::Arc;
@@ -43,7 +43,7 @@ struct Container {
 struct Child {
     name: String,
     expression: String,
-    place: Read<Place>,
+    place: ReadResult<Place>,
 }
 
 pub(super) struct View {
@@ -51,7 +51,7 @@ pub(super) struct View {
     position: Position,
     state: ProcessState,
     memory: Vec<u8>,
-    tasks: Vec<Waiting>,
+    tasks: Vec<TaskStack>,
     frames: Vec<FrameIndex>,
     containers: Vec<Container>,
 }
@@ -85,7 +85,7 @@ impl View {
 
     pub(super) fn threads(&self) -> Json {
         let Position { time_us, node, moment, language, .. } = &self.position;
-        let describe = |(number, task): (usize, &Waiting)| {
+        let describe = |(number, task): (usize, &TaskStack)| {
             let kind = if task.is_async { "task" } else { language.task_word() };
             let state = match &task.reason {
                 _ if number == RUNNING_THREAD => format!("{} {moment}", seconds(*time_us)),
@@ -166,7 +166,7 @@ impl View {
     }
 
     /// Returns the fields of the protocol for a value. `text_key` names the one for its text.
-    fn describe(&mut self, expression: &str, value: Read<Value>, frame: FrameIndex, text_key: &str) -> Json {
+    fn describe(&mut self, expression: &str, value: ReadResult<Value>, frame: FrameIndex, text_key: &str) -> Json {
         let reader = self.paused().reader();
         let named = reader.named_value(expression, value.clone(), TEXT_DEPTH);
         let text = named.value.unwrap_or_else(|| format!("({})", named.missing.unwrap_or_default()));

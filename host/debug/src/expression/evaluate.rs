@@ -4,7 +4,7 @@ use super::{Node, Operator};
 use crate::code::Language;
 use crate::dwarf::types::Layout;
 use crate::value::text::{scalar_text, without_paths};
-use crate::value::{Missing, Place, Read, Reader, Scalar, Shape};
+use crate::value::{Missing, Place, ReadResult, Reader, Scalar, Shape};
 use std::cmp::Ordering;
 
 /// The most bytes of a string that is compared.
@@ -18,26 +18,26 @@ pub(crate) enum Value {
 }
 
 /// Returns the variable with a name, or `None` if there is none.
-pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<Read<Place>>;
+pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<ReadResult<Place>>;
 
-fn mistake<T>(text: String) -> Read<T> {
+fn mistake<T>(text: String) -> ReadResult<T> {
     Err(Missing::Mistake(text))
 }
 
 /// The optimiser of Rust also removes the names of variables, so DWARF cannot tell those from a typo.
-fn unknown_variable<T>(name: &str) -> Read<T> {
+fn unknown_variable<T>(name: &str) -> ReadResult<T> {
     mistake(format!("there is no variable `{name}` here, or it is optimised out"))
 }
 
 impl Reader<'_> {
-    pub(crate) fn value_text(&self, value: &Value, depth: u32) -> Read<String> {
+    pub(crate) fn value_text(&self, value: &Value, depth: u32) -> ReadResult<String> {
         match value {
             Value::Stored(place) => self.text(place, depth),
             Value::Computed(scalar) => Ok(scalar_text(scalar)),
         }
     }
 
-    pub(crate) fn evaluate(&self, node: &Node, lookup: Lookup<'_>) -> Read<Value> {
+    pub(crate) fn evaluate(&self, node: &Node, lookup: Lookup<'_>) -> ReadResult<Value> {
         let place_of = |node: &Node| match self.evaluate(node, lookup)? {
             Value::Stored(place) => Ok(place),
             Value::Computed(scalar) => mistake(format!("{} has no parts", scalar_text(&scalar))),
@@ -54,14 +54,14 @@ impl Reader<'_> {
     }
 
     /// Evaluates a condition.
-    pub(crate) fn is_true(&self, node: &Node, lookup: Lookup<'_>) -> Read<bool> {
+    pub(crate) fn is_true(&self, node: &Node, lookup: Lookup<'_>) -> ReadResult<bool> {
         match self.to_scalar(&self.evaluate(node, lookup)?)? {
             Scalar::Bool(is_true) => Ok(is_true),
             other => mistake(format!("expected true or false, and got {}", scalar_text(&other))),
         }
     }
 
-    fn to_scalar(&self, value: &Value) -> Read<Scalar> {
+    fn to_scalar(&self, value: &Value) -> ReadResult<Scalar> {
         match value {
             Value::Stored(place) => self.scalar(place),
             Value::Computed(scalar) => Ok(scalar.clone()),
@@ -69,7 +69,7 @@ impl Reader<'_> {
     }
 
     /// Does the same as [`content`](Self::content), and also looks into `Some` and into a struct such as `NodeId(3)`.
-    fn innermost(&self, place: &Place) -> Read<(Place, Shape)> {
+    fn innermost(&self, place: &Place) -> ReadResult<(Place, Shape)> {
         let (place, shape) = self.content(place)?;
         match &shape {
             Shape::Record { variant: None | Some("Some"), fields }
@@ -84,7 +84,7 @@ impl Reader<'_> {
     }
 
     /// Returns a value in the form in which it is compared.
-    pub(crate) fn scalar(&self, place: &Place) -> Read<Scalar> {
+    pub(crate) fn scalar(&self, place: &Place) -> ReadResult<Scalar> {
         match self.innermost(place)? {
             (_, Shape::Scalar(scalar) | Shape::Named(_, scalar)) => Ok(scalar),
             (_, Shape::Text(list) | Shape::List(list)) if list.has_bytes() && list.len <= COMPARED_BYTES_MAX => {
@@ -96,7 +96,7 @@ impl Reader<'_> {
         }
     }
 
-    fn select(&self, owner: &Place, name: &str) -> Read<Place> {
+    fn select(&self, owner: &Place, name: &str) -> ReadResult<Place> {
         let (owner, fields) = match self.content(owner)? {
             (_, Shape::Scalar(Scalar::Nil) | Shape::Record { variant: Some("None"), .. }) => return Err(Missing::Nil),
             (owner, Shape::Record { fields, .. }) => (owner, fields),
@@ -139,7 +139,7 @@ impl Reader<'_> {
         self.content(field).is_ok_and(|(content, _)| content.of_type.id == owner.of_type.id)
     }
 
-    fn index(&self, owner: &Place, key: &Value) -> Read<Place> {
+    fn index(&self, owner: &Place, key: &Value) -> ReadResult<Place> {
         let key = self.to_scalar(key)?;
         match self.innermost(owner)? {
             (_, Shape::Text(list) | Shape::List(list)) => {
@@ -159,7 +159,7 @@ impl Reader<'_> {
         }
     }
 
-    fn len(&self, owner: &Place) -> Read<u64> {
+    fn len(&self, owner: &Place) -> ReadResult<u64> {
         match self.innermost(owner)? {
             (_, Shape::Text(list) | Shape::List(list)) => Ok(list.len),
             (_, Shape::Map(len)) => Ok(len),
@@ -168,7 +168,7 @@ impl Reader<'_> {
         }
     }
 
-    fn combine(&self, left: &Node, operator: Operator, right: &Node, lookup: Lookup<'_>) -> Read<Scalar> {
+    fn combine(&self, left: &Node, operator: Operator, right: &Node, lookup: Lookup<'_>) -> ReadResult<Scalar> {
         let scalar_of = |node: &Node| self.to_scalar(&self.evaluate(node, lookup)?);
         let is_ordered =
             |wanted: fn(Ordering) -> bool| Ok(order(&scalar_of(left)?, &scalar_of(right)?)?.is_some_and(wanted));
@@ -195,7 +195,7 @@ impl Reader<'_> {
         }))
     }
 
-    fn are_equal(&self, left: &Node, right: &Node, lookup: Lookup<'_>) -> Read<bool> {
+    fn are_equal(&self, left: &Node, right: &Node, lookup: Lookup<'_>) -> ReadResult<bool> {
         for (one, other) in [(left, right), (right, left)] {
             let constant_name = match other {
                 Node::Name(name) if lookup(name).is_none() => Some(name),
@@ -222,7 +222,7 @@ impl Reader<'_> {
     }
 
     /// As in Go, an interface that holds a nil pointer is not nil.
-    fn is_nil(&self, place: &Place) -> Read<bool> {
+    fn is_nil(&self, place: &Place) -> ReadResult<bool> {
         let is_interface = matches!(self.shape(place)?, Shape::Dynamic(_));
         Ok(!is_interface
             && matches!(
@@ -232,7 +232,7 @@ impl Reader<'_> {
     }
 
     /// Whether a value is a constant or a variant of its type. A name that the type lacks is a mistake.
-    fn is_named(&self, place: &Place, name: &str) -> Read<bool> {
+    fn is_named(&self, place: &Place, name: &str) -> ReadResult<bool> {
         let (place, shape) = if name == "Some" { self.content(place)? } else { self.innermost(place)? };
         let constants = self.image.tables.index.constants.get(&place.of_type.id).into_iter().flatten();
         let names: Vec<&str> = match &place.of_type.layout {
@@ -262,7 +262,7 @@ impl Reader<'_> {
 }
 
 /// Compares two values of one kind. Nil has no order with any value but itself.
-fn order(left: &Scalar, right: &Scalar) -> Read<Option<Ordering>> {
+fn order(left: &Scalar, right: &Scalar) -> ReadResult<Option<Ordering>> {
     match (left, right) {
         _ if std::mem::discriminant(left) == std::mem::discriminant(right) => Ok(left.partial_cmp(right)),
         (Scalar::Nil, _) | (_, Scalar::Nil) => Ok(None),

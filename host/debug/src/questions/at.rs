@@ -7,7 +7,7 @@ use crate::expression::Expression;
 use crate::expression::evaluate::Value;
 use crate::moment::Moment;
 use crate::session::Session;
-use crate::stack::{Frame, Waiting};
+use crate::stack::{Frame, TaskStack};
 use crate::tracker::Paused;
 
 impl Session {
@@ -30,7 +30,7 @@ impl Session {
             let mut others = paused.waiting_tasks();
             if chosen.id != paused.state.task {
                 others.retain(|task| (task.id, task.is_async) != (chosen.id, chosen.is_async));
-                others.insert(0, Waiting { reason: Some("running".into()), ..paused.task(None, usize::MAX)? });
+                others.insert(0, TaskStack { reason: Some("running".into()), ..paused.task(None, usize::MAX)? });
             }
 
             let variable_depth = Some(focus.depth).filter(|_| expressions.is_empty());
@@ -47,7 +47,7 @@ impl Session {
 
 impl Paused<'_> {
     /// With a `depth`, the frames that have probes list their variables.
-    fn describe_task(&self, task: &Waiting, depth: Option<u32>) -> Task {
+    fn describe_task(&self, task: &TaskStack, depth: Option<u32>) -> Task {
         let describe_frame = |frame: &Frame| {
             let location = self.image.location(&frame.line, frame.function);
             let mut variables = Vec::new();

@@ -12,7 +12,7 @@ use crate::expression::Expression;
 use crate::expression::evaluate::Value;
 use crate::moment::Moment;
 use crate::tracker::{GO_STACK_TOP, Observer, Paused, ProcessState, Visit};
-use crate::value::{Place, Read, Reader};
+use crate::value::{Place, ReadResult, Reader};
 use raftbox_programs::probes::ProbeCall;
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
@@ -29,13 +29,13 @@ pub(super) struct Pinned {
 }
 
 impl Pinned {
-    pub(super) fn evaluate(&self, reader: &Reader<'_>) -> Read<Value> {
+    pub(super) fn evaluate(&self, reader: &Reader<'_>) -> ReadResult<Value> {
         let lookup = |name: &str| self.variables.get(name).map(|place| self.moved_with_stack(reader, place));
         reader.evaluate(&self.expression.root, &lookup)
     }
 
     /// Go moves a stack when it grows, and changes the pointers into it. This does the same for a pinned variable.
-    fn moved_with_stack(&self, reader: &Reader<'_>, place: &Place) -> Read<Place> {
+    fn moved_with_stack(&self, reader: &Reader<'_>, place: &Place) -> ReadResult<Place> {
         let (Some((goroutine, stack)), Location::Bytes(bytes)) = (&self.go_stack, &place.location) else {
             return Ok(place.clone());
         };

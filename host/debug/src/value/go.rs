@@ -1,7 +1,7 @@
 //! The shapes of Go's strings, slices, maps, interfaces, channels and functions, and of some types of its library.
 
 use super::text::without_paths;
-use super::{ENTRIES_MAX, Missing, Place, Read, Reader, Scalar, Shape, has_value};
+use super::{ENTRIES_MAX, Missing, Place, ReadResult, Reader, Scalar, Shape, has_value};
 use crate::dwarf::location::little_endian;
 use crate::dwarf::types::{Layout, Type};
 use std::time::Duration;
@@ -21,7 +21,7 @@ const WORD_BYTES: u64 = 8;
 const PROTOBUF_FIELDS: [&str; 3] = ["state", "sizeCache", "unknownFields"];
 
 /// Returns the shape of a place, unless its layout alone gives the right one.
-pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> Read<Option<Shape>> {
+pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> ReadResult<Option<Shape>> {
     let is_nil = || Ok(little_endian(&reader.bytes(place, WORD_BYTES)?) == 0);
     Ok(Some(match place.of_type.go_kind {
         kind::STRING => Shape::Text(reader.list(&reader.raw_field(place, "str")?, reader.raw_word(place, "len")?)?),
@@ -41,7 +41,7 @@ pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> Read<Option<Shape>> {
     }))
 }
 
-fn library_shape(reader: &Reader<'_>, place: &Place) -> Read<Option<Shape>> {
+fn library_shape(reader: &Reader<'_>, place: &Place) -> ReadResult<Option<Shape>> {
     let Type { name, id, size, layout, .. } = &*place.of_type;
     Ok(Some(match *name {
         "time.Duration" => {
@@ -85,7 +85,7 @@ fn library_shape(reader: &Reader<'_>, place: &Place) -> Read<Option<Shape>> {
 }
 
 /// Decodes the two words of a `time.Time`, as the package `time` documents them.
-fn time(wall: u64, ext: i64) -> Read<Shape> {
+fn time(wall: u64, ext: i64) -> ReadResult<Shape> {
     const SECONDS_FROM_YEAR_1_TO_1885: i64 = 59_453_308_800;
     const SECONDS_FROM_YEAR_1_TO_1970: i64 = 62_135_596_800;
     const NANOS_BITS: u32 = 30;
@@ -103,7 +103,7 @@ fn time(wall: u64, ext: i64) -> Read<Shape> {
     Ok(Shape::Named(timestamp.to_string(), Scalar::Integer(nanos)))
 }
 
-fn channel(reader: &Reader<'_>, channel: &Place) -> Read<Shape> {
+fn channel(reader: &Reader<'_>, channel: &Place) -> ReadResult<Shape> {
     let len = reader.raw_word(channel, "qcount")?;
     let capacity = reader.raw_word(channel, "dataqsiz")?;
     let closed = if reader.raw_word(channel, "closed")? == 0 { "" } else { ", closed" };
@@ -111,7 +111,7 @@ fn channel(reader: &Reader<'_>, channel: &Place) -> Read<Shape> {
 }
 
 /// Returns the value in an interface that is not nil. Its first word leads to the type, and its second to the value.
-fn interface_content(reader: &Reader<'_>, interface: &Place) -> Read<Place> {
+fn interface_content(reader: &Reader<'_>, interface: &Place) -> ReadResult<Place> {
     let mut descriptor = little_endian(&reader.bytes(interface, WORD_BYTES)?);
     if interface.of_type.field("tab").is_some() {
         descriptor = little_endian(reader.memory(descriptor.wrapping_add(WORD_BYTES), WORD_BYTES)?);
@@ -132,7 +132,7 @@ fn interface_content(reader: &Reader<'_>, interface: &Place) -> Read<Place> {
 }
 
 /// Whether a value is nothing but a pointer. An interface then holds the value itself.
-fn is_single_pointer(reader: &Reader<'_>, of_type: &Type) -> Read<bool> {
+fn is_single_pointer(reader: &Reader<'_>, of_type: &Type) -> ReadResult<bool> {
     let inner = match &of_type.layout {
         _ if of_type.size != WORD_BYTES => return Ok(false),
         Layout::Pointer(_) | Layout::Function => return Ok(true),
@@ -146,7 +146,7 @@ fn is_single_pointer(reader: &Reader<'_>, of_type: &Type) -> Read<bool> {
 /// Returns the entries of a map. It has a directory of tables, and each table has groups of 8 slots.
 ///
 /// A small map has no directory, and points to its only group instead.
-pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Place)>> {
+pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
     let header = reader.target(map)?;
     if reader.raw_word(&header, "used")? > ENTRIES_MAX {
         return Err(Missing::TooLarge);
@@ -177,7 +177,7 @@ pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Plac
     Ok(entries)
 }
 
-fn add_group(reader: &Reader<'_>, group: &Place, entries: &mut Vec<(Place, Place)>) -> Read<()> {
+fn add_group(reader: &Reader<'_>, group: &Place, entries: &mut Vec<(Place, Place)>) -> ReadResult<()> {
     /// A control byte has this bit unless its slot is in use.
     const FREE: u8 = 0x80;
 

@@ -2,7 +2,7 @@
 //!
 //! A type is recognised by its name and its fields. So a user's own `Vec` or `Mutex` stays a plain struct.
 
-use super::{List, Missing, Place, Read, Reader, Scalar, Shape, has_value, rust_maps};
+use super::{List, Missing, Place, ReadResult, Reader, Scalar, Shape, has_value, rust_maps};
 use crate::dwarf::types::{Layout, Variant};
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub(super) fn bare_name(place: &Place) -> &'static str {
 }
 
 /// Returns the shape of a place, unless its layout alone gives the right one.
-pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> Read<Option<Shape>> {
+pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> ReadResult<Option<Shape>> {
     let name = bare_name(place);
     let has = |field: &str| place.of_type.field(field).is_some();
     if let Some((_, field)) = WRAPPERS.iter().find(|(own, field)| *own == name && has(field)) {
@@ -73,13 +73,13 @@ pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> Read<Option<Shape>> {
 }
 
 /// Returns the elements of a `Vec`, or the storage of a `VecDeque`. Their pointer has lost its type.
-fn vector(reader: &Reader<'_>, place: &Place) -> Read<List> {
+fn vector(reader: &Reader<'_>, place: &Place) -> ReadResult<List> {
     let element = *place.of_type.arguments.first().ok_or(Missing::Unreadable)?;
     reader.list_behind(&reader.raw_field(place, "buf.inner.ptr")?, element, reader.raw_word(place, "len")?)
 }
 
 /// Returns the shape of a pointer with a length, such as `&str`, `Box<[T]>`, or the one in an `Arc<str>`.
-fn slice(reader: &Reader<'_>, place: &Place) -> Read<Shape> {
+fn slice(reader: &Reader<'_>, place: &Place) -> ReadResult<Shape> {
     let name = place.of_type.name;
     let pointer = reader.raw_field(place, "data_ptr")?;
     let len = reader.raw_word(place, "length")?;
@@ -96,7 +96,7 @@ fn slice(reader: &Reader<'_>, place: &Place) -> Read<Shape> {
     Ok(if is_text { Shape::Text(list) } else { Shape::List(list) })
 }
 
-fn trait_object(reader: &Reader<'_>, place: &Place) -> Read<Shape> {
+fn trait_object(reader: &Reader<'_>, place: &Place) -> ReadResult<Shape> {
     let name = place.of_type.name;
     let type_id = reader.image.tables.index.dynamic_types.get(&reader.raw_word(place, "vtable")?);
     let Some(type_id) = type_id else { return Ok(Shape::Opaque(format!("<{}>", super::text::without_paths(name)))) };
@@ -109,7 +109,7 @@ fn trait_object(reader: &Reader<'_>, place: &Place) -> Read<Shape> {
 
 impl Reader<'_> {
     /// Returns the variant that an enum or the state of an `async` function has.
-    pub(crate) fn active_variant(&self, place: &Place) -> Read<Variant> {
+    pub(crate) fn active_variant(&self, place: &Place) -> ReadResult<Variant> {
         let Layout::Variants { discriminant, variants } = &place.of_type.layout else {
             return Err(Missing::Unreadable);
         };

@@ -1,7 +1,7 @@
 //! The entries of Rust's `HashMap`, which is that of hashbrown, and of its `BTreeMap`.
 
 use super::rust::bare_name;
-use super::{ENTRIES_MAX, Missing, Place, Read, Reader};
+use super::{ENTRIES_MAX, Missing, Place, ReadResult, Reader};
 use crate::dwarf::EntryId;
 use crate::dwarf::location::little_endian;
 use crate::dwarf::types::Layout;
@@ -10,11 +10,11 @@ const POINTER_BYTES: u64 = 4;
 /// A tree with this height has more entries than fit into the memory.
 const HEIGHT_MAX: u64 = 16;
 
-pub(super) fn len(reader: &Reader<'_>, map: &Place) -> Read<u64> {
+pub(super) fn len(reader: &Reader<'_>, map: &Place) -> ReadResult<u64> {
     reader.raw_word(map, if bare_name(map) == "HashMap" { "table.table.items" } else { "length" })
 }
 
-pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Place)>> {
+pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
     match len(reader, map)? {
         0 => Ok(Vec::new()),
         1..=ENTRIES_MAX if bare_name(map) == "HashMap" => hash_entries(reader, map),
@@ -24,7 +24,7 @@ pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Plac
 }
 
 /// A hash table has one control byte for each bucket. The buckets lie before those bytes, in reverse order.
-fn hash_entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Place)>> {
+fn hash_entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
     /// A control byte has this bit unless its bucket is in use.
     const FREE: u8 = 0x80;
 
@@ -42,7 +42,7 @@ fn hash_entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Place)>> {
     Ok(entries)
 }
 
-fn tree_entries(reader: &Reader<'_>, map: &Place) -> Read<Vec<(Place, Place)>> {
+fn tree_entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
     let [key_type, value_type, ..] = map.of_type.arguments[..] else { return Err(Missing::Unreadable) };
     let option = reader.raw_field(map, "root")?;
     let root = reader.raw_field(&reader.member(&option, &reader.active_variant(&option)?.field)?, "__0")?;
@@ -67,7 +67,7 @@ struct Tree<'a, 'b> {
 
 impl Tree<'_, '_> {
     /// Adds the entries of a node and of those below it, in the order of their keys.
-    fn add_node(&mut self, node: &Place, height: u64) -> Read<()> {
+    fn add_node(&mut self, node: &Place, height: u64) -> ReadResult<()> {
         let reader = self.reader;
         let keys = reader.raw_field(node, "keys")?;
         let values = reader.raw_field(node, "vals")?;

@@ -1,6 +1,6 @@
 //! Writes a value on one line, as the source of its language would.
 
-use super::{List, Place, Read, Reader, Scalar, Shape, WRAPPERS_MAX};
+use super::{List, Place, ReadResult, Reader, Scalar, Shape, WRAPPERS_MAX};
 use crate::code::Language;
 use std::cmp::Ordering;
 use std::fmt::Write as _;
@@ -12,7 +12,7 @@ const TEXT_BYTES_MAX: u64 = 200;
 
 impl Reader<'_> {
     /// Returns the text of a value, with `depth` levels of its parts. A part without a value says why.
-    pub(crate) fn text(&self, place: &Place, depth: u32) -> Read<String> {
+    pub(crate) fn text(&self, place: &Place, depth: u32) -> ReadResult<String> {
         let mut prefix = String::new();
         let mut current = place.clone();
         for _ in 0..WRAPPERS_MAX {
@@ -42,7 +42,7 @@ impl Reader<'_> {
         self.text(place, depth).unwrap_or_else(|missing| format!("({missing})"))
     }
 
-    fn shape_text(&self, place: &Place, shape: Shape, depth: u32) -> Read<String> {
+    fn shape_text(&self, place: &Place, shape: Shape, depth: u32) -> ReadResult<String> {
         Ok(match shape {
             Shape::Scalar(Scalar::Nil) if self.image.language() == Language::Rust => "null".into(),
             Shape::Scalar(scalar) => scalar_text(&scalar),
@@ -94,7 +94,7 @@ impl Reader<'_> {
     }
 
     /// Writes bytes as a string if they are text, and otherwise as hexadecimal digits.
-    fn bytes_text(&self, list: &List) -> Read<String> {
+    fn bytes_text(&self, list: &List) -> ReadResult<String> {
         let bytes = self.list_bytes(list, TEXT_BYTES_MAX)?;
         let is_cut = list.len > TEXT_BYTES_MAX;
         let shown = match str::from_utf8(&bytes) {
@@ -107,7 +107,7 @@ impl Reader<'_> {
     }
 
     /// Returns the entries of a map in the order of their keys, if those are numbers or strings.
-    pub(crate) fn sorted_entries(&self, map: &Place) -> Read<Vec<(Place, Place)>> {
+    pub(crate) fn sorted_entries(&self, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
         let mut keyed = Vec::from_iter(self.entries(map)?.into_iter().map(|entry| (self.scalar(&entry.0).ok(), entry)));
         if keyed.iter().all(|(key, _)| matches!(key, Some(Scalar::Integer(_) | Scalar::Text(_)))) {
             keyed.sort_by(|(one, _), (other, _)| one.partial_cmp(other).unwrap_or(Ordering::Equal));
