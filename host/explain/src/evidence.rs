@@ -237,6 +237,13 @@ impl Evidence {
         Self::collect_with_duty(plan, events, breach, None, describe)
     }
 
+    /// Returns the step that a guest should have taken before the failure.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn missed_duty(&self) -> Option<MissedDuty> {
+        self.missed_duty
+    }
+
     /// Like [`collect`](Self::collect), for a caller that may already know the missing step.
     #[must_use]
     #[doc(hidden)]
@@ -282,7 +289,7 @@ impl Evidence {
             }
             if let Some(turns) = &mut guest_turns {
                 turns.observe(&observed, &event);
-                if breach.is_some_and(|breach| observed.number() <= breach.event) {
+                if missed_duty.is_none() && breach.is_some_and(|breach| observed.number() <= breach.event) {
                     duties.observe(&observed);
                 }
             }
