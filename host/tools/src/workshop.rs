@@ -2,12 +2,12 @@
 //!
 //! A [`Stage`] is a task with a list of runs, and a script passes it if it passes each run. A caller takes these steps:
 //!
-//! 1. [`Stage::runs`] returns the plans, the short and aimed ones first.
+//! 1. [`Stage::runs`] returns the plans, first the short ones that test a single rule.
 //! 2. [`judge()`] runs one plan up to its first failure, and returns a [`Verdict`].
 //! 3. [`shrink()`] looks for a smaller run with that failure. This takes longer, so the caller shows the finding first.
 //!
-//! A plan lists the properties of later stages as `known`, and has its goals as `expect` steps. So a link needs no stage
-//! file for these. The rules that a run is aimed at are found by its name and its steps.
+//! A plan lists the properties of later stages as `known`, and has its goals as `expect` steps. So a link needs no
+//! stage file for these. The judge finds the rules that a run tests by its name and its steps.
 //!
 //! | file | contents |
 //! |---|---|
@@ -18,7 +18,8 @@
 //! | `mistake` | the rules that only the workshop checks |
 //! | `requests`, `reaction`, `timers` | check these rules |
 //! | `flood` | the limits on the work of a run |
-//! | `finding`, `lines` | explain a failure, and find its line |
+//! | `finding` | explains a failure |
+//! | `lines`, `node_steps` | find the line of a failure |
 //! | `shrink` | looks for a smaller run |
 //! | `link` | a script and its run as a text for a URL |
 
@@ -29,6 +30,7 @@ mod judge;
 mod lines;
 mod link;
 mod mistake;
+mod node_steps;
 mod reaction;
 mod requests;
 mod run;

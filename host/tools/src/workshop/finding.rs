@@ -1,4 +1,13 @@
-//! Explains the first failure of a run: its rule, its line, and its account.
+//! Explains the first failure of a student's script: the broken rule, the line to mark, and the account.
+//!
+//! An *account* is the list of the steps that have led to a failure. `judge` creates a [`Finding`] from one of these:
+//!
+//! | failure | example |
+//! |---|---|
+//! | a [`Breach`], the violation of a property | two leaders in one term |
+//! | a wrong step, by a rule of the workshop | a reply with an old term |
+//! | a missed duty, a step that Raft expects | no reply to `RequestVote` |
+//! | a flood, which exceeds a limit on the work | each reply causes two requests |
 
 use super::flood::{FLOOD, FLOOD_RULE, Flood};
 use super::lines::{Lines, entry_point};
@@ -18,6 +27,9 @@ use raftbox_sim::world::turn::Turn;
 use serde::Serialize;
 use std::rc::Rc;
 
+/// Describes a message between two servers, given its bytes.
+type Describe<'a> = &'a mut dyn FnMut(&[u8]) -> Option<String>;
+
 /// The first failure of a run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Finding {
@@ -32,7 +44,8 @@ pub struct Finding {
     pub rule: String,
     /// The event that shows it.
     pub event: u64,
-    /// The line to mark, and then its callers, each with `function`, `file` and `line`. It is empty if no line is known.
+    /// The line to mark, and then its callers, each with `function`, `file` and `line`. It is empty if no line is
+    /// known.
     pub stack: Vec<Frame>,
     /// If a step is missing: the function in which it belongs. Otherwise `null`.
     pub function: Option<String>,
@@ -54,9 +67,12 @@ impl Finding {
 
     /// Explains the violation of a property.
     pub(super) fn of_breach<E: Engine<Turn>>(engine: &Rc<E>, trial: &Trial<E>, breach: &Breach) -> Result<Self, Abort> {
-        let missed = trial.duty_behind(breach);
-        let mut account = follow_events(&**engine, trial, breach, missed)?;
-        add_lanes_and_sources(&**engine, trial, &mut account)?;
+        let (account, missed) = with_message_decoder(&**engine, |describe| {
+            let evidence = collect_evidence(trial, breach, None, describe);
+            let mut account = FailureAccount::new(&evidence, breach);
+            add_lanes_and_sources(trial, &mut account, describe);
+            (account, evidence.missed_duty())
+        })?;
 
         let marked = account.marked_stack().to_vec();
         let mut finding = Self { stack: marked, is_violation: true, ..Self::new(trial, account) };
@@ -99,17 +115,15 @@ impl Finding {
         let WrongStep { rule, node, moment, sentence, steps, .. } = step;
         let breach = Breach::new(rule.name(), *moment, sentence.clone()).by(*node).wrong_step(true);
 
-        let mut account = if steps.is_empty() {
-            follow_events(engine, trial, &breach, None)?
-        } else {
-            let chain = steps.iter().map(|(at, text)| {
-                let mut line = Line::new(*at, '·', text);
-                line.lane = Some(Lane::Server(*node));
-                if at == moment { line.marked_as_violation(true) } else { line }
-            });
-            FailureAccount::of_lines(breach, rule.text(), chain.collect(), None)
-        };
-        add_lanes_and_sources(engine, trial, &mut account)?;
+        let mut account = with_message_decoder(engine, |describe| {
+            let mut account = if steps.is_empty() {
+                FailureAccount::new(&collect_evidence(trial, &breach, None, describe), &breach)
+            } else {
+                FailureAccount::of_lines(breach, rule.text(), account_lines(step), None)
+            };
+            add_lanes_and_sources(trial, &mut account, describe);
+            account
+        })?;
         account.promise = rule.text().into();
         account.duty = None;
 
@@ -133,8 +147,12 @@ impl Finding {
             breach.clues.push(Clue::Progress(missed.node, missed.peer));
         }
 
-        let mut account = follow_events(engine, trial, &breach, Some(*missed))?;
-        add_lanes_and_sources(engine, trial, &mut account)?;
+        let mut account = with_message_decoder(engine, |describe| {
+            let evidence = collect_evidence(trial, &breach, Some(*missed), describe);
+            let mut account = FailureAccount::new(&evidence, &breach);
+            add_lanes_and_sources(trial, &mut account, describe);
+            account
+        })?;
         account.promise.clone_from(&duty.rule);
         account.end_with_duty(duty);
 
@@ -155,7 +173,7 @@ impl Finding {
             sentence: flood.to_string(),
             rule: FLOOD_RULE.into(),
             event: end.event,
-            stack: trial.meter.origin_of(flood),
+            stack: trial.flood_meter.origin_of(flood),
             function: None,
             account: None,
             is_violation: false,
@@ -184,30 +202,37 @@ impl Finding {
     }
 }
 
-/// Returns the account with the events that have led to a violation.
-fn follow_events<E: Engine<Turn>>(
-    engine: &E,
+/// Calls `work` with a function that describes the messages of the script.
+fn with_message_decoder<E: Engine<Turn>, T>(engine: &E, work: impl FnOnce(Describe<'_>) -> T) -> Result<T, Abort> {
+    // Only a guest can decode its own messages. This spare instance never boots.
+    let mut guest = engine.node(0)?;
+    Ok(work(&mut |message| guest.describe(message)))
+}
+
+/// Collects the events that have led to a violation. Without a `missed` duty, the evidence looks for one itself.
+fn collect_evidence<E: Engine<Turn>>(
     trial: &Trial<E>,
     breach: &Breach,
     missed: Option<MissedDuty>,
-) -> Result<FailureAccount, Abort> {
-    // Only a guest can decode its own messages. This spare instance never boots.
-    let mut guest = engine.node(0)?;
-    let describe = &mut |message: &[u8]| guest.describe(message);
-
-    let evidence =
-        Evidence::collect_with_duty(&trial.header.plan, trial.trace().iter(), Some(breach), missed, describe);
-    Ok(FailureAccount::new(&evidence, breach))
+    describe: Describe<'_>,
+) -> Evidence {
+    Evidence::collect_with_duty(&trial.header.plan, trial.trace().iter(), Some(breach), missed, describe)
 }
 
-fn add_lanes_and_sources<E: Engine<Turn>>(
-    engine: &E,
-    trial: &Trial<E>,
-    account: &mut FailureAccount,
-) -> Result<(), Abort> {
-    let mut guest = engine.node(0)?;
+/// Returns the lines of the account of a wrong step that lists its own steps.
+fn account_lines(wrong: &WrongStep) -> Vec<Line> {
+    let mut lines = Vec::new();
+    for (moment, text) in &wrong.steps {
+        let mut line = Line::new(*moment, '·', text);
+        line.lane = Some(Lane::Server(wrong.node));
+        lines.push(if *moment == wrong.moment { line.marked_as_violation(true) } else { line });
+    }
+    lines
+}
+
+/// Adds the diagram of the messages, and the script's lines for each step.
+fn add_lanes_and_sources<E: Engine<Turn>>(trial: &Trial<E>, account: &mut FailureAccount, describe: Describe<'_>) {
     let trace = trial.trace();
-    account.add_lanes(&trial.header.plan.scenario, trace.iter(), &mut |message: &[u8]| guest.describe(message));
+    account.add_lanes(&trial.header.plan.scenario, trace.iter(), describe);
     account.add_noted_sources(&|| trace.iter());
-    Ok(())
 }

@@ -1,6 +1,8 @@
-//! The edits that "Break it" suggests, such as "Is line 72 needed?".
+//! The edits that the workshop's stage "Break it" suggests, such as "Is line 72 needed?".
 //!
-//! An invitation finds its line by text, so it follows that line when the script changes elsewhere.
+//! In that stage, a student gets a correct Raft as a script, and changes one line to see which rule then breaks. Each
+//! suggestion is an [`Invitation`]. It finds its line by text, so it follows that line when the script changes
+//! elsewhere.
 
 use serde::{Deserialize, Serialize};
 use std::sync::LazyLock;

@@ -1,8 +1,9 @@
-//! Gives the verdict of one run of a stage.
+//! Gives the verdict of one run of a workshop stage, for a student's script.
 //!
-//! A script fails only for a rule that has a name: a property, a [`Rule`](super::Rule), or a duty that it has missed. A
-//! run that does not get as far as its steps and goals say proves nothing by itself. It is tried again with more time,
-//! and with other seeds. If no attempt gets there, the run has no verdict.
+//! A script fails only for a rule that has a name: a property, a [`Rule`](super::Rule), or a missed *duty*, which is a
+//! step that Raft expects of a server. Each run first sets up a situation, such as a leader with an old log. A run that
+//! does not get there proves nothing by itself. It is tried again with more time, and with other seeds. If no attempt
+//! gets there, the run has no verdict.
 
 use super::finding::Finding;
 use super::mistake::Mistake;
@@ -10,6 +11,7 @@ use super::reaction::{Reaction, Situation};
 use super::run::{Check, LATE_ARRIVAL, Run, with_arrival, with_more_time};
 use super::stage::run_of;
 use super::timers::{self, Timeouts};
+use super::transcript::Record;
 use super::trial::Trial;
 use raftbox_event::{Micros, printable};
 use raftbox_scenario::judgement::{EXPECTATION, first_breach};
@@ -100,7 +102,7 @@ impl<E: Engine<Turn>> Judge<'_, E> {
 
         let finding = if let Some(breach) = first_breach(&failures) {
             Finding::of_breach(self.engine, &trial, breach)?
-        } else if let Some(flood) = trial.meter.flood() {
+        } else if let Some(flood) = trial.flood_meter.flood() {
             Finding::of_flood(&trial, flood)
         } else if let Some(request) = trial.wrong_request() {
             Finding::of_mistake(self.engine, &trial, &Mistake::Wrong(request.clone()))?
@@ -108,7 +110,7 @@ impl<E: Engine<Turn>> Judge<'_, E> {
             return Err(Abort(format!("raftbox could not decide {undecided}")));
         } else {
             let missed_goal = trial.missed_goal().or_else(|| Some(failures.first()?.what.clone()));
-            match self.check_progress(&trial, missed_goal).and_then(|()| self.check_aim(&trial)) {
+            match self.check_progress(&trial, missed_goal).and_then(|()| self.check_tested_rules(&trial)) {
                 Ok(()) => return Ok(Verdict::Passed),
                 Err(Objection::NotSetUp(reason)) => return Ok(Verdict::NotSetUp(reason)),
                 Err(Objection::Aborted(abort)) => return Err(abort),
@@ -124,11 +126,14 @@ impl<E: Engine<Turn>> Judge<'_, E> {
         let failed_step = failed_step.map(|(number, reason)| format!("in its step {number}, {reason}"));
 
         let Some(reason) = failed_step.or(missed_goal) else { return Ok(()) };
-        Err(trial.open_duty().map_or(Objection::NotSetUp(reason), |missed| Mistake::Missing(missed).into()))
+        match trial.open_duty() {
+            Some(missed) => Err(Mistake::Missing(missed).into()),
+            None => Err(Objection::NotSetUp(reason)),
+        }
     }
 
-    /// Checks the rules that the run is aimed at.
-    fn check_aim(&self, trial: &Trial<E>) -> Result<(), Objection> {
+    /// Checks the rules that this run exists to test.
+    fn check_tested_rules(&self, trial: &Trial<E>) -> Result<(), Objection> {
         let Some(run) = self.run else { return Ok(()) };
         if let Some(situation) = run.situation() {
             return self.check_reaction(trial, situation);
@@ -136,8 +141,11 @@ impl<E: Engine<Turn>> Judge<'_, E> {
 
         match run.check {
             Some(Check::LoneCandidate) => {
-                trial.open_duty().map_or(Ok(()), |missed| Err(Mistake::Missing(missed)))?;
-                Ok(timers::check_random(&trial.transcript(), 1)?)
+                if let Some(missed) = trial.open_duty() {
+                    return Err(Mistake::Missing(missed).into());
+                }
+                let lone_candidate = 1;
+                Ok(timers::check_random(&trial.transcript(), lone_candidate)?)
             }
             Some(Check::FirstHeartbeat) => Ok(timers::check_first_heartbeat(&trial.transcript())?),
             None => Ok(()),
@@ -162,8 +170,9 @@ impl<E: Engine<Turn>> Judge<'_, E> {
         }
         reaction.check(situation)?;
 
+        // Two more runs, without the message and with a late one, show whether it restarts the timer.
         let Some(rule) = timers::rule_for(&reaction, situation) else { return Ok(()) };
-        let early = next_timeout(trial, &reaction)?;
+        let early = next_timeout(&transcript, &reaction)?;
         let never = self.timeout_with_arrival(trial, &reaction, None)?;
         let late = self.timeout_with_arrival(trial, &reaction, Some(LATE_ARRIVAL))?;
 
@@ -184,14 +193,13 @@ impl<E: Engine<Turn>> Judge<'_, E> {
     ) -> Result<Micros, Objection> {
         let header = with_arrival(&trial.header, delay);
         let other = Trial::run(self.engine, header, self.check_deadline).map_err(Objection::Aborted)?;
-        next_timeout(&other, reaction)
+        next_timeout(&other.transcript(), reaction)
     }
 }
 
 /// Returns the time of the first election that the receiver of a message begins in a later term.
-fn next_timeout<E: Engine<Turn>>(trial: &Trial<E>, reaction: &Reaction<'_>) -> Result<Micros, Objection> {
+fn next_timeout(transcript: &[Record], reaction: &Reaction<'_>) -> Result<Micros, Objection> {
     let node = reaction.node;
-    let transcript = trial.transcript();
     let campaign =
         transcript.iter().find(|record| record.node == node && record.is_campaign_after(reaction.before.term));
     campaign.map(|record| record.moment.at).ok_or_else(|| Objection::NotSetUp(format!("S{node} never timed out")))

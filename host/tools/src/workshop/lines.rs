@@ -1,10 +1,18 @@
-//! Finds the line of a script that a failure marks.
+//! Finds the line of a student's script that a failure marks. Each result is a call stack, the innermost call first.
 //!
 //! A wrong step has a line of its own, but that can be in a helper such as `becomeLeader`. A missing step has none. So
-//! the run is repeated, and the interpreter notes each line that reads a message, `log` or `commitIndex`, or starts a timer.
-//! These *accesses* show the function that has decided, or in which the missing step belongs.
+//! the run is repeated, and the interpreter notes each line that reads a message, `log` or `commitIndex`, or starts a
+//! timer. These *accesses* show the function that has decided, or in which the missing step belongs:
+//!
+//! ```text
+//! calls of a wrong vote       has read           marked
+//! reply          line 80      nothing
+//! onRequestVote  line 34      `lastLogIndex`     yes: it is the innermost function that has decided
+//! onMessage      line 12      only the term      as its caller
+//! ```
 
 use super::mistake::{Rule, WrongStep};
+use super::node_steps::NodeSteps;
 use super::transcript::{self, Access, Action, Record};
 use raftbox_check::duties::{Duty, MissedDuty};
 use raftbox_check::{Breach, Clue};
@@ -60,13 +68,16 @@ impl<'a> Lines<'a> {
             return forgetting.stack();
         }
 
-        // A run that repeats an old message is aimed at the handler of that message.
+        // A run that repeats an old message tests the handler of that message.
         if let Some(arrival) = self.old_arrival_before(node, breach.moment())
             && let Some(read) = self.steps_around(node, arrival).last_read()
         {
             let handler = read.stack();
             let is_in_handler = |frame: &Frame| handler.first().is_some_and(|reader| reader.function == frame.function);
-            return stack.iter().position(is_in_handler).map_or(handler.clone(), |index| stack[index..].to_vec());
+            return match stack.iter().position(is_in_handler) {
+                Some(index) => stack[index..].to_vec(),
+                None => handler,
+            };
         }
         self.deciding_calls(stack)
     }
@@ -100,17 +111,21 @@ impl<'a> Lines<'a> {
 
     /// Returns the last moment at which a step of the scenario has delivered an old message to a node again.
     fn old_arrival_before(&self, node: NodeId, end: EventRef) -> Option<EventRef> {
-        let mut finished = BTreeSet::new();
+        if !self.has_redelivery {
+            return None;
+        }
+
+        let mut delivered_or_lost = BTreeSet::new();
         let mut arrival = None;
         for (event, (at, cause)) in (0..end.event).zip(self.trace.iter()) {
             if let Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. }) = cause
-                && !finished.insert(message)
+                && !delivered_or_lost.insert(message)
                 && message.to == Endpoint::Node(node)
             {
                 arrival = Some(EventRef { event, at });
             }
         }
-        arrival.filter(|_| self.has_redelivery)
+        arrival
     }
 
     /// Returns the calls to mark for a step that breaks a rule. `stack` has those of the step itself.
@@ -126,7 +141,7 @@ impl<'a> Lines<'a> {
             Rule::RandomTimeout => {
                 steps.last_before(|action| matches!(action, Action::Access(Access::Timer))).map(Record::stack)
             }
-            Rule::ClearVote | Rule::SaveTerm => steps.first_after(is_role).map(Record::stack),
+            Rule::ClearVote | Rule::SaveTerm => steps.first_after(Action::is_role_change).map(Record::stack),
             Rule::OldTerm | Rule::ReplyTerm | Rule::StoreEntries => Some(self.deciding_calls(stack)),
             Rule::DescribeLog | Rule::OnlyLeaderAppends | Rule::DescribeEntries => None,
         };
@@ -145,18 +160,18 @@ impl<'a> Lines<'a> {
                 let denial = steps.first_after(is_send_to_peer);
                 return denial.map(|denial| self.deciding_calls(&denial.stack())).unwrap_or_default();
             }
-            Duty::ElectionTimer => {
-                steps.own.iter().copied().rfind(|step| is_role(&step.action) && !step.stack().is_empty())
-            }
+            Duty::ElectionTimer => steps.last_role_change_with_stack(),
             Duty::StartElection | Duty::EndSplitVotes => steps.last_before(sets_alarm),
-            Duty::NewTerm | Duty::OwnVote | Duty::RequestVotes | Duty::StopTimer => steps.last_before(is_role),
+            Duty::NewTerm | Duty::OwnVote | Duty::RequestVotes | Duty::StopTimer => {
+                steps.last_before(Action::is_role_change)
+            }
             Duty::BecomeCandidate | Duty::StopHeartbeats | Duty::SendEntries | Duty::AnnounceCommit | Duty::Rest => {
                 steps.last_before(|action| matches!(action, Action::Send { .. }))
             }
             Duty::Heartbeat => return steps.heartbeat_loop(missed.peer),
             Duty::AdoptTerm => steps.reads().next(),
             Duty::StepDown if missed.term > steps.term_before_message() => {
-                steps.first_after(is_role).or(steps.reads().next())
+                steps.first_after(Action::is_role_change).or(steps.reads().next())
             }
             Duty::AppendCommand => None,
             Duty::SaveEntries => steps.last_before(|action| matches!(action, Action::Append)),
@@ -186,8 +201,7 @@ impl<'a> Lines<'a> {
     }
 
     fn steps_around(&self, node: NodeId, moment: EventRef) -> NodeSteps<'_> {
-        let own = self.records.iter().filter(|record| record.node == node).collect();
-        NodeSteps { own, turn: turn_of(self.trace, moment.event) }
+        NodeSteps::new(&self.records, node, turn_of(self.trace, moment.event))
     }
 }
 
@@ -200,112 +214,8 @@ pub(super) fn entry_point(duty: Duty) -> &'static str {
     }
 }
 
-fn is_role(action: &Action) -> bool {
-    matches!(action, Action::Role { .. })
-}
-
 /// Returns the number of causes up to an event.
 fn turn_of(trace: &Trace, event: u64) -> u64 {
     let events = (0..=event).zip(trace.iter());
     events.map(|(_, (_, event))| u64::from(matches!(event, Event::Cause(_)))).sum()
-}
-
-/// The steps of one node, before and after one turn.
-struct NodeSteps<'a> {
-    own: Vec<&'a Record>,
-    turn: u64,
-}
-
-impl<'a> NodeSteps<'a> {
-    fn last_before(&self, is_wanted: impl Fn(&Action) -> bool) -> Option<&'a Record> {
-        self.own.iter().copied().rfind(|record| record.turn <= self.turn && is_wanted(&record.action))
-    }
-
-    fn first_after(&self, is_wanted: impl Fn(&Action) -> bool) -> Option<&'a Record> {
-        self.own.iter().copied().find(|record| record.turn >= self.turn && is_wanted(&record.action))
-    }
-
-    /// Returns the last message that the node has got up to the turn.
-    fn message(&self) -> Option<&'a Record> {
-        self.last_before(|action| matches!(action, Action::Receive { .. }))
-    }
-
-    /// Returns the step that has cleared the vote of the current term, if there is one.
-    fn vote_cleared_within_term(&self) -> Option<&'a Record> {
-        let clearing = self.last_before(|action| matches!(action, Action::Access(Access::ClearVote)))?;
-        let mut earlier = self.own.iter().rev().skip_while(|record| record.turn >= clearing.turn);
-        let term_before = earlier.find_map(|record| record.action.term_of_role())?;
-
-        let mut since = self.own.iter().filter(|record| (clearing.turn..=self.turn).contains(&record.turn));
-        since.all(|record| record.action.term_of_role().is_none_or(|term| term == term_before)).then_some(clearing)
-    }
-
-    fn term_before_message(&self) -> u64 {
-        match self.message() {
-            Some(Record { action: Action::Receive { state, .. }, .. }) => state.term,
-            _ => 0,
-        }
-    }
-
-    /// Returns the steps in which the script reads that message. With an inbox, they are in a later turn.
-    fn reads(&self) -> impl Iterator<Item = &'a Record> {
-        let (arrival_turn, wanted) = match self.message() {
-            Some(&Record { turn, action: Action::Receive { number, .. }, .. }) => (turn, number),
-            _ => (u64::MAX, 0),
-        };
-
-        // After a restart, the numbers of the messages begin again.
-        let later = self.own.iter().copied().filter(move |record| record.turn >= arrival_turn);
-        let same_boot = later.take_while(move |record| {
-            record.turn == arrival_turn || !matches!(record.action, Action::Receive { number, .. } if number <= wanted)
-        });
-        same_boot.filter(
-            move |record| matches!(record.action, Action::Access(Access::Message { number, .. }) if number == wanted),
-        )
-    }
-
-    fn last_read(&self) -> Option<&'a Record> {
-        self.reads().last()
-    }
-
-    /// Returns the first access of a kind in the turn that has handled the message, after its first read there.
-    fn first_in_handler(&self, access: Access) -> Option<&'a Record> {
-        let turn = self.last_read()?.turn;
-        let first_read = self.reads().find(|read| read.turn == turn)?;
-        let mut handler =
-            self.own.iter().copied().filter(|record| record.turn == turn && record.moment > first_read.moment);
-        handler.find(|record| matches!(record.action, Action::Access(other) if other == access))
-    }
-
-    fn timer_start_in_handler(&self) -> Option<&'a Record> {
-        self.first_in_handler(Access::Timer)
-    }
-
-    /// Returns the calls that should make a leader send its next heartbeat to a peer.
-    fn heartbeat_loop(&self, peer: NodeId) -> Vec<Frame> {
-        let Some(election) = self.last_before(is_role) else { return Vec::new() };
-        let as_leader = self.own.iter().filter(|record| (election.turn..=self.turn).contains(&record.turn));
-
-        let timer_start = as_leader.clone().rfind(|record| matches!(record.action, Action::Access(Access::Timer)));
-        let request =
-            as_leader.clone().rfind(|record| matches!(record.action, Action::Send { peer: to, .. } if to == peer));
-        match (timer_start, request.map(|request| request.stack())) {
-            (Some(start), _) => start.stack(),
-            // The innermost function sends only one message.
-            (None, Some(stack)) => stack[usize::from(stack.len() > 1)..].to_vec(),
-            (None, None) => election.stack(),
-        }
-    }
-
-    /// Returns the calls that have started a timer, without those of the helper that `onStart` uses too.
-    fn caller_of(&self, timer_start: &Record) -> Vec<Frame> {
-        let stack = timer_start.stack();
-        let starts = self.own.iter().filter(|record| matches!(record.action, Action::Access(Access::Timer)));
-        let first_turn = starts.clone().next().map(|record| record.turn);
-        let at_boot =
-            Vec::from_iter(starts.filter(|record| Some(record.turn) == first_turn).flat_map(|record| record.stack()));
-
-        let own_call = stack.iter().position(|frame| !at_boot.contains(frame));
-        stack[own_call.unwrap_or(0)..].to_vec()
-    }
 }

@@ -1,4 +1,7 @@
-//! The reasons for which a stage refuses a script, beside the properties that each run of raftbox checks.
+//! The reasons for which the workshop refuses a student's script, beside the properties that each run checks.
+//!
+//! A [`Mistake`] is a wrong step, which breaks a [`Rule`] of figure 2 in the Raft paper, or a missed *duty*: a step
+//! that Raft expects of a server, such as a reply. Its *account* is the list of steps that explains it to the student.
 
 use raftbox_check::duties::{Duty, MissedDuty};
 use raftbox_event::NodeId;

@@ -51,6 +51,15 @@ pub(super) struct Reaction<'a> {
     steps: Vec<&'a Record>,
 }
 
+/// The reply of the server to the message.
+#[derive(Clone, Copy)]
+struct Reply {
+    message: Message,
+    sent: EventRef,
+    /// The term that was on the server's disk then.
+    saved_term: u64,
+}
+
 impl<'a> Reaction<'a> {
     /// Finds the last message before a time.
     pub(super) fn find(transcript: &'a [Record], end: Micros) -> Option<Self> {
@@ -69,12 +78,11 @@ impl<'a> Reaction<'a> {
         let is_old = self.message.term < own.term;
         let is_later = self.message.term > own.term;
         let own_last = (own.log.term(own.log.last()), own.log.last());
+        let has_voted_for_other = own.vote() != 0 && own.vote() != self.peer;
 
         Some(match self.message.kind {
             MessageKind::RequestVote { .. } if is_old => Situation::OldCandidate,
-            MessageKind::RequestVote { .. } if !is_later && ![0, self.peer].contains(&own.vote()) => {
-                Situation::SecondCandidate
-            }
+            MessageKind::RequestVote { .. } if !is_later && has_voted_for_other => Situation::SecondCandidate,
             MessageKind::RequestVote { last_index, last_term } if (last_term, last_index) < own_last => {
                 Situation::OutdatedCandidate
             }
@@ -91,11 +99,10 @@ impl<'a> Reaction<'a> {
         self.steps.iter().find(|record| record.is_campaign_after(self.before.term)).map(|record| record.moment)
     }
 
-    /// Returns the server's reply, with its event and the term that was on the disk then.
-    pub(super) fn reply(&self) -> Option<(Message, EventRef, u64)> {
+    fn reply(&self) -> Option<Reply> {
         self.steps.iter().find_map(|record| match record.action {
             Action::Send { peer, message, saved_term } if peer == self.peer && !message.is_request() => {
-                Some((message, record.moment, saved_term))
+                Some(Reply { message, sent: record.moment, saved_term })
             }
             _ => None,
         })
@@ -103,7 +110,7 @@ impl<'a> Reaction<'a> {
 
     /// Whether the reply grants a vote, or accepts entries.
     pub(super) fn agrees(&self) -> bool {
-        let kind = self.reply().map(|(reply, ..)| reply.kind);
+        let kind = self.reply().map(|reply| reply.message.kind);
         matches!(kind, Some(MessageKind::Vote { is_granted: true } | MessageKind::Acknowledge { .. }))
     }
 
@@ -112,7 +119,7 @@ impl<'a> Reaction<'a> {
         self.before.role.is_none_or(|role| role == Role::Follower)
     }
 
-    /// Returns the first other role or term of the server.
+    /// Returns the server's first change of its role or term: the new role, the new term, and the event.
     fn next_role(&self) -> Option<(Role, u64, EventRef)> {
         let before = (self.before.role.unwrap_or(Role::Follower), self.before.term);
         self.steps.iter().find_map(|record| match record.action {
@@ -167,7 +174,7 @@ impl<'a> Reaction<'a> {
     }
 
     fn check_reply(&self, situation: Situation) -> Result<(), Mistake> {
-        let Some((reply, sent, saved_term)) = self.reply() else {
+        let Some(Reply { message: reply, sent, saved_term }) = self.reply() else {
             let is_from_leader = situation == Situation::Leader;
             return Err(self.missing(if is_from_leader { Duty::AnswerAppend } else { Duty::AnswerVote }));
         };
@@ -221,10 +228,10 @@ impl<'a> Reaction<'a> {
             return Err(self.wrong(Rule::OldTerm, moment, format!("S{node} became a follower after {request}")));
         }
         match self.reply() {
-            Some((_, sent, _)) if self.agrees() => {
+            Some(Reply { sent, .. }) if self.agrees() => {
                 Err(self.wrong(Rule::OldTerm, sent, format!("S{node} agreed to {request}")))
             }
-            Some((reply, sent, _)) => self.check_reply_term(reply, sent),
+            Some(reply) => self.check_reply_term(reply.message, reply.sent),
             // An old candidate learns the term when it times out. An old leader never times out.
             None if is_from_leader => Err(self.missing(Duty::AnswerAppend)),
             None => Ok(()),

@@ -1,5 +1,8 @@
 //! Compares each request of a script with the state of its sender, and each stored entry with its request.
 //!
+//! A trial of the workshop passes each event to [`RequestChecker`]. That learns the states and the messages from the
+//! *notes*, in which the interpreter reports them.
+//!
 //! A receiver trusts these fields. So the harm of a wrong one shows much later, and in the receiver's innocent lines.
 
 use super::mistake::{Rule, WrongStep};
@@ -15,7 +18,7 @@ use std::collections::BTreeMap;
 pub(super) struct RequestChecker {
     nodes: Nodes,
     /// The states of each node since its boot, from S1 on. A request can wait for a sync while its sender goes on.
-    histories: Vec<Vec<Summary>>,
+    histories: Vec<Vec<SenderState>>,
     /// The last index at which the leader of each term has created an entry.
     last_created: BTreeMap<u64, u64>,
     first_wrong: Option<WrongStep>,
@@ -23,14 +26,14 @@ pub(super) struct RequestChecker {
 
 /// The state of a node that its requests depend on.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Summary {
+struct SenderState {
     term: u64,
     role: Option<Role>,
     last_index: u64,
     last_term: u64,
 }
 
-impl Summary {
+impl SenderState {
     fn of(node: &Node) -> Self {
         let last_index = node.log.last();
         Self { term: node.term, role: node.role, last_index, last_term: node.log.term(last_index) }
@@ -77,11 +80,11 @@ impl RequestChecker {
             .any(|state| state.term == term && matches!(state.role, Some(Role::Candidate | Role::Leader)))
     }
 
-    fn states_since(&self, node: NodeId, term: u64) -> impl Iterator<Item = &Summary> {
+    fn states_since(&self, node: NodeId, term: u64) -> impl Iterator<Item = &SenderState> {
         self.histories[node_index(node)].iter().rev().take_while(move |state| state.term >= term)
     }
 
-    /// Returns the facts if a node stores an entry that no leader has created.
+    /// Returns a sentence for the student if a node stores an entry that no leader has created.
     fn check_entry(&mut self, node: NodeId, index: u64, term: u64) -> Option<String> {
         let last_created = self.last_created.get(&term).copied().unwrap_or(0);
         if index <= last_created {
@@ -95,33 +98,34 @@ impl RequestChecker {
     }
 
     fn record_state(&mut self, node: NodeId) {
-        let summary = self.nodes.get(node).map(Summary::of);
+        let state = self.nodes.get(node).map(SenderState::of);
         let history = &mut self.histories[node_index(node)];
-        if history.last() != summary.as_ref() {
-            history.extend(summary);
+        if history.last() != state.as_ref() {
+            history.extend(state);
         }
     }
 
-    /// Returns the rule that a request breaks, with the facts.
+    /// Returns the rule that a request breaks, with a sentence for the student.
     fn check_request(&self, id: NodeId, Message { term, kind }: Message) -> Option<(Rule, String)> {
         let node = self.nodes.get(id)?;
         match kind {
             MessageKind::RequestVote { last_index, last_term } => {
-                let is_true = self
-                    .states_since(id, term)
-                    .any(|state| (state.last_index, state.last_term) == (last_index, last_term));
-                (!is_true).then(|| {
-                    let own = Summary::of(node);
-                    let claim = format!("S{id} sent lastLogIndex {last_index} and lastLogTerm {last_term}");
-                    let truth = format!("its last entry has index {} and term {}", own.last_index, own.last_term);
-                    (Rule::DescribeLog, format!("{claim}, but {truth}"))
-                })
+                let mut states = self.states_since(id, term);
+                if states.any(|state| state.last_index == last_index && state.last_term == last_term) {
+                    return None;
+                }
+                let own = SenderState::of(node);
+                let claim = format!("S{id} sent lastLogIndex {last_index} and lastLogTerm {last_term}");
+                let truth = format!("its last entry has index {} and term {}", own.last_index, own.last_term);
+                Some((Rule::DescribeLog, format!("{claim}, but {truth}")))
             }
-            MessageKind::Append { .. } if node.role != Some(Role::Leader) || node.term != term => (!self
-                .has_campaigned(id, term))
-            .then(|| {
-                (Rule::OnlyLeaderAppends, format!("S{id} sent AppendEntries in term {term}, which it does not lead"))
-            }),
+            MessageKind::Append { .. } if node.role != Some(Role::Leader) || node.term != term => {
+                if self.has_campaigned(id, term) {
+                    return None;
+                }
+                let sentence = format!("S{id} sent AppendEntries in term {term}, which it does not lead");
+                Some((Rule::OnlyLeaderAppends, sentence))
+            }
             MessageKind::Append { prev_index, prev_term, entry_count, leader_commit } => {
                 let sentence = check_entries(id, node, (prev_index, prev_term), entry_count, leader_commit)?;
                 Some((Rule::DescribeEntries, sentence))

@@ -1,4 +1,9 @@
-//! One run of a stage, and the plans that it stands for. `host/tools/workshop/README.md` describes its keys.
+//! Reads one run of a workshop stage from TOML, and turns it into a scenario. `host/tools/workshop/README.md`
+//! describes its keys.
+//!
+//! The free functions derive variants of a run for the judge and the shrinker: a longer one, one with a later last
+//! message, and one that ends early. The key `for` is the duration of a scenario. `settle` is the time after it, in
+//! which the cluster must recover, and in which the *auditor*, a last client, reads all keys.
 
 use super::reaction::Situation;
 use raftbox_check::programs::LIVENESS;

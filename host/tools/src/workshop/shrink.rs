@@ -1,4 +1,7 @@
-//! Shrinks the run of a finding.
+//! Looks for a smaller run in which a student's script fails in the same way. The workshop shows that run instead.
+//!
+//! The general shrinker keeps only the violated property. So the smaller run is judged again, and counts only if its
+//! [`Finding`] also marks the same line of the script.
 
 use super::finding::Finding;
 use super::judge::{Verdict, judge};
@@ -34,10 +37,12 @@ pub fn shrink<E: Engine<Turn>>(
         _ => return Ok(None),
     };
 
-    // The rest of the run is unknown, and can have a flood. Only `liveness` needs it.
     let mut header = finding.header.clone();
     let scenario = &mut header.plan.scenario;
+    // The goals of the run are its last steps, and a smaller run need not reach them.
     while scenario.step.pop_if(|step| matches!(step.act, Act::Expect(_))).is_some() {}
+
+    // The rest of the run is unknown, and can flood the network. Only `liveness` needs it.
     if breach.property != LIVENESS {
         end_after(scenario, breach.at);
     }

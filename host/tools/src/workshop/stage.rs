@@ -1,4 +1,7 @@
-//! Reads the stages, and turns their runs into plans. `host/tools/workshop/README.md` describes their files.
+//! Reads the stages of the workshop, in which a student writes Raft as a script, and turns their runs into plans.
+//!
+//! A [`Stage`] is one task, such as "elect a leader", with the scenarios that judge it. A *plan* is such a scenario
+//! with a seed. `host/tools/workshop/README.md` describes the files.
 
 use super::run::{Run, stop_judging};
 use raftbox_scenario::plan::Plan;
@@ -113,11 +116,9 @@ impl Stage {
             for property in &self.not_judged {
                 stop_judging(&mut scenario, property, "a later stage asks for it");
             }
-            plans.extend((0..seed_count).map(|seed| Plan {
-                scenario: scenario.clone(),
-                seed,
-                interventions: Vec::new(),
-            }));
+            for seed in 0..seed_count {
+                plans.push(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
+            }
         }
         plans
     }

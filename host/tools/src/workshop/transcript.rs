@@ -1,4 +1,8 @@
-//! The steps of the scripts in a run, as a list. The rules of a run and the search for a line read that list.
+//! Turns the events of a run into a *transcript*: the list of the steps that the scripts have taken.
+//!
+//! Each [`Record`] is one step, such as "S2 sends its vote to S1", with the lines of the script that took it. The steps
+//! come from the interpreter's *notes*, its reports of a script's state. `reaction` and `timers` check the rules on a
+//! transcript, and `lines` searches it for the line to mark.
 
 use raftbox_abi::note::{Body, Note, OWN_KINDS, Role};
 use raftbox_abi::source;
@@ -55,6 +59,10 @@ pub(super) enum Action {
 }
 
 impl Action {
+    pub(super) fn is_role_change(&self) -> bool {
+        matches!(self, Self::Role { .. })
+    }
+
     pub(super) fn term_of_role(&self) -> Option<u64> {
         if let Self::Role { term, .. } = self { Some(*term) } else { None }
     }

@@ -1,4 +1,8 @@
-//! Runs one plan of a script, up to its first failure.
+//! Runs one plan of a student's script, up to its first failure. `judge` and `finding` then query that [`Trial`].
+//!
+//! A scenario's steps hold back the timers of the servers while they set up a situation. After them, the servers run
+//! freely until the scenario's duration is over. Only in that time can a server miss a *duty*: a step that Raft expects
+//! of it, such as a reply.
 
 use super::flood::FloodMeter;
 use super::mistake::WrongStep;
@@ -20,13 +24,13 @@ use std::rc::Rc;
 /// A run that has ended, or has stopped at a failure.
 pub(super) struct Trial<E: Engine<Turn>> {
     pub(super) header: Header,
-    pub(super) meter: FloodMeter,
+    pub(super) flood_meter: FloodMeter,
     simulation: Simulation<E>,
     requests: RequestChecker,
     /// The last time at which a step has held the timers of the servers back.
-    held_until: Micros,
-    /// The event that stands for the end of `for`.
-    end_of_for: EventRef,
+    timers_held_until: Micros,
+    /// The event that stands for the end of the scenario's duration.
+    end_of_duration: EventRef,
 }
 
 impl<E: Engine<Turn>> Trial<E> {
@@ -37,20 +41,20 @@ impl<E: Engine<Turn>> Trial<E> {
         check_deadline: &dyn Fn() -> Result<(), Abort>,
     ) -> Result<Self, Abort> {
         let scenario = &header.plan.scenario;
-        let is_judged = |breach: &Breach| {
+        let ends_trial = |breach: &Breach| {
             let is_known = scenario.known.iter().any(|known| known.is(breach));
             !is_known && scenario.expected_violations().is_empty()
         };
 
         let mut simulation = Simulation::start(Rc::clone(engine), &header, Keep::All)?;
-        let mut meter = FloodMeter::default();
+        let mut flood_meter = FloodMeter::default();
         let mut requests = RequestChecker::new(scenario.nodes);
-        let mut held_until = 0;
-        let mut end_of_for = EventRef::default();
+        let mut timers_held_until = 0;
+        let mut end_of_duration = EventRef::default();
 
         // A missed goal does not end the run, because a later violation explains more.
         while simulation.step(|observed| {
-            meter.observe(observed);
+            flood_meter.observe(observed);
             requests.observe(observed);
         })? {
             check_deadline()?;
@@ -58,19 +62,21 @@ impl<E: Engine<Turn>> Trial<E> {
             let record = simulation.record();
             let now = last_moment(&record.trace);
             if simulation.step_in_chain().is_some() {
-                held_until = now.at;
-            }
-            // Servers without any timer have no events. Only the first event after `for` shows how long they have waited.
-            if now.at < scenario.duration.0 || end_of_for.at + LONG_WAIT < scenario.duration.0 {
-                end_of_for = now;
+                timers_held_until = now.at;
             }
 
-            let has_breach = record.checkers.first_breach().is_some_and(is_judged);
-            if has_breach || meter.flood().is_some() || requests.first_wrong().is_some() {
+            // Servers without any timer have no events. Only the first event after the duration then shows how long
+            // they have waited.
+            if now.at < scenario.duration.0 || end_of_duration.at + LONG_WAIT < scenario.duration.0 {
+                end_of_duration = now;
+            }
+
+            let has_breach = record.checkers.first_breach().is_some_and(ends_trial);
+            if has_breach || flood_meter.flood().is_some() || requests.first_wrong().is_some() {
                 break;
             }
         }
-        Ok(Self { header, meter, simulation, requests, held_until, end_of_for })
+        Ok(Self { header, flood_meter, simulation, requests, timers_held_until, end_of_duration })
     }
 
     pub(super) fn trace(&self) -> &Trace {
@@ -104,7 +110,7 @@ impl<E: Engine<Turn>> Trial<E> {
 
     /// Whether the servers have run with their own timers for long enough at the end that an open duty is missed.
     pub(super) fn has_run_freely(&self) -> bool {
-        self.held_until + LONG_WAIT < self.header.plan.scenario.duration.0
+        self.timers_held_until + LONG_WAIT < self.header.plan.scenario.duration.0
     }
 
     /// Returns the number of each step that did nothing, with the reason.
@@ -119,26 +125,26 @@ impl<E: Engine<Turn>> Trial<E> {
         Some(format!("the servers never reached the state `{fact}`; they ended with {value}"))
     }
 
-    /// Returns the duty that explains a violation.
-    pub(super) fn duty_behind(&self, breach: &Breach) -> Option<MissedDuty> {
+    /// Returns a violation for a cluster that makes no progress at the end of the duration.
+    pub(super) fn standstill(&self, sentence: String) -> Breach {
+        Breach::new(EXPECTATION, self.end_of_duration, sentence).kind(BreachKind::Standstill)
+    }
+
+    /// Returns the oldest duty that a server has left open until the end of the duration.
+    pub(super) fn open_duty(&self) -> Option<MissedDuty> {
+        if !self.has_run_freely() {
+            return None;
+        }
+
+        let standstill = self.standstill(String::new());
         let scenario = &self.header.plan.scenario;
         let mut duties = Duties::new(scenario.nodes, scenario.timing());
         transcript::observe_all(self.trace(), &mut |observed| {
-            if observed.number() <= breach.event {
+            if observed.number() <= standstill.event {
                 duties.observe(observed);
             }
         });
-        duties.explain(breach)
-    }
-
-    /// Returns a standstill at the end of `for`.
-    pub(super) fn standstill(&self, sentence: String) -> Breach {
-        Breach::new(EXPECTATION, self.end_of_for, sentence).kind(BreachKind::Standstill)
-    }
-
-    /// Returns the oldest duty that a server has left open until the end of `for`.
-    pub(super) fn open_duty(&self) -> Option<MissedDuty> {
-        self.has_run_freely().then(|| self.duty_behind(&self.standstill(String::new()))).flatten()
+        duties.explain(&standstill)
     }
 }
 
