@@ -1,8 +1,14 @@
-//! Measures when a failure became certain.
+//! Measures when the failure of a run became certain.
 //!
-//! A *sample* repeats the run up to an event, and goes on with another seed: with other faults, delays, schedules and requests. It
-//! fails if it shows the same violation, at most [`PATIENCE`] later than the run. A binary search finds the first event after which
-//! all samples fail, and the last one before it after which few do.
+//! A *sample* repeats the run up to an event, and goes on with another seed: with other faults, delays, schedules and
+//! requests. It fails if it shows the same violation, at most [`PATIENCE`] later than the run. A binary search finds
+//! the first event after which all samples fail, and the last one before it after which few do:
+//!
+//! ```text
+//! events shared with the run    0    250   500   625   687   688   750   1000
+//! samples that fail, of 12      0    1     2     3     3     12    12    12
+//!                                                      rare  certain     the violation
+//! ```
 
 use crate::needed::Start;
 use crate::shrink::{TrialEnd, WantedViolation};
@@ -24,7 +30,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// The number of samples of an event.
 pub const SAMPLES: u32 = 12;
 /// A failure is rare if at most this number of samples fail.
-const RARE: u32 = 3;
+const RARE_FAILURES_MAX: u32 = 3;
 /// The time by which a sample may fail later.
 pub const PATIENCE: Micros = 1_000_000;
 
@@ -61,117 +67,162 @@ impl Likelihood {
     /// Describes the rise in a sentence.
     #[must_use]
     pub fn words(&self) -> String {
-        let place = |point: &Point| match point.events.checked_sub(1) {
+        let describe_time = |point: &Point| match point.events.checked_sub(1) {
             Some(event) => format!("after event {event} at {}", seconds(point.at)),
             None => "at the start".into(),
         };
-        let share = |point: &Point| format!("{} of {SAMPLES} other seeds fail", point.failed);
+        let describe_samples = |point: &Point| format!("{} of {SAMPLES} other seeds fail", point.failed);
         match (&self.rare, &self.certain, self.points.first()) {
             (Some(rare), Some(certain), _) => {
-                format!("{}; it was rare {} ({})", place(certain), place(rare), share(rare))
+                format!("{}; it was rare {} ({})", describe_time(certain), describe_time(rare), describe_samples(rare))
             }
             (None, Some(certain), _) if certain.events == 0 => {
                 format!("from the start: all {SAMPLES} other seeds fail")
             }
             (None, Some(certain), Some(first)) => {
-                format!("{}; it was never rare (from the start, {})", place(certain), share(first))
+                format!("{}; it was never rare (from the start, {})", describe_time(certain), describe_samples(first))
             }
             _ => "not known".into(),
         }
     }
 }
 
-/// A place at which samples can leave the run: the number of events before it, and the time of the last one.
+/// A point between two steps at which samples can leave the run.
 #[derive(Clone, Copy)]
 struct Fork {
+    /// The number of events before it.
     events: u64,
+    /// The time of the last of these.
     at: Micros,
 }
 
-/// Measures the likelihood of a failure of a plan. `progress` gets the number of runs. Returns `None` if `ends` became true.
+/// The reason why a measurement has ended early.
+enum Stop {
+    Interrupted,
+    Aborted(Abort),
+}
+
+/// Measures the likelihood of a failure of a plan. `progress` gets the number of runs. Returns `None` if `interrupted`
+/// became true.
 ///
 /// # Errors
 /// If an engine failed.
 pub fn measure<E: Engine<Turn> + 'static>(
     threads: usize,
-    engine: Start<'_, E>,
+    create_engine: Start<'_, E>,
     header: &Header,
     breach: &Breach,
     progress: &mut dyn FnMut(u32),
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Likelihood>, Abort> {
-    // A run can fork between two steps.
-    let (mut run, mut forks) = (Simulation::start(engine()?, header, Keep::Nothing)?, vec![Fork { events: 0, at: 0 }]);
-    let mut is_input = false;
-    while run.record().trace.events() <= breach.event.get()
-        && run.step(|seen| {
-            is_input |= matches!(seen.event, Event::Cause(cause) if !matches!(cause, Cause::Link { .. }));
-        })?
-    {
-        let (trace, is_wanted) = (&run.record().trace, std::mem::take(&mut is_input));
-        forks.extend(is_wanted.then(|| Fork { events: trace.events(), at: trace.at() }));
-    }
-    let (last, began) = (forks.len() - 1, run.faults_began().unwrap_or_default());
-    let wanted = &WantedViolation { deadline: Some(forks[last].at + PATIENCE), ..WantedViolation::like(breach) };
-    let start = || -> Runner<'_, (Fork, u32), Result<bool, Abort>> {
-        let (engine, is_ended) = (engine(), || ends.load(Ordering::Relaxed));
-        Box::new(move |(Fork { events, at }, sample), _| {
+    let mut original = Simulation::start(create_engine()?, header, Keep::Nothing)?;
+    let forks = forks_up_to(breach, &mut original)?;
+    let last_fork = forks.len() - 1;
+    let faults_began = original.faults_began().unwrap_or_default();
+    let wanted = &WantedViolation { deadline: Some(forks[last_fork].at + PATIENCE), ..WantedViolation::like(breach) };
+
+    // Each trial runs one sample of a fork, and returns whether it fails.
+    let is_interrupted = &|| interrupted.load(Ordering::Relaxed);
+    let start_thread = || -> Runner<'_, (Fork, u32), Result<bool, Abort>> {
+        let engine = create_engine();
+        Box::new(move |(fork, sample), _| {
             let seed = mix(mix(header.plan.seed) ^ u64::from(sample));
-            let mut run = Simulation::forked(engine.clone()?, header, events, at.saturating_sub(began), seed)?;
-            Ok(match wanted.run_until_found(&mut run, &is_ended)? {
+            let faults_for = fork.at.saturating_sub(faults_began);
+            let mut run = Simulation::forked(engine.clone()?, header, fork.events, faults_for, seed)?;
+            Ok(match wanted.run_until_found(&mut run, is_interrupted)? {
                 TrialEnd::Decided(violation) => violation.is_some(),
                 TrialEnd::PastDeadline => wanted.earliest_in(run.record()).is_some(),
             })
         })
     };
-    let (mut failed, mut runs) = (BTreeMap::from([(last, SAMPLES)]), 1);
-    let bounds = on_threads(threads, &start, |trials| {
-        let mut count = |place: usize| {
-            if let Some(count) = failed.get(&place) {
-                return Ok(*count);
+
+    // The last fork is after the violation, so it needs no samples.
+    let mut failures_by_fork = BTreeMap::from([(last_fork, SAMPLES)]);
+    let mut runs = 1;
+    let search = on_threads(threads, &start_thread, |trials| {
+        find_rise(last_fork, &mut |fork_index| {
+            if let Some(failures) = failures_by_fork.get(&fork_index) {
+                return Ok(*failures);
             }
-            let mut count = 0;
-            let stopped = trials.run((0..SAMPLES).map(|sample| (forks[place], sample)), |fails| {
+
+            let mut failures = 0;
+            let stop = trials.run((0..SAMPLES).map(|sample| (forks[fork_index], sample)), |result| {
                 runs += 1;
                 progress(runs);
-                match fails {
-                    _ if ends.load(Ordering::Relaxed) => return ControlFlow::Break(None),
-                    Ok(fails) => count += u32::from(fails),
-                    Err(abort) => return ControlFlow::Break(Some(abort)),
+                match result {
+                    _ if is_interrupted() => return ControlFlow::Break(Stop::Interrupted),
+                    Ok(has_failed) => failures += u32::from(has_failed),
+                    Err(abort) => return ControlFlow::Break(Stop::Aborted(abort)),
                 }
                 ControlFlow::Continue(())
             });
-            failed.insert(place, count);
-            stopped.map_or(Ok(count), Err)
-        };
-        bounds(last, &mut count)
+            failures_by_fork.insert(fork_index, failures);
+            stop.map_or(Ok(failures), Err)
+        })
     });
-    let (rare, certain) = match bounds {
-        Ok(bounds) => bounds,
-        Err(abort) => return abort.map_or(Ok(None), Err),
+    let Rise { rare, certain } = match search {
+        Ok(rise) => rise,
+        Err(Stop::Interrupted) => return Ok(None),
+        Err(Stop::Aborted(abort)) => return Err(abort),
     };
-    let point = |place: usize| Point { events: forks[place].events, at: forks[place].at, failed: failed[&place] };
-    let points = failed.keys().copied().map(point).collect();
+
+    let point =
+        |index: usize| Point { events: forks[index].events, at: forks[index].at, failed: failures_by_fork[&index] };
+    let points = failures_by_fork.keys().copied().map(point).collect();
     Ok(Some(Likelihood { samples: SAMPLES, points, rare: rare.map(point), certain: Some(point(certain)), runs }))
 }
 
-/// Returns `(rare, certain)`: `certain` is the fork from which all samples fail, and `rare` the last earlier one at which few do.
-fn bounds<E>(last: usize, count: &mut dyn FnMut(usize) -> Result<u32, E>) -> Result<(Option<usize>, usize), E> {
-    let mut known = BTreeMap::from([(0, count(0)?), (last, SAMPLES)]);
-    if known[&0] == SAMPLES {
-        return Ok((None, 0));
+/// Runs up to a violation. Returns a fork for the start, and one after each step with an input other than the change of
+/// a link.
+fn forks_up_to<E: Engine<Turn>>(breach: &Breach, run: &mut Simulation<E>) -> Result<Vec<Fork>, Abort> {
+    let mut forks = vec![Fork { events: 0, at: 0 }];
+    while run.record().trace.events() <= breach.event.get() {
+        let mut has_input = false;
+        let goes_on = run.step(|observed| {
+            has_input |= matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Link { .. }));
+        })?;
+        if !goes_on {
+            break;
+        }
+        if has_input {
+            let trace = &run.record().trace;
+            forks.push(Fork { events: trace.events(), at: trace.at() });
+        }
     }
-    // Returns the last place below `end` with at most this number of failures, whose successor has more.
-    let mut last_with = |most: u32, end: usize| loop {
-        let Some((&low, _)) = known.range(..end).rfind(|(_, failed)| **failed <= most) else { return Ok(None) };
-        let high = known.range(low + 1..).next().map_or(end, |(place, _)| *place);
+    Ok(forks)
+}
+
+/// The indexes of the two forks between which the likelihood rises.
+struct Rise {
+    /// The last fork before `certain` at which few samples fail.
+    rare: Option<usize>,
+    /// The fork from which all samples fail.
+    certain: usize,
+}
+
+/// Finds both ends of the rise by binary search. `count_failures` runs the samples of a fork.
+fn find_rise<E>(last_fork: usize, count_failures: &mut dyn FnMut(usize) -> Result<u32, E>) -> Result<Rise, E> {
+    let mut measured = BTreeMap::from([(0, count_failures(0)?), (last_fork, SAMPLES)]);
+    if measured[&0] == SAMPLES {
+        return Ok(Rise { rare: None, certain: 0 });
+    }
+
+    // Returns the last fork before `end` with at most this number of failures, whose successor has more.
+    let mut last_fork_with = |failures_max: u32, end: usize| loop {
+        let Some((&low, _)) = measured.range(..end).rfind(|(_, failures)| **failures <= failures_max) else {
+            return Ok(None);
+        };
+        let high = measured.range(low + 1..).next().map_or(end, |(index, _)| *index);
         if high == low + 1 {
             return Ok(Some(low));
         }
-        known.insert(low.midpoint(high), count(low.midpoint(high))?);
+        let middle = low.midpoint(high);
+        measured.insert(middle, count_failures(middle)?);
     };
-    let certain = last_with(SAMPLES - 1, last)?.map_or(0, |place| place + 1);
-    Ok((last_with(RARE, certain)?, certain))
+
+    let certain = last_fork_with(SAMPLES - 1, last_fork)?.map_or(0, |last_uncertain| last_uncertain + 1);
+    let rare = last_fork_with(RARE_FAILURES_MAX, certain)?;
+    Ok(Rise { rare, certain })
 }
 
 #[cfg(test)]
@@ -180,24 +231,24 @@ mod tests {
 
     #[test]
     fn halving_finds_both_ends_of_the_rise() {
-        let found = |failed: fn(usize) -> u32| {
+        let found = |failures_at: fn(usize) -> u32| {
             let mut probes = 0;
-            let bounds = bounds(1_000, &mut |place| Ok::<_, ()>((probes += 1, failed(place)).1)).unwrap();
+            let mut count_failures = |fork| {
+                probes += 1;
+                Ok::<_, ()>(failures_at(fork))
+            };
+            let Rise { rare, certain } = find_rise(1_000, &mut count_failures).unwrap();
             assert!(probes <= 21, "{probes}");
-            bounds
+            (rare, certain)
         };
-        assert_eq!(
-            found(|place| if place < 300 {
-                1
-            } else if place < 777 {
-                8
-            } else {
-                SAMPLES
-            }),
-            (Some(299), 777)
-        );
+        let two_steps = |fork| match fork {
+            ..300 => 1,
+            300..777 => 8,
+            _ => SAMPLES,
+        };
+        assert_eq!(found(two_steps), (Some(299), 777));
         assert_eq!(found(|_| 0), (Some(999), 1_000));
-        assert_eq!(found(|place| if place < 5 { 8 } else { SAMPLES }), (None, 5));
+        assert_eq!(found(|fork| if fork < 5 { 8 } else { SAMPLES }), (None, 5));
         assert_eq!(found(|_| SAMPLES), (None, 0));
     }
 }
