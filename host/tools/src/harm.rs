@@ -1,7 +1,16 @@
-//! `--harm`: continues a run from its *wrong step*, the first broken rule of Raft, with aimed faults until a client gets a wrong answer.
+//! Implements `--harm`, which shows that a broken rule of Raft can reach a client.
 //!
-//! A *recipe* is a [move](raftbox_scenario::moves): it waits for states of the nodes, and adds crashes and cuts at exactly those
-//! events. Correct Raft survives each of them. So a recipe can miss, but it cannot cause harm by itself. The file `recipes` has them.
+//! The *wrong step* of a run is its first broken rule, such as a second vote in one term. Its *harm* is a wrong answer
+//! to a client, which often needs further faults at exactly the right events. A *recipe* adds those: it is a
+//! [move](raftbox_scenario::moves) that waits for states of the nodes, and then crashes them or cuts their links.
+//! Correct Raft survives each recipe. So a recipe can miss, but it cannot cause harm by itself.
+//!
+//! [`find`] first tries the unchanged run. It then tries each recipe of the file `recipes`, with each of the `DELAYS`:
+//!
+//! 1. Repeat the run up to the wrong step, without its later faults.
+//! 2. Repair all faults, and wait until a leader commits again.
+//! 3. Follow the recipe, and record its faults as steps.
+//! 4. Run the plan with these steps from its start, and look for a history that is not linearizable.
 
 mod recipes;
 
@@ -28,13 +37,14 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The numbers of commits after which a recipe begins. A later write can hide a lost one, so each recipe has several tries.
+/// The numbers of commits after which a recipe begins. A later write can hide a lost one, so each recipe has several
+/// tries.
 const DELAYS: [u64; 4] = [0, 3, 8, 17];
 
 /// The result of the search.
 #[derive(Clone, Debug, Default)]
 pub struct Harm {
-    /// A run in which a client gets a wrong answer. `before` is the number of its aimed steps.
+    /// A run in which a client gets a wrong answer. `before` is the number of the steps that the recipe added.
     pub found: Option<Shrunk>,
     /// The number of tries.
     pub runs: u64,
@@ -42,8 +52,14 @@ pub struct Harm {
     pub completed: u64,
 }
 
-/// Whether a recipe has reached its end, and the run with its harm.
-type Tried = (bool, Option<Shrunk>);
+/// The result of one try.
+#[derive(Default)]
+struct Tried {
+    /// Whether a recipe has reached its end.
+    is_complete: bool,
+    /// The run, if it has the harm.
+    found: Option<Shrunk>,
+}
 
 /// The reason why a recipe has ended early.
 enum Stop {
@@ -52,17 +68,17 @@ enum Stop {
 }
 
 /// A live run, with the steps that a recipe has added.
-struct Aim<'a, E: Engine<Turn>> {
+struct RecipeRun<'a, E: Engine<Turn>> {
     run: Simulation<E>,
     servers: Servers,
     /// The recipe, once the cluster has recovered from the earlier faults.
     runner: Option<Runner>,
     steps: Vec<Step>,
     header: &'a Header,
-    is_ended: IsDropped<'a>,
+    is_interrupted: IsDropped<'a>,
 }
 
-impl<E: Engine<Turn>> Aim<'_, E> {
+impl<E: Engine<Turn>> RecipeRun<'_, E> {
     /// Takes one step of the run, unless its fault window has ended.
     fn step(&mut self) -> Result<(), Stop> {
         let Self { run, servers, runner, .. } = self;
@@ -72,40 +88,45 @@ impl<E: Engine<Turn>> Aim<'_, E> {
                 runner.observe(observed.event);
             }
         });
+        let goes_on = goes_on.map_err(Stop::Aborted)?;
 
         let is_over = self.run.record().trace.at() >= self.header.plan.scenario.duration.0;
-        if !goes_on.map_err(Stop::Aborted)? || is_over || (self.is_ended)() { Err(Stop::Missed) } else { Ok(()) }
+        if !goes_on || is_over || (self.is_interrupted)() {
+            return Err(Stop::Missed);
+        }
+        Ok(())
     }
 
-    fn act(&mut self, act: Act) {
+    fn add_step(&mut self, act: Act) {
         let events = self.run.record().trace.events();
         self.run.intervene(events, act.clone());
         self.steps.push(Step { when: When::After(events), act });
     }
 
-    /// Ends the faults that are active at the wrong step. Returns a leader that has then committed some entries of its own.
-    fn recover(&mut self, wrong: &Breach, delay: u64) -> Result<NodeId, Stop> {
-        while self.run.record().trace.at() <= wrong.at {
+    /// Ends the faults that are active at the wrong step. Returns a leader that has then committed some entries of its
+    /// own.
+    fn recover(&mut self, wrong_step: &Breach, delay: u64) -> Result<NodeId, Stop> {
+        while self.run.record().trace.at() <= wrong_step.at {
             self.step()?;
         }
 
-        self.act(Act::Heal(Vec::new(), Vec::new()));
+        self.add_step(Act::Heal(Vec::new(), Vec::new()));
         let nodes = self.servers.nodes().clone();
         for (id, node) in nodes.iter() {
             match node.state {
                 State::Up => {}
-                State::Paused => self.act(Act::Resume(Target::Node(id))),
-                _ => self.act(Act::Restart(Target::Node(id), None)),
+                State::Paused => self.add_step(Act::Resume(Target::Node(id))),
+                _ => self.add_step(Act::Restart(Target::Node(id), None)),
             }
         }
 
         let old_log_end = nodes.iter().map(|(_, node)| node.log.last()).max().unwrap_or(0);
-        let serves = |node: &Node| {
+        let has_recovered = |node: &Node| {
             let earlier = node.commit.saturating_sub(delay + 1);
             node.role == Some(Role::Leader) && earlier > old_log_end && node.log.term(earlier) == node.term
         };
         loop {
-            if let Some((leader, _)) = self.servers.nodes().iter().find(|(_, node)| serves(node)) {
+            if let Some((leader, _)) = self.servers.nodes().iter().find(|(_, node)| has_recovered(node)) {
                 return Ok(leader);
             }
             self.step()?;
@@ -113,17 +134,19 @@ impl<E: Engine<Turn>> Aim<'_, E> {
     }
 
     /// Follows a recipe to its end.
-    fn follow(&mut self, recipe: Recipe, wrong: &Breach, delay: u64) -> Result<(), Stop> {
-        let leader = self.recover(wrong, delay)?;
+    fn follow(&mut self, recipe: Recipe, wrong_step: &Breach, delay: u64) -> Result<(), Stop> {
+        let leader = self.recover(wrong_step, delay)?;
         let partners = recipe.partners(self.servers.running() - NodeSet::only(leader));
         let cast = Cast::new(&self.servers, leader, partners);
         self.runner = Some(Runner::new(recipe.instructions(delay), cast, Variation::default()));
 
         // A recipe sends no requests and holds no messages, and its patience is the whole fault window.
         let mut requests = Requests::new(None);
+        let is_patience_over = false;
+        let is_held = &|_| false;
         while let Some(runner) = &mut self.runner {
-            match runner.advance(&self.servers, &mut requests, false, &|_| false) {
-                Progress::Command(Command::Act(act)) => self.act(act),
+            match runner.advance(&self.servers, &mut requests, is_patience_over, is_held) {
+                Progress::Command(Command::Act(act)) => self.add_step(act),
                 Progress::Command(_) => unreachable!("a recipe has only the acts of steps"),
                 Progress::WaitBegins => {}
                 Progress::Waits => self.step()?,
@@ -136,90 +159,118 @@ impl<E: Engine<Turn>> Aim<'_, E> {
 }
 
 /// Tries a recipe. Returns its steps, if it has reached its end.
-fn aim<E: Engine<Turn>>(
+fn steps_of_recipe<E: Engine<Turn>>(
     engine: Rc<E>,
-    (header, wrong): (&Header, &Breach),
+    (header, wrong_step): (&Header, &Breach),
     (recipe, delay): (Recipe, u64),
-    is_ended: IsDropped<'_>,
+    is_interrupted: IsDropped<'_>,
 ) -> Result<Option<Vec<Step>>, Abort> {
     let run = Simulation::start(engine, header, Keep::Nothing)?;
     let servers = Servers::new(&header.plan.scenario);
-    let mut aim = Aim { run, servers, runner: None, steps: Vec::new(), header, is_ended };
-    match aim.follow(recipe, wrong, delay) {
-        Ok(()) => Ok(Some(aim.steps)),
+    let mut recipe_run = RecipeRun { run, servers, runner: None, steps: Vec::new(), header, is_interrupted };
+    match recipe_run.follow(recipe, wrong_step, delay) {
+        Ok(()) => Ok(Some(recipe_run.steps)),
         Err(Stop::Missed) => Ok(None),
         Err(Stop::Aborted(abort)) => Err(abort),
     }
 }
 
-/// Looks for the harm of a wrong step. `progress` gets the number of tries. Returns `None` if `ends` became true.
+/// Returns a run whose faults end with the wrong step, and which then has a whole fault window for a recipe.
+fn without_later_faults(header: &Header, wrong_step: &Breach) -> Header {
+    let mut header = header.clone();
+    let scenario = &mut header.plan.scenario;
+    let end_of_faults = Span(wrong_step.at + 1);
+
+    // A step that follows the one before it stays or goes with that step.
+    let mut is_kept = true;
+    scenario.step.retain(|step| {
+        is_kept = match step.when {
+            When::At(time) => time < end_of_faults,
+            When::After(events) => events <= wrong_step.event.get(),
+            When::Then(_) | When::Once(_) => is_kept,
+        };
+        is_kept
+    });
+
+    scenario.duration.0 += end_of_faults.0;
+    if scenario.faults.from >= end_of_faults {
+        // Failpoints that can never fire would leave a run of the repaired program without a result.
+        scenario.faults = Faults::default();
+    }
+    scenario.faults.until = end_of_faults;
+    header
+}
+
+/// Runs a plan with more steps, and looks for a wrong answer. It starts at time 0, to prove that a saved file will
+/// repeat the harm.
+fn try_steps<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    steps: Vec<Step>,
+    is_interrupted: IsDropped<'_>,
+) -> Result<Tried, Abort> {
+    let step_count = steps.len();
+    let mut header = header.clone();
+    header.plan.scenario.step.extend(steps);
+
+    let wanted = WantedViolation { property: Some("linearizability".into()), ..WantedViolation::default() };
+    let mut run = Simulation::start(engine, &header, Keep::Nothing)?;
+    let found = wanted.run_until_found(&mut run, is_interrupted)?.violation().map(|harm| Shrunk {
+        plan: header.plan,
+        property: harm.property.to_string(),
+        what: harm.to_string(),
+        before: step_count,
+        runs: 0,
+    });
+    Ok(Tried { is_complete: step_count > 0, found })
+}
+
+/// Looks for the harm of a wrong step. `progress` gets the number of tries. Returns `None` if `interrupted` became
+/// true.
 ///
 /// # Errors
 /// If an engine failed.
 pub fn find<E: Engine<Turn> + 'static>(
     threads: usize,
-    engine: Start<'_, E>,
-    (header, wrong): (&Header, &Breach),
+    create_engine: Start<'_, E>,
+    (header, wrong_step): (&Header, &Breach),
     progress: &mut dyn FnMut(u64),
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Harm>, Abort> {
-    let whole = Header { plan: materialize_run(engine()?, header)?, ..header.clone() };
-    // The faults end with the wrong step, and the recipes get a whole fault window.
-    let mut calm = whole.clone();
-    let (scenario, at) = (&mut calm.plan.scenario, Span(wrong.at + 1));
-    let mut is_kept = true;
-    scenario.step.retain(|step| {
-        is_kept = match step.when {
-            When::At(time) => time < at,
-            When::After(events) => events <= wrong.event.get(),
-            When::Then(_) | When::Once(_) => is_kept,
-        };
-        is_kept
-    });
-    scenario.duration.0 += at.0;
-    if scenario.faults.from >= at {
-        // Failpoints that can never fire would leave a run of the repaired program without a result.
-        scenario.faults = Faults::default();
-    }
-    scenario.faults.until = at;
-    let wanted = WantedViolation { property: Some("linearizability".into()), ..WantedViolation::default() };
-    let start = || -> trials::Runner<'_, Option<(Recipe, u64)>, Result<Tried, Abort>> {
-        let (engine, whole, calm, wanted) = (engine(), &whole, &calm, &wanted);
+    let original = &Header { plan: materialize_run(create_engine()?, header)?, ..header.clone() };
+    let calm = &without_later_faults(original, wrong_step);
+
+    let start_thread = || -> trials::Runner<'_, Option<(Recipe, u64)>, Result<Tried, Abort>> {
+        let engine = create_engine();
         Box::new(move |recipe, is_dropped| {
-            let is_ended = &|| is_dropped() || ends.load(Ordering::Relaxed);
-            let (mut header, steps) = match recipe {
-                // The first try adds no faults: a client may get a wrong answer in the original run already.
-                None => (whole.clone(), Some(Vec::new())),
-                Some(recipe) => (calm.clone(), aim(engine.clone()?, (calm, wrong), recipe, is_ended)?),
-            };
-            let Some(steps) = steps else { return Ok((false, None)) };
-            let before = steps.len();
-            header.plan.scenario.step.extend(steps);
-            // The plan runs again from its start, to prove that the saved file will repeat the harm.
-            let mut run = Simulation::start(engine.clone()?, &header, Keep::Nothing)?;
-            let found = wanted.run_until_found(&mut run, is_ended)?.violation().map(|harm| Shrunk {
-                plan: header.plan,
-                property: harm.property.to_string(),
-                what: harm.to_string(),
-                before,
-                runs: 0,
-            });
-            Ok((before > 0, found))
+            let is_interrupted = &|| is_dropped() || interrupted.load(Ordering::Relaxed);
+            let Some(recipe) = recipe else { return try_steps(engine.clone()?, original, Vec::new(), is_interrupted) };
+            match steps_of_recipe(engine.clone()?, (calm, wrong_step), recipe, is_interrupted)? {
+                Some(steps) => try_steps(engine.clone()?, calm, steps, is_interrupted),
+                None => Ok(Tried::default()),
+            }
         })
     };
+
+    // The first try has no recipe: a client may get a wrong answer in the original run already.
     let recipes = Recipe::all(header.plan.scenario.nodes as usize);
-    let tries = DELAYS.iter().flat_map(|delay| recipes.iter().map(|recipe| Some((*recipe, *delay))));
+    let delayed_recipes = DELAYS.iter().flat_map(|delay| recipes.iter().map(|recipe| Some((*recipe, *delay))));
+    let tries = std::iter::once(None).chain(delayed_recipes);
+
     let mut harm = Harm::default();
-    let stopped = on_threads(threads, &start, |trials| {
-        trials.run([None].into_iter().chain(tries), |tried| {
-            let (is_complete, found) = match tried {
-                Ok(tried) if !ends.load(Ordering::Relaxed) => tried,
-                other => return ControlFlow::Break(other.map(|_| false)),
-            };
-            harm = Harm { found, runs: harm.runs + 1, completed: harm.completed + u64::from(is_complete) };
-            progress(harm.runs);
-            if harm.found.is_some() { ControlFlow::Break(Ok(true)) } else { ControlFlow::Continue(()) }
+    let early_end = on_threads(threads, &start_thread, |trials| {
+        trials.run(tries, |result| match result {
+            Err(abort) => ControlFlow::Break(Err(abort)),
+            Ok(_) if interrupted.load(Ordering::Relaxed) => ControlFlow::Break(Ok(None)),
+            Ok(Tried { is_complete, found }) => {
+                harm = Harm { found, runs: harm.runs + 1, completed: harm.completed + u64::from(is_complete) };
+                progress(harm.runs);
+                if harm.found.is_some() {
+                    return ControlFlow::Break(Ok(Some(std::mem::take(&mut harm))));
+                }
+                ControlFlow::Continue(())
+            }
         })
     });
-    Ok(stopped.unwrap_or(Ok(true))?.then_some(harm))
+    early_end.unwrap_or(Ok(Some(harm)))
 }

@@ -1,6 +1,13 @@
-//! The recipes of `--harm`, as the instructions of moves.
+//! The recipes of `--harm`: series of faults that turn a broken rule of Raft into a wrong answer to a client.
 //!
-//! Each one makes a server lead that may lack a committed write. It ends when that server has answered a client.
+//! Each one makes a server lead that may lack a committed write. It ends when that server has answered a client. A
+//! recipe is a list of instructions, which `Do` a fault or `Await` a state. They name the servers by their parts:
+//!
+//! | part | server |
+//! |---|---|
+//! | `Leader` | the leader at the start of the recipe |
+//! | `Chosen` | the followers that were chosen for the recipe |
+//! | `Successor` | the new leader that the last `Await` of an election has found |
 
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::moves::Action::{Crash, CutOff, Heal, LoseUnsynced, Pause, Restart, Resume, StallDisk};
@@ -13,7 +20,8 @@ use raftbox_scenario::step::Survive;
 
 #[derive(Clone, Copy)]
 pub(super) enum Recipe {
-    /// The leader commits with only `partners` followers, from index `first` on. Then they, or else the leader, lose unsynced data.
+    /// The leader commits with only `partners` followers, from index `first` on. Then they, or else the leader, lose
+    /// unsynced data.
     LostCommit { partners: usize, first: usize, leader_forgets: bool },
     /// A leader commits entries of an earlier term, and another one overwrites them.
     Figure8,
@@ -49,11 +57,9 @@ impl Recipe {
             vec![Self::LostCommit { partners: 0, first: 0, leader_forgets: false }, Self::Figure8, Self::LostVotes];
         for partners in 1..=nodes / 2 {
             for first in 0..nodes - 1 {
-                recipes.extend([false, true].map(|leader_forgets| Self::LostCommit {
-                    partners,
-                    first,
-                    leader_forgets,
-                }));
+                for leader_forgets in [false, true] {
+                    recipes.push(Self::LostCommit { partners, first, leader_forgets });
+                }
             }
         }
         recipes
@@ -65,8 +71,9 @@ impl Recipe {
         followers.iter().cycle().skip(first).take(partners).collect()
     }
 
-    /// Returns its instructions. In figure 8, the followers apply `more` further entries that are then overwritten.
-    pub(super) fn instructions(self, more: u64) -> Vec<Instruction> {
+    /// Returns its instructions. In figure 8, the followers apply `extra_entries` further entries that are then
+    /// overwritten.
+    pub(super) fn instructions(self, extra_entries: u64) -> Vec<Instruction> {
         let start = match self {
             Self::LostCommit { leader_forgets, .. } => {
                 let (forgetful, holders) = if leader_forgets { (Leader, Chosen) } else { (Chosen, Leader) };
@@ -87,7 +94,7 @@ impl Recipe {
                 Await(SuccessorSavesOwnEntry),
                 Do(Crash(Successor)),
                 // The first leader returns, and spreads its old entries. The successor then overwrites them.
-                Await(OldEntriesCommitted(more)),
+                Await(OldEntriesCommitted(extra_entries)),
                 Do(CutOff(Leader)),
                 Do(Restart(Successor, Some(Survive::All))),
                 Await(SuccessorReturns),
