@@ -1,8 +1,20 @@
 //! Runs a list of large steps, and describes each step with the nodes' logs after it. `raftbox shrink` prints that.
+//!
+//! A *large step* is a whole action of Raft, such as "S2 wins an election". Each one gets a [`Row`], with a line for
+//! each node:
+//!
+//! ```text
+//! S1  leader        term 2  [1 1] 2
+//! S2  follower      term 2  [snapshot@40 1×7] 2
+//! ```
+//!
+//! A *wrong step* is a violation of a rule for single steps, such as a second vote in one term. A run can go on from
+//! there to its *harm*, the first violation of any other kind, such as a lost entry.
 
 use raftbox_check::{Breach, Ruling, is_step_rule};
 use raftbox_event::trace::Keep;
 use raftbox_event::{Endpoint, NodeId, node_index};
+use raftbox_observe::Observed;
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_scenario::Scenario;
@@ -12,7 +24,6 @@ use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::scheduler::script::Origin;
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
-use std::fmt::Write as _;
 use std::rc::Rc;
 
 /// Explains the form of a log.
@@ -34,7 +45,7 @@ pub struct Row {
     pub violations: Vec<Breach>,
 }
 
-/// Continues a run after its wrong step. Returns the *harm*: the first violation of any other kind within the large steps.
+/// Continues a run after its wrong step. Returns its harm, if that happens within the large steps.
 pub(crate) fn run_to_harm<E: Engine<Turn>>(simulation: &mut Simulation<E>) -> Result<Option<Breach>, Abort> {
     simulation.await_harm();
     while simulation.step_in_chain().is_some() {
@@ -42,11 +53,8 @@ pub(crate) fn run_to_harm<E: Engine<Turn>>(simulation: &mut Simulation<E>) -> Re
         if let Some(harm) = record.checkers.first_breach() {
             // Only a ruling has the caveats.
             let rulings = record.rulings();
-            return Ok(rulings
-                .iter()
-                .filter_map(Ruling::breach)
-                .find(|breach| breach.property == harm.property)
-                .cloned());
+            let mut breaches = rulings.iter().filter_map(Ruling::breach);
+            return Ok(breaches.find(|breach| breach.property == harm.property).cloned());
         }
         if !simulation.step(|_| ())? {
             break;
@@ -73,45 +81,37 @@ pub(crate) fn wrong_step_and_harm<E: Engine<Turn>>(
 /// # Errors
 /// If the engine failed.
 pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row>, Abort> {
-    let (scenario, mut rows) = (&header.plan.scenario, Vec::<Row>::new());
-    let mut coming = wrong_step_and_harm(Rc::clone(&engine), header)?.into_iter().flatten().peekable();
+    let scenario = &header.plan.scenario;
+    let mut upcoming_violations = wrong_step_and_harm(Rc::clone(&engine), header)?.into_iter().flatten().peekable();
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
-    if coming.peek().is_some() {
+    if upcoming_violations.peek().is_some() {
         simulation.await_harm();
     }
 
+    let mut rows = Vec::new();
     let mut violations_by_step = Vec::new();
-    let (mut noted, mut members) = (Nodes::new(scenario.nodes), vec![None; scenario.nodes as usize]);
+    let mut cluster = ClusterState::new(scenario.nodes);
     loop {
-        let started = |noted: &Nodes, members: &[Option<Members>]| {
-            let started = noted.iter().filter(|(_, node)| node.boots > 0);
-            Vec::from_iter(started.map(|(id, node)| (id, node.clone(), members[node_index(id)])))
-        };
-        let before = started(&noted, &members);
-        let goes_on = simulation.step(|observed| {
-            noted.observe(observed);
-            Members::noted(observed).into_iter().for_each(|(node, own)| members[node_index(node)] = Some(own));
-        })?;
+        let nodes_before = cluster.started_nodes();
+        let goes_on = simulation.step(|observed| cluster.observe(observed))?;
+
         // The first event of a step shows that the earlier ones have ended.
-        let ended = simulation.step_in_chain().filter(|_| goes_on).unwrap_or(scenario.step.len());
-        let mut add = |count: usize, nodes: Vec<_>| {
-            let steps = scenario.step.iter().take(count).skip(rows.len());
-            rows.extend(Vec::from_iter(steps.map(|step| Row {
-                step: step.clone(),
-                miss: None,
-                nodes: nodes.clone(),
-                violations: Vec::new(),
-            })));
+        let ended_count = match simulation.step_in_chain() {
+            Some(running_step) if goes_on => running_step,
+            _ => scenario.step.len(),
         };
-        add(ended, before);
-        while let Some(violation) = coming.next_if(|next| next.event.get() < simulation.record().trace.events()) {
-            violations_by_step.push((ended, violation));
+        add_rows_up_to(ended_count, &scenario.step, &nodes_before, &mut rows);
+
+        let event_count = simulation.record().trace.events();
+        while let Some(violation) = upcoming_violations.next_if(|next| next.event.get() < event_count) {
+            violations_by_step.push((ended_count, violation));
         }
-        let is_violated = simulation.record().checkers.first_breach().is_some();
-        if is_violated {
-            add(ended + 1, started(&noted, &members));
+
+        if simulation.record().checkers.first_breach().is_some() {
+            add_rows_up_to(ended_count + 1, &scenario.step, &cluster.started_nodes(), &mut rows);
+            break;
         }
-        if is_violated || ended == scenario.step.len() {
+        if ended_count == scenario.step.len() {
             break;
         }
     }
@@ -122,12 +122,46 @@ pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row
         }
     }
     for miss in simulation.misses().iter().filter(|miss| miss.origin == Origin::Scenario) {
-        rows.get_mut(miss.place).into_iter().for_each(|row| row.miss = Some(miss.why.clone()));
+        if let Some(row) = rows.get_mut(miss.place) {
+            row.miss = Some(miss.why.clone());
+        }
     }
     Ok(rows)
 }
 
-/// Whether a scenario is only a row of large steps, and of others that follow at once.
+/// The states and the configurations that the nodes have reported so far.
+struct ClusterState {
+    nodes: Nodes,
+    /// From S1 on.
+    members: Vec<Option<Members>>,
+}
+
+impl ClusterState {
+    fn new(node_count: u32) -> Self {
+        Self { nodes: Nodes::new(node_count), members: vec![None; node_count as usize] }
+    }
+
+    fn observe(&mut self, observed: &Observed<'_>) {
+        self.nodes.observe(observed);
+        if let Some((node, members)) = Members::noted(observed) {
+            self.members[node_index(node)] = Some(members);
+        }
+    }
+
+    fn started_nodes(&self) -> Vec<(NodeId, Node, Option<Members>)> {
+        let started = self.nodes.iter().filter(|(_, node)| node.boots > 0);
+        started.map(|(id, node)| (id, node.clone(), self.members[node_index(id)])).collect()
+    }
+}
+
+/// Adds a row with these nodes for each of the first `count` steps that has none yet.
+fn add_rows_up_to(count: usize, steps: &[Step], nodes: &[(NodeId, Node, Option<Members>)], rows: &mut Vec<Row>) {
+    for step in steps.iter().take(count).skip(rows.len()) {
+        rows.push(Row { step: step.clone(), miss: None, nodes: nodes.to_vec(), violations: Vec::new() });
+    }
+}
+
+/// Whether a scenario is only a list of large steps, and of others that follow at once.
 pub(crate) fn is_row(scenario: &Scenario) -> bool {
     scenario.has_large_steps() && !scenario.faults.walk && scenario.step.iter().all(Step::follows_at_once)
 }
@@ -145,7 +179,10 @@ impl Row {
             Act::Disk(node, Damage::Rot(_)) => format!("A byte on {node}'s disk changes."),
             _ => self.step.sentence(),
         };
-        self.miss.as_ref().map_or_else(|| sentence.clone(), |why| format!("{sentence} ({why}.)"))
+        match &self.miss {
+            Some(why) => format!("{sentence} ({why}.)"),
+            None => sentence,
+        }
     }
 
     /// Returns a line for each of its violations. `!` marks the wrong step, and `✗` its harm.
@@ -159,39 +196,51 @@ impl Row {
     /// Returns a line for each node.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
-        let logs = Vec::from_iter(self.nodes.iter().map(|(_, node, _)| log(node)));
+        let logs = Vec::from_iter(self.nodes.iter().map(|(_, node, _)| format_log(node)));
         let width = logs.iter().map(|log| log.chars().count()).max().unwrap_or(0);
-        let line = |((id, node, members), log): (&(NodeId, Node, Option<Members>), &String)| {
+
+        let mut lines = Vec::new();
+        for ((id, node, members), log) in self.nodes.iter().zip(&logs) {
             let role = node.role.map_or(node.state.word(), |role| role.word());
             let mut line = format!("S{id}  {role:<13} term {:<2} {log:<width$}", node.term);
-            if let Some(Members { voters, outgoing, learners, .. }) = members.filter(|members| members.index > 0) {
-                for (word, nodes) in [("voters", voters), ("outgoing", outgoing), ("learners", learners)] {
-                    write!(line, "{}", listed(word, nodes)).expect("a string takes everything");
-                }
+
+            // The first configuration, at index 0, needs no mention.
+            if let Some(members) = members.filter(|members| members.index > 0) {
+                line += &format_members("voters", members.voters);
+                line += &format_members("outgoing", members.outgoing);
+                line += &format_members("learners", members.learners);
             }
-            line.trim_end().to_owned()
-        };
-        self.nodes.iter().zip(&logs).map(line).collect()
+            lines.push(line.trim_end().to_owned());
+        }
+        lines
     }
 }
 
-fn listed(word: &str, nodes: NodeSet) -> String {
+fn format_members(label: &str, nodes: NodeSet) -> String {
     let names = Vec::from_iter(nodes.iter().map(|node| Endpoint::Node(node).to_string()));
-    if names.is_empty() { String::new() } else { format!("  {word} {}", names.join(" ")) }
+    if names.is_empty() { String::new() } else { format!("  {label} {}", names.join(" ")) }
 }
 
-/// Returns the terms of a node's entries.
-fn log(Node { log, commit, .. }: &Node) -> String {
-    let terms = |first: u64, last: u64| {
+/// Returns the terms of a node's entries, with the committed ones in brackets.
+fn format_log(Node { log, commit, .. }: &Node) -> String {
+    let format_terms = |first: u64, last: u64| {
         let terms = Vec::from_iter((first..=last).map(|index| log.term(index)));
-        let word = |run: &[u64]| match run.len() {
-            ..=REPEATS_MAX => vec![run[0].to_string(); run.len()].join(" "),
-            count => format!("{}×{count}", run[0]),
-        };
-        Vec::from_iter(terms.chunk_by(|one, next| one == next).map(word))
+        Vec::from_iter(terms.chunk_by(|term, next| term == next).map(format_equal_terms))
     };
-    let (base, commit) = (log.first() - 1, (*commit).min(log.last()));
-    let snapshot = (base > 0).then(|| format!("snapshot@{base}"));
-    let committed = Vec::from_iter(snapshot.into_iter().chain(terms(base + 1, commit))).join(" ");
-    format!("[{committed}] {}", terms(commit.max(base) + 1, log.last()).join(" "))
+    let snapshot_index = log.first() - 1;
+    let commit_index = (*commit).min(log.last());
+
+    let mut committed = format_terms(snapshot_index + 1, commit_index);
+    if snapshot_index > 0 {
+        committed.insert(0, format!("snapshot@{snapshot_index}"));
+    }
+    let uncommitted = format_terms(commit_index.max(snapshot_index) + 1, log.last());
+    format!("[{}] {}", committed.join(" "), uncommitted.join(" "))
+}
+
+fn format_equal_terms(terms: &[u64]) -> String {
+    match terms.len() {
+        count @ ..=REPEATS_MAX => vec![terms[0].to_string(); count].join(" "),
+        count => format!("{}×{count}", terms[0]),
+    }
 }
