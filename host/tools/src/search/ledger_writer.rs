@@ -41,14 +41,15 @@ use std::path::{Path, PathBuf, absolute};
 pub(super) struct Line {
     #[serde(flatten)]
     pub(super) entry: Entry,
-    /// One for each item of `broken`, since format 4. `raftbox merge` groups failures by its `key`. If a program did not end well,
-    /// its `exit` has `machine`, `is_server`, `message`, and perhaps the failed `test`.
+    /// One for each item of `broken`, since format 4. `raftbox merge` groups failures by its `key`. If a program did
+    /// not end well, its `exit` has `machine`, `is_server`, `message`, and perhaps the failed `test`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     causes: Vec<StoredCause>,
     /// The number of events.
     #[serde(default)]
     events: u64,
-    /// The counts that `raftbox merge` adds up. `counts.scope` is the scope of the seed, and `counts.measured` has its measurements.
+    /// The counts that `raftbox merge` adds up. `counts.scope` is the scope of the seed, and `counts.measured` has its
+    /// measurements.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     counts: Option<StoredTally>,
     /// For a test: what this seed covers, unless a lower seed of its search is known to cover it too.

@@ -1,4 +1,12 @@
-//! Finds the share of this machine in an array of jobs.
+//! Finds the shard of a search that this process should run, if a job scheduler has started it as one task of an array.
+//!
+//! Each scheduler names the task in environment variables. All of these mean shard 3 of 4:
+//!
+//! ```text
+//! Slurm        SLURM_ARRAY_TASK_ID=2, with _MIN=0, _MAX=3 and _COUNT=4
+//! AWS Batch    AWS_BATCH_JOB_ARRAY_INDEX=2 AWS_BATCH_JOB_ARRAY_SIZE=4
+//! Kubernetes   JOB_COMPLETION_INDEX=2 RAFTBOX_SHARDS=4
+//! ```
 
 use std::io::Write;
 use std::ops::Range;
@@ -10,44 +18,77 @@ const SHARDS: &str = "RAFTBOX_SHARDS";
 /// The number of a shard from 1, and the number of shards.
 type Shard = (u64, u64);
 
-/// Returns the scheduler that runs this process, and its shard. The error says why it is unknown.
-fn find(variable: &dyn Fn(&str) -> Option<u64>) -> Option<(&'static str, Result<Shard, String>)> {
-    let counted = |index: u64, count: Option<u64>| match count {
+const ALL_SEEDS: Shard = (1, 1);
+
+/// Returns the number in an environment variable.
+type ReadVariable<'a> = &'a dyn Fn(&str) -> Option<u64>;
+
+/// This process, as a task of an array.
+struct ArrayTask {
+    /// The kind of the array, for messages.
+    scheduler: &'static str,
+    /// The error says why the shard is unknown.
+    shard: Result<Shard, String>,
+}
+
+fn find_task(variable: ReadVariable<'_>) -> Option<ArrayTask> {
+    if let Some(id) = variable("SLURM_ARRAY_TASK_ID") {
+        let shard = match slurm_index_and_count(id, variable) {
+            Some((index, count)) => shard_at(index, Some(count)),
+            None => Err("its numbers have gaps, or its first and last one are unknown".into()),
+        };
+        return Some(ArrayTask { scheduler: "a Slurm array", shard });
+    }
+    if let Some(index) = variable("AWS_BATCH_JOB_ARRAY_INDEX") {
+        let count = variable("AWS_BATCH_JOB_ARRAY_SIZE").or(variable(SHARDS));
+        return Some(ArrayTask { scheduler: "an AWS Batch array", shard: shard_at(index, count) });
+    }
+    let index = variable("JOB_COMPLETION_INDEX")?;
+    Some(ArrayTask { scheduler: "a Kubernetes Indexed Job", shard: shard_at(index, variable(SHARDS)) })
+}
+
+/// Returns the index of a Slurm task from 0, and the number of tasks, if their IDs are evenly spaced like 10, 15, 20.
+fn slurm_index_and_count(id: u64, variable: ReadVariable<'_>) -> Option<(u64, u64)> {
+    let first_id = variable("SLURM_ARRAY_TASK_MIN")?;
+    let last_id = variable("SLURM_ARRAY_TASK_MAX")?;
+    let count = variable("SLURM_ARRAY_TASK_COUNT")?;
+    let step = variable("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);
+
+    let index_of = |id: u64| Some(id.checked_sub(first_id)? / step);
+    if index_of(last_id)? != count.checked_sub(1)? {
+        return None;
+    }
+    Some((index_of(id)?, count))
+}
+
+/// Returns the shard of the task with an index from 0.
+fn shard_at(index: u64, count: Option<u64>) -> Result<Shard, String> {
+    match count {
         Some(count) if index < count => Ok((index + 1, count)),
         Some(count) => Err(format!("its index is {index}, but there are only {count} shards")),
         None => Err(format!("it does not say how many there are; set {SHARDS}")),
-    };
-    if let Some(id) = variable("SLURM_ARRAY_TASK_ID") {
-        let regular = || {
-            let [min, max, count] = ["MIN", "MAX", "COUNT"].map(|name| variable(&format!("SLURM_ARRAY_TASK_{name}")));
-            let (min, step) = (min?, variable("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1));
-            let is_regular = max?.checked_sub(min)? / step == count?.checked_sub(1)?;
-            Some(counted(id.checked_sub(min)? / step, count)).filter(|_| is_regular)
-        };
-        return Some((
-            "a Slurm array",
-            regular().unwrap_or_else(|| Err("its numbers have gaps, or its first and last one are unknown".into())),
-        ));
     }
-    if let Some(index) = variable("AWS_BATCH_JOB_ARRAY_INDEX") {
-        return Some(("an AWS Batch array", counted(index, variable("AWS_BATCH_JOB_ARRAY_SIZE").or(variable(SHARDS)))));
-    }
-    variable("JOB_COMPLETION_INDEX").map(|index| ("a Kubernetes Indexed Job", counted(index, variable(SHARDS))))
 }
 
-/// Returns the shard of this process, and says so in `notes`. A single seed has no shards, so that each task can repeat it.
+/// Returns the shard of this process, and says so in `notes`.
 pub fn of_this_process(seeds: &Range<u64>, notes: &mut dyn Write) -> (u64, u64) {
+    // A single seed has no shards, so that each task can repeat it.
+    if seeds.end.saturating_sub(seeds.start) <= 1 {
+        return ALL_SEEDS;
+    }
+
     let variable = |name: &str| std::env::var_os(name)?.to_str()?.trim().parse().ok();
-    let Some((scheduler, shard)) = find(&variable).filter(|_| seeds.end.saturating_sub(seeds.start) > 1) else {
-        return (1, 1);
-    };
-    drop(match &shard {
-        Ok((index, count)) => {
-            writeln!(notes, "note: this is task {index} of {count} in {scheduler}, so it runs that shard")
+    let Some(ArrayTask { scheduler, shard }) = find_task(&variable) else { return ALL_SEEDS };
+    match shard {
+        Ok((number, count)) => {
+            drop(writeln!(notes, "note: this is task {number} of {count} in {scheduler}, so it runs that shard"));
+            (number, count)
         }
-        Err(why) => writeln!(notes, "warning: this task of {scheduler} runs all seeds: {why}. Pass --shard I/N"),
-    });
-    shard.unwrap_or((1, 1))
+        Err(why) => {
+            drop(writeln!(notes, "warning: this task of {scheduler} runs all seeds: {why}. Pass --shard I/N"));
+            ALL_SEEDS
+        }
+    }
 }
 
 /// Replaces `{shard}` in a path with the number of a shard.
@@ -64,7 +105,7 @@ mod tests {
         let variables = variables.replace('~', "SLURM_ARRAY_TASK_");
         let value =
             |name: &str| variables.split(' ').find_map(|one| one.strip_prefix(name)?.strip_prefix('=')?.parse().ok());
-        find(&value).map(|(_, shard)| shard.ok())
+        find_task(&value).map(|task| task.shard.ok())
     }
 
     #[test]

@@ -135,11 +135,12 @@ pub struct About {
     /// Whether each seed runs twice. Format 3 and older lack this field, `variant` and `folder`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub twice: Option<bool>,
-    /// A hash of the keys that decide the result, and are no part of `run`: the scenario's expectations, and the sources of its
-    /// `files`.
+    /// A hash of the keys that decide the result, and are no part of `run`: the scenario's expectations, and the
+    /// sources of its `files`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
-    /// A hash of the absolute folder of a cluster file. Its programs see its neighbours, which can differ in another folder.
+    /// A hash of the absolute folder of a cluster file. Its programs see its neighbours, which can differ in another
+    /// folder.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
     /// The part of its scope that is known before the first seed.

@@ -139,7 +139,8 @@ impl Summary {
         self.record_failures(outcome.seed, &outcome.failures);
     }
 
-    /// Adds the outcome that a seed had before the search, if it has a violation and a signal has kept it from running again.
+    /// Adds the outcome that a seed had before the search, if it has a violation and a signal has kept it from running
+    /// again.
     #[doc(hidden)]
     pub fn keep_violation_of_interrupted_seed(&mut self, outcome: &Outcome) {
         let is_missing = self.stopped == Some(Stop::Interrupted) && !self.failures.contains_key(&outcome.seed);
