@@ -10,7 +10,7 @@
 //! moves those into the maps.
 //!
 //! A *note* is a guest's report of its state. A *property* here is an assertion in the user's own code, of a kind such
-//! as `always` or `sometimes`.
+//! as `always` or `sometimes`. A *walk* is a run of random large steps, such as "S2 wins an election".
 
 use super::coverage::Coverage;
 use crate::compat;
@@ -76,7 +76,7 @@ pub struct ScriptResults {
     pub misses: Vec<Miss>,
     /// The expectations of the scenario and its steps.
     pub expectations: Expectations,
-    /// The messages and syncs that faults have met.
+    /// The messages and syncs that faults have hit.
     pub met: FaultHits,
     /// The steps of a walk that had an effect, by kind.
     pub walked: Vec<(&'static str, u64)>,
@@ -230,7 +230,7 @@ impl Tally {
 
     /// Adds the events since the last flush to the public maps.
     fn flush(&mut self) {
-        self.counter.report_news(&mut self.flushed, |list, name, count| match list {
+        self.counter.report_increases(&mut self.flushed, |list, name, count| match list {
             List::Faults | List::OtherFaults => add_count(&mut self.befell, name, count),
             List::Actions => add_count(&mut self.reached, name, count),
             // `count_programs` adds them.
@@ -288,7 +288,7 @@ impl Tally {
 
         // Only a live run knows which of its steps and random faults had an effect.
         self.count_run(&ignored_step_remarks(&plan.scenario, &script.misses));
-        self.counter.met = Some(script.met);
+        self.counter.fault_hits = Some(script.met);
         self.recorded.add_script(plan, &script.misses, &self.counter);
         self.recorded.add_walk(&script.walked);
         self.recorded.add_rates(script.met.rates, &self.counter);
@@ -330,7 +330,7 @@ impl Tally {
         self.reached.extend(programs.reached());
 
         // A flush leaves out this list, so all of its counts are new.
-        self.counter.report_news(&mut Numbers::default(), |list, name, count| {
+        self.counter.report_increases(&mut Numbers::default(), |list, name, count| {
             if list == List::OfPrograms {
                 add_count(&mut self.reached, name, count);
                 self.recorded.add(Topic::Reached, name, Item::counted(count));

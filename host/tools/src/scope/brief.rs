@@ -1,4 +1,14 @@
-//! Describes the limits of a result for one screen. Each limit has a form without its reasons and remedies.
+//! Describes the limits of a passing result for the command's short output, which must fit one screen.
+//!
+//! The limits come from the [`Scope`], the record of what a search has really tested. They are the parts that were left
+//! out or not judged, and the [`Gap`]s: things that were asked for and never happened. Where it can, each [`Limit`]
+//! also has a short form, which the printer takes if the screen is full:
+//!
+//! ```text
+//! sentences   warning: the fault `pause` never happened: no seed drew it; ...
+//!             warning: the fault `clog` never happened: no seed drew it; ...
+//! names       never happened: faults.pause, faults.clog
+//! ```
 
 use super::{ALL_FAULTS, Gap, Scope, Topic};
 
@@ -12,7 +22,7 @@ pub struct Limit {
 }
 
 impl Limit {
-    fn whole(sentence: String) -> Self {
+    fn without_short_form(sentence: String) -> Self {
         Self { sentences: vec![sentence], names: None }
     }
 }
@@ -24,22 +34,22 @@ fn short_name(gap: &Gap) -> String {
 }
 
 impl Scope {
-    /// Returns its exceptions other than excuses, and these of its gaps.
+    /// Returns the limits of its result, other than excused failures. `warnings` has the gaps to include.
     #[must_use]
     pub fn limits(&self, warnings: &[Gap]) -> Vec<Limit> {
-        let mut limits = Vec::from_iter(self.build_lines().map(Limit::whole));
+        let mut limits = Vec::from_iter(self.build_lines().map(Limit::without_short_form));
         for (name, item) in self.items(Topic::Known) {
             let (outcome, detail) = self.known_failure(name, item);
             limits.push(Limit { sentences: vec![format!("{outcome}{detail}")], names: Some(outcome) });
         }
-        limits.extend(self.left_out_lines().map(Limit::whole));
+        limits.extend(self.left_out_lines().map(Limit::without_short_form));
 
         if let Some(sentence) = self.unjudged_line() {
             let properties = Vec::from_iter(self.disabled_properties().map(|(property, _)| property));
             let names = Some(format!("not judged: {}", properties.join(", ")));
             limits.push(Limit { sentences: vec![sentence], names });
         }
-        limits.extend(self.examined.unjudged_groups().into_iter().map(Limit::whole));
+        limits.extend(self.examined.unjudged_groups().into_iter().map(Limit::without_short_form));
 
         // The name of such a gap says what is missing. Other gaps need their message.
         let (named, others): (Vec<&Gap>, Vec<&Gap>) = warnings
@@ -52,7 +62,7 @@ impl Scope {
                 names: Some(format!("never happened: {}", names.join(", "))),
             });
         }
-        limits.extend(others.iter().map(|gap| Limit::whole(gap.to_string())));
+        limits.extend(others.iter().map(|gap| Limit::without_short_form(gap.to_string())));
         limits
     }
 

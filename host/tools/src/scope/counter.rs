@@ -1,4 +1,12 @@
-//! Counts what happens in the events of a run. The scope and the tally of a run both read this one counter.
+//! Counts what happens in the events of a run: its faults, and the actions of its cluster.
+//!
+//! Two users read this one [`Counter`]. The *tally* of a run reports its numbers, such as "12 crashes". The *scope*
+//! decides whether a run has tested what its scenario asks for, so the counter also records whether the faults have hit
+//! anything.
+//!
+//! The nodes are *guests*, Rafts that are written for raftbox, or *programs*, ordinary servers. A *lever* makes the
+//! Raft library of a program do something, such as taking a snapshot. A *move* is a series of faults that waits for
+//! states.
 
 use raftbox_abi::boundary::status::FULL;
 use raftbox_abi::client::{self, Reply, Request};
@@ -116,13 +124,14 @@ impl Default for Numbers {
 /// The number of buckets for lost messages. Most stay empty, so a delivery needs no search.
 const BUCKETS: u64 = 256;
 
-/// The counts of a run, and whether its faults have met anything: a message, a sync, or a node that accepts a request.
+/// The counts of a run, and whether its faults have hit anything: a message, a sync, or a node that accepts a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Counter {
     numbers: Numbers,
-    /// The scheduler's record of the messages and syncs that faults have hit. `None` without a scheduler, as in the page.
-    pub(crate) met: Option<FaultHits>,
+    /// The scheduler's record of the messages and syncs that faults have hit. `None` without a scheduler, as in the
+    /// page.
+    pub(crate) fault_hits: Option<FaultHits>,
     pub(super) has_synced: bool,
     /// Whether a lying disk has answered a sync.
     pub(super) has_lied: bool,
@@ -132,10 +141,12 @@ pub struct Counter {
     pub(super) has_traffic: bool,
     /// Whether a message was lost on a link that has had a cut.
     pub(super) has_blocked: bool,
+
     /// The links that are cut or were cut for some time, each with the time of its first cut.
     pub(super) cuts: BTreeMap<(Endpoint, Endpoint), Micros>,
     /// The nodes that are paused or were paused for some time, each with the time of its first pause.
     pub(super) pauses: BTreeMap<NodeId, Micros>,
+
     /// The kinds of faults for which a node has got a request, a lever, a signal or a new clock.
     pub(super) requested: BTreeSet<FaultKind>,
     /// The kinds of faults whose request a node has accepted.
@@ -145,26 +156,30 @@ pub struct Counter {
     /// The moves that have begun, each with the number of times that it has reached its situation.
     pub(super) moves: BTreeMap<String, u64>,
     pub(super) boots: BTreeMap<NodeId, u32>,
+
     /// The clients whose last request is a fault, each with its kind.
-    asking: BTreeMap<ClientId, FaultKind>,
+    requested_faults: BTreeMap<ClientId, FaultKind>,
     /// The nodes whose disks lie.
-    lying: BTreeSet<NodeId>,
+    lying_disks: BTreeSet<NodeId>,
     /// The servers that have booted since their installation.
     started: BTreeSet<NodeId>,
     /// The programs that have got SIGTERM since their start.
     terminating: BTreeSet<NodeId>,
     /// The terms with a leader. A leader reports its role again when the members change, so each term counts once.
-    led: BTreeSet<(NodeId, u64)>,
+    leader_terms: BTreeSet<(NodeId, u64)>,
     /// The lost messages that the network can still deliver late, in buckets by their numbers.
-    late: Vec<Vec<MessageName>>,
+    lost_messages: Vec<Vec<MessageName>>,
 }
 
-/// Records when a cut or a pause first began. One that ends at the time at which it began is removed again.
-fn follow<K: Ord>(since: &mut BTreeMap<K, Micros>, key: K, begins: bool, at: Micros) {
-    if begins {
-        since.entry(key).or_insert(at);
-    } else if since.get(&key) == Some(&at) {
-        since.remove(&key);
+/// Records the time at which a link was first cut, or a node first paused.
+fn record_start<K: Ord>(first_starts: &mut BTreeMap<K, Micros>, key: K, at: Micros) {
+    first_starts.entry(key).or_insert(at);
+}
+
+/// Forgets a cut or a pause that ends at the time at which it began, because it has had no effect.
+fn record_end<K: Ord>(first_starts: &mut BTreeMap<K, Micros>, key: &K, at: Micros) {
+    if first_starts.get(key) == Some(&at) {
+        first_starts.remove(key);
     }
 }
 
@@ -188,12 +203,12 @@ impl Counter {
     }
 
     /// Passes each count that has grown beyond `known` to `report`, with its list and name, and updates `known`.
-    pub fn report_news(&self, known: &mut Numbers, mut report: impl FnMut(List, &str, u64)) {
-        for (place, (list, name)) in NAMES.iter().enumerate() {
-            let news = self.numbers.0[place] - known.0[place];
-            if news > 0 {
-                report(*list, name, news);
-                known.0[place] += news;
+    pub fn report_increases(&self, known: &mut Numbers, mut report: impl FnMut(List, &str, u64)) {
+        for (index, (list, name)) in NAMES.iter().enumerate() {
+            let increase = self.numbers.0[index] - known.0[index];
+            if increase > 0 {
+                report(*list, name, increase);
+                known.0[index] += increase;
             }
         }
     }
@@ -202,13 +217,13 @@ impl Counter {
     #[inline]
     pub fn observe(&mut self, &Observed { at, event, note, .. }: &Observed<'_>) {
         match event {
-            Event::Cause(cause) => self.input(cause.input(), at),
+            Event::Cause(cause) => self.observe_input(cause.input(), at),
             Event::Effect(Effect::Sent { message, .. }) => {
                 self.has_traffic |= matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_)));
                 self.has_requests |= matches!(message.from, Endpoint::Client(_));
             }
-            Event::Effect(Effect::Note { node, .. }) if let Some(note) = note => self.note(*node, &note.body),
-            Event::Effect(effect) if let Some((_, lever)) = Lever::performed_in(effect) => self.lever(lever),
+            Event::Effect(Effect::Note { node, .. }) if let Some(note) = note => self.observe_note(*node, &note.body),
+            Event::Effect(effect) if let Some((_, lever)) = Lever::performed_in(effect) => self.observe_lever(lever),
             Event::Effect(effect) if let Some(note) = DiskEncounter::of(effect) => match note {
                 DiskEncounter::FailedRead => self.add(Happening::FailedRead),
                 DiskEncounter::FailedOpen => self.add(Happening::FailedOpen),
@@ -223,7 +238,7 @@ impl Counter {
             Event::Effect(Effect::Received { client, body, .. }) => match Reply::decode(body) {
                 Some(Reply::Ok(_)) => {
                     self.add(Happening::Acknowledgement);
-                    self.accepted.extend(self.asking.get(client));
+                    self.accepted.extend(self.requested_faults.get(client));
                 }
                 Some(Reply::SessionExpired) => self.add(Happening::ExpiredSession),
                 _ => {}
@@ -233,10 +248,10 @@ impl Counter {
     }
 
     #[inline]
-    fn input(&mut self, input: Input<'_>, at: Micros) {
+    fn observe_input(&mut self, input: Input<'_>, at: Micros) {
         match input {
             Input::Deliver { message, copy, alterations, .. } => {
-                if self.take_late(message) {
+                if self.forget_lost(message) {
                     self.add(Happening::LateDelivery);
                 }
                 if !alterations.is_empty() {
@@ -248,24 +263,23 @@ impl Counter {
             Input::Lose { message, keep } => {
                 self.add(Happening::Loss);
                 self.has_blocked = self.has_blocked || self.cuts.contains_key(&(message.from, message.to));
-                self.take_late(message);
+                self.forget_lost(message);
                 if keep {
-                    self.bucket(message).push(message);
+                    self.bucket_of(message).push(message);
                 }
             }
-            Input::Link { from, to, up } => {
-                follow(&mut self.cuts, (from, to), !up, at);
-                if !up {
-                    self.add(Happening::Cut);
-                }
+            Input::Link { from, to, up: true } => record_end(&mut self.cuts, &(from, to), at),
+            Input::Link { from, to, up: false } => {
+                record_start(&mut self.cuts, (from, to), at);
+                self.add(Happening::Cut);
             }
-            Input::Boot { node, survivors } => self.boot(node, !survivors.is_empty()),
+            Input::Boot { node, survivors } => self.observe_boot(node, !survivors.is_empty()),
             Input::Crash { .. } => self.add(Happening::Crash),
             Input::Pause { node } => {
-                follow(&mut self.pauses, node, true, at);
+                record_start(&mut self.pauses, node, at);
                 self.add(Happening::Pause);
             }
-            Input::Resume { node } => follow(&mut self.pauses, node, false, at),
+            Input::Resume { node } => record_end(&mut self.pauses, &node, at),
             Input::Signal { node, signal: Signal::Terminate } => {
                 self.terminating.insert(node);
                 self.requested.insert(FaultKind::Terminate);
@@ -274,44 +288,46 @@ impl Counter {
             Input::Clock { jump, .. } => {
                 self.add(Happening::ClockChange);
                 // At time 0, a clock only gets its first state. The repair at the end changes only its drift.
-                self.requested.extend((at > 0 && jump != 0).then_some(FaultKind::Clock));
+                if at > 0 && jump != 0 {
+                    self.requested.insert(FaultKind::Clock);
+                }
             }
-            Input::Synced { node, status: 0, .. } => self.has_lied |= self.lying.contains(&node),
+            Input::Synced { node, status: 0, .. } => self.has_lied |= self.lying_disks.contains(&node),
             Input::Synced { .. } => self.add(Happening::FailedSync),
-            Input::Disk { node, fault } => self.disk(node, fault),
-            Input::Decide { decision, .. } => self.decision(decision),
+            Input::Disk { node, fault } => self.observe_disk(node, fault),
+            Input::Decide { decision, .. } => self.observe_decision(decision),
             Input::Request { client, to, body, .. } => match kind_of_request(body, to) {
                 Some(kind) => {
-                    self.asking.insert(client, kind);
+                    self.requested_faults.insert(client, kind);
                     self.requested.insert(kind);
                 }
-                None => _ = self.asking.remove(&client),
+                None => _ = self.requested_faults.remove(&client),
             },
             Input::ClientTimeout { .. } => self.add(Happening::ClientTimeout),
-            Input::Operate { node, operation } => self.operation(node, operation),
+            Input::Operate { node, operation } => self.observe_operation(node, operation),
             Input::Wake { .. } | Input::Unknown { .. } => {}
         }
     }
 
     #[inline]
-    fn bucket(&mut self, message: MessageName) -> &mut Vec<MessageName> {
-        let place = usize::try_from(message.n % BUCKETS).expect("there are few buckets");
-        if self.late.len() <= place {
-            self.late.resize(place + 1, Vec::new());
+    fn bucket_of(&mut self, message: MessageName) -> &mut Vec<MessageName> {
+        let index = usize::try_from(message.n % BUCKETS).expect("there are few buckets");
+        if self.lost_messages.len() <= index {
+            self.lost_messages.resize(index + 1, Vec::new());
         }
-        &mut self.late[place]
+        &mut self.lost_messages[index]
     }
 
     /// Forgets a lost message, and returns whether it could still arrive.
     #[inline]
-    fn take_late(&mut self, message: MessageName) -> bool {
-        let bucket = self.bucket(message);
-        let Some(place) = bucket.iter().position(|lost| *lost == message) else { return false };
-        bucket.swap_remove(place);
+    fn forget_lost(&mut self, message: MessageName) -> bool {
+        let bucket = self.bucket_of(message);
+        let Some(index) = bucket.iter().position(|lost| *lost == message) else { return false };
+        bucket.swap_remove(index);
         true
     }
 
-    fn boot(&mut self, node: NodeId, has_unsynced_writes: bool) {
+    fn observe_boot(&mut self, node: NodeId, has_unsynced_writes: bool) {
         *self.boots.entry(node).or_default() += 1;
         self.terminating.remove(&node);
         if has_unsynced_writes {
@@ -322,22 +338,22 @@ impl Counter {
         }
     }
 
-    fn disk(&mut self, node: NodeId, fault: DiskFault) {
+    fn observe_disk(&mut self, node: NodeId, fault: DiskFault) {
         match fault {
             DiskFault::Rot { .. } => self.add(Happening::Rot),
             DiskFault::Wiped => self.add(Happening::Wipe),
             DiskFault::Swapped { .. } => self.add(Happening::Swap),
             DiskFault::Restored { .. } => self.add(Happening::Restore),
             DiskFault::Lies { lies: true } => {
-                self.lying.insert(node);
+                self.lying_disks.insert(node);
                 self.add(Happening::LyingDisk);
             }
-            DiskFault::Lies { lies: false } => _ = self.lying.remove(&node),
+            DiskFault::Lies { lies: false } => _ = self.lying_disks.remove(&node),
             DiskFault::BackedUp => {}
         }
     }
 
-    fn decision(&mut self, decision: Decision) {
+    fn observe_decision(&mut self, decision: Decision) {
         match decision {
             Decision::Crash => self.add(Happening::CrashInTurn),
             Decision::Failed { status: FULL } => self.add(Happening::FullDisk),
@@ -351,13 +367,13 @@ impl Counter {
         }
     }
 
-    fn lever(&mut self, lever: Lever) {
+    fn observe_lever(&mut self, lever: Lever) {
         let kind = FaultKind::of_lever(lever);
         self.accepted.insert(kind);
         *self.performed_levers.entry(kind).or_default() += 1;
     }
 
-    fn operation(&mut self, node: NodeId, operation: Operation<'_>) {
+    fn observe_operation(&mut self, node: NodeId, operation: Operation<'_>) {
         match operation {
             Operation::Confirms(change) => {
                 self.accepted.insert(FaultKind::Members);
@@ -380,9 +396,9 @@ impl Counter {
         }
     }
 
-    fn note(&mut self, node: NodeId, body: &Body) {
+    fn observe_note(&mut self, node: NodeId, body: &Body) {
         match body {
-            Body::Role { role: Role::Leader, term, .. } if self.led.insert((node, *term)) => {
+            Body::Role { role: Role::Leader, term, .. } if self.leader_terms.insert((node, *term)) => {
                 self.add(Happening::Leader);
             }
             Body::Truncate { .. } => self.add(Happening::Truncation),

@@ -1,4 +1,13 @@
-//! The numbers of steps and answers that the checkers have examined, for each Raft group.
+//! Counts the steps and answers that the checker of each property has examined, for each Raft group.
+//!
+//! A property that holds proves nothing if its checker saw nothing. With several groups, one can be busy while another
+//! has no commit at all. The report of a search then names the difference:
+//!
+//! ```text
+//! group   election-safety   log-matching
+//! a       4                 120
+//! b       2                 0              not judged in the group b: log-matching
+//! ```
 
 use raftbox_check::Ruling;
 use serde::{Deserialize, Serialize};
@@ -36,7 +45,8 @@ impl Examined {
         self.0.is_empty()
     }
 
-    /// Whether the checker of a property has had all that it needs in some run, even if it then found nothing to examine.
+    /// Whether the checker of a property has had all that it needs in some run, even if it then found nothing to
+    /// examine.
     pub(super) fn has(&self, property: &str) -> bool {
         self.0.values().any(|counts| counts.contains_key(property))
     }

@@ -1,4 +1,8 @@
-//! Finds the faults that began and changed nothing, because they met no message, no write and no sync.
+//! Finds the faults that began and changed nothing, because they hit no message, no write and no sync.
+//!
+//! Such a fault is *idle*. For example, a cut link tests nothing if no message uses it during the cut. After a run,
+//! `faults` asks about each kind of random fault, and `steps` about each step of the scenario. The answer is the reason
+//! that the user reads in the warning. It comes from the [`Counter`], which has observed all events of the run.
 
 use super::Absence;
 use super::counter::{Counter, Happening};
@@ -10,10 +14,11 @@ use raftbox_scenario::{FaultKind, FaultTrait};
 const NO_SYNC: &str = "no node ever synced its disk";
 const NO_SYNC_THEN: &str = "no node synced its disk at such a time";
 const NO_MESSAGE: &str = "no message used such a link at that time";
-const UNDONE: &str = "it ended at the time at which it began";
+const ENDED_AT_ONCE: &str = "it ended at the time at which it began";
 
 impl Counter {
-    /// Returns the count of a kind that waits for a call of a node. Other kinds have an effect as soon as they begin.
+    /// Returns the number of calls that a kind of fault has hit, if it waits for a call of a node, such as a sync.
+    /// Other kinds have an effect as soon as they begin.
     pub(super) fn calls_hit(&self, kind: FaultKind) -> Option<u64> {
         if let Some(count) = self.performed_levers.get(&kind) {
             return Some(*count);
@@ -32,8 +37,15 @@ impl Counter {
 
     /// Returns the reason why no fault of a kind can have had an effect.
     pub(super) fn idle_kind(&self, kind: FaultKind) -> Option<&'static str> {
-        let has_calls = self.calls_hit(kind) != Some(0);
-        let (has_met, why) = match kind {
+        let has_hit_calls = self.calls_hit(kind) != Some(0);
+        let is_accepted = self.accepted.contains(&kind);
+
+        // Only the scheduler knows these. Without one, they count as hits.
+        let has_held = self.fault_hits.is_none_or(|hits| hits.has_held);
+        let has_slowed = self.fault_hits.is_none_or(|hits| hits.has_slowed);
+        let has_stalled = self.fault_hits.is_none_or(|hits| hits.has_stalled);
+
+        let (has_effect, reason_if_idle) = match kind {
             _ if kind.has_trait(FaultTrait::Cut) && !self.has_traffic => {
                 (self.has_blocked, "no message used a link while it was cut, and the servers never talk to each other")
             }
@@ -41,33 +53,36 @@ impl Counter {
             _ if kind.has_trait(FaultTrait::Delay) && !self.has_traffic => {
                 (false, "no server sent a message to another one")
             }
-            FaultKind::Jam => (self.met.is_none_or(|met| met.has_held), NO_MESSAGE),
-            _ if kind.has_trait(FaultTrait::Delay) => (self.met.is_none_or(|met| met.has_slowed), NO_MESSAGE),
+            FaultKind::Jam => (has_held, NO_MESSAGE),
+            _ if kind.has_trait(FaultTrait::Delay) => (has_slowed, NO_MESSAGE),
+
             FaultKind::Transfer | FaultKind::Members | FaultKind::Compact => {
-                (self.accepted.contains(&kind), "no node accepted such a request")
+                (is_accepted, "no node accepted such a request")
             }
-            FaultKind::Lag => {
-                (self.accepted.contains(&kind), "no server applied an entry or saved a snapshot at such a time")
-            }
+            FaultKind::Lag => (is_accepted, "no server applied an entry or saved a snapshot at such a time"),
+
             FaultKind::Stall | FaultKind::Lie if !self.has_synced => (false, NO_SYNC),
-            FaultKind::Stall => (self.met.is_none_or(|met| met.has_stalled), NO_SYNC_THEN),
+            FaultKind::Stall => (has_stalled, NO_SYNC_THEN),
             FaultKind::Lie => (self.has_lied, NO_SYNC_THEN),
-            FaultKind::SyncFails => (has_calls, NO_SYNC_THEN),
-            FaultKind::ReadFails => (has_calls, "no server read enough of its files after such a time"),
-            FaultKind::OpenFails => (has_calls, "no server opened enough files after such a time"),
-            FaultKind::Sites => (has_calls, "no node reached an active fault point"),
-            _ => (has_calls, "no node wrote to its disk at such a time"),
+            FaultKind::SyncFails => (has_hit_calls, NO_SYNC_THEN),
+            FaultKind::ReadFails => (has_hit_calls, "no server read enough of its files after such a time"),
+            FaultKind::OpenFails => (has_hit_calls, "no server opened enough files after such a time"),
+            FaultKind::Sites => (has_hit_calls, "no node reached an active fault point"),
+            _ => (has_hit_calls, "no node wrote to its disk at such a time"),
         };
-        if has_met { None } else { Some(why) }
+        if has_effect { None } else { Some(reason_if_idle) }
     }
 
-    /// Returns the reason why no step with the verb of this one can have had an effect.
+    /// Returns the reason why no step with the verb of this one can have had an effect, and whether bad luck explains
+    /// that.
     pub(super) fn idle_act(&self, act: &Act) -> Option<(Absence, &'static str)> {
         let is_cut = matches!(act, Act::Cut(..) | Act::Partition(_) | Act::Isolate(..));
         let kind = match act {
-            _ if is_cut && !self.has_blocked && self.cuts.is_empty() => return Some((Absence::Certain, UNDONE)),
-            Act::Pause(_) if self.pauses.is_empty() => return Some((Absence::Certain, UNDONE)),
+            _ if is_cut && !self.has_blocked && self.cuts.is_empty() => return Some((Absence::Certain, ENDED_AT_ONCE)),
+            Act::Pause(_) if self.pauses.is_empty() => return Some((Absence::Certain, ENDED_AT_ONCE)),
             Act::Disk(_, Damage::Slow(Span(1..))) if !self.has_synced => return Some((Absence::Missed, NO_SYNC)),
+
+            // The other steps are idle for the same reasons as the random fault of their kind.
             _ if is_cut => FaultKind::Partition,
             Act::Stall(Syncs::Of(_)) => FaultKind::Stall,
             Act::Pull(_, Lever::Stall(_)) => FaultKind::Lag,

@@ -1,4 +1,8 @@
-//! Adds rates to a scope, such as `network.loss`, which hit a share of the messages or of the crashes. Also adds bursts.
+//! Adds rates and bursts to a scope, which lists what a search has really tested.
+//!
+//! A *rate*, such as `network.loss`, hits a share of the messages or of the crashes. A *burst* starts faults of several
+//! kinds together. Before a search, [`Scope::demand_rates`] adds an item with a count of 0 for each one that the user's
+//! own file sets. Each run then adds its hits. An item that stays at 0 is reported with its [`Absence`] and its remedy.
 
 use super::counter::Happening;
 use super::faults::enabled_kinds;
@@ -23,6 +27,7 @@ impl Scope {
             let why = format_args!("the fault `burst` never happened: {why}, or remove it");
             self.add(Topic::Rate, BURST, Item::counted(0).if_absent(absence, why));
         }
+
         let mut demand = |key: &str, rate: &Ratio, absence, why: &str| {
             if !rate.is_never() && file.has(key) {
                 self.add(Topic::Rate, key, Item::counted(0).if_absent(absence, format_args!("`{key}` never {why}")));
@@ -32,6 +37,7 @@ impl Scope {
         for (key, rate) in RATES.into_iter().zip([loss, duplicate, reorder, late, corrupt, spike]) {
             demand(key, rate, Absence::Rare, "hit a message; use a higher rate, or remove it");
         }
+
         let Some(crash) = &faults.crash else { return };
         if faults.is_off(FaultKind::Crash) {
             return;
@@ -51,10 +57,11 @@ impl Scope {
         }
     }
 
-    /// Adds the hits of each rate in a live run. `messages` has those of the network.
+    /// Adds the hits of each rate in a live run. `messages` has those of the network, in the order of [`RATES`].
     pub fn add_rates(&mut self, messages: [u64; RATES.len()], counter: &Counter) {
-        let all = RATES.into_iter().zip(messages).chain([(WITHIN_TURN, counter.get(Happening::CrashInTurn))]);
-        for (key, count) in all.filter(|(_, count)| *count > 0) {
+        let crashes = (WITHIN_TURN, counter.get(Happening::CrashInTurn));
+        let hits = RATES.into_iter().zip(messages).chain([crashes]);
+        for (key, count) in hits.filter(|(_, count)| *count > 0) {
             self.add(Topic::Rate, key, Item::counted(count));
         }
     }

@@ -1,5 +1,9 @@
 //! Decides whether a run has reached the situation of a kept file.
 //!
+//! A *kept file* is a regression test that `raftbox keep` has made from a failure. Its *situation* lists the conditions
+//! of that failure: kinds of faults, steps, and *moves*, which are series of faults that wait for states. If no seed
+//! reaches the situation any more, the file tests nothing, and so must not pass.
+//!
 //! Only faults and steps count, and no symptom of the bug. So a repaired node reaches the same situation.
 
 use super::checks::NEVER_JUDGED;

@@ -1,4 +1,14 @@
-//! The steps of a scenario that had an effect in a live run.
+//! Adds the steps of a scenario to the scope of a run, which lists what the run has really tested.
+//!
+//! A step has an effect unless the scheduler reports a [`Miss`] for it, or it has hit nothing. The [`Absence`] of the
+//! others says whether the run can still pass:
+//!
+//! ```text
+//! step                                         absence
+//! a crash of a node that an earlier step hit   Notable: only a warning
+//! a crash inside a turn that never came        Rare: bad luck can explain it
+//! a pause whose time is after the run's end    Certain: no pass
+//! ```
 
 use super::faults::misses_by_index;
 use super::{Absence, Counter, Item, Scope, Topic};
@@ -24,7 +34,8 @@ fn disturbs(act: &Act) -> bool {
     }
 }
 
-/// Whether an act must have an effect. Steps about single messages and syncs fit only one run, so a repaired node can lack them.
+/// Whether an act must have an effect. Steps about single messages and syncs fit only one run, so a repaired node can
+/// lack them.
 fn is_required(scenario: &Scenario, act: &Act) -> bool {
     match act {
         Act::Crash(..) | Act::Kill(_) | Act::Terminate(_) | Act::Pause(_) | Act::Clock(..) | Act::Operate(_) => true,
@@ -49,36 +60,45 @@ fn is_same_verb(one: &Act, other: &Act) -> bool {
 }
 
 impl Scope {
-    /// Adds the steps of a scenario. Each fault among them must happen, unless the scenario has expectations that check the run instead.
+    /// Adds the steps of a scenario. Each fault among them must happen, unless the scenario has expectations that check
+    /// the run instead.
     pub(super) fn add_steps(&mut self, scenario: &Scenario, misses: &[Miss], counter: &Counter) {
         let misses = misses_by_index(misses, Origin::Scenario);
-        let steps = || scenario.step.iter().enumerate();
-        let performed = || steps().filter(|(place, _)| !misses.contains_key(place)).map(|(_, step)| &step.act);
-        for (place, step) in steps() {
-            let name = format!("step {}", place + 1);
-            let (absence, why) = if let Some(Miss { was_tried, why, .. }) = misses.get(&place) {
-                // A step may do nothing if another one with the same verb worked: for example, a crash of a node that is down already.
-                let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
-                let absence = match step.act {
-                    _ if !is_required(scenario, &step.act) || is_repeat || scenario.expect.is_some() => {
-                        Absence::Notable
-                    }
-                    // Whether a turn reaches this point depends on the seed.
-                    Act::Crash(_, Some(_)) if *was_tried => Absence::Rare,
-                    _ => Absence::Certain,
-                };
-                (absence, why.as_str())
-            } else if scenario.expect.is_none()
-                && let Some(idle) = counter.idle_act(&step.act)
-            {
-                idle
+        let has_verb_worked = |act: &Act| {
+            let mut steps = scenario.step.iter().enumerate();
+            steps.any(|(index, step)| !misses.contains_key(&index) && is_same_verb(&step.act, act))
+        };
+
+        for (index, step) in scenario.step.iter().enumerate() {
+            let name = format!("step {}", index + 1);
+            let no_effect = match misses.get(&index) {
+                Some(miss) => {
+                    let is_repeat = miss.was_tried && has_verb_worked(&step.act);
+                    // A step may do nothing if another one with its verb has worked, like a second crash of one node.
+                    let absence = if is_repeat { Absence::Notable } else { absence_of_miss(scenario, &step.act, miss) };
+                    Some((absence, miss.why.as_str()))
+                }
+                None if scenario.expect.is_none() => counter.idle_act(&step.act),
+                None => None,
+            };
+
+            if let Some((absence, why)) = no_effect {
+                let why = format_args!("{name} ({step}) never had an effect: {why}; change it, or remove it");
+                self.add(Topic::Step, &name, Item::counted(0).if_absent(absence, why));
             } else {
                 self.has_scripted_fault |= disturbs(&step.act);
                 self.add(Topic::Step, &name, Item::counted(1));
-                continue;
-            };
-            let why = format_args!("{name} ({step}) never had an effect: {why}; change it, or remove it");
-            self.add(Topic::Step, &name, Item::counted(0).if_absent(absence, why));
+            }
         }
+    }
+}
+
+/// Returns how bad it is that the scheduler could not perform an act.
+fn absence_of_miss(scenario: &Scenario, act: &Act, miss: &Miss) -> Absence {
+    match act {
+        _ if !is_required(scenario, act) || scenario.expect.is_some() => Absence::Notable,
+        // Whether a turn reaches the point of this crash depends on the seed.
+        Act::Crash(_, Some(_)) if miss.was_tried => Absence::Rare,
+        _ => Absence::Certain,
     }
 }

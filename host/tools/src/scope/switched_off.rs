@@ -1,6 +1,11 @@
-//! The check that a kind of fault never happens if it is switched off. A failure of it is a bug in raftbox.
+//! Asserts that a kind of fault never happens if the user has switched it off. A failure here is a bug in raftbox.
 //!
-//! It has two parts: the scenario has each switch of its file, and the events have no fault that the scenario lacks.
+//! Without this check, raftbox could blame a program for a fault that the user has ruled out. It has two parts. Before
+//! a search, [`check_scenario`] checks that the scenario has kept each switch of its file. After each run,
+//! [`check_run`] looks for the *signs* of those kinds in the counts of the events.
+//!
+//! One sign can have several causes. For example, `upgrade` also crashes a server. So a crash is a bug only if `crash`
+//! and all of those other kinds are off. A *walk* is a run of random large steps, such as "S2 wins an election".
 
 use super::counter::{Counter, Happening};
 use super::faults::enabled_kinds;
@@ -32,21 +37,22 @@ pub(crate) fn check_run(plan: &Plan, counter: &Counter) {
     let faults = &scenario.faults;
     let is_in_walk = |kind| faults.walk && matches!(kind, FaultKind::Members | FaultKind::Replace);
     // With `core`, the end of the fault window can cut off the nodes outside the healed majority.
-    let is_in_core = |kind| faults.core && kind == FaultKind::Partition;
-    let is_on = |&kind: &FaultKind| (faults.has(kind) || is_in_walk(kind) || is_in_core(kind)) && !faults.is_off(kind);
+    let is_used_by_core = |kind| faults.core && kind == FaultKind::Partition;
+    let is_on =
+        |&kind: &FaultKind| (faults.has(kind) || is_in_walk(kind) || is_used_by_core(kind)) && !faults.is_off(kind);
 
     // Each step of a walk cuts links and sets clocks, to choose the nodes that talk.
-    let is_means_of_walk =
+    let is_used_by_walk =
         |kind: FaultKind| faults.walk && (kind.has_trait(FaultTrait::Cut) || kind == FaultKind::Clock);
 
-    for kind in FaultKind::ALL.iter().copied().filter(|kind| faults.is_off(*kind) && !is_means_of_walk(*kind)) {
-        let (has_happened, other_causes) = trace_of(kind, counter);
+    for kind in FaultKind::ALL.iter().copied().filter(|kind| faults.is_off(*kind) && !is_used_by_walk(*kind)) {
+        let (has_happened, other_causes) = sign_of(kind, counter);
         assert!(!has_happened || other_causes.iter().any(is_on), "`{}` is switched off, and has happened", kind.key());
     }
 }
 
-/// Returns whether the events have the trace of a kind, and the other kinds that leave the same trace.
-fn trace_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) {
+/// Returns whether the events have the sign of a kind, and the other kinds that leave the same sign.
+fn sign_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) {
     use FaultKind as Kind;
 
     let has = |happening| counter.get(happening) > 0;

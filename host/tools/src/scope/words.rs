@@ -112,7 +112,8 @@ impl Scope {
         self.items(Topic::Build).map(|(choice, _)| format!("built with {choice}"))
     }
 
-    /// Describes a failure that the user's file accepts, in two parts: whether it occurred, and the rest of the sentence.
+    /// Describes a failure that the user's file accepts, in two parts: whether it occurred, and the rest of the
+    /// sentence.
     pub(super) fn known_failure(&self, name: &str, item: &Item) -> (String, String) {
         let Item { count, seed: first_seed, why, .. } = item;
         match first_seed {
