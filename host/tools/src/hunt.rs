@@ -2,8 +2,8 @@
 //!
 //! A [`Hunt`] runs seeds on several threads. Each seed is a separate run, so its result does not depend on the number
 //! of threads. A hunt starts seeds in order, and finishes each seed that it has started. So a stopped hunt has run a
-//! complete range. [`judge`] runs one seed. [`judge_twice_until`] runs it twice, and compares every event and the memory of the
-//! guests.
+//! complete range. [`judge`] runs one seed. [`judge_twice_until`] runs it twice, and compares every event and the
+//! memory of the guests.
 //!
 //! | file | contents |
 //! |---|---|
@@ -29,7 +29,6 @@ use raftbox_explain::timeline::{Timeline, seconds, with_violations};
 use raftbox_explain::view::note;
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::expectation::Expectation;
-
 use raftbox_scenario::judgement::{Failure, failures};
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
@@ -68,11 +67,17 @@ impl Outcome {
     #[doc(hidden)]
     #[must_use]
     pub fn of(header: &Header, record: &Record, expectations: Option<&[Expectation]>) -> Self {
-        Self::ruled(header, record, &record.rulings(), expectations)
+        Self::from_rulings(header, record, &record.rulings(), expectations)
     }
 
-    fn ruled(header: &Header, record: &Record, rulings: &[Ruling], expectations: Option<&[Expectation]>) -> Self {
-        let (digest, events) = (record.trace.digest(), record.trace.events());
+    fn from_rulings(
+        header: &Header,
+        record: &Record,
+        rulings: &[Ruling],
+        expectations: Option<&[Expectation]>,
+    ) -> Self {
+        let digest = record.trace.digest();
+        let events = record.trace.events();
         let failures = failures(&header.plan.scenario, expectations, rulings, events.saturating_sub(1));
         Self { seed: header.plan.seed, digest, events, failures, tally: Tally::default() }
     }
@@ -89,10 +94,10 @@ impl Outcome {
 /// # Errors
 /// If the engine failed.
 pub fn judge<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Outcome, Abort> {
-    Ok(judge_until(engine, header, &AtomicBool::new(false))?.expect("nobody ends it"))
+    Ok(judge_until(engine, header, &AtomicBool::new(false))?.expect("nobody interrupts it"))
 }
 
-/// Does the same as [`judge`], but ends the run without a result as soon as `ends` is true.
+/// Does the same as [`judge`], but ends the run without a result as soon as `interrupted` is true.
 ///
 /// # Errors
 /// If the engine failed.
@@ -100,9 +105,9 @@ pub fn judge<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Outcome,
 pub fn judge_until<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Outcome>, Abort> {
-    judge_and_observe(engine, header, ends, |_| ())
+    judge_and_observe(engine, header, interrupted, |_| ())
 }
 
 /// Does the same as [`judge_until`], and passes each event to `observe`.
@@ -112,7 +117,7 @@ pub fn judge_until<E: Engine<Turn>>(
 pub fn judge_and_observe<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
     mut observe: impl FnMut(&Observed<'_>),
 ) -> Result<Option<Outcome>, Abort> {
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
@@ -123,42 +128,52 @@ pub fn judge_and_observe<E: Engine<Turn>>(
         meter.observe(observed);
         observe(observed);
     })? {
-        if ends.load(Ordering::Relaxed) {
+        if interrupted.load(Ordering::Relaxed) {
             return Ok(None);
         }
     }
-    Ok(Some(finished(&simulation, header, tally, meter)))
+    Ok(Some(final_outcome(&simulation, header, tally, meter)))
 }
 
 /// Returns the outcome of a run that has ended.
-fn finished<E: Engine<Turn>>(simulation: &Simulation<E>, header: &Header, mut tally: Tally, meter: Meter) -> Outcome {
-    let (record, script) = (simulation.record(), ScriptResults::of(simulation));
+fn final_outcome<E: Engine<Turn>>(
+    simulation: &Simulation<E>,
+    header: &Header,
+    mut tally: Tally,
+    meter: Meter,
+) -> Outcome {
+    let record = simulation.record();
+    let script = ScriptResults::of(simulation);
     let rulings = record.rulings();
     tally.conclude(&header.plan, &record.checkers, &rulings, Some(&script));
     tally.measurements.extend(meter.finish(&record.checkers).map(|measurement| (header.plan.seed, measurement)));
-    Outcome { tally, ..Outcome::ruled(header, record, &rulings, Some(&script.expectations.results)) }
+    Outcome { tally, ..Outcome::from_rulings(header, record, &rulings, Some(&script.expectations.results)) }
 }
 
 /// Returns the timeline of a run, like `raftbox run`.
 #[doc(hidden)]
 pub fn story<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<String, Abort> {
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
-    let (mut timeline, mut told) = (Timeline::of(&header.plan.scenario), Vec::new());
-    while simulation.step_with_log(|observed, lines| {
+    let mut timeline = Timeline::of(&header.plan.scenario);
+    let mut entries = Vec::new();
+    while simulation.step_with_log(|observed, log_lines| {
         timeline.observe(observed);
-        lines.iter().for_each(|line| timeline.log(line.node, line.level, &line.line));
-        told.extend(timeline.take().into_iter().map(|entry| (observed.number(), entry)));
+        for line in log_lines {
+            timeline.log(line.node, line.level, &line.line);
+        }
+        entries.extend(timeline.take().into_iter().map(|entry| (observed.number(), entry)));
     })? {}
+
     timeline.finish();
     let record = simulation.record();
     let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
     let rulings = record.rulings();
-    told.extend(timeline.take().into_iter().map(|entry| (last.number(), entry)));
-    let told = with_violations(told, &record.checkers, &rulings, last).into_iter().map(|entry| {
-        let (at, mark) = (seconds(entry.at), entry.mark);
-        format!("{at:>10}  {mark} {}\n", entry.text)
-    });
-    let mut story: String = told.collect();
+    entries.extend(timeline.take().into_iter().map(|entry| (last.number(), entry)));
+
+    let mut story = String::new();
+    for entry in with_violations(entries, &record.checkers, &rulings, last) {
+        writeln!(story, "{:>10}  {} {}", seconds(entry.at), entry.mark, entry.text).expect("a string takes everything");
+    }
     for (name, verdict) in rulings.iter().filter(|ruling| ruling.status != Status::Held).map(Ruling::verdict) {
         writeln!(story, "{name}: {verdict:?}").expect("a string takes everything");
     }
@@ -177,49 +192,62 @@ pub struct Difference {
 }
 
 /// The number of steps between two comparisons of the memory of guests.
-const LOOK_EVERY: u64 = 4_096;
+const STEPS_BETWEEN_MEMORY_CHECKS: u64 = 4_096;
 
 /// Runs the plan of a header twice in parallel, and compares every event. It also compares the memory of the guests at
 /// intervals and at the end. The runs differ if a guest reads its environment, or keeps state over a restart.
 ///
-/// It ends the runs as soon as `ends` is true. Equal runs that end by themselves have an outcome.
+/// It ends the runs as soon as `interrupted` is true. Equal runs that end by themselves have an outcome.
 #[inline(never)]
 pub(crate) fn twice_until<E: Engine<Turn>>(
     engines: [Rc<E>; 2],
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Result<Option<Outcome>, Difference>, Abort> {
-    let ([one, other], mut tally) = (engines, Tally::for_plan(&header.plan));
-    let mut one = Simulation::start(one, header, Keep::Nothing)?;
-    let mut other = Simulation::start(other, header, Keep::Nothing)?;
+    let mut tally = Tally::for_plan(&header.plan);
+    let [engine, other_engine] = engines;
+    let mut one = Simulation::start(engine, header, Keep::Nothing)?;
+    let mut other = Simulation::start(other_engine, header, Keep::Nothing)?;
     let mut meter = Meter::new(&header.plan.scenario);
+
     for step in 0.. {
-        let event = one.record().trace.events();
-        let count = |observed: &Observed<'_>| {
+        let first_event = one.record().trace.events();
+        let goes_on = one.step(|observed| {
             tally.observe_without_flush(observed);
             meter.observe(observed);
-        };
-        let go_on = [one.step(count)?, other.step(|_| ())?];
+        })?;
+        let other_goes_on = other.step(|_| ())?;
         let at = one.record().trace.at();
-        if one.world().step().bytes() != other.world().step().bytes() || go_on[0] != go_on[1] {
-            return Ok(Err(first(event, &mut one, &mut other)));
+
+        if one.world().step().bytes() != other.world().step().bytes() || goes_on != other_goes_on {
+            return Ok(Err(first_difference(first_event, &mut one, &mut other)));
         }
-        if step % LOOK_EVERY == 0 || !go_on[0] {
-            let memories = [one.world().fingerprints(), other.world().fingerprints()];
-            let differs = memories[0].iter().zip(&memories[1]).position(|(one, other)| one != other);
-            if let Some(node) = differs {
-                let what = [0, 1].map(|which: usize| {
-                    let hash = memories[which][node].map_or("nothing".into(), |hash| format!("{hash:016x}"));
-                    format!("the memory of S{} has the hash {hash}", node + 1)
-                });
-                return Ok(Err(Difference { event: event.saturating_sub(1), at, what }));
-            }
+        if (step % STEPS_BETWEEN_MEMORY_CHECKS == 0 || !goes_on)
+            && let Some(what) = compare_memories(&mut one, &mut other)
+        {
+            return Ok(Err(Difference { event: first_event.saturating_sub(1), at, what }));
         }
-        if !go_on[0] || ends.load(Ordering::Relaxed) {
+        if !goes_on || interrupted.load(Ordering::Relaxed) {
             break;
         }
     }
-    Ok(Ok((!ends.load(Ordering::Relaxed)).then(|| finished(&one, header, tally, meter))))
+
+    if interrupted.load(Ordering::Relaxed) {
+        return Ok(Ok(None));
+    }
+    Ok(Ok(Some(final_outcome(&one, header, tally, meter))))
+}
+
+/// Describes the memory of the first node that differs between two runs, once for each run.
+fn compare_memories<E: Engine<Turn>>(one: &mut Simulation<E>, other: &mut Simulation<E>) -> Option<[String; 2]> {
+    let hashes = one.world().fingerprints();
+    let other_hashes = other.world().fingerprints();
+    let index = hashes.iter().zip(&other_hashes).position(|(hash, other_hash)| hash != other_hash)?;
+
+    Some([hashes[index], other_hashes[index]].map(|hash| {
+        let hash = hash.map_or("nothing".into(), |hash| format!("{hash:016x}"));
+        format!("the memory of S{} has the hash {hash}", index + 1)
+    }))
 }
 
 /// The name of the property that fails if two runs of a seed differ.
@@ -232,20 +260,21 @@ pub const DETERMINISM: &str = "determinism";
 pub fn judge_twice_until<E: Engine<Turn>>(
     engines: &[Rc<E>; 2],
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Outcome>, Abort> {
-    let Difference { event, what: [one, other], .. } = match twice_until(engines.clone(), header, ends)? {
+    let Difference { event, what: [one, other], .. } = match twice_until(engines.clone(), header, interrupted)? {
         Ok(outcome) => return Ok(outcome),
         Err(difference) => difference,
     };
-    let Some(mut outcome) = judge_until(Rc::clone(&engines[0]), header, ends)? else { return Ok(None) };
+
+    let Some(mut outcome) = judge_until(Rc::clone(&engines[0]), header, interrupted)? else { return Ok(None) };
     let what = format!("two runs of this seed differ: `{one}` and `{other}`");
     outcome.failures.insert(0, Failure::new(DETERMINISM, Some(event), what));
     Ok(Some(outcome))
 }
 
-/// Returns the first difference between the last steps of two runs.
-fn first<E: Engine<Turn>>(event: u64, one: &mut Simulation<E>, other: &mut Simulation<E>) -> Difference {
+/// Returns the first difference between the last steps of two runs, which both begin with this event.
+fn first_difference<E: Engine<Turn>>(event: u64, one: &mut Simulation<E>, other: &mut Simulation<E>) -> Difference {
     let at = one.record().trace.at();
     let steps = [one, other].map(|run| run.world().step().bytes().to_vec());
     let events = |bytes| Decoder::new(bytes, 0).map_while(Result::ok).map(move |(_, event)| (at, event));
@@ -255,10 +284,12 @@ fn first<E: Engine<Turn>>(event: u64, one: &mut Simulation<E>, other: &mut Simul
         let what = ["it continues", "it has ended"].map(String::from);
         return Difference { event, at, what };
     };
-    let lines = |tell: &dyn Fn(&Event<'_>) -> String| {
-        [&found.first, &found.second].map(|side| side.as_ref().map_or("nothing more".into(), |(_, event)| tell(event)))
+
+    let lines = |describe: &dyn Fn(&Event<'_>) -> String| {
+        [&found.first, &found.second]
+            .map(|side| side.as_ref().map_or("nothing more".into(), |(_, event)| describe(event)))
     };
-    let mut what = lines(&|event| line(at, event));
+    let mut what = lines(&|event| event_line(at, event));
     if what[0] == what[1] {
         // The two events print as the same line, so their debug form must show the difference.
         what = lines(&|event| format!("{event:?}"));
@@ -266,7 +297,7 @@ fn first<E: Engine<Turn>>(event: u64, one: &mut Simulation<E>, other: &mut Simul
     Difference { event: event + found.event, at, what }
 }
 
-fn line(at: Micros, event: &Event<'_>) -> String {
+fn event_line(at: Micros, event: &Event<'_>) -> String {
     let line = Text::new(|_: &[u8]| None).line(&Observed { index: 0, at, event, note: note(event).as_ref() });
     line.to_string().trim().to_owned()
 }
@@ -295,62 +326,65 @@ impl Hunt<'_> {
 
     /// Returns the seeds of this shard, in order.
     pub fn each(&self) -> impl Iterator<Item = u64> + use<> {
-        let (first, shards) = (self.seeds.start + self.shard, self.shards);
+        let first = self.seeds.start + self.shard;
+        let shards = self.shards;
         (0..self.count()).map(move |number| first + number * shards)
     }
 
-    /// Calls `seed` for each seed on several threads, and passes each result to `see` on this thread. Each thread calls
-    /// `begin` once, to create the state that its seeds share.
+    /// Calls `run_seed` for each seed on several threads, and passes each result to `on_result` on this thread. Each
+    /// thread calls `start_thread` once, to create the state that its seeds share.
     ///
     /// # Errors
     /// The first error. The hunt then starts no more seeds.
     pub fn run<C, T: Send>(
         &self,
-        begin: impl Fn() -> Result<C, Abort> + Sync,
-        seed: impl Fn(&mut C, u64) -> Result<T, Abort> + Sync,
-        mut see: impl FnMut(T),
+        start_thread: impl Fn() -> Result<C, Abort> + Sync,
+        run_seed: impl Fn(&mut C, u64) -> Result<T, Abort> + Sync,
+        mut on_result: impl FnMut(T),
     ) -> Result<(), Abort> {
-        self.collect(begin, seed, |results| {
-            let mut failed = None;
+        self.collect(start_thread, run_seed, |results| {
+            let mut first_error = None;
             for result in results {
                 match result {
-                    Ok(outcome) => see(outcome),
+                    Ok(outcome) => on_result(outcome),
                     Err(abort) => {
                         self.stop.store(true, Ordering::Relaxed);
-                        failed = failed.take().or(Some(abort));
+                        first_error = first_error.take().or(Some(abort));
                     }
                 }
             }
-            failed.map_or(Ok(()), Err)
+            first_error.map_or(Ok(()), Err)
         })
     }
 
-    /// Calls `seed` for each seed on several threads, and passes all results to `take` on this thread while they arrive.
-    /// Each thread calls `begin` once, to create the state that its seeds share. When `take` returns, the hunt starts no
-    /// more seeds, and waits for those that run.
+    /// Calls `run_seed` for each seed on several threads, and passes all results to `take` on this thread while they
+    /// arrive. Each thread calls `start_thread` once, to create the state that its seeds share. When `take` returns,
+    /// the hunt starts no more seeds, and waits for those that run.
     pub fn collect<C, T: Send, R>(
         &self,
-        begin: impl Fn() -> Result<C, Abort> + Sync,
-        seed: impl Fn(&mut C, u64) -> Result<T, Abort> + Sync,
+        start_thread: impl Fn() -> Result<C, Abort> + Sync,
+        run_seed: impl Fn(&mut C, u64) -> Result<T, Abort> + Sync,
         take: impl FnOnce(Receiver<Result<T, Abort>>) -> R,
     ) -> R {
-        let next = AtomicU64::new(0);
+        let next_index = &AtomicU64::new(0);
+        let start_thread = &start_thread;
+        let run_seed = &run_seed;
         let (sender, receiver) = mpsc::channel();
         std::thread::scope(|scope| {
             for _ in 0..self.jobs.max(1) {
-                let (sender, next, begin, seed) = (sender.clone(), &next, &begin, &seed);
+                let sender = sender.clone();
                 scope.spawn(move || {
-                    let mut common = match begin() {
-                        Ok(common) => common,
+                    let mut thread_state = match start_thread() {
+                        Ok(thread_state) => thread_state,
                         Err(abort) => return drop(sender.send(Err(abort))),
                     };
                     while !self.stop.load(Ordering::Relaxed) {
-                        let number = next.fetch_add(1, Ordering::Relaxed);
-                        if number >= self.count() {
+                        let index = next_index.fetch_add(1, Ordering::Relaxed);
+                        if index >= self.count() {
                             break;
                         }
-                        let number = self.seeds.start + self.shard + number * self.shards;
-                        if sender.send(seed(&mut common, number)).is_err() {
+                        let result = run_seed(&mut thread_state, self.seeds.start + self.shard + index * self.shards);
+                        if sender.send(result).is_err() {
                             break;
                         }
                     }

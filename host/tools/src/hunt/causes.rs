@@ -1,9 +1,16 @@
 //! Groups the failures of a hunt by their cause, because one bug fails many seeds in nearly the same way.
 //!
-//! Two failures have the same cause if they have the same [`CauseKey`].
-//! Among Raft guests only the first failure of a run counts, because later ones may follow from it.
-//! Tests and servers also fail by themselves, so each of their failures counts.
-//! A library's known bug must not hide the user's own, so the failure after it counts as the first one.
+//! Two failures have the same cause if they have the same [`CauseKey`]. Among *guests*, the Rafts that are written for
+//! raftbox, only the first failure of a run counts, because later ones may follow from it:
+//!
+//! ```text
+//! seed 1   liveness at event 900, then log-matching       cause 1   log-matching: 1 seed, see seed 3
+//! seed 2   liveness at event 700                      ─▶  cause 2   liveness: 2 seeds, see seed 2;
+//! seed 3   log-matching at event 300                                later also log-matching in 1 seed
+//! ```
+//!
+//! Tests and servers also fail by themselves, so their later failures can count too. A known bug of a Raft library
+//! must not hide the user's own, so the failure after it counts as the first one.
 
 use crate::compat::failures as released;
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
@@ -54,7 +61,7 @@ impl Tested {
     /// Returns the first failure with each cause, among those of one run. A library's bugs come last.
     pub(crate) fn with_own_causes(self, failures: &[Failure]) -> impl Iterator<Item = &Failure> {
         let (library_bugs, rest) = split_off_library_bugs(failures);
-        let others = rest.iter().enumerate().filter(move |(index, one)| *index == 0 || !self.follows(&rest[0], one));
+        let others = rest.iter().enumerate().filter(move |(index, one)| *index == 0 || !self.may_follow(&rest[0], one));
 
         let mut seen = BTreeSet::new();
         others.map(|(_, one)| one).chain(library_bugs).filter(move |one| seen.insert(&one.cause))
@@ -64,19 +71,22 @@ impl Tested {
     fn consequences<'a>(self, failure: &Failure, failures: &'a [Failure]) -> Vec<&'a Failure> {
         let (library_bugs, rest) = split_off_library_bugs(failures);
         match rest.split_first() {
-            Some((first, others)) if first == failure => others.iter().filter(|one| self.follows(first, one)).collect(),
+            Some((first, others)) if first == failure => {
+                others.iter().filter(|one| self.may_follow(first, one)).collect()
+            }
             _ => library_bugs.iter().filter(|one| one.cause == failure.cause).collect(),
         }
     }
 
     /// Whether a failure may follow from the first one of its run.
-    fn follows(self, first: &Failure, failure: &Failure) -> bool {
+    fn may_follow(self, first: &Failure, failure: &Failure) -> bool {
         let is_of_server = |one: &Failure| one.exit.as_ref().is_some_and(|exit| exit.is_server);
         let is_wrong_answer =
             failure.event.is_some() && [LINEARIZABILITY, ELECTION_SAFETY].contains(&&*failure.property);
         match self {
             Self::Guests => true,
-            // A stale read, which a server may even document, cannot cause a broken rule of Raft. So that is a separate cause.
+            // A stale read, which a server may even document, cannot cause a broken rule of Raft. So that is a separate
+            // cause.
             Self::Programs if first.property == LINEARIZABILITY && is_step_rule(&failure.property) => false,
             // Clients get no answers from a server that has ended, but wrong answers have their own cause.
             Self::Programs if is_of_server(first) => !is_of_server(failure) && !is_wrong_answer,
@@ -114,9 +124,12 @@ impl Causes {
             let cause = self.by_key.entry(failure.cause.clone()).or_insert_with(new);
             cause.seeds += 1;
             is_new |= cause.seeds == 1;
-            if length(seed, failure) < length(cause.seed, &cause.first) {
-                (cause.seed, cause.first) = (seed, failure.clone());
+
+            if length_and_seed(seed, failure) < length_and_seed(cause.seed, &cause.first) {
+                cause.seed = seed;
+                cause.first = failure.clone();
             }
+
             let names = self.tested.consequences(failure, failures).into_iter().map(Failure::name);
             for name in names.filter(|name| *name != failure.property).collect::<BTreeSet<_>>() {
                 *cause.later.entry(name.to_owned()).or_default() += 1;
@@ -128,14 +141,14 @@ impl Causes {
     /// Returns all causes. Those with the shortest runs come first.
     pub(crate) fn shortest_first(&self) -> Vec<&Cause> {
         let mut causes: Vec<&Cause> = self.by_key.values().collect();
-        causes.sort_by_key(|cause| length(cause.seed, &cause.first));
+        causes.sort_by_key(|cause| length_and_seed(cause.seed, &cause.first));
         causes
     }
 }
 
-/// Returns the length of a run up to its failure, and the seed, which decides between equal lengths. An undecided property
-/// counts as the longest run.
-fn length(seed: u64, first: &Failure) -> (u64, u64) {
+/// Returns the length of a run up to its failure, and the seed, which decides between equal lengths. An undecided
+/// property counts as the longest run.
+fn length_and_seed(seed: u64, first: &Failure) -> (u64, u64) {
     (first.event.unwrap_or(u64::MAX), seed)
 }
 
@@ -152,8 +165,8 @@ mod tests {
     fn the_shortest_run_of_each_cause_is_known() {
         let mut causes = Causes::default();
         let late = broken("liveness", 900, "S1 does not answer");
-        let follows = broken("log-matching", 950, "S1 differs from S2");
-        assert!(causes.add(1, &[late, follows]), "it is the first one");
+        let may_follow = broken("log-matching", 950, "S1 differs from S2");
+        assert!(causes.add(1, &[late, may_follow]), "it is the first one");
         assert!(!causes.add(2, &[broken("liveness", 700, "S3 does not answer")]));
         assert!(causes.add(3, &[broken("log-matching", 300, "S2 differs from S3")]));
         assert!(!causes.add(4, &[]), "nothing failed");

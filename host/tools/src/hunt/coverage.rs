@@ -1,4 +1,8 @@
-//! The call sites and orders that the seeds of a test have covered.
+//! Sums up what the seeds of a test have covered, to tell the user whether more seeds are likely to find more.
+//!
+//! Each seed of a Go test interrupts its goroutines at other calls. It reports the items that it has [`Covered`]: the
+//! call sites that it has reached or interrupted, and the orders in which two goroutines have used one object. The
+//! search is *saturated* if the later half of its seeds has added no item.
 
 pub use raftbox_event::covered::Covered;
 use serde::Serialize;
@@ -6,11 +10,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// The fewest seeds without anything new after which the search counts as saturated.
-const QUIET_MIN: usize = 50;
+const LATER_SEEDS_MIN: usize = 50;
 
-/// The lowest seed that covers each item, and all seeds.
+/// The items that some seeds have covered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Coverage(BTreeMap<Covered, u64>, BTreeSet<u64>);
+pub struct Coverage {
+    /// The lowest seed that covers each item.
+    first_seeds: BTreeMap<Covered, u64>,
+    /// All seeds, also those without any item.
+    seeds: BTreeSet<u64>,
+}
 
 /// The numbers of a coverage.
 #[derive(Debug, Serialize)]
@@ -26,34 +35,38 @@ pub struct Summary {
 impl Coverage {
     /// Returns the coverage of one seed.
     pub fn of(seed: u64, covered: impl IntoIterator<Item = Covered>) -> Self {
-        Self(covered.into_iter().map(|item| (item, seed)).collect(), [seed].into())
+        Self { first_seeds: covered.into_iter().map(|item| (item, seed)).collect(), seeds: [seed].into() }
     }
 
     /// Adds other seeds, in any order.
     pub fn merge(&mut self, other: &Self) {
-        self.1.extend(&other.1);
-        for (item, seed) in &other.0 {
-            self.0.entry(*item).and_modify(|first| *first = *seed.min(first)).or_insert(*seed);
+        self.seeds.extend(&other.seeds);
+        for (item, seed) in &other.first_seeds {
+            self.first_seeds.entry(*item).and_modify(|first| *first = *seed.min(first)).or_insert(*seed);
         }
     }
 
     /// Returns the items that would change another coverage, or `None` if this one has no seed.
     pub(crate) fn beyond(&self, known: &Self) -> Option<Vec<Covered>> {
-        let new = self.0.iter().filter(|(item, seed)| known.0.get(item).is_none_or(|first| first > seed));
-        (!self.1.is_empty()).then(|| new.map(|(item, _)| *item).collect())
+        if self.seeds.is_empty() {
+            return None;
+        }
+        let is_earlier = |item, seed| known.first_seeds.get(item).is_none_or(|first| first > seed);
+        let new = self.first_seeds.iter().filter(|(item, seed)| is_earlier(*item, *seed));
+        Some(new.map(|(item, _)| *item).collect())
     }
 
     /// Returns the totals, or `None` if no seed has covered anything.
     pub fn summary(&self) -> Option<Summary> {
-        let Self(firsts, seeds) = self;
-        let count = |is: fn(&&Covered) -> bool| firsts.keys().filter(is).count();
-        let last_new_seed = *firsts.values().max()?;
+        let count = |is_wanted: fn(&&Covered) -> bool| self.first_seeds.keys().filter(is_wanted).count();
+        let last_new_seed = *self.first_seeds.values().max()?;
+        let later_seed_count = self.seeds.iter().filter(|seed| **seed > last_new_seed).count();
         Some(Summary {
             sites: count(|item| matches!(item, Covered::Reached(_))),
             interrupted: count(|item| matches!(item, Covered::Interrupted(_))),
             orders: count(|item| matches!(item, Covered::Order(..))),
             last_new_seed,
-            saturated: seeds.iter().filter(|seed| **seed > last_new_seed).count() >= QUIET_MIN.max(seeds.len() / 2),
+            saturated: later_seed_count >= LATER_SEEDS_MIN.max(self.seeds.len() / 2),
         })
     }
 }

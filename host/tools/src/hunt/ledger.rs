@@ -36,7 +36,8 @@ pub struct Entry {
     pub run: String,
     /// The seed.
     pub seed: u64,
-    /// The digest of the run. It is `none` in the line of a search in which no seed ran, and in the line with `used_budget`.
+    /// The digest of the run. It is `none` in the line of a search in which no seed ran, and in the line with
+    /// `used_budget`.
     pub digest: String,
     /// The properties that were violated or could not be judged. A seed that passed has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
