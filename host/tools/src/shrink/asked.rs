@@ -1,4 +1,7 @@
-//! Replaces the random requests of clients with steps, so that the search can remove them like other steps.
+//! Replaces the random requests of clients with steps, so that the shrinker can remove them like other steps.
+//!
+//! It runs the plan once, and records each request about a key. "C1 sends `put x 1` to S2 at 1.2 s" then becomes a step
+//! with that time, and the clients send no requests of their own any more.
 
 use raftbox_abi::client::{Operation, Request};
 use raftbox_abi::note::ReadMode;
@@ -14,7 +17,7 @@ use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
 
 /// The maximum number of requests to replace. Single steps for more requests would take too long, so they stay random.
-const MOST: usize = 64;
+const REQUESTS_MAX: usize = 64;
 
 /// Returns the scenario of a header with a step for each random request, and without random requests. Each step has the
 /// time and the first node of its request. Returns `None` if there are no random requests, or too many. It also returns
@@ -24,14 +27,16 @@ pub(super) fn scenario_with_requests<E: Engine<Turn>>(
     header: &Header,
 ) -> Result<Option<Scenario>, Abort> {
     let scenario = &header.plan.scenario;
-    let asks = |step: &Step| matches!(&step.act, Act::Request(_, ask, _) if !ask.key.is_empty());
-    if scenario.clients.operations == 1 || scenario.step.iter().any(asks) {
+    let requests_a_key = |step: &Step| matches!(&step.act, Act::Request(_, ask, _) if !ask.key.is_empty());
+    if scenario.clients.operations == 1 || scenario.step.iter().any(requests_a_key) {
         return Ok(None);
     }
+
     let steps = requests(engine, header)?;
-    if steps.len() > MOST {
+    if steps.len() > REQUESTS_MAX {
         return Ok(None);
     }
+
     let mut explicit = scenario.clone();
     // The first operation of a client opens its session.
     explicit.clients.operations = 1;
@@ -39,12 +44,14 @@ pub(super) fn scenario_with_requests<E: Engine<Turn>>(
     Ok(Some(explicit))
 }
 
-/// Returns a step for each request about a key in a run, without the reads of the auditor.
+/// Returns a step for each request about a key in a run, without those of the auditor, the client that reads all
+/// keys at the end.
 pub(super) fn requests<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Step>, Abort> {
     let auditor = header.plan.scenario.clients.count + 1;
     let mut steps = Vec::new();
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
-    let mut look = |at: u64, event: &Event<'_>| {
+
+    let mut record_request = |at: u64, event: &Event<'_>| {
         if let Some(Input::Request { client, attempt: 0, to, body, .. }) = event.input()
             && client != auditor
             && let Some(ask) = Request::decode(body).and_then(|request| ask(&request.operation))
@@ -53,7 +60,7 @@ pub(super) fn requests<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Resul
             steps.push(Step { when: When::At(Span(at)), act });
         }
     };
-    while simulation.step(|observed| look(observed.at, observed.event))? {}
+    while simulation.step(|observed| record_request(observed.at, observed.event))? {}
     Ok(steps)
 }
 

@@ -1,4 +1,12 @@
-//! The changes that only a cluster of programs needs. Its runs are slow, and each removed fault changes the timing of all that follows.
+//! The phases of the shrinker that only a cluster of *programs* needs: of ordinary servers, such as etcd.
+//!
+//! The shrinker looks for a smaller plan with the same violation. Runs of programs are slow, and each removed fault
+//! changes the timing of all that follows. So one phase removes steps in large chunks, and tries each removal with
+//! several seeds.
+//!
+//! The other phase concerns `client.admin`, the administrative requests that the built-in client sends at random. It
+//! turns them into steps, which the shrinker can remove one by one. The *operator*, a simulated administrator, then
+//! sends them.
 
 use super::Shrinker;
 use super::times::sort_steps_by_time;
@@ -18,20 +26,23 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
-/// With more steps than this, the search first removes them in large parts.
-const MANY: usize = 12;
-/// Those parts have at least `1 / PARTS` of the steps. Each removal is also tried with `OTHER_SEEDS` more seeds.
-const PARTS: usize = 8;
-const OTHER_SEEDS: usize = 3;
+/// With more steps than this, the search first removes them in large chunks.
+const MANY_STEPS: usize = 12;
+/// Each chunk has at least `1 / CHUNKS_MAX` of the steps.
+const CHUNKS_MAX: usize = 8;
+/// The number of further seeds with which the removal of a chunk is tried.
+const OTHER_SEEDS_FOR_CHUNKS: usize = 3;
 /// The most requests of `admin` that become steps.
 const REQUESTS_MAX: usize = 256;
 
-/// Returns the steps without the idle ones. A step stays if the next one that stays waits for it.
+/// Returns the steps without the idle ones, which had no effect. One stays if the next kept step waits for it.
 fn without_idle(steps: &[Step], misses: &[Miss]) -> Vec<Step> {
     let idle = BTreeSet::from_iter(misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(|miss| miss.place));
-    let (mut kept, mut is_awaited) = (Vec::new(), false);
-    for (place, step) in steps.iter().enumerate().rev() {
-        if is_awaited || !idle.contains(&place) {
+
+    let mut kept = Vec::new();
+    let mut is_awaited = false;
+    for (index, step) in steps.iter().enumerate().rev() {
+        if is_awaited || !idle.contains(&index) {
             is_awaited = step.when.follows();
             kept.push(step.clone());
         }
@@ -40,19 +51,17 @@ fn without_idle(steps: &[Step], misses: &[Miss]) -> Vec<Step> {
     kept
 }
 
-/// Whether the operator can send a request as the built-in client does.
-fn can_send(scenario: &Scenario) -> bool {
-    let own = scenario.operator.as_ref().and_then(|operator| operator.program.as_ref());
-    let is_alike = |client: &raftbox_scenario::Program| {
-        !client.admin.is_empty()
-            && own
-                .is_none_or(|own| (own.protocol, own.port, &own.ports) == (client.protocol, client.port, &client.ports))
-    };
-    scenario.client.as_ref().is_some_and(is_alike)
+/// Whether the scenario has requests in `admin`, and the operator can send them as the built-in client does.
+fn operator_can_replace_admin(scenario: &Scenario) -> bool {
+    let Some(client) = scenario.client.as_ref().filter(|client| !client.admin.is_empty()) else { return false };
+    match scenario.operator.as_ref().and_then(|operator| operator.program.as_ref()) {
+        Some(own) => own.protocol == client.protocol && own.port == client.port && own.ports == client.ports,
+        None => true,
+    }
 }
 
-/// Returns the step for a line of the built-in client.
-fn sent(Observed { at, event, .. }: &Observed<'_>) -> Option<Step> {
+/// Returns the step that repeats a request, if the built-in client prints that it sends one.
+fn step_for_request(Observed { at, event, .. }: &Observed<'_>) -> Option<Step> {
     let Event::Effect(Effect::Printed { node, line }) = event else { return None };
     let line = str::from_utf8(line).ok().filter(|_| is_client(*node))?;
     let ClientLine::Sends { server, request } = line.parse().ok()? else { return None };
@@ -61,24 +70,31 @@ fn sent(Observed { at, event, .. }: &Observed<'_>) -> Option<Step> {
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Runs a plan up to a time, or until the search ends.
-    fn watch(&self, plan: Plan, until: Micros, mut look: impl FnMut(&Observed<'_>)) -> Result<Simulation<E>, Abort> {
+    fn run_until(
+        &self,
+        plan: Plan,
+        until: Micros,
+        mut observe: impl FnMut(&Observed<'_>),
+    ) -> Result<Simulation<E>, Abort> {
         let header = Header { plan, ..self.header.clone() };
         let mut simulation = Simulation::start(Rc::clone(&self.engine), &header, Keep::Nothing)?;
         while !self.interrupted.load(Ordering::Relaxed)
             && simulation.record().trace.at() <= until
-            && simulation.step(&mut look)?
+            && simulation.step(&mut observe)?
         {}
         Ok(simulation)
     }
 
     /// Removes all steps that had no effect, such as the crash of a machine that is off. That leaves the run as it is.
     fn remove_idle(&mut self) -> Result<(), Abort> {
-        let steps =
-            without_idle(&self.scenario().step, self.watch(self.best.plan.clone(), Micros::MAX, |_| ())?.misses());
+        let run = self.run_until(self.best.plan.clone(), Micros::MAX, |_| ())?;
+        let steps = without_idle(&self.scenario().step, run.misses());
+        drop(run);
         self.try_change(&|scenario| scenario.step.clone_from(&steps)).map(drop)
     }
 
-    /// Removes large parts of the steps, with several seeds for each. Any removal can hide a race, so trying each step alone gains little.
+    /// Removes large parts of the steps, with several seeds for each. Any removal can hide a race, so trying each step
+    /// alone gains little.
     pub(super) fn remove_chunks_for_programs(&mut self) -> Result<(), Abort> {
         if !self.scenario().has_programs() {
             return Ok(());
@@ -88,12 +104,14 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         self.try_change(&sort_steps_by_time)?;
 
         // Repeat while many steps are left, and the last round has removed some.
-        let mut before = usize::MAX;
-        while (MANY + 1..before).contains(&self.best.len()) {
+        let mut len_before = usize::MAX;
+        while self.best.len() > MANY_STEPS && self.best.len() < len_before {
             self.remove_idle()?;
-            before = self.best.len();
-            self.with_other_seeds(OTHER_SEEDS, |this| {
-                this.remove_steps_until(|steps, part| part < before / PARTS || steps <= MANY)
+            len_before = self.best.len();
+            self.with_other_seeds(OTHER_SEEDS_FOR_CHUNKS, |this| {
+                this.remove_steps_until(|step_count, chunk_len| {
+                    chunk_len < len_before / CHUNKS_MAX || step_count <= MANY_STEPS
+                })
             })?;
         }
         Ok(())
@@ -101,17 +119,22 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
 
     /// Replaces `admin` with a step for each request before the violation. Returns whether the violation stays.
     pub(super) fn materialize_admin_requests(&mut self) -> Result<bool, Abort> {
-        if !can_send(self.scenario()) {
+        if !operator_can_replace_admin(self.scenario()) {
             return Ok(false);
         }
-        let (mut plan, mut steps) = (self.best.plan.clone(), Vec::new());
+
+        let mut steps = Vec::new();
+        let mut plan = self.best.plan.clone();
         plan.scenario.operator.get_or_insert_default();
-        self.watch(plan, self.best_violation_at, |observed| steps.extend(sent(observed)))?;
+        self.run_until(plan, self.best_violation_at, |observed| steps.extend(step_for_request(observed)))?;
         if steps.len() > REQUESTS_MAX {
             return Ok(false);
         }
+
         let use_steps = |scenario: &mut Scenario| {
-            scenario.client.iter_mut().for_each(|client| client.admin.clear());
+            if let Some(client) = &mut scenario.client {
+                client.admin.clear();
+            }
             scenario.operator.get_or_insert_default();
             scenario.step.extend(steps.iter().cloned());
             sort_steps_by_time(scenario);

@@ -1,8 +1,14 @@
-//! Simplifies a scenario, except its steps and times. Each change gives one value its default from a calm scenario.
+//! Lists the simplifications of a scenario that the shrinker tries, apart from those of its steps and times.
+//!
+//! Most changes give one value its default, such as no loss of messages. The others lower a count, such as that of the
+//! nodes. The shrinker runs each changed scenario, and keeps the change if the violation stays.
 
 use raftbox_event::units::Ratio;
 use raftbox_event::units::{Size, Span};
 use raftbox_scenario::{Admin, Clients, Disk, Faults, Network, Scenario};
+
+/// The limit that is tried first for clients whose `operations` is 0, which means no limit.
+const FIRST_OPERATION_LIMIT: u64 = 64;
 
 /// A change of a scenario. The search repeats it as long as it changes the scenario and the violation stays.
 pub(super) type Change = Box<dyn Fn(&mut Scenario)>;
@@ -18,10 +24,10 @@ pub(super) fn changes(scenario: &Scenario) -> Vec<Change> {
 }
 
 fn network() -> Vec<Change> {
-    let good = Network::default;
+    let default_network = Network::default;
     vec![
-        Box::new(move |scenario| scenario.network = Network { latency: scenario.network.latency, ..good() }),
-        Box::new(move |scenario| scenario.network.latency = good().latency),
+        Box::new(move |scenario| scenario.network = Network { latency: scenario.network.latency, ..default_network() }),
+        Box::new(move |scenario| scenario.network.latency = default_network().latency),
         Box::new(|scenario| scenario.network.link.clear()),
         Box::new(|scenario| scenario.network.loss = Ratio::NEVER),
         Box::new(|scenario| scenario.network.duplicate = Ratio::NEVER),
@@ -34,13 +40,13 @@ fn network() -> Vec<Change> {
         Box::new(move |scenario| {
             let network = &mut scenario.network;
             if network.reorder == Ratio::NEVER {
-                network.reorder_delay = good().reorder_delay;
+                network.reorder_delay = default_network().reorder_delay;
             }
             if network.late == Ratio::NEVER {
-                network.late_delay = good().late_delay;
+                network.late_delay = default_network().late_delay;
             }
             if network.spike == Ratio::NEVER {
-                network.spike_delay = good().spike_delay;
+                network.spike_delay = default_network().spike_delay;
             }
         }),
     ]
@@ -48,20 +54,25 @@ fn network() -> Vec<Change> {
 
 /// Returns changes that remove the settings of nodes, also those that seeds draw, all of them or one by one.
 pub(super) fn settings(scenario: &Scenario) -> Vec<Change> {
-    let one = |name: &String| -> Change {
+    let remove_setting = |name: &String| -> Change {
         let name = name.clone();
         Box::new(move |scenario| {
             scenario.node.remove(&name);
             scenario.draw.remove(&name);
         })
     };
+
     // A program needs a value for each of its placeholders.
-    let (node, draw) = (&scenario.node, &scenario.draw);
-    let names = Vec::from_iter(node.keys().chain(draw.keys()).filter(|name| !scenario.has_placeholder_for(name)));
-    let each = Vec::from_iter(names.iter().copied().map(one));
-    let mut changes: Vec<Change> = vec![Box::new(move |scenario| each.iter().for_each(|change| change(scenario)))];
-    changes.extend(names.into_iter().map(one));
-    changes
+    let names = scenario.node.keys().chain(scenario.draw.keys());
+    let removable = Vec::from_iter(names.filter(|name| !scenario.has_placeholder_for(name)));
+
+    let removals = Vec::from_iter(removable.iter().copied().map(remove_setting));
+    let remove_all: Change = Box::new(move |scenario| {
+        for remove in &removals {
+            remove(scenario);
+        }
+    });
+    std::iter::once(remove_all).chain(removable.into_iter().map(remove_setting)).collect()
 }
 
 fn cluster() -> Vec<Change> {
@@ -76,19 +87,25 @@ fn cluster() -> Vec<Change> {
         Box::new(|scenario| scenario.faults.budget = None),
         Box::new(|scenario| (scenario.faults.from, scenario.faults.until) = (Span(0), Span(0))),
         Box::new(|scenario| scenario.version.clear()),
-        Box::new(|scenario| scenario.operator.iter_mut().for_each(|operator| operator.gives_up = None)),
+        Box::new(|scenario| {
+            if let Some(operator) = &mut scenario.operator {
+                operator.gives_up = None;
+            }
+        }),
         Box::new(|scenario| scenario.voters = scenario.voters.filter(|_| scenario.has_programs())),
         Box::new(|scenario| scenario.nodes = (scenario.nodes - 1).max(1)),
         Box::new(|scenario| scenario.arena = Scenario::default().arena),
     ]
 }
 
-/// Returns changes that remove one request of `admin` each.
+/// Returns changes that remove one request of `admin` each, which the built-in client sends at random.
 fn admin(scenario: &Scenario) -> Vec<Change> {
-    let remove = |gone: &Admin| -> Change {
-        let gone = gone.request.clone();
+    let remove = |admin: &Admin| -> Change {
+        let request = admin.request.clone();
         Box::new(move |scenario| {
-            scenario.client.iter_mut().for_each(|client| client.admin.retain(|one| one.request != gone));
+            if let Some(client) = &mut scenario.client {
+                client.admin.retain(|other| other.request != request);
+            }
         })
     };
     scenario.client.iter().flat_map(|client| &client.admin).map(remove).collect()
@@ -105,7 +122,7 @@ fn clients() -> Vec<Change> {
         Box::new(|scenario| scenario.clients.keys = 1),
         Box::new(|scenario| {
             scenario.clients.operations = match scenario.clients.operations {
-                0 => 64,
+                0 => FIRST_OPERATION_LIMIT,
                 operations => (operations / 2).max(1),
             }
         }),
