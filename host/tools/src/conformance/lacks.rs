@@ -1,6 +1,14 @@
 //! Finds the optional features that a scenario needs and a node lacks, and the failures that this explains.
 //!
-//! An unmet expectation alone never shows that a feature is missing. Each feature has its own sign in the run.
+//! The conformance suite runs a user's Raft in scenarios that can need, for example, snapshots or pre-votes. A node
+//! without that feature does not fail such a scenario: the scenario does not apply. But an unmet expectation alone
+//! never shows that a feature is missing. So [`ObservedFeatures`] looks for the sign of each feature in the run:
+//!
+//! | missing feature | sign |
+//! |---|---|
+//! | changes of members, transfers | the node refuses such a request, and never grants one |
+//! | snapshots, pre-votes | no *note*, a report of the node's own state, shows one |
+//! | a choice that Raft leaves open | the run ends with the facts in `ALLOWED_BEHAVIOURS` |
 
 use raftbox_abi::client::{Attempt, Operation, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, Role};
@@ -13,10 +21,12 @@ use raftbox_scenario::step::{Act, Damage, Large, Question, Step, When};
 use raftbox_scenario::{Scenario, Setting};
 use std::collections::{BTreeMap, BTreeSet};
 
+// The kinds of optional requests, by their names in messages.
 const MEMBERS: &str = "changes of members";
-const SEVERAL: &str = "changes of several members at once (thesis, 4.3)";
+const SEVERAL_MEMBERS: &str = "changes of several members at once (thesis, 4.3)";
 const TRANSFERS: &str = "transfers of leadership";
 const COMPACTIONS: &str = "requests for snapshots";
+const READS: &str = "reads without the log";
 
 const WRITES_FIRST: &str = "its leaders send entries only after their own write (thesis, 10.2.1)";
 const IGNORES_STALL: &str = "it ignores the setting disk_stall";
@@ -25,47 +35,77 @@ const STEPS_DOWN: &str = "its leaders step down without a quorum, although check
 /// The scenario that shows whether a node knows the setting `disk_stall`.
 pub(super) const STALLED_DISK: &str = "stalled-disk";
 
-/// Scenarios in which Raft allows another behaviour: the name, the facts of a correct run with that behaviour, and its description.
-const CHOICES: [(&str, &[&str], &str); 9] = [
-    (
-        "failed-write-of-a-leader",
-        &["elections = 2", "winner of term 2 = S1", "entries dropped by S2 = 0"],
-        WRITES_FIRST,
-    ),
-    (STALLED_DISK, &["elections = 1"], IGNORES_STALL),
-    ("slow-leader-disk", &["answer to C1 = none"], WRITES_FIRST),
-    (
-        "follower-read",
-        &["answer to C2 = 1", "answer to C3 = refused"],
-        "its followers answer no reads by index (thesis, 6.4)",
-    ),
-    ("lab-count:one-by-one", &["commit of S1 = 24"], "it ignores the settings inflight_max and batch_entries"),
-    ("session-expired", &["answer to C1 = 1", "answer to C2 = 1"], "it ignores the setting session_expiry"),
-    ("stale-read", &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"], STEPS_DOWN),
-    ("slow-clock:paused", &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"], STEPS_DOWN),
-    (
-        "two-leaders",
-        &["winner of term 2 = S3", "entries dropped by S1 = 1", "entries dropped by S2 = 1", "answer to C1 = unknown"],
-        "its deposed leaders let waiting clients time out",
-    ),
+/// A behaviour that Raft allows, although a scenario expects another one.
+struct AllowedBehaviour {
+    scenario: &'static str,
+    /// The facts at the end of a correct run with this behaviour.
+    facts: &'static [&'static str],
+    description: &'static str,
+}
+
+const ALLOWED_BEHAVIOURS: [AllowedBehaviour; 9] = [
+    AllowedBehaviour {
+        scenario: "failed-write-of-a-leader",
+        facts: &["elections = 2", "winner of term 2 = S1", "entries dropped by S2 = 0"],
+        description: WRITES_FIRST,
+    },
+    AllowedBehaviour { scenario: STALLED_DISK, facts: &["elections = 1"], description: IGNORES_STALL },
+    AllowedBehaviour { scenario: "slow-leader-disk", facts: &["answer to C1 = none"], description: WRITES_FIRST },
+    AllowedBehaviour {
+        scenario: "follower-read",
+        facts: &["answer to C2 = 1", "answer to C3 = refused"],
+        description: "its followers answer no reads by index (thesis, 6.4)",
+    },
+    AllowedBehaviour {
+        scenario: "lab-count:one-by-one",
+        facts: &["commit of S1 = 24"],
+        description: "it ignores the settings inflight_max and batch_entries",
+    },
+    AllowedBehaviour {
+        scenario: "session-expired",
+        facts: &["answer to C1 = 1", "answer to C2 = 1"],
+        description: "it ignores the setting session_expiry",
+    },
+    AllowedBehaviour {
+        scenario: "stale-read",
+        facts: &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"],
+        description: STEPS_DOWN,
+    },
+    AllowedBehaviour {
+        scenario: "slow-clock:paused",
+        facts: &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"],
+        description: STEPS_DOWN,
+    },
+    AllowedBehaviour {
+        scenario: "two-leaders",
+        facts: &[
+            "winner of term 2 = S3",
+            "entries dropped by S1 = 1",
+            "entries dropped by S2 = 1",
+            "answer to C1 = unknown",
+        ],
+        description: "its deposed leaders let waiting clients time out",
+    },
 ];
 
 /// Scenarios whose requests fill the memory of a node that never shortens its log.
-const LONG_LOGS: [&str; 3] =
+const SCENARIOS_WITH_LONG_LOGS: [&str; 3] =
     ["snapshot-while-clients-write", "snapshot-while-clients-write:slow-link", "stalled-disk-under-reads"];
 
 /// The features that a node has shown in a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ObservedFeatures {
     notes: BTreeSet<Noted>,
-    /// The open requests for something that not every node offers.
-    asked: BTreeMap<(ClientId, u64), &'static str>,
+    /// The kind of each optional request that has no reply yet, by its client and its attempt.
+    pending: BTreeMap<(ClientId, u64), &'static str>,
+    /// The kinds of optional requests that the node has granted at least once.
     granted: BTreeSet<&'static str>,
     refused: BTreeSet<&'static str>,
-    /// Those that it refused as requests that it does not know.
+    /// The kinds that it has refused as malformed, because it does not know them.
     unknown: BTreeSet<&'static str>,
 }
 
+/// The kinds of notes that show a feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Noted {
     Snapshot,
@@ -86,48 +126,46 @@ impl ObservedFeatures {
             Body::Refused { .. } => Noted::Refusal,
             _ => Noted::Other,
         }));
+
         match observed.event {
             Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
-                let what = match Request::decode(body).map(|request| request.operation) {
-                    Some(Operation::Members { voters, learners, gone })
-                        if voters.len() + learners.len() + gone.len() > 1 =>
-                    {
-                        SEVERAL
-                    }
-                    Some(Operation::Members { .. }) => MEMBERS,
-                    Some(Operation::Transfer(_)) => TRANSFERS,
-                    Some(Operation::Compact) => COMPACTIONS,
-                    Some(Operation::Read(..)) => "reads without the log",
-                    _ => return,
-                };
-                let attempt = Attempt { operation, attempt }.pack();
-                self.asked.insert((client, attempt), what);
+                if let Some(kind) = kind_of_optional_request(body) {
+                    self.pending.insert((client, Attempt { operation, attempt }.pack()), kind);
+                }
             }
             Event::Effect(Effect::Received { client, operation, body }) => {
-                let Some(what) = self.asked.remove(&(*client, *operation)) else { return };
-                match Reply::decode(body) {
-                    Some(Reply::Ok(_)) => drop(self.granted.insert(what)),
-                    Some(Reply::Refused(reason)) => {
-                        let what = if what == SEVERAL && reason == Reason::Malformed { MEMBERS } else { what };
-                        self.refused.insert(what);
-                        self.unknown.extend((reason == Reason::Malformed).then_some(what));
-                    }
-                    _ => {}
+                if let Some(kind) = self.pending.remove(&(*client, *operation)) {
+                    self.observe_reply(kind, body);
                 }
             }
             _ => {}
         }
     }
 
-    fn has(&self, note: Noted) -> bool {
+    fn observe_reply(&mut self, kind: &'static str, reply: &[u8]) {
+        match Reply::decode(reply) {
+            Some(Reply::Ok(_)) => _ = self.granted.insert(kind),
+            Some(Reply::Refused(Reason::Malformed)) => {
+                // Both changes of members are one operation, so a node that cannot read it knows neither.
+                let kind = if kind == SEVERAL_MEMBERS { MEMBERS } else { kind };
+                self.refused.insert(kind);
+                self.unknown.insert(kind);
+            }
+            Some(Reply::Refused(_)) => _ = self.refused.insert(kind),
+            _ => {}
+        }
+    }
+
+    fn has_noted(&self, note: Noted) -> bool {
         self.notes.contains(&note)
     }
 
     pub(super) fn notes_refusals(&self) -> bool {
-        self.has(Noted::Refusal)
+        self.has_noted(Noted::Refusal)
     }
 
-    /// Returns the missing feature that the scenario is about. Without it, even a run that meets all expectations is no pass.
+    /// Returns the missing feature that the scenario is about. Without it, even a run that meets all expectations is no
+    /// pass.
     pub(super) fn missing_main_feature(&self, scenario: &Scenario) -> Option<String> {
         let requested = |step: &Step| match &step.act {
             Act::Request(_, ask, _) => match ask.what {
@@ -142,8 +180,12 @@ impl ObservedFeatures {
         if let Some(what) = requested.find(|what| self.unknown.contains(what) && !self.granted.contains(what)) {
             return Some(format!("it refuses {what}"));
         }
+
         let is_about_snapshots = scenario.name.starts_with("lab-snapshot");
-        (is_about_snapshots && !self.has(Noted::Snapshot)).then(|| "it takes no snapshots".into())
+        if is_about_snapshots && !self.has_noted(Noted::Snapshot) {
+            return Some("it takes no snapshots".into());
+        }
+        None
     }
 
     /// Returns the missing feature because of which the run differs from its scenario.
@@ -156,21 +198,28 @@ impl ObservedFeatures {
         if let Some(what) = self.refused.difference(&self.granted).next() {
             return Some(format!("it refuses {what}"));
         }
+
         let is_set = |key: &str, value| scenario.node.get(key) == Some(&Setting::Switch(value));
         let is_install = |quantity| matches!(quantity, Quantity::Node(OfNode::Installed, _));
         let needs_snapshots = facts(scenario).flat_map(Fact::quantities).any(is_install)
             || failures.iter().any(|failure| self.has_filled_its_memory(scenario, failure));
-        let holds = |fact: &&str| end.is_some_and(|end| known(fact).ask(end).1);
+        let holds_at_end = |fact: &&str| {
+            let Some(end) = end else { return false };
+            let (_, is_true) = parse_fact(fact).ask(end);
+            is_true
+        };
+
         let what = if self.notes.is_empty() {
             "it writes no notes"
-        } else if needs_snapshots && !self.has(Noted::Snapshot) {
+        } else if needs_snapshots && !self.has_noted(Noted::Snapshot) {
             "it takes no snapshots"
-        } else if is_set("pre_vote", true) && self.has(Noted::Candidate) && !self.has(Noted::PreCandidate) {
+        } else if is_set("pre_vote", true) && self.has_noted(Noted::Candidate) && !self.has_noted(Noted::PreCandidate) {
             "it asks for no pre-votes (thesis, 9.6)"
-        } else if is_set("no_op", false) && self.has(Noted::NoOp) {
+        } else if is_set("no_op", false) && self.has_noted(Noted::NoOp) {
             "its leaders append empty entries, although no_op = false"
         } else {
-            CHOICES.iter().find(|(name, facts, _)| *name == scenario.name && facts.iter().all(holds))?.2
+            let mut behaviours = ALLOWED_BEHAVIOURS.iter().filter(|behaviour| behaviour.scenario == scenario.name);
+            behaviours.find(|behaviour| behaviour.facts.iter().all(holds_at_end))?.description
         };
         Some(what.into())
     }
@@ -178,7 +227,8 @@ impl ObservedFeatures {
     /// Whether a missing feature can explain the first failure of a run.
     pub(super) fn may_explain(&self, scenario: &Scenario, first: &Failure) -> bool {
         // Scenarios wipe the disk of a node that they remove. If it stays a member, Raft promises nothing.
-        let keeps_members = self.refused.difference(&self.granted).any(|what| [MEMBERS, SEVERAL].contains(what));
+        let keeps_members =
+            self.refused.difference(&self.granted).any(|what| [MEMBERS, SEVERAL_MEMBERS].contains(what));
         first.property == EXPECTATION
             || keeps_members && caveats(first).any(|caveat| matches!(caveat, Caveat::Assumption(_)))
             || self.has_filled_its_memory(scenario, first)
@@ -186,7 +236,23 @@ impl ObservedFeatures {
 
     fn has_filled_its_memory(&self, scenario: &Scenario, failure: &Failure) -> bool {
         let is_full = |caveat: &Caveat| matches!(caveat, Caveat::TrapReason(why) if why.contains("out of memory"));
-        LONG_LOGS.contains(&scenario.name.as_str()) && !self.has(Noted::Snapshot) && caveats(failure).any(is_full)
+        SCENARIOS_WITH_LONG_LOGS.contains(&scenario.name.as_str())
+            && !self.has_noted(Noted::Snapshot)
+            && caveats(failure).any(is_full)
+    }
+}
+
+/// Returns the kind of a request that not every node offers.
+fn kind_of_optional_request(body: &[u8]) -> Option<&'static str> {
+    match Request::decode(body)?.operation {
+        Operation::Members { voters, learners, gone } if voters.len() + learners.len() + gone.len() > 1 => {
+            Some(SEVERAL_MEMBERS)
+        }
+        Operation::Members { .. } => Some(MEMBERS),
+        Operation::Transfer(_) => Some(TRANSFERS),
+        Operation::Compact => Some(COMPACTIONS),
+        Operation::Read(..) => Some(READS),
+        _ => None,
     }
 }
 
@@ -195,7 +261,7 @@ pub(super) fn reuses_node_id(scenario: &Scenario) -> bool {
     scenario.step.iter().any(|step| matches!(step.act, Act::Disk(_, Damage::Wipe) | Act::Large(Large::Replace(_))))
 }
 
-fn known(fact: &str) -> Fact {
+fn parse_fact(fact: &str) -> Fact {
     fact.parse().expect("a test reads the facts of this file")
 }
 
@@ -211,19 +277,27 @@ fn facts(scenario: &Scenario) -> impl Iterator<Item = &Fact> {
 /// Returns a scenario without the expectations that count `Refused` notes, if it has some.
 pub(super) fn without_refusals(scenario: &Scenario) -> Option<Scenario> {
     use OfNode::{AppendsRefused, RequestsRefused, VotesRefused};
-    let counts = |fact: &Fact| {
+    let counts_refusals = |fact: &Fact| {
         fact.quantities().any(|one| matches!(one, Quantity::Node(VotesRefused | AppendsRefused | RequestsRefused, _)))
     };
-    let (mut rest, always) = (scenario.clone(), known("elections >= 0"));
-    rest.expect.iter_mut().for_each(|expect| expect.facts.retain(|fact| !counts(fact)));
-    // The steps stay, so that the others keep their numbers and times.
-    for step in rest.step.iter_mut().filter(|step| matches!(step.act, Act::Expect(_)) && step.facts().any(counts)) {
-        step.act = Act::Expect(always.clone());
-        if step.facts().any(counts) {
-            step.when = When::Once(always.clone());
+
+    let mut relaxed = scenario.clone();
+    if let Some(expect) = &mut relaxed.expect {
+        expect.facts.retain(|fact| !counts_refusals(fact));
+    }
+
+    // The steps stay with a fact that is always true, so that the others keep their numbers and times.
+    let always_true = parse_fact("elections >= 0");
+    for step in
+        relaxed.step.iter_mut().filter(|step| matches!(step.act, Act::Expect(_)) && step.facts().any(counts_refusals))
+    {
+        step.act = Act::Expect(always_true.clone());
+        // Any fact that is left is the one that the step waits for.
+        if step.facts().any(counts_refusals) {
+            step.when = When::Once(always_true.clone());
         }
     }
-    (rest != *scenario).then_some(rest)
+    (relaxed != *scenario).then_some(relaxed)
 }
 
 #[cfg(test)]
@@ -233,10 +307,12 @@ mod tests {
     #[test]
     fn the_tables_name_cases_and_facts() {
         let cases = crate::conformance::cases(&(0..0)).unwrap();
-        for name in CHOICES.iter().map(|(name, ..)| *name).chain(LONG_LOGS) {
+        for name in ALLOWED_BEHAVIOURS.iter().map(|behaviour| behaviour.scenario).chain(SCENARIOS_WITH_LONG_LOGS) {
             assert!(cases.iter().any(|case| case.scenario.name == name), "{name}");
         }
-        CHOICES.iter().flat_map(|(_, facts, _)| *facts).for_each(|fact| drop(known(fact)));
+        for fact in ALLOWED_BEHAVIOURS.iter().flat_map(|behaviour| behaviour.facts) {
+            drop(parse_fact(fact));
+        }
         assert!(cases.iter().any(|case| without_refusals(&case.scenario.load()).is_some()));
     }
 }

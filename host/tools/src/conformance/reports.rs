@@ -1,4 +1,5 @@
-//! Scenarios after public reports: mistakes that users found in implementations of Raft, and how a correct node behaves.
+//! Embeds the scenarios in `host/tools/reports`, which the conformance suite runs. Each follows a public report of a
+//! mistake in an implementation of Raft, and says how a correct node behaves.
 
 macro_rules! reports {
     ($($name:literal,)+) => {
