@@ -1,14 +1,15 @@
 //! Measures how well a cluster works: how long it is down, how fast it writes, and what that costs.
 //!
-//! Each run gives one number for each [`Quantity`]. All but `recovery` cover only the fault window (`for`). All
+//! Each run gives one number for each [`Quantity`]. All but `recovery` cover only the *fault window*, the
+//! time in which clients work and faults happen (the key `for`). All
 //! times are simulated. The runs of one scenario are a [`Series`], and an experiment compares several of those.
 //!
 //! ```text
 //! events ──Meter──▶ Measurement ──seeds──▶ Series ──one quantity──▶ Distribution ──▶ table, plot, CSV, JSON
 //! ```
 //!
-//! That window can end during an outage. Its time is then *open*: the outage would have lasted longer. Such a run counts with
-//! its time so far, and is marked.
+//! That window can end during an outage. Its time is then *open*: the outage would have lasted longer. Such a run
+//! counts with its time so far, and is marked.
 //!
 //! The command and the page use this same code. It has no floats, so both give the same digits.
 //!

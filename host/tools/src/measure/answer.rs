@@ -1,7 +1,7 @@
 //! Says in one sentence what a plot shows.
 //!
-//! The sentence compares medians. Of more than three series, it names the best, the worst, and the last one, which the user
-//! has just added.
+//! The sentence compares medians. Of more than three series, it names the best, the worst, and the last one, which the
+//! user has just added.
 //!
 //! ```text
 //! In the median run, the cluster lacks a leader for 380 ms with 5 servers, but over 9.6 s with 3 servers.
@@ -72,7 +72,8 @@ fn predicate(quantity: Quantity) -> &'static str {
     }
 }
 
-/// Returns the medians of two or three series, from the best to the worst. Each distribution has the index of its series.
+/// Returns the medians of two or three series, from the best to the worst. Each distribution has the index of its
+/// series.
 fn compare(distributions: &[(usize, Distribution)], phrases: &[String], quantity: Quantity) -> Vec<Part> {
     let mut medians = Vec::new();
     for (index, distribution) in distributions {

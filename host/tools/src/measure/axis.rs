@@ -1,7 +1,15 @@
-//! The horizontal axis of a plot: its range, its marks, and the position of a value.
+//! The horizontal axis of a plot: its range, its labelled marks, and the position of a value.
+//!
+//! It uses only integers, so that the command and the page draw the same picture. With about 5 marks:
+//!
+//! ```text
+//! values       scale         marks
+//! 30 to 170    linear        0, 50, 100, 150, 200
+//! 3 to 170     logarithmic   2, 5, 10, 20, 50, 100, 200
+//! ```
 
 /// An axis is logarithmic if its largest value is at least this many times its smallest.
-const LOGARITHMIC_FROM: u64 = 20;
+const LOGARITHMIC_RATIO_MIN: u64 = 20;
 /// The bits after the point in a logarithm.
 const FRACTION_BITS: u32 = 16;
 
@@ -14,19 +22,19 @@ pub(super) struct Axis {
 }
 
 impl Axis {
-    /// Returns an axis for the values from `low` to `high`, with about `wanted` marks at least `step_min` apart.
-    pub(super) fn new(low: u64, high: u64, step_min: u64, wanted: u64) -> Self {
-        if low > 0 && high / low >= LOGARITHMIC_FROM {
-            return Self::logarithmic(low, high, wanted);
+    /// Returns an axis for the values from `low` to `high`, with about `mark_count` marks at least `step_min` apart.
+    pub(super) fn new(low: u64, high: u64, step_min: u64, mark_count: u64) -> Self {
+        if low > 0 && high / low >= LOGARITHMIC_RATIO_MIN {
+            return Self::logarithmic(low, high, mark_count);
         }
 
-        let fits = |step: &u64| *step >= step_min && high.div_ceil(*step) <= wanted;
+        let fits = |step: &u64| *step >= step_min && high.div_ceil(*step) <= mark_count;
         let step = round_numbers().find(fits).unwrap_or(high);
         let marks = Vec::from_iter((0..=high.div_ceil(step).max(1)).map(|index| index.saturating_mul(step)));
         Self { is_logarithmic: false, end: marks[marks.len() - 1], marks }
     }
 
-    fn logarithmic(low: u64, high: u64, wanted: u64) -> Self {
+    fn logarithmic(low: u64, high: u64, mark_count: u64) -> Self {
         let covering = |candidates: Vec<u64>| {
             let first = candidates.iter().rposition(|mark| *mark <= low).unwrap_or(0);
             let last = candidates.iter().position(|mark| *mark >= high).unwrap_or(candidates.len() - 1);
@@ -35,7 +43,7 @@ impl Axis {
 
         let mut marks = covering(round_numbers().collect());
         let end = marks[marks.len() - 1];
-        if marks.len() as u64 > wanted + 2 {
+        if marks.len() as u64 > mark_count + 2 {
             // Only the powers of ten get a label. An axis up to the next one could be almost a decade too long.
             marks = covering(round_numbers().step_by(3).collect());
             marks.retain(|mark| *mark <= end);
@@ -58,7 +66,8 @@ fn round_numbers() -> impl Iterator<Item = u64> {
     (0..19).flat_map(|exponent| [1, 2, 5].map(|digit| digit * 10_u64.pow(exponent)))
 }
 
-/// Returns the binary logarithm, with [`FRACTION_BITS`]. Squaring a number doubles its logarithm, which reveals the next bit.
+/// Returns the binary logarithm, with [`FRACTION_BITS`]. Squaring a number doubles its logarithm, which reveals the
+/// next bit.
 fn logarithm(value: u64) -> u64 {
     const POINT: u32 = 32;
 

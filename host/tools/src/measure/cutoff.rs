@@ -1,7 +1,8 @@
 //! Gives the unfinished runs of a plot one lower limit.
 //!
-//! Runs that never recover all end at the same time, but their outages begin at slightly different times. A table would then
-//! have "> 15.9 s", "> 16 s" and "> 16.2 s" for one cutoff. The smallest of these limits is true for all of those runs.
+//! A value is *open* if its outage still lasted when the run ended, so it is only a lower limit. Such runs all end at
+//! the same time, but their outages begin at slightly different times. A table would then have "> 15.9 s", "> 16 s" and
+//! "> 16.2 s" for one cutoff. The smallest of these limits is true for all of those runs, so each gets "> 15.9 s".
 
 use super::quantity::third_digit_unit;
 use super::{Quantity, Series};

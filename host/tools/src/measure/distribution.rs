@@ -1,4 +1,7 @@
-//! Sorts the runs of a series by one quantity.
+//! Sorts the runs of a series, the seeds of one scenario, by one quantity such as their time without a leader.
+//!
+//! Tables and plots take their medians and percentiles from that [`Distribution`]. Each of those is a real run, so the
+//! user can repeat it by its seed. A value is *open* if the run ended during the outage that it measures.
 
 use super::{Quantity, Series, percentile};
 use raftbox_event::sorted::SharedSort as _;
@@ -73,7 +76,8 @@ impl Distribution {
 
     /// Returns a run as a statistic of all runs, such as their median.
     ///
-    /// A better run with an open value could still overtake it. The statistic is then only a lower limit, and so open too.
+    /// A better run with an open value could still overtake it. The statistic is then only a lower limit, and so open
+    /// too.
     pub(super) fn statistic_at(&self, run: Point) -> Point {
         let is_open = self.points.iter().take_while(|point| **point <= run).any(|point| point.is_open);
         Point { is_open, ..run }

@@ -1,4 +1,7 @@
-//! Writes the runs of some series as CSV or JSON. Times are simulated microseconds, and their names end with `_us`.
+//! Writes the runs of some series as CSV or JSON. A series has the measurements of one scenario, by seed.
+//!
+//! Times are simulated microseconds, and their names end with `_us`. The command overwrites an existing file only if
+//! [`is_own_csv`] or [`is_own_json`] shows that the user has added nothing to it.
 
 use super::{Distribution, Measurement, Point, Quantity, Series};
 use serde_json::{Map, Value, json};

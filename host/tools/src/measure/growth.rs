@@ -1,11 +1,14 @@
-//! Sums up the [censuses](raftbox_observe::census) of the servers in a series of runs.
+//! Sums up the [censuses](raftbox_observe::census) of the servers in a series of runs, to show leaks.
+//!
+//! A census is taken at the end of a run. It has the memory, the tasks and the descriptors that one server still holds,
+//! and the lines of source that have created most of them.
 
 use super::{Series, percentile};
 use raftbox_event::NodeId;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_observe::census::{Census, Origin, Resource};
 
-/// The largest group of tasks or descriptors that one line has left behind in any run.
+/// The largest group of tasks or descriptors that one line of source has left behind in any run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LargestGroup<'a> {
     /// The line, and the size of the group.

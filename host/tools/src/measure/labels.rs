@@ -1,8 +1,8 @@
 //! Finds a place for the label of each curve in a plot.
 //!
 //! The plot is divided into rows. A label stands in one row, to the left or the right of its curve, and a short
-//! *tie* joins the two. The tie is horizontal, unless the curve is too flat to cross a row. Each label in turn takes its
-//! cheapest place. It avoids other labels first, then curves, and then long ties. All lengths are pixels.
+//! *tie* joins the two. The tie is horizontal, unless the curve is too flat to cross a row. Each label in turn takes
+//! its cheapest place. It avoids other labels first, then curves, and then long ties. All lengths are pixels.
 //!
 //! ```text
 //!       ╭──── ╭──
@@ -74,6 +74,7 @@ pub(super) fn place(names: &[&str], curves: &[Vec<[u64; 2]>], area: &Area) -> Ve
         let letter_count = name.chars().count() as u64;
         let mut candidates = Vec::new();
         for letters in [letter_count, letter_count * 3 / 4, letter_count.min(letters_max)] {
+            // A shortened name is worse than covering one curve. The more letters stay, the better.
             let cost_of_cutting =
                 if letters < letter_count { 2 * COST_OF_COVERING_A_CURVE - letters.min(100) } else { 0 };
             for label in possible_places(curve, &shortened(name, letters), &curves[curve], area) {

@@ -1,10 +1,15 @@
-//! Follows the events of one run, and measures it.
+//! Follows the events of one run, and measures it: its time without a leader, its latencies, and its recovery.
 //!
-//! Leaders and terms come from [`Facts`], so "time without a leader" means the same as in a scenario's facts.
-//! Every seed of a search has a meter. Most events of guests change none of these facts, and so never reach them.
+//! Most numbers cover only the *fault window*, in which clients work and faults happen. At its end, raftbox repairs all
+//! faults. The *aftermath* then shows whether the cluster recovers.
+//!
+//! Leaders and terms come from [`Facts`], which also answers a scenario's expectations, such as `elections = 2`. So
+//! "time without a leader" means the same in both. Every seed of a search has a meter, so it must be cheap. Most events
+//! of *guests*, the Rafts that are written for raftbox, change none of these facts, and so never reach them. Ordinary
+//! servers (*programs*) show their roles in their output, so the facts get all of their events.
 
 use super::Measurement;
-use super::repairs::Repairs;
+use super::repairs::{Recovery, Repairs};
 use super::writes::{Answers, Writes};
 use raftbox_abi::note::{Body, Note};
 use raftbox_check::Checkers;
@@ -20,7 +25,7 @@ pub struct Meter {
     facts: Facts,
     node_count: NodeId,
     has_programs: bool,
-    /// A walk sets the clocks forward as it likes, so its times mean nothing.
+    /// A walk, a run of random large steps, sets the clocks forward as it likes, so its times mean nothing.
     is_walk: bool,
     has_faults: bool,
     are_reads_stale: bool,
@@ -90,8 +95,9 @@ impl Meter {
 
         let changes_facts = match observed.event {
             Event::Effect(Effect::Sent { message, .. }) => {
-                self.messages +=
-                    u64::from(matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_))));
+                if let (Endpoint::Node(_), Endpoint::Node(_)) = (message.from, message.to) {
+                    self.messages += 1;
+                }
                 false
             }
             Event::Effect(Effect::Note { .. }) => match observed.note {
@@ -109,7 +115,7 @@ impl Meter {
             Event::Effect(effect) => matches!(effect, Effect::Halted { .. } | Effect::Trapped { .. }),
             Event::Cause(Cause::Boot { .. }) => {
                 // A boot forgets the node's term and its commit index.
-                self.read_highest();
+                self.update_highest_term_and_commit();
                 true
             }
             Event::Cause(_) => {
@@ -133,10 +139,12 @@ impl Meter {
         if is_retry(observed) {
             aftermath.last_retry_at = Some(observed.at);
         }
-        aftermath.facts_without_leader.take_if(|facts| {
+        if let Some(facts) = &mut aftermath.facts_without_leader {
             facts.observe(observed);
-            facts.has_leader()
-        });
+            if facts.has_leader() {
+                aftermath.facts_without_leader = None;
+            }
+        }
     }
 
     #[inline(never)]
@@ -148,7 +156,7 @@ impl Meter {
         }
     }
 
-    fn read_highest(&mut self) {
+    fn update_highest_term_and_commit(&mut self) {
         for node in 1..=self.node_count {
             self.highest_term = self.highest_term.max(self.number(Quantity::Node(OfNode::Term, node)));
             self.highest_commit = self.highest_commit.max(self.number(Quantity::Node(OfNode::Commit, node)));
@@ -171,7 +179,7 @@ impl Meter {
         if self.is_walk {
             return None;
         }
-        self.read_highest();
+        self.update_highest_term_and_commit();
         let end = self.now.min(self.window_end);
         let mut measurement = Measurement::default();
 
@@ -216,7 +224,7 @@ impl Meter {
         }
 
         let successes = answers.successes(self.are_reads_stale);
-        if let Some((time, is_open)) = self.repairs.longest_recovery(&successes, answers.last_vain_attempt) {
+        if let Some(Recovery { time, is_open }) = self.repairs.longest_recovery(&successes, answers.last_vain_attempt) {
             measurement.recovery = Some(time);
             measurement.is_recovery_open = is_open;
         }

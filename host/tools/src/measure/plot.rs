@@ -1,7 +1,8 @@
 //! Draws the distributions of several series as SVG, in the way of figure 16 of the Raft paper.
 //!
-//! Each run is a dot. Its height is the share of the runs that were at most as bad. A run with an open value is an
-//! arrow instead, and does not raise its curve. So if 48 of 100 runs never recover, the curve ends at 52%.
+//! A *series* has the seeds of one scenario, and gives one curve. Each run is a dot. Its height is the share of the
+//! runs that were at most as bad. A value is *open* if the run ended before its outage did. Such a run is an arrow
+//! instead, and does not raise its curve. So if 48 of 100 runs never recover, the curve ends at 52%.
 //!
 //! The picture has no style sheet, which the page would refuse. It has classes, so a page can recolour it.
 
@@ -41,7 +42,8 @@ const ARROW: &str = "h13m-5 -4l5 4l-5 4";
 pub struct Layout {
     /// The width in pixels, from 240 to 4,000.
     pub width: u64,
-    /// Whether a list of the series and their runs stands below it. Otherwise their names stand at their curves, if it is wide.
+    /// Whether a list of the series and their runs stands below it. Otherwise their names stand at their curves, if it
+    /// is wide.
     pub has_legend: bool,
 }
 
@@ -106,8 +108,10 @@ pub fn draw(all_series: &[Series], quantity: Quantity, layout: Layout) -> Plot {
     let mut dots = Vec::new();
     let mut lines = Vec::new();
     for (index, distribution) in distributions.iter().enumerate() {
-        let own_dots =
-            distribution.as_ref().map_or_else(Vec::new, |distribution| place_dots(index, distribution, &frame));
+        let own_dots = match distribution {
+            Some(distribution) => place_dots(index, distribution, &frame),
+            None => Vec::new(),
+        };
         let line = line_through(&own_dots);
         draw_curve(index, &line, &own_dots, &mut body);
         dots.extend(own_dots);
@@ -210,23 +214,23 @@ fn draw_curve(index: usize, corners: &[[u64; 2]], dots: &[Dot], svg: &mut String
     }
 
     // Close arrows would merge into a bar. The worst run comes first, so that it keeps its arrow.
-    let mut closed = String::new();
-    let mut open = String::new();
+    let mut dots_path = String::new();
+    let mut arrows_path = String::new();
     let mut last_arrow_x = u64::MAX;
     for dot in dots.iter().rev() {
         let [x, y] = dot.position.map(pixels);
         if !dot.point.is_open {
-            closed += &format!("M{x} {y}h0");
+            dots_path += &format!("M{x} {y}h0");
         } else if last_arrow_x - dot.position[0] >= ARROW_DISTANCE_MIN * PIXEL {
-            open += &format!("M{x} {y}{ARROW}");
+            arrows_path += &format!("M{x} {y}{ARROW}");
             last_arrow_x = dot.position[0];
         }
     }
 
     let (group, dashes) = style_of(index);
     *svg += &format!(
-        "<g {group}><path d=\"{line}\"{dashes}/><path d=\"{closed}\" stroke-width=\"4\"/>\
-         <path d=\"{open}\" stroke-width=\"2.5\"/></g>\n"
+        "<g {group}><path d=\"{line}\"{dashes}/><path d=\"{dots_path}\" stroke-width=\"4\"/>\
+         <path d=\"{arrows_path}\" stroke-width=\"2.5\"/></g>\n"
     );
 }
 
@@ -256,8 +260,8 @@ fn draw_legend(all_series: &[Series], top: u64, svg: &mut String) -> u64 {
     for (index, series) in all_series.iter().enumerate() {
         let y = top + index as u64 * LEGEND_ROW + LEGEND_ROW / 2;
         let mut text = format!("{}: {} runs", series.label, series.runs.len());
-        if let open @ 1.. = series.never_recovered() {
-            text += &format!(", {open} never recovered");
+        if let count @ 1.. = series.never_recovered() {
+            text += &format!(", {count} never recovered");
         }
 
         let (group, dashes) = style_of(index);

@@ -1,4 +1,4 @@
-//! Measures the time from a repair to the next success.
+//! Measures the time from a repair to the next operation of a client that succeeds. The meter of each run calls it.
 //!
 //! A *repair* is a healed link, a restart, the end of a pause, or the end of the fault window. Of several before one
 //! success, the last one counts. A repair does not count if a further fault comes before the success.
@@ -19,11 +19,20 @@ enum Change {
     Repair,
 }
 
+/// The time from a repair to the next success.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Recovery {
+    pub(super) time: Micros,
+    /// Whether the run ended before that success, so that `time` is only a lower bound.
+    pub(super) is_open: bool,
+}
+
 /// The faults and repairs of a run that its events show.
 #[derive(Clone, Default)]
 pub(super) struct Repairs {
     /// In the order of their times.
     changes: Vec<(Micros, Change)>,
+    /// The servers that have booted. Any further boot is a restart.
     started: BTreeSet<NodeId>,
 }
 
@@ -47,21 +56,21 @@ impl Repairs {
         self.changes.insert(position, (at, Change::Repair));
     }
 
-    /// Returns the longest time from a repair to the next of some sorted `successes`, and whether it is open.
+    /// Returns the longest time from a repair to the next of some sorted `successes`.
     ///
     /// A last repair without a success counts up to `last_attempt`, the last time at which a client tried in vain.
-    pub(super) fn longest_recovery(
-        &self,
-        successes: &[Micros],
-        last_attempt: Option<Micros>,
-    ) -> Option<(Micros, bool)> {
+    pub(super) fn longest_recovery(&self, successes: &[Micros], last_attempt: Option<Micros>) -> Option<Recovery> {
         let mut longest = None;
         for (index, &(at, _)) in self.changes.iter().enumerate().filter(|(_, (_, change))| *change == Change::Repair) {
             let success = successes.get(successes.partition_point(|success| *success < at));
             let next_change = self.changes.get(index + 1).map(|(at, _)| *at);
             let recovery = match (success, next_change) {
-                (Some(success), _) if next_change.is_none_or(|next| *success < next) => Some((success - at, false)),
-                (None, None) => last_attempt.filter(|attempt| *attempt > at).map(|attempt| (attempt - at, true)),
+                (Some(success), _) if next_change.is_none_or(|next| *success < next) => {
+                    Some(Recovery { time: success - at, is_open: false })
+                }
+                (None, None) => last_attempt
+                    .filter(|attempt| *attempt > at)
+                    .map(|attempt| Recovery { time: attempt - at, is_open: true }),
                 _ => None,
             };
             longest = longest.max(recovery);
@@ -80,7 +89,8 @@ mod tests {
         successes: &[Micros],
         last_attempt: Option<Micros>,
     ) -> Option<(Micros, bool)> {
-        Repairs { changes: changes.to_vec(), ..Repairs::default() }.longest_recovery(successes, last_attempt)
+        let repairs = Repairs { changes: changes.to_vec(), ..Repairs::default() };
+        repairs.longest_recovery(successes, last_attempt).map(|recovery| (recovery.time, recovery.is_open))
     }
 
     #[test]

@@ -1,8 +1,9 @@
-//! Finds the gaps between successful writes, and their latencies, in the history of a run's clients.
+//! Finds the gaps between successful writes, and their latencies, in the history of a run's clients. The meter calls it
+//! at the end of a run. Writes count only within the *fault window*, in which clients work and faults happen.
 //!
-//! The last gap needs care. It is no outage if the clients have nothing more to write, or if it is an ordinary pause that
-//! the end of the run cuts off. So it counts only if a request has had *trouble* in it: it was repeated, has failed, or
-//! still waits at the end.
+//! The last gap needs care. It is no outage if the clients have nothing more to write, or if it is an ordinary pause
+//! that the end of the run cuts off. So it counts only if a request has had *trouble* in it: it was repeated, has
+//! failed, or still waits at the end.
 //!
 //! ```text
 //! successes at     trouble at   end     longest gap
@@ -52,11 +53,11 @@ impl Answers {
         successes
     }
 
-    fn add(&mut self, operation: &Operation, time: &dyn Fn(u64) -> Micros) {
+    fn add(&mut self, operation: &Operation, time_of: &dyn Fn(u64) -> Micros) {
         match &operation.answered {
-            Some((place, _)) if operation.call == Call::Get => self.reads.push(time(*place)),
-            Some((place, _)) => self.others.push(time(*place)),
-            None => self.last_vain_attempt = self.last_vain_attempt.max(Some(time(operation.asked))),
+            Some((position, _)) if operation.call == Call::Get => self.reads.push(time_of(*position)),
+            Some((position, _)) => self.others.push(time_of(*position)),
+            None => self.last_vain_attempt = self.last_vain_attempt.max(Some(time_of(operation.asked))),
         }
     }
 }
@@ -69,13 +70,14 @@ impl Writes {
         let mut all_answers = Answers { last_vain_attempt, ..Answers::default() };
         let operations = recorder.history().operations;
         for operation in &operations {
-            writes.add(operation, &|place| recorder.time(place));
-            all_answers.add(operation, &|place| recorder.time(place));
+            writes.add(operation, &|position| recorder.time(position));
+            all_answers.add(operation, &|position| recorder.time(position));
         }
 
-        // The history lacks the writes that all nodes have refused. Without a leader, a client cannot even open a session.
+        // The history lacks the writes that all nodes have refused. Without a leader, a client cannot even open a
+        // session.
         let mut answers = operations.iter().filter_map(|operation| operation.answered.as_ref());
-        let has_answer = answers.any(|(place, _)| recorder.time(*place) < end);
+        let has_answer = answers.any(|(position, _)| recorder.time(*position) < end);
         writes.has_attempt |= last_retry_at.is_some() && !has_answer;
         (writes, all_answers)
     }
@@ -109,19 +111,19 @@ impl Writes {
         (writes, answers)
     }
 
-    /// Adds an operation. `time` translates the places of its history.
-    fn add(&mut self, operation: &Operation, time: &dyn Fn(u64) -> Micros) {
-        let asked_at = time(operation.asked);
+    /// Adds an operation. `time_of` gives the time of a position in its history.
+    fn add(&mut self, operation: &Operation, time_of: &dyn Fn(u64) -> Micros) {
+        let asked_at = time_of(operation.asked);
         if asked_at >= self.end {
             return;
         }
         self.has_attempt |= operation.call != Call::Get;
 
-        let Some((place, answer)) = &operation.answered else {
+        let Some((position, answer)) = &operation.answered else {
             self.last_trouble_at = self.last_trouble_at.max(Some(asked_at));
             return;
         };
-        let answered_at = time(*place);
+        let answered_at = time_of(*position);
         if answered_at >= self.end {
             // A client that waits for a read cannot write either.
             self.last_trouble_at = Some(self.end);
@@ -171,7 +173,8 @@ mod tests {
         let mut writes = Writes { end: 9, ..Writes::default() };
         for (asked, answered) in [(0, 1), (1, 2), (3, 12)] {
             let answered = Some((answered, Answer::Done));
-            writes.add(&Operation { process: 0, key: vec![], call: Call::Delete, asked, answered }, &|place| place);
+            writes
+                .add(&Operation { process: 0, key: vec![], call: Call::Delete, asked, answered }, &|position| position);
         }
         let mut measurement = Measurement::default();
         writes.add_to(&mut measurement);
