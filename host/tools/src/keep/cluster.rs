@@ -1,4 +1,9 @@
-//! Finds the situation in which a cluster fails most often like one of its runs.
+//! Finds the conditions under which a cluster fails most often like one of its runs, for `raftbox keep`.
+//!
+//! Such conditions are a [`Situation`]: kinds of random faults, and *moves*, which are series of faults that wait for
+//! states, such as "cut off the leader once it has committed". A *candidate* is the user's scenario with one situation.
+//! Candidates *race*: they run the same seeds until one has failed more often than the others. A [`Witness`] has the
+//! moves and faults that one failing run has really had.
 //!
 //! It tries the cheapest and most readable candidates first:
 //!
@@ -7,7 +12,8 @@
 //!    race against all moves together, and against the whole mix of that seed.
 //! 3. If the winner still fails rarely, its own failing seeds suggest smaller candidates in the same way.
 //!
-//! A shrunk *walk* needs no such choice. It is a row of large steps, which wait for states and roles already.
+//! A shrunk *walk* needs no such choice. It is a list of large steps such as "S2 wins an election", which wait for
+//! states and roles already.
 
 use super::sampler::{Entry, FIRST_RACE_SEED};
 use super::witness::{self, Witness};
@@ -37,6 +43,10 @@ const SEEDS_WITH_ALL_MOVES: u64 = 3;
 const ROUNDS_OF_MOVES: u64 = 5;
 /// The factors by which the remaining kinds come more often. Beyond some factor, a cluster does no work any more.
 const DENSITIES: [u32; 3] = [2, 4, 10];
+/// A winner is refined only if this many quarters of the allowed runs are left.
+const QUARTERS_TO_REFINE: u64 = 2;
+/// A reduction leaves this many quarters of those runs for the race after it.
+const QUARTERS_FOR_RACE: u64 = 1;
 /// A shortened fault window is a multiple of this.
 const WINDOW_UNIT: Micros = 100_000;
 
@@ -122,10 +132,12 @@ pub fn find_situation<E: Engine<Turn> + 'static>(
 fn demand_only_needed_kinds(measured: &mut Measured<Candidate>) {
     let Measured { candidate: Candidate { situation, .. }, witnesses, .. } = measured;
     let is_needed = |kind: &String| witnesses.iter().all(|witness| witness.faults.contains(kind));
-    (situation.faults, situation.optional_faults) = situation.faults.drain(..).partition(is_needed);
+    let (needed, optional) = situation.faults.drain(..).partition(is_needed);
+    situation.faults = needed;
+    situation.optional_faults = optional;
 }
 
-/// Measures a row of large steps. Its situation has the steps that the `reference`, a correct node, performs.
+/// Measures a list of large steps. Its situation has the steps that the `reference`, a correct node, performs.
 ///
 /// # Errors
 /// After an interrupt, or if an engine failed.
@@ -154,7 +166,7 @@ fn steps_performed_by<E: Engine<Turn>>(
 }
 
 /// Limits a situation to the faults that a failing run has had, and gives it the moves of that run.
-fn seen_in(witness: &Witness, mut situation: Situation) -> Situation {
+fn limit_to_witness(witness: &Witness, mut situation: Situation) -> Situation {
     situation.faults.retain(|kind| witness.faults.contains(kind));
     situation.moves = witness.moves.iter().rev().cloned().collect();
     situation
@@ -174,10 +186,10 @@ impl Candidate {
         kinds.chain(self.situation.lossy.then_some(Ingredient::LossyNetwork)).collect()
     }
 
-    /// Switches off those of `all` that are not `left`. In each seed, the remaining faults keep their times.
-    fn with_only(&self, left: &[Ingredient], all: &[Ingredient]) -> Self {
+    /// Switches off those of `all` that are not `remaining`. In each seed, the remaining faults keep their times.
+    fn with_only(&self, remaining: &[Ingredient], all: &[Ingredient]) -> Self {
         let mut reduced = self.clone();
-        for ingredient in all.iter().filter(|ingredient| !left.contains(ingredient)) {
+        for ingredient in all.iter().filter(|ingredient| !remaining.contains(ingredient)) {
             match ingredient {
                 Ingredient::Kind(kind) => {
                     reduced.scenario.faults.switch_off(kind.key()).expect("the kind exists");
@@ -214,14 +226,14 @@ impl Keeper<'_, '_, '_, '_> {
             }
         }
 
-        let whole_mix = self.candidate(seen_in(&witness, original.situation.clone()));
+        let whole_mix = self.candidate(limit_to_witness(&witness, original.situation.clone()));
         let reduced = self.reduce(original, seed, witness)?;
         let best_move = best_move.map(|entry| entry.candidate);
         let candidates = best_move.into_iter().chain(self.densities(&reduced)).chain(all_moves).chain([whole_mix]);
         let Some(winner) = self.race_distinct(candidates)? else { return Ok(None) };
 
         let fails_mostly = 2 * winner.failures.len() as u64 > winner.runs;
-        if fails_mostly || !self.sampler.has_runs_left(2) {
+        if fails_mostly || !self.sampler.has_runs_left(QUARTERS_TO_REFINE) {
             return Ok(Some(winner));
         }
         Ok(self.refine(&winner)?.or(Some(winner)))
@@ -296,18 +308,18 @@ impl Keeper<'_, '_, '_, '_> {
     /// Removes the ingredients without which a seed still fails, and returns the situation that remains.
     fn reduce(&mut self, start: &Candidate, seed: u64, mut witness: Witness) -> Result<Situation, Stop> {
         let all = start.ingredients(seed);
-        let mut left = all.clone();
-        minimize(&mut left, |left, chunks| {
-            if !self.sampler.has_runs_left(1) {
+        let mut remaining = all.clone();
+        minimize(&mut remaining, |remaining, chunks| {
+            if !self.sampler.has_runs_left(QUARTERS_FOR_RACE) {
                 return Ok(None);
             }
-            let runs = chunks.iter().map(|chunk| (start.with_only(&without(left, chunk), &all), seed));
+            let runs = chunks.iter().map(|chunk| (start.with_only(&without(remaining, chunk), &all), seed));
             let Some((index, new_witness)) = self.sampler.first_failure(runs)? else { return Ok(None) };
             witness = new_witness;
             Ok::<_, Stop>(Some(index))
         })?;
 
-        Ok(seen_in(&witness, start.with_only(&left, &all).situation))
+        Ok(limit_to_witness(&witness, start.with_only(&remaining, &all).situation))
     }
 
     /// Returns a situation in several densities.

@@ -1,4 +1,7 @@
-//! The number of seeds with which a kept file misses its bug less than once in 100 runs.
+//! Computes how many seeds a regression test needs, so that it misses its bug less than once in 100 runs.
+//!
+//! `raftbox keep` writes such a test, a *kept file*. It first measures how often the scenario that it has chosen, its
+//! *candidate*, fails. That [`Rate`] gives the number of seeds.
 
 /// A file misses its bug in less than one of this many runs.
 const RUNS_PER_MISS: u128 = 100;

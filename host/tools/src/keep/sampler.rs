@@ -1,6 +1,17 @@
-//! Runs the candidates of `keep` on several threads. A candidate is anything that gives a run for each seed.
+//! Runs the candidates of `raftbox keep` on several threads, to find the one that shows a bug most often.
 //!
-//! The results arrive in order, so the number of threads changes no choice.
+//! A *candidate* is anything that gives a run for each seed, such as a scenario with certain faults. Its *situation* is
+//! the set of conditions that it should bring about. In a *race*, all candidates run the same seed in each round:
+//!
+//! ```text
+//! round   A       B       C
+//! 1       fails   passes  fails
+//! 2       fails   passes  passes    B leaves: A is 2 failures ahead
+//! 3       fails           fails     A wins with 3 failures
+//! ```
+//!
+//! The winner was also lucky, so a *measurement* on other seeds gives its real rate. The results arrive in order, so
+//! the number of threads changes no choice.
 
 use super::Rate;
 use super::witness::Witness;

@@ -1,4 +1,8 @@
-//! Judges one run of a cluster for `keep`: whether it fails like the original run, and what has led there.
+//! Judges one run of a cluster for `raftbox keep`: whether it fails like the original run, and what has led there.
+//!
+//! `keep` turns a failure into a regression test. It tries *candidates*, scenarios with different faults, and looks for
+//! the one in which most seeds fail. Each failing run gives a [`Witness`], from which it derives smaller candidates. A
+//! *move* is a named series of faults that waits for states, such as "cut off the leader once it has committed".
 
 use super::{Sample, SampleResult};
 use crate::hunt::judge_and_observe;
