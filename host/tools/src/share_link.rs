@@ -4,13 +4,24 @@
 //! escape. It contains the name of a built-in scenario. For any other scenario, it contains the differences from its
 //! profile in TOML, and the steps in the same form as interventions. So 100 interventions fit into less than 2,000
 //! characters. The first byte is the version, and the last bytes are a checksum. So raftbox can distinguish an
-//! incomplete link from one of a newer version.
+//! incomplete link from one of a newer version. Numbers and lengths have a variable size:
+//!
+//! ```text
+//! format       1 byte
+//! seed         a number
+//! guest        4 bytes of its SHA-256
+//! digest       0, or 1 and 8 bytes
+//! cursor       0, or the event + 1
+//! scenario     4 bytes of its hash, its `kind`, and a text; after a text of differences, its steps
+//! steps        the number of interventions, the steps that a user has added, and each one
+//! checksum     4 bytes
+//! ```
 //!
 //! Scenarios and profiles change between releases. So a link also contains a hash of its scenario. raftbox looks for
-//! this hash in the scenarios of this version and of all [releases](raftbox_scenario::compat::kept_releases). It begins with the release
-//! that had the guest of the link, because the hash does not cover descriptions and expectations. A link does not contain
-//! the guest. It has the first bytes of the guest's hash and of the run's digest, so raftbox can check whether the run
-//! is the same.
+//! this hash in the scenarios of this version and of all [releases](raftbox_scenario::compat::kept_releases). It begins
+//! with the release that had the guest of the link, because the hash does not cover descriptions and expectations. A
+//! link does not contain the guest. It has the first bytes of the guest's hash and of the run's digest, so raftbox can
+//! check whether the run is the same.
 //!
 //! `compat/formats.rs` describes the links of earlier releases.
 
@@ -135,25 +146,25 @@ impl ShareLink {
     /// Creates a link to a plan and the guest with this hash, in hex.
     #[must_use]
     pub fn new(plan: Plan, guest_sha256: &str) -> Self {
-        Self { plan, guest: guest_of(guest_sha256), digest: None, cursor: None }
+        Self { plan, guest: hash_prefix(guest_sha256), digest: None, cursor: None }
     }
 
     /// Adds the digest of the run to the link.
     #[must_use]
     pub fn with_digest(self, digest: Digest) -> Self {
-        Self { digest: Some(head(digest)), ..self }
+        Self { digest: Some(digest_prefix(digest)), ..self }
     }
 
     /// Whether a run with this digest is the shared run. `None` if the link has no digest.
     #[must_use]
     pub fn is_of(&self, digest: Digest) -> Option<bool> {
-        self.digest.map(|told| told == head(digest))
+        self.digest.map(|prefix| prefix == digest_prefix(digest))
     }
 
     /// Whether the guest with this hash, in hex, made the shared run.
     #[must_use]
     pub fn is_by(&self, guest_sha256: &str) -> bool {
-        self.guest == guest_of(guest_sha256)
+        self.guest == hash_prefix(guest_sha256)
     }
 
     /// Returns the link as a text.
@@ -197,18 +208,21 @@ impl Written {
         out.push(u8::from(digest.is_some()));
         out.extend(digest.iter().flatten());
         cursor.map_or(0, |event| event.saturating_add(1)).pack(&mut out);
-        let packed = |library: Library<'_>| pack_scenario(library, &plan.scenario);
+
+        let pack_with = |library: Library<'_>| pack_scenario(library, &plan.scenario);
         if let Some(release) = LinkQuirks::from_format(*format).implied_release {
-            out.extend(release.texts().with(packed));
+            out.extend(release.texts().with(pack_with));
         } else {
+            // A run of an earlier release can be shorter in terms of that release's scenarios.
             out.extend_from_slice(&hash(&plan.scenario));
-            let then = kept_releases::with_guest(*guest).map(|release| release.texts().with(packed));
-            let shortest = then.into_iter().chain([packed(Library::CURRENT)]).min_by_key(Vec::len);
+            let by_release = kept_releases::with_guest(*guest).map(|release| release.texts().with(pack_with));
+            let shortest = by_release.into_iter().chain([pack_with(Library::CURRENT)]).min_by_key(Vec::len);
             out.extend(shortest.into_iter().flatten());
         }
         pack_steps(&plan.interventions, &mut out);
-        let check = xxh3_64(&out).to_le_bytes();
-        out.extend_from_slice(&check[..4]);
+
+        let checksum = xxh3_64(&out).to_le_bytes();
+        out.extend_from_slice(&checksum[..4]);
         out
     }
 
@@ -235,9 +249,9 @@ impl Written {
     }
 
     fn from_bytes_with(today: Library<'_>, bytes: &[u8]) -> Result<Self, Broken> {
-        let (body, check) = bytes.split_last_chunk::<4>().ok_or(Broken::Damaged)?;
+        let (body, checksum) = bytes.split_last_chunk::<4>().ok_or(Broken::Damaged)?;
         let (format, rest) = body.split_first().ok_or(Broken::Damaged)?;
-        if xxh3_64(body).to_le_bytes()[..4] != *check {
+        if xxh3_64(body).to_le_bytes()[..4] != *checksum {
             return Err(Broken::Damaged);
         }
         match format {
@@ -251,33 +265,48 @@ impl Written {
 
     fn read(today: Library<'_>, quirks: LinkQuirks, from: &mut Reader<'_>) -> Result<ShareLink, Broken> {
         let unknown = |what: &str| Broken::Unknown(what.into());
-        let heads = |from: &mut Reader<'_>| {
-            let (seed, guest) = (u64::unpack(from)?, from.take(4)?.try_into().ok()?);
-            let digest = match from.take(1)? {
-                [0] => None,
-                [1] => Some(from.take(8)?.try_into().ok()?),
-                _ => return None,
-            };
-            let cursor = u64::unpack(from)?.checked_sub(1);
-            let version = match quirks.implied_release {
-                Some(release) => ScenarioVersion::InRelease(release),
-                None => ScenarioVersion::WithHash(from.take(4)?.try_into().ok()?),
-            };
-            Some((seed, guest, digest, cursor, version))
-        };
-        let (seed, guest, digest, cursor, version) = heads(from).ok_or_else(|| unknown("its head"))?;
+        let LinkHead { seed, guest, digest, cursor, version } =
+            LinkHead::unpack(quirks, from).ok_or_else(|| unknown("its head"))?;
         let scenario = unpack_scenario(from, today, guest, version)?;
         let interventions = unpack_steps(from)?;
         if !from.0.is_empty() {
             return Err(unknown("the data after its end"));
         }
-        let plan = |WrongKey { key, what }| Broken::Plan { key, what };
-        let checked = scenario.load_checked().map_err(plan)?;
+
+        let invalid_plan = |WrongKey { key, what }| Broken::Plan { key, what };
+        let checked = scenario.load_checked().map_err(invalid_plan)?;
         if let Some(module) = scenario.modules().next() {
             return Err(Broken::Module(module.into()));
         }
-        checked.check_steps("interventions", &load_steps(&interventions)).map_err(plan)?;
+        checked.check_steps("interventions", &load_steps(&interventions)).map_err(invalid_plan)?;
         Ok(ShareLink { plan: Plan { scenario, seed, interventions }, guest, digest, cursor })
+    }
+}
+
+/// The fields of a link between its format and its scenario.
+struct LinkHead {
+    seed: u64,
+    guest: [u8; 4],
+    digest: Option<[u8; 8]>,
+    cursor: Option<u64>,
+    version: ScenarioVersion,
+}
+
+impl LinkHead {
+    fn unpack(quirks: LinkQuirks, from: &mut Reader<'_>) -> Option<Self> {
+        let seed = u64::unpack(from)?;
+        let guest = from.take(4)?.try_into().ok()?;
+        let digest = match from.take(1)? {
+            [0] => None,
+            [1] => Some(from.take(8)?.try_into().ok()?),
+            _ => return None,
+        };
+        let cursor = u64::unpack(from)?.checked_sub(1);
+        let version = match quirks.implied_release {
+            Some(release) => ScenarioVersion::InRelease(release),
+            None => ScenarioVersion::WithHash(from.take(4)?.try_into().ok()?),
+        };
+        Some(Self { seed, guest, digest, cursor, version })
     }
 }
 
@@ -289,29 +318,32 @@ pub(crate) fn decode_base64(text: &str) -> Result<Vec<u8>, Broken> {
     if text.len() > LETTERS_MAX {
         return Err(Broken::TooLong(text.len()));
     }
-    let strange = |(_, letter): &(usize, char)| !letter.is_ascii_alphanumeric() && !['-', '_'].contains(letter);
-    if let Some((place, letter)) = (1..).zip(text.chars()).find(strange) {
+    let is_foreign = |(_, letter): &(usize, char)| !letter.is_ascii_alphanumeric() && !['-', '_'].contains(letter);
+    if let Some((place, letter)) = (1..).zip(text.chars()).find(is_foreign) {
         return Err(Broken::Letter { letter, place });
     }
     URL_SAFE_NO_PAD.decode(text).map_err(|_| Broken::Damaged)
 }
 
 /// Returns the first bytes of a digest.
-fn head(digest: Digest) -> [u8; 8] {
+fn digest_prefix(digest: Digest) -> [u8; 8] {
     let [head @ .., _, _, _, _, _, _, _, _] = digest.0.to_be_bytes();
     head
 }
 
 /// Returns the first bytes of a hash in hex. An invalid hash gives zeros.
-fn guest_of(sha256: &str) -> [u8; 4] {
+fn hash_prefix(sha256: &str) -> [u8; 4] {
     let first = sha256.get(..8).and_then(|hex| u32::from_str_radix(hex, 16).ok());
     first.unwrap_or_default().to_be_bytes()
 }
 
+/// Writes the number of steps, and each step. The time or the event of a step is stored relative to an earlier one.
 fn pack_steps(steps: &[Step], out: &mut Vec<u8>) {
     (steps.len() as u64).pack(out);
     let mut before = [0; 2];
-    steps.iter().for_each(|step| step.load().pack(&mut before, out));
+    for step in steps {
+        step.load().pack(&mut before, out);
+    }
 }
 
 fn unpack_steps(from: &mut Reader<'_>) -> Result<Vec<Step>, Broken> {
@@ -376,6 +408,7 @@ fn unpack_scenario(
     let kind = u64::unpack(from).ok_or_else(|| unknown("its scenario"))?;
     let text = String::unpack(from).ok_or_else(|| unknown("its scenario"))?;
     let steps = if kind == kind::DIFFERENCE { unpack_steps(from)? } else { Vec::new() };
+
     let read = |library: Library<'_>| {
         let mistake = |mistake: Mistake| Broken::Plan { key: "its scenario".into(), what: mistake.what };
         match kind {
@@ -389,33 +422,36 @@ fn unpack_scenario(
             _ => Err(unknown("its scenario")),
         }
     };
-    let released = |release: &Release| release.texts().with(read);
+
+    let read_in_release = |release: &Release| release.texts().with(read);
     let wanted = match version {
         ScenarioVersion::WithHash(hash) => hash,
-        ScenarioVersion::InRelease(release) => return released(release),
+        ScenarioVersion::InRelease(release) => return read_in_release(release),
     };
-    let fits = |scenario: &Result<Scenario, Broken>| scenario.as_ref().is_ok_and(|scenario| hash(scenario) == wanted);
-    if let Some(scenario) = kept_releases::with_guest(guest).map(released).filter(fits) {
+
+    let has_wanted_hash =
+        |scenario: &Result<Scenario, Broken>| scenario.as_ref().is_ok_and(|scenario| hash(scenario) == wanted);
+    if let Some(scenario) = kept_releases::with_guest(guest).map(read_in_release).filter(has_wanted_hash) {
         return scenario;
     }
     let current = read(today);
-    if fits(&current) {
+    if has_wanted_hash(&current) {
         return current;
     }
-    let found = RELEASES.iter().rev().map(released).find(fits);
+    let found = RELEASES.iter().rev().map(read_in_release).find(has_wanted_hash);
     found.unwrap_or_else(|| Err(current.err().unwrap_or(Broken::Unreleased)))
 }
 
 /// Returns the differences between a scenario and its profile as TOML, without the steps. Returns `None` if the
 /// scenario lacks a value that its profile has, because TOML cannot express this.
 fn difference(library: Library<'_>, scenario: &Scenario) -> Option<String> {
-    let alone = Scenario { step: Vec::new(), ..scenario.clone() };
+    let without_steps = Scenario { step: Vec::new(), ..scenario.clone() };
     let base = library.read("profile", "", None, Some(&scenario.profile)).ok()?.store();
-    let mut table = toml::Table::try_from(&alone).ok()?;
+    let mut table = toml::Table::try_from(&without_steps).ok()?;
     strip(&mut table, &toml::Table::try_from(&base).ok()?);
     table.insert("profile".into(), scenario.profile.clone().into());
     let text = toml::to_string(&table).ok()?;
-    (library.read("link", &text, None, None) == Ok(alone.load())).then_some(text)
+    (library.read("link", &text, None, None) == Ok(without_steps.load())).then_some(text)
 }
 
 #[cfg(test)]

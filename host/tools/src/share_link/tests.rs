@@ -1,4 +1,7 @@
-//! A link is read as what it was made of; whatever else is read makes a message, and no panic.
+//! Tests share links, which hold a scenario, a seed and a user's steps as a text for a URL.
+//!
+//! Each link must decode to what it was made of, also in later releases. Any other text must give an error message, and
+//! no panic.
 
 use super::*;
 use proptest::prelude::*;
@@ -19,34 +22,48 @@ fn tour() -> Scenario {
     Scenario::built_in("tour", None).unwrap()
 }
 
-fn back(link: &ShareLink) -> Result<ShareLink, Broken> {
+fn round_trip(link: &ShareLink) -> Result<ShareLink, Broken> {
     ShareLink::decode(&link.encode())
 }
 
+/// Returns the bytes of a link without its checksum.
+fn body_of(text: &str) -> Vec<u8> {
+    let mut bytes = URL_SAFE_NO_PAD.decode(text).unwrap();
+    bytes.truncate(bytes.len() - 4);
+    bytes
+}
+
+/// Returns a link with these bytes and a correct checksum, so that the decoder reads all of them.
+fn with_checksum(body: &[u8]) -> String {
+    let checksum = xxh3_64(body).to_le_bytes();
+    URL_SAFE_NO_PAD.encode([body, &checksum[..4]].concat())
+}
+
 #[test]
-fn a_built_in_scenario_is_its_name() {
+fn a_built_in_scenario_is_stored_by_its_name() {
     let link = ShareLink { cursor: Some(1234), ..link(tour(), Vec::new()) };
     assert_eq!(link.guest, [1, 0x23, 0x45, 0x67]);
-    assert_eq!(back(&link), Ok(link.clone()));
+    assert_eq!(round_trip(&link), Ok(link.clone()));
     assert!(link.encode().len() < 50, "{}", link.encode());
     assert_eq!(ShareLink::decode(&format!("https://example.org/raftbox/#{}\n", link.encode())), Ok(link));
 }
 
 #[test]
-fn another_scenario_is_what_it_says_beyond_its_profile() {
+fn another_scenario_is_stored_as_its_difference_from_its_profile() {
     let text = "name = \"mine\"\nprofile = \"chaos\"\nnodes = 3\n[node]\npre_vote = false\n[[step]]\nat = \"1s\"\ndo = \"heal\"\n";
     let mine = link(Scenario::read("mine", text, None).unwrap(), Vec::new());
-    assert_eq!(back(&mine), Ok(mine.clone()));
+    assert_eq!(round_trip(&mine), Ok(mine.clone()));
     assert!(mine.encode().len() < 200, "{}", mine.encode());
-    // A profile's fault that is taken away cannot be said in TOML.
-    let mut less = Scenario::built_in("chaos", None).unwrap();
-    less.faults.crash = None;
-    let less = link(less, Vec::new());
-    assert_eq!(back(&less), Ok(less));
+
+    // TOML cannot remove a fault of a profile, so this link must have the whole scenario.
+    let mut without_crashes = Scenario::built_in("chaos", None).unwrap();
+    without_crashes.faults.crash = None;
+    let without_crashes = link(without_crashes, Vec::new());
+    assert_eq!(round_trip(&without_crashes), Ok(without_crashes));
 }
 
 #[test]
-fn a_link_that_was_made_once_is_read_for_ever() {
+fn a_link_of_format_1_still_decodes() {
     let act = Act::Hold(Mail::One(MessageName { from: Endpoint::Node(1), to: Endpoint::Client(2), n: 300 }));
     let step = Step { when: When::After(1_000), act };
     let calm = RELEASES[0].texts().with(|library| library.built_in("calm", None)).unwrap().store();
@@ -61,17 +78,16 @@ fn a_link_that_was_made_once_is_read_for_ever() {
 }
 
 #[test]
-fn a_scenario_is_found_by_what_it_says_and_not_by_its_name_alone() {
+fn the_hash_selects_the_version_of_a_scenario() {
     let today = Scenario::built_in("chaos", None).unwrap();
     let written = link(today.clone(), Vec::new()).encode();
     let with_hash = |other: [u8; 4]| {
-        let mut bytes = URL_SAFE_NO_PAD.decode(&written).unwrap();
-        bytes.truncate(bytes.len() - 4);
-        let place = bytes.windows(4).position(|part| part == hash(&today)).unwrap();
-        bytes[place..place + 4].copy_from_slice(&other);
-        let check = xxh3_64(&bytes).to_le_bytes();
-        ShareLink::decode(&URL_SAFE_NO_PAD.encode([&bytes[..], &check[..4]].concat()))
+        let mut bytes = body_of(&written);
+        let index = bytes.windows(4).position(|part| part == hash(&today)).unwrap();
+        bytes[index..index + 4].copy_from_slice(&other);
+        ShareLink::decode(&with_checksum(&bytes))
     };
+
     let released = RELEASES[0].texts().with(|library| library.built_in("chaos", None)).unwrap().store();
     assert_ne!(hash(&released), hash(&today));
     assert_eq!(with_hash(hash(&released)).map(|link| link.plan.scenario), Ok(released));
@@ -81,32 +97,38 @@ fn a_scenario_is_found_by_what_it_says_and_not_by_its_name_alone() {
 #[test]
 fn a_link_of_a_release_keeps_its_scenario_when_that_changes_or_is_removed() {
     let release = &RELEASES[RELEASES.len() - 1];
-    let then = release.texts().with(|library| library.built_in("leases", None)).unwrap().store();
-    let changed = Scenario { duration: Span(5_000_000), ..then.clone() };
-    let [whole, changed] = [then, changed].map(|scenario| {
+    let released = release.texts().with(|library| library.built_in("leases", None)).unwrap().store();
+    let changed = Scenario { duration: Span(5_000_000), ..released.clone() };
+    let [whole, changed] = [released, changed].map(|scenario| {
         let plan = Plan { scenario, seed: 7, interventions: Vec::new() };
         Written { link: ShareLink::new(plan, release.guest), format: 2 }
     });
+
+    // A later raftbox can have another run or other expectations under that name, or no such scenario.
     let (_, text) = LIBRARY.iter().find(|(name, _)| *name == "leases").unwrap();
-    // Another identity, other expectations, and no such scenario.
-    let with = |key: &str, value: toml::Value| {
+    let with_key = |key: &str, value: toml::Value| {
         let mut table: toml::Table = toml::from_str(text).unwrap();
         table.insert(key.into(), value);
         toml::to_string(&table).unwrap()
     };
-    let other = with("settle", "9s".into());
-    let expecting = with("expect", toml::Table::from_iter([("facts".into(), vec!["elections = 99"].into())]).into());
-    let profiles: Vec<(&str, String)> =
+    let other_run = with_key("settle", "9s".into());
+    let facts = toml::Table::from_iter([("facts".into(), vec!["elections = 99"].into())]);
+    let other_facts = with_key("expect", facts.into());
+
+    // Its profiles can change too.
+    let profile_texts: Vec<(&str, String)> =
         PROFILES.iter().map(|(name, text)| (*name, text.replace("count = ", "count = 1"))).collect();
-    let profiles: Vec<(&str, &str)> = profiles.iter().map(|(name, text)| (*name, text.as_str())).collect();
-    for scenarios in [&[("leases", other.as_str())][..], &[("leases", expecting.as_str())], &[]] {
-        for profiles in [PROFILES, &profiles] {
+    let other_profiles: Vec<(&str, &str)> = profile_texts.iter().map(|(name, text)| (*name, text.as_str())).collect();
+
+    for scenarios in [&[("leases", other_run.as_str())][..], &[("leases", other_facts.as_str())], &[]] {
+        for profiles in [PROFILES, &other_profiles] {
             let later = Library { scenarios, profiles };
             for written in [&whole, &changed] {
                 assert_eq!(Written::decode_with(later, &written.encode()).as_ref(), Ok(written), "{scenarios:?}");
             }
         }
     }
+
     // The same scenario with a later guest is that of the release too, if it is no longer built in.
     let later = Written { link: ShareLink { guest: [1; 4], ..whole.link }, format: 2 };
     let none = Library { scenarios: &[], profiles: PROFILES };
@@ -122,8 +144,8 @@ fn a_link_tells_whether_a_run_is_its_own() {
     assert!(link.is_by("01234567ffff") && !link.is_by("11234567ffff") && !link.is_by(""));
 }
 
-/// As many interventions of all kinds as a patient person makes, each at a moment of its own.
-fn hundred() -> Vec<Step> {
+/// Returns 100 interventions, the steps that a user adds to a run. They have several kinds, and different events.
+fn hundred_interventions() -> Vec<Step> {
     let node = |n: u32| Endpoint::Node(1 + n % 5);
     let message = |n: u32| MessageName { from: node(n), to: node(n + 1), n: 40 + u64::from(n) };
     let act = |n: u32| match n % 8 {
@@ -141,44 +163,46 @@ fn hundred() -> Vec<Step> {
 
 #[test]
 fn a_hundred_interventions_fit_into_two_thousand_letters() {
-    let link = link(tour(), hundred());
-    assert_eq!(back(&link), Ok(link.clone()));
+    let link = link(tour(), hundred_interventions());
+    assert_eq!(round_trip(&link), Ok(link.clone()));
     let letters = link.encode().len();
     assert!(letters < 2_000, "{letters}");
 }
 
 #[test]
-fn what_is_wrong_is_said() {
-    let text = link(tour(), hundred()).encode();
-    let told = |text: &str| ShareLink::decode(text).unwrap_err().to_string();
-    assert_eq!(told(" "), "this link is empty; `raftbox run --share` prints one");
-    assert_eq!(told("https://example.org/#"), "this link is empty; `raftbox run --share` prints one");
-    assert_eq!(told("abc=def"), "this is not a link: character 4 is '=', which no link contains; copy it again");
+fn each_invalid_link_has_its_own_message() {
+    let text = link(tour(), hundred_interventions()).encode();
+    let error_of = |text: &str| ShareLink::decode(text).unwrap_err().to_string();
+    assert_eq!(error_of(" "), "this link is empty; `raftbox run --share` prints one");
+    assert_eq!(error_of("https://example.org/#"), "this link is empty; `raftbox run --share` prints one");
+    assert_eq!(error_of("abc=def"), "this is not a link: character 4 is '=', which no link contains; copy it again");
+
     let damaged = "this link is damaged or incomplete; copy all of it again";
     for cut in 1..text.len() {
-        assert_eq!(told(&text[..cut]), damaged, "{cut}");
+        assert_eq!(error_of(&text[..cut]), damaged, "{cut}");
     }
-    let other = |change: fn(&mut Vec<u8>)| {
-        let mut bytes = URL_SAFE_NO_PAD.decode(&text).unwrap();
-        bytes.truncate(bytes.len() - 4);
+
+    let edited = |change: fn(&mut Vec<u8>)| {
+        let mut bytes = body_of(&text);
         change(&mut bytes);
-        let check = xxh3_64(&bytes).to_le_bytes();
-        URL_SAFE_NO_PAD.encode([&bytes[..], &check[..4]].concat())
+        with_checksum(&bytes)
     };
-    let newer = other(|bytes| bytes[0] = 9);
-    assert_eq!(told(&newer), "this link has format 9, and this raftbox reads formats 1 to 6; use a newer raftbox");
+    let newer = edited(|bytes| bytes[0] = 9);
+    assert_eq!(error_of(&newer), "this link has format 9, and this raftbox reads formats 1 to 6; use a newer raftbox");
     let unknown = "open the link with the raftbox that made it";
-    assert!(told(&other(|bytes| bytes.push(0))).ends_with(unknown));
-    let strange = ShareLink {
-        plan: Plan { scenario: Scenario { nodes: 3, ..tour() }, seed: 1, interventions: hundred() },
+    assert!(error_of(&edited(|bytes| bytes.push(0))).ends_with(unknown));
+
+    let too_few_nodes = ShareLink {
+        plan: Plan { scenario: Scenario { nodes: 3, ..tour() }, seed: 1, interventions: hundred_interventions() },
         ..link(tour(), vec![])
     };
     assert_eq!(
-        told(&strange.encode()),
+        error_of(&too_few_nodes.encode()),
         "this link is not valid at interventions.2: step 3: there is no S4; the last is S3"
     );
+
     let long = "A".repeat(LETTERS_MAX + 1);
-    assert_eq!(told(&long), "this link has 262145 characters; the maximum is 262144");
+    assert_eq!(error_of(&long), "this link has 262145 characters; the maximum is 262144");
 }
 
 fn target() -> impl Strategy<Value = Target> {
@@ -224,7 +248,7 @@ fn ask() -> impl Strategy<Value = Ask> {
     ("x[a-zé]{0,9}", what, answer).prop_map(|(key, what, answer)| Ask { answer, ..Ask::new(&key, what) })
 }
 
-fn moment() -> impl Strategy<Value = CrashPoint> {
+fn crash_point() -> impl Strategy<Value = CrashPoint> {
     let named = ["send", "send to S2", "reply", "reply to C1", "write", "truncate", "sync", "alarm"];
     let named = proptest::sample::select(named.to_vec()).prop_map(|text| text.parse().unwrap());
     prop_oneof![any::<u32>().prop_map(CrashPoint::Nth), named]
@@ -235,7 +259,7 @@ fn act() -> impl Strategy<Value = Act> {
     let jump = (0..=Span::MAX.0.cast_signed()).prop_flat_map(|jump| prop_oneof![Just(jump), Just(-jump)]);
     let later = prop_oneof![span().prop_map(Later::By), span().prop_map(Later::Until)];
     prop_oneof![
-        (target(), proptest::option::of(moment())).prop_map(|(node, moment)| Act::Crash(node, moment)),
+        (target(), proptest::option::of(crash_point())).prop_map(|(node, crash_point)| Act::Crash(node, crash_point)),
         (target(), proptest::option::of(survive)).prop_map(|(node, survive)| Act::Restart(node, survive)),
         (names(), names()).prop_map(|(from, to)| Act::Cut(from, to)),
         Just(Act::Heal(Vec::new(), Vec::new())),
@@ -269,7 +293,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_link_is_read_as_it_was_made(
+    fn any_valid_link_survives_a_round_trip(
         interventions in proptest::collection::vec(step(), 0..20),
         script in proptest::collection::vec(step(), 0..4),
         seed in any::<u64>(),
@@ -280,12 +304,12 @@ proptest! {
         if !built_in {
             scenario.step = script;
         }
-        let fits = scenario.check().is_ok() && scenario.check_steps("interventions", &interventions).is_ok();
+        let is_valid = scenario.check().is_ok() && scenario.check_steps("interventions", &interventions).is_ok();
         let plan = Plan { scenario, seed, interventions };
         let link = ShareLink { cursor: cursor.map(u64::from), ..ShareLink::new(plan, "00000001") };
-        match back(&link) {
+        match round_trip(&link) {
             Ok(read) => prop_assert_eq!(read, link),
-            Err(broken) => prop_assert!(!fits, "{}", broken),
+            Err(broken) => prop_assert!(!is_valid, "{}", broken),
         }
     }
 
@@ -296,23 +320,20 @@ proptest! {
     }
 
     #[test]
-    fn garbage_makes_a_message(bytes in proptest::collection::vec(any::<u8>(), 0..200), text in any::<String>()) {
+    fn garbage_causes_no_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200), text in any::<String>()) {
         let _ = ShareLink::decode(&text).map_err(|broken| broken.to_string());
         let body = [&[FORMAT][..], &bytes].concat();
-        let check = xxh3_64(&body).to_le_bytes();
-        let whole = URL_SAFE_NO_PAD.encode([&body[..], &check[..4]].concat());
+        let whole = with_checksum(&body);
         let _ = ShareLink::decode(&whole).map_err(|broken| broken.to_string());
     }
 
     #[test]
-    fn a_link_with_one_other_byte_is_damaged_or_makes_a_message(place in any::<prop::sample::Index>(), to in any::<u8>()) {
-        let text = link(tour(), hundred()).encode();
-        let mut bytes = URL_SAFE_NO_PAD.decode(&text).unwrap();
-        bytes.truncate(bytes.len() - 4);
-        let place = place.index(bytes.len());
-        bytes[place] = to;
-        let check = xxh3_64(&bytes).to_le_bytes();
-        let altered = URL_SAFE_NO_PAD.encode([&bytes[..], &check[..4]].concat());
+    fn a_changed_byte_causes_no_panic(index in any::<prop::sample::Index>(), to in any::<u8>()) {
+        let text = link(tour(), hundred_interventions()).encode();
+        let mut bytes = body_of(&text);
+        let index = index.index(bytes.len());
+        bytes[index] = to;
+        let altered = with_checksum(&bytes);
         let _ = ShareLink::decode(&altered).map_err(|broken| broken.to_string());
     }
 }
