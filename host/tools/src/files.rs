@@ -1,4 +1,8 @@
-//! Reads and writes files. Each error has its own message, and raftbox overwrites only files that it wrote itself.
+//! Reads and writes the files that the user names on the command line: scenarios, run files and histories.
+//!
+//! Each error names its file, and says what to do. raftbox overwrites only files that it wrote itself. It knows those
+//! by their *mark*, the fixed bytes with which each kind of file starts. The `check_` functions test that before a run,
+//! so that no long search ends with a file that it cannot save.
 
 pub use crate::compat::formats::CLUSTER_MARK;
 
@@ -27,34 +31,35 @@ const SCENARIO_BYTES_MAX: u64 = 16 << 20;
 
 /// Reads a scenario file. It refuses a file that is too large before it reads it.
 pub fn read_scenario(file: &Path) -> Result<String, Error> {
-    match fs::metadata(file) {
-        Ok(about) if about.len() > SCENARIO_BYTES_MAX => Err(wrong(format!(
-            "{}: this file has {} MiB; a scenario file has at most {} MiB",
-            file.display(),
-            about.len() >> 20,
-            SCENARIO_BYTES_MAX >> 20
-        ))),
-        _ => {
-            let bytes = read(file, "scenario file")?;
-            if [MARK, CLUSTER_MARK].iter().any(|mark| bytes.starts_with(mark.as_bytes())) {
-                let what = "this is a run file, not a scenario; `raftbox replay` opens it";
-                return Err(wrong(format!("{}: {what}", file.display())));
-            }
-            if bytes.starts_with(b"\0asm") {
-                let what = "this is a module, not a scenario; pass a Raft node with --guest, or run a program with `raftbox test`";
-                return Err(wrong(format!("{}: {what}", file.display())));
-            }
-            let text = text(file, bytes, "scenario file")?;
-            if is_yaml(file) && text.parse::<toml::Table>().is_err() {
-                let what =
-                    "this is YAML, and a cluster file is TOML; `raftbox init` writes cluster.toml from a compose file";
-                return Err(wrong(format!("{}: {what}", file.display())));
-            }
-            match without_keys(&text) {
-                Some(what) => Err(wrong(format!("{}: {what}", file.display()))),
-                None => Ok(text),
-            }
-        }
+    let refusal = |reason: &str| Err(wrong(format!("{}: {reason}", file.display())));
+    if let Ok(metadata) = fs::metadata(file)
+        && metadata.len() > SCENARIO_BYTES_MAX
+    {
+        let mebibytes = metadata.len() >> 20;
+        let limit = SCENARIO_BYTES_MAX >> 20;
+        return refusal(&format!("this file has {mebibytes} MiB; a scenario file has at most {limit} MiB"));
+    }
+
+    // The other kinds of files that users pass by mistake get their own advice.
+    let bytes = read(file, "scenario file")?;
+    if [MARK, CLUSTER_MARK].iter().any(|mark| bytes.starts_with(mark.as_bytes())) {
+        return refusal("this is a run file, not a scenario; `raftbox replay` opens it");
+    }
+    if bytes.starts_with(b"\0asm") {
+        return refusal(
+            "this is a module, not a scenario; pass a Raft node with --guest, or run a program with `raftbox test`",
+        );
+    }
+    let text = text(file, bytes, "scenario file")?;
+    if is_yaml(file) && text.parse::<toml::Table>().is_err() {
+        return refusal(
+            "this is YAML, and a cluster file is TOML; `raftbox init` writes cluster.toml from a compose file",
+        );
+    }
+
+    match without_keys(&text) {
+        Some(reason) => refusal(reason),
+        None => Ok(text),
     }
 }
 
@@ -64,14 +69,14 @@ pub fn is_yaml(file: &Path) -> bool {
     file.extension().is_some_and(|extension| extension == "yml" || extension == "yaml")
 }
 
-/// Returns an error text if a file is empty or has only comments. It would parse as a scenario with all defaults, which is
-/// almost certainly a mistake.
+/// Returns an error text if a file is empty or has only comments. It would parse as a scenario with all defaults, which
+/// is almost certainly a mistake.
 fn without_keys(text: &str) -> Option<&'static str> {
     let lines = text.lines().map(|line| line.trim_matches(|c: char| c.is_whitespace() || c == '\0'));
-    let mut filled = lines.filter(|line| !line.is_empty()).peekable();
-    if filled.peek().is_none() {
+    let mut filled_lines = lines.filter(|line| !line.is_empty()).peekable();
+    if filled_lines.peek().is_none() {
         Some("this file is empty; expected a scenario file; `raftbox scenarios tour` prints an example")
-    } else if filled.all(|line| line.starts_with('#')) {
+    } else if filled_lines.all(|line| line.starts_with('#')) {
         Some("this file has only comments; expected a scenario file; `raftbox scenarios tour` prints an example")
     } else {
         None
@@ -88,36 +93,41 @@ pub fn text(file: &Path, bytes: Vec<u8>, what: &str) -> Result<String, Error> {
     decode(bytes).map_err(|why| wrong(format!("{}: this is not text ({why}); expected a {what}", file.display())))
 }
 
-/// A function that combines two bytes into a unit of UTF-16.
-type Unit = fn([u8; 2]) -> u16;
+/// The number of letters at the start of a text that show its encoding.
+const SNIFFED_LETTERS: usize = 32;
 
 fn decode(bytes: Vec<u8>) -> Result<String, String> {
-    let zeros = |from: usize| bytes.len() > 3 && bytes.iter().skip(from).step_by(2).take(32).all(|byte| *byte == 0);
     // In UTF-16 without a byte order mark, every other byte of the first letters is zero.
-    let utf16: Option<(Unit, usize)> = match &bytes[..] {
-        [0xff, 0xfe, ..] => Some((u16::from_le_bytes, 2)),
-        [0xfe, 0xff, ..] => Some((u16::from_be_bytes, 2)),
-        _ if zeros(1) => Some((u16::from_le_bytes, 0)),
-        _ if zeros(0) => Some((u16::from_be_bytes, 0)),
-        _ => None,
+    let has_zeros_from = |offset: usize| {
+        bytes.len() > 3 && bytes.iter().skip(offset).step_by(2).take(SNIFFED_LETTERS).all(|byte| *byte == 0)
     };
-    let Some((unit, mark)) = utf16 else {
-        let text = String::from_utf8(bytes).map_err(|error| {
-            let at = error.utf8_error().valid_up_to();
-            format!("byte {at} is not UTF-8; if an editor shows the text correctly, save it as UTF-8")
-        })?;
-        return Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text));
-    };
-    let (units, rest) = bytes[mark..].as_chunks::<2>();
-    let letters = char::decode_utf16(units.iter().map(|bytes| unit(*bytes)));
-    let text: Result<String, _> = letters.collect();
+    match &bytes[..] {
+        [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes),
+        _ if has_zeros_from(1) => decode_utf16(&bytes, u16::from_le_bytes),
+        _ if has_zeros_from(0) => decode_utf16(&bytes, u16::from_be_bytes),
+        _ => decode_utf8(bytes),
+    }
+}
+
+fn decode_utf8(bytes: Vec<u8>) -> Result<String, String> {
+    let text = String::from_utf8(bytes).map_err(|error| {
+        let offset = error.utf8_error().valid_up_to();
+        format!("byte {offset} is not UTF-8; if an editor shows the text correctly, save it as UTF-8")
+    })?;
+    Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
+}
+
+fn decode_utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Result<String, String> {
+    let (pairs, odd_byte) = bytes.as_chunks::<2>();
+    let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(to_unit)).collect();
     match text {
-        Ok(text) if rest.is_empty() => Ok(text),
+        Ok(text) if odd_byte.is_empty() => Ok(text),
         _ => Err("it starts as UTF-16, but is not valid UTF-16; save it as UTF-8".into()),
     }
 }
 
-/// The start of every pack.
+/// The start of every pack, a file that holds a built cluster or built tests.
 pub const PACK_MARK: &str = "{\"raftbox_pack\":";
 
 /// Whether a file starts with a mark.
@@ -172,7 +182,7 @@ const HEAD_BYTES: u64 = 256;
 
 /// Whether a file is a device or a pipe, such as `/dev/stdout`. raftbox writes to it directly, and never reads it.
 pub fn is_device(file: &Path) -> bool {
-    fs::metadata(file).is_ok_and(|about| !about.is_file() && !about.is_dir())
+    fs::metadata(file).is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
 
 /// Returns the start of a file, as far as it can be read.
@@ -212,16 +222,17 @@ pub fn write_run(file: &Path, run: &RunFile) -> Result<u64, Error> {
 
 /// Writes a temporary file and renames it, so other programs never read an incomplete file.
 pub fn write_new(flag: &str, file: &Path, bytes: &[u8]) -> Result<u64, Error> {
-    // The process ID is not unique among machines that share a folder, so the temporary name also has a hash of the content.
-    let own = xxhash_rust::xxh3::xxh3_64(bytes);
-    let aside = file.with_file_name(format!(".raftbox.{}.{own:x}.tmp", std::process::id()));
+    // The process ID is not unique among machines that share a folder, so the temporary name also has a hash of the
+    // content.
+    let content_hash = xxhash_rust::xxh3::xxh3_64(bytes);
+    let temporary = file.with_file_name(format!(".raftbox.{}.{content_hash:x}.tmp", std::process::id()));
     let written = if is_device(file) {
         fs::write(file, bytes)
     } else {
-        fs::write(&aside, bytes).and_then(|()| fs::rename(&aside, file))
+        fs::write(&temporary, bytes).and_then(|()| fs::rename(&temporary, file))
     };
     written.map_err(|error| {
-        drop(fs::remove_file(&aside));
+        drop(fs::remove_file(&temporary));
         unwritten(flag, file, &error)
     })?;
     Ok(bytes.len() as u64)
