@@ -1,8 +1,16 @@
-//! Branches: variants of one run with different interventions.
+//! Branches: variants of one run with different *interventions*, the steps that a user adds in the page, such as a
+//! crash.
 //!
 //! A [`Tree`] contains all branches of a run. The first branch is the original run, and never changes. An intervention
 //! at an event of a branch creates a new branch. It equals its parent up to this event. If nobody has seen later events
 //! of the branch, the intervention extends the branch instead. So no event that somebody has seen ever changes.
+//!
+//! ```text
+//! the user                                 branch   parent       interventions
+//! crashes S1 at event 100                  1        0, at 100    crash
+//! watches up to event 300, restarts S1     1        0, at 100    crash, restart
+//! goes back to event 200, pauses S2        2        1, at 200    crash, pause
+//! ```
 //!
 //! A branch is data: a name, the event at which it left its parent, and its interventions. [`Tree::plan`] returns its
 //! plan, which runs like any other plan.
@@ -133,7 +141,7 @@ impl Tree {
     /// # Errors
     /// If the branch does not exist, or the act names a node, client or key that does not exist.
     pub fn act(&mut self, id: BranchId, events: u64, at: Micros, act: Act) -> Result<BranchId, Wrong> {
-        self.take(id, events, at, Step { when: When::After(events), act })
+        self.add_intervention(id, events, at, Step { when: When::After(events), act })
     }
 
     /// Does the same as [`Tree::act`], but at a time that can be between two events.
@@ -141,26 +149,29 @@ impl Tree {
     /// # Errors
     /// If the branch does not exist, or the act names a node, client or key that does not exist.
     pub fn act_at(&mut self, id: BranchId, events: u64, at: Micros, act: Act) -> Result<BranchId, Wrong> {
-        self.take(id, events, at, Step { when: When::At(Span(at)), act })
+        self.add_intervention(id, events, at, Step { when: When::At(Span(at)), act })
     }
 
-    fn take(&mut self, id: BranchId, events: u64, at: Micros, step: Step) -> Result<BranchId, Wrong> {
+    fn add_intervention(&mut self, id: BranchId, events: u64, at: Micros, step: Step) -> Result<BranchId, Wrong> {
         let branch = self.branch(id)?.clone();
         step.load().check(&self.scenario.load()).map_err(Wrong::Act)?;
-        let before = |step: &Step| match step.when {
+
+        let is_earlier = |step: &Step| match step.when {
             When::After(when) => when <= events,
             When::At(when) => when.0 <= at,
             // Only steps of a scenario wait for other steps.
             When::Then(_) | When::Once(_) => true,
         };
-        if id > 0 && branch.seen <= events && branch.interventions.iter().all(before) {
+        let can_extend = id > 0 && branch.seen <= events && branch.interventions.iter().all(is_earlier);
+        if can_extend {
             let branch = &mut self.branches[id as usize];
             branch.interventions.push(step);
             branch.seen = events;
             return Ok(id);
         }
-        let name = self.unused(&format!("{} at {}", step.sentence(), seconds(at)));
-        let mut interventions: Vec<Step> = branch.interventions.into_iter().filter(before).collect();
+
+        let name = self.unused_name(&format!("{} at {}", step.sentence(), seconds(at)));
+        let mut interventions: Vec<Step> = branch.interventions.into_iter().filter(is_earlier).collect();
         interventions.push(step);
         let parent = Some(Fork { branch: id, event: events });
         self.branches.push(Branch { name, parent, interventions, seen: events });
@@ -173,12 +184,13 @@ impl Tree {
     /// If there is no such branch, or it is the original run.
     pub fn remove(&mut self, id: BranchId) -> Result<(), Wrong> {
         let first = || Wrong::Act("the original run cannot be deleted".into());
-        let gone = self.branch(id)?.parent.ok_or_else(first)?;
+        let removed_fork = self.branch(id)?.parent.ok_or_else(first)?;
         self.branches.remove(id as usize);
+
         for branch in &mut self.branches {
             if let Some(fork) = &mut branch.parent {
                 if fork.branch == id {
-                    *fork = Fork { branch: gone.branch, event: fork.event.min(gone.event) };
+                    *fork = Fork { branch: removed_fork.branch, event: fork.event.min(removed_fork.event) };
                 } else if fork.branch > id {
                     fork.branch -= 1;
                 }
@@ -195,7 +207,7 @@ impl Tree {
         self.branch(id)?;
         let name = name.trim();
         let others = self.iter().filter(|(other, _)| *other != id);
-        let why = flaw(name, others.map(|(_, branch)| branch.name.as_str()));
+        let why = why_name_is_invalid(name, others.map(|(_, branch)| branch.name.as_str()));
         match why {
             Some(why) => Err(Wrong::Name { name: name.into(), why }),
             None => {
@@ -206,7 +218,8 @@ impl Tree {
     }
 
     /// Returns a similar name that no branch has.
-    fn unused(&self, name: &str) -> String {
+    fn unused_name(&self, name: &str) -> String {
+        // The shortened name leaves room for a number.
         let name: String = name.chars().filter(|c| !c.is_control()).take(NAME_MAX - 10).collect();
         let is_taken = |name: &String| self.branches.iter().any(|branch| branch.name == *name);
         let others = (2..).map(|n: u64| format!("{name} ({n})"));
@@ -215,7 +228,7 @@ impl Tree {
 }
 
 /// Returns the reason why a name is not valid, if there is one. `others` are the names of the other branches.
-fn flaw<'a>(name: &str, mut others: impl Iterator<Item = &'a str>) -> Option<&'static str> {
+fn why_name_is_invalid<'a>(name: &str, mut others: impl Iterator<Item = &'a str>) -> Option<&'static str> {
     if name.is_empty() {
         Some("it is empty")
     } else if name.chars().count() > NAME_MAX {
@@ -242,14 +255,16 @@ impl TryFrom<Raw> for Tree {
                 Some(fork) if comes_later(fork) => return Err(wrong("has a parent with a higher number")),
                 _ => {}
             }
+
             let others = branches[..number].iter().map(|branch| branch.name.as_str());
-            if let Some(why) = flaw(&branch.name, others) {
+            if let Some(why) = why_name_is_invalid(&branch.name, others) {
                 return Err(Wrong::Name { name: branch.name.clone(), why }.to_string());
             }
             checked
                 .check_steps("interventions", &load_steps(&branch.interventions))
                 .map_err(|wrong| format!("branch {number}: {}", wrong.what))?;
         }
+
         if branches.is_empty() {
             return Err("there is no branch".into());
         }
