@@ -7,7 +7,8 @@
 //! 3. The events in their binary form: all events, only the causes, or none.
 //! 4. The guests, compressed.
 //!
-//! The plan is enough to run the run again. The causes replay it even with another scheduler. With all events, raftbox
+//! The *plan*, a scenario with a seed, is enough to repeat the run. The *causes*, the events that are inputs of nodes,
+//! replay it even with another scheduler. With all events, raftbox
 //! compares two runs without running them.
 //!
 //! `compat/formats.rs` describes the files of earlier releases.
@@ -234,7 +235,9 @@ impl RunFile {
         bytes.extend_from_slice(&self.identity);
         bytes.push(b'\n');
         bytes.extend_from_slice(&self.body);
-        self.guests.iter().for_each(|guest| guests::write(guest, &mut bytes));
+        for guest in &self.guests {
+            guests::write(guest, &mut bytes);
+        }
         bytes
     }
 
@@ -290,10 +293,12 @@ impl RunFile {
         if !(1..=u64::from(FORMAT)).contains(&mark.raftbox_run) {
             return Err(Broken::Version(u32::try_from(mark.raftbox_run).unwrap_or(u32::MAX)));
         }
+
         let wrong = |what: String| Broken::Plan { key: "its first line".into(), what };
         let head: Head = serde_json::from_slice(line).map_err(|error| wrong(error.to_string()))?;
         if head.header.abi != raftbox_abi::VERSION {
-            let (theirs, ours) = (head.header.abi, raftbox_abi::VERSION);
+            let theirs = head.header.abi;
+            let ours = raftbox_abi::VERSION;
             return Err(Broken::Plan {
                 key: "abi".into(),
                 what: format!(
@@ -301,6 +306,7 @@ impl RunFile {
                 ),
             });
         }
+
         let wrong_plan = |WrongKey { key, what }| Broken::Plan { key, what };
         let scenario = head.header.plan.scenario.load_checked().map_err(wrong_plan)?;
         scenario
@@ -320,7 +326,9 @@ impl RunFile {
         let head = &self.head;
         let mut hasher = Xxh3::new();
         hasher.update(&self.identity);
-        let (mut found, mut hashed) = (0_u64, 0);
+
+        let mut found = 0_u64;
+        let mut hashed_len = 0;
         let mut decoder = Decoder::new(&self.body, 0);
         while let Some(event) = decoder.next() {
             let (_, event) = event?;
@@ -328,22 +336,24 @@ impl RunFile {
             if head.body == Body::Causes && !matches!(event, Event::Cause(_)) {
                 return Err(Broken::Effect(found - 1));
             }
+
             let checkpoint = usize::try_from(found / CHECKPOINT_EVENTS).unwrap_or(usize::MAX);
             if head.body == Body::Events && found.is_multiple_of(CHECKPOINT_EVENTS) {
-                hasher.update(&self.body[hashed..decoder.place()]);
-                hashed = decoder.place();
+                hasher.update(&self.body[hashed_len..decoder.place()]);
+                hashed_len = decoder.place();
                 if head.checkpoints.get(checkpoint - 1) != Some(&Digest(hasher.digest128())) {
                     return Err(Broken::Altered { from: found - CHECKPOINT_EVENTS, to: found - 1 });
                 }
             }
         }
+
         if head.body != Body::Events {
             return Ok(());
         }
         if found != head.events {
             return Err(Broken::Count { told: head.events, found });
         }
-        hasher.update(&self.body[hashed..]);
+        hasher.update(&self.body[hashed_len..]);
         if head.digest != Some(Digest(hasher.digest128())) {
             let from = found / CHECKPOINT_EVENTS * CHECKPOINT_EVENTS;
             return Err(Broken::Altered { from, to: found.saturating_sub(1) });

@@ -1,4 +1,7 @@
-//! The guests at the end of a run file. Each guest is a line of JSON, followed by the compressed module.
+//! Reads and writes the *guests* at the end of a run file: the WebAssembly modules that its nodes have run. With them,
+//! another raftbox can repeat the run.
+//!
+//! Each guest is a line of JSON, followed by the compressed module.
 
 use super::{Broken, PackedGuest};
 use raftbox_event::trace::Digest;
