@@ -1,7 +1,8 @@
 //! The experiments of the page: a scenario as text, a few controls that change it, and its measured runs.
 //!
 //! The text is the only state. A control reads its value from the scenario, and writes it to the text. So a user can
-//! save that text at any time, and the command gives the same numbers for it, except in a lengthened run.
+//! save that text at any time, and the command gives the same numbers for it, unless the page has
+//! lengthened a run that ended during an outage.
 //!
 //! | file | contents |
 //! |---|---|

@@ -1,4 +1,7 @@
-//! The prepared experiments. `host/tools/experiments/catalog.toml` has their texts, and the scenarios lie beside it.
+//! The prepared experiments of the page. Each compares a few variants of one scenario, and plots one quantity of their
+//! runs.
+//!
+//! `host/tools/experiments/catalog.toml` has their texts, and the scenarios lie beside it.
 
 use super::{Control, FILE, read};
 use raftbox_scenario::Scenario;

@@ -1,4 +1,12 @@
-//! The settings that have a control in the page. Each has one or two fields, which hold plain numbers in its unit.
+//! The controls in the form of the page's experiments, such as "Election timeout: 150 to 300 ms".
+//!
+//! The only state of an experiment is the text of its scenario. [`Control::read`] fills the one or two fields of a
+//! control from that scenario, and [`Control::write`] turns the fields back into its keys:
+//!
+//! ```text
+//! Timeout   ["150", "300"]   node.election_min = "150ms", node.election_max = "300ms"
+//! PreVote   ["false"]        node.pre_vote = false
+//! ```
 
 use crate::measure::decimal;
 use raftbox_event::units::{Ratio, Span, Spans};
@@ -148,6 +156,7 @@ impl Control {
             let count = field(0).parse().ok().filter(|count| (1..=max).contains(count));
             count.ok_or_else(|| format!("{label} needs a whole number from 1 to {max}, not {:?}.", field(0)))
         };
+
         let time = |index: usize, unit: u64| number(index, unit).map(|micros| Value::from(Span(micros).to_string()));
         let range = || {
             if number(0, MILLISECOND)? > number(1, MILLISECOND)? {

@@ -1,7 +1,8 @@
 //! Runs one seed of an experiment, for as long as its settings need.
 //!
-//! The `for` of a scenario suits its usual settings. With longer timeouts, or just by chance, it can end during an
-//! outage that the cluster would survive. Such a run is *lengthened*: it gets a longer `for`, which ends soon after that outage.
+//! A scenario's key `for`, its duration, suits its usual settings. With longer timeouts, or just by chance, it can end
+//! during an outage that the cluster would survive. Such a run is *lengthened*: it gets a longer `for`, which ends soon
+//! after that outage.
 //!
 //! ```text
 //! for = 3 s     the leader crashes at 1.5 s, and there is none at 3 s
@@ -71,7 +72,8 @@ pub fn run<E: Engine<Turn>>(engine: &Rc<E>, header: &Header) -> Result<Run, Abor
     Ok(result)
 }
 
-/// Returns the time after which a cluster counts as down for good. It allows for 20 elections, and 4 attempts of a client.
+/// Returns the time after which a cluster counts as down for good. It allows for 20 elections, and 4 attempts of a
+/// client.
 fn extra_time(scenario: &Scenario) -> Micros {
     let round_trip = 2 * (scenario.network.latency.high.0 + scenario.disk.sync.high.0);
     let election = scenario.timeouts().election_max.0.min(EXTRA_TIME_MAX) + round_trip;
