@@ -1,4 +1,7 @@
-//! Outcomes and causes in the form of earlier releases, whose failures are text.
+//! The results of a search as earlier releases exported them, so that users' code keeps compiling.
+//!
+//! Those releases describe a failure as a [`Broken`], which has only its property, its event and a text. The current
+//! code uses [`Failure`], which also has the facts. `store` converts to the old form, and `load` back.
 
 use crate::conformance::{self, Case};
 use crate::hunt;
@@ -123,7 +126,7 @@ pub enum Verdict {
 }
 
 impl Case {
-    /// Runs the case with a guest of this hash. Returns `None` if `ends` became true.
+    /// Runs the case with a guest of this hash. Returns `None` if `interrupted` became true.
     ///
     /// # Errors
     /// If the engine failed.
@@ -131,9 +134,9 @@ impl Case {
         &self,
         engine: &Rc<E>,
         guest: &str,
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<Option<Verdict>, Abort> {
-        Ok(self.judge(engine, guest, None, ends)?.map(|verdict| match verdict {
+        Ok(self.judge(engine, guest, None, interrupted)?.map(|verdict| match verdict {
             conformance::Verdict::Passed => Verdict::Passed,
             conformance::Verdict::Violated(failures) => Verdict::Violated(store(&failures)),
             conformance::Verdict::NotApplicable(why) => Verdict::NotApplicable(why),

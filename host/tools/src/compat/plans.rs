@@ -1,4 +1,7 @@
-//! The released functions that take [stored](raftbox_scenario::compat::stored) scenarios and plans.
+//! Functions on scenarios and plans as earlier releases exported them, so that users' code keeps compiling.
+//!
+//! They take [stored](raftbox_scenario::compat::stored) scenarios and plans, whose types never change. Each one loads
+//! its arguments into the current types, and calls the current function.
 
 use super::failures::Outcome;
 use crate::hunt::ledger::{self, Before};

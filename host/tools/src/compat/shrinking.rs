@@ -1,4 +1,7 @@
-//! The released functions of the shrinker, which take and return [stored](raftbox_scenario::compat::stored) plans.
+//! The functions of the shrinker as earlier releases exported them. The shrinker reduces a failing plan to few steps.
+//!
+//! These take and return [stored](raftbox_scenario::compat::stored) plans, whose types never change. Each one loads its
+//! arguments, calls the function of the same name in `open`, the current shrinker, and stores the result.
 
 use crate::shrink::{self as open, ShrinkError};
 use raftbox_scenario::compat::stored::{Header, Plan};
@@ -48,7 +51,7 @@ impl Shrunk {
 }
 
 /// Shrinks the plan of a header, and keeps the violation of `property`. Without a property, it keeps the first
-/// violation. It calls `told` after each run, with the number of runs and the number of steps in the plan.
+/// violation. It calls `progress` after each run, with the number of runs and the number of steps in the plan.
 ///
 /// # Errors
 /// If the plan violates no property, or an engine failed.
@@ -57,13 +60,14 @@ pub fn shrink<E: Engine<Turn>>(
     reference: Option<Rc<E>>,
     header: &Header,
     property: Option<&str>,
-    told: &mut dyn FnMut(u64, usize),
+    progress: &mut dyn FnMut(u64, usize),
 ) -> Result<Shrunk, ShrinkError> {
-    Ok(shrink_until(engine, reference, header, property, told, &AtomicBool::new(false))?.expect("nobody ends it"))
+    Ok(shrink_until(engine, reference, header, property, progress, &AtomicBool::new(false))?
+        .expect("nobody interrupts it"))
 }
 
-/// Does the same as [`shrink()`], but returns the best result so far as soon as `ends` is true. Returns `None` if there is
-/// none yet.
+/// Does the same as [`shrink()`], but returns the best result so far as soon as `interrupted` is true. Returns `None`
+/// if there is none yet.
 ///
 /// # Errors
 /// If the plan violates no property, or an engine failed.
@@ -72,10 +76,10 @@ pub fn shrink_until<E: Engine<Turn>>(
     reference: Option<Rc<E>>,
     header: &Header,
     property: Option<&str>,
-    told: &mut dyn FnMut(u64, usize),
-    ends: &AtomicBool,
+    progress: &mut dyn FnMut(u64, usize),
+    interrupted: &AtomicBool,
 ) -> Result<Option<Shrunk>, ShrinkError> {
-    let found = open::shrink_until(engine, reference, &header.load(), property, told, ends)?;
+    let found = open::shrink_until(engine, reference, &header.load(), property, progress, interrupted)?;
     Ok(found.map(|open::Shrunk { plan, property, what, before, runs }| Shrunk {
         plan: plan.store(),
         property,
