@@ -1,8 +1,9 @@
 //! Judges attempts at the challenges. The page and the command both call this code, so their verdicts agree.
 //!
-//! A *challenge* gives a student a scenario whose nodes have a bug, and a property to violate. A *move* is one action of the
-//! student, which a plan stores as an intervention. An *attempt* is a plan whose scenario has the name of a challenge's scenario.
-//! It solves the challenge if it has the challenge's setup, and violates the property within the allowed number of moves.
+//! A *challenge* gives a student a scenario whose nodes have a bug, and a property to violate. A *move* is one action
+//! of the student, which a plan stores as an intervention. An *attempt* is a plan whose scenario has the name of a
+//! challenge's scenario. It solves the challenge if it has the challenge's setup, and violates the property within the
+//! allowed number of moves.
 //!
 //! | file | content |
 //! |---|---|
@@ -56,7 +57,8 @@ pub struct Verdict {
 
 /// The part of a challenge that a verdict needs. It has no hint and no solution.
 ///
-/// The page passes it to its module, which must not contain the challenges: a teacher can publish it without the answers.
+/// The page passes it to its module, which must not contain the challenges: a teacher can publish it without the
+/// answers.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Task {
     name: String,
@@ -108,8 +110,8 @@ impl Attempt {
             changes.insert(0, "seed".into());
         }
 
-        // At the end of `for`, raftbox heals all faults, which would be a free move. Earlier releases did that within seconds,
-        // and their solutions may depend on it.
+        // At the end of `for`, raftbox heals all faults, which would be a free move. Earlier releases did that within
+        // seconds, and their solutions may depend on it.
         let is_current =
             Scenario::built_in(&task.scenario, None).is_ok_and(|own| own.duration == plan.scenario.duration);
         let deadline = if is_current { plan.scenario.duration.0 } else { Micros::MAX };

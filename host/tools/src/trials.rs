@@ -1,4 +1,9 @@
-//! Runs *trials*, such as the candidate plans of the shrinker, on several threads. Results arrive in order, whatever the threads do.
+//! Runs *trials*, such as the candidate plans of the shrinker, on several threads.
+//!
+//! A caller starts the threads with [`on_threads`], and then passes one list of trials after the other to
+//! [`Trials::run`]. The results arrive in the order of the list, so no search depends on the number of threads. A
+//! caller can stop at any result. The later trials are then *dropped*: those that wait never start, and the others can
+//! end early.
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -27,7 +32,8 @@ pub enum Trials<'a, T, R> {
 }
 
 impl<T, R> Trials<'_, T, R> {
-    /// Passes the result of each trial to `take`, until that breaks. Other threads have then run some later trials in vain.
+    /// Passes the result of each trial to `take`, until that breaks. Other threads have then run some later trials in
+    /// vain.
     ///
     /// # Panics
     /// If a trial panics.
@@ -40,15 +46,19 @@ impl<T, R> Trials<'_, T, R> {
             Self::Here(run) => return trials.try_for_each(|trial| take(run(trial, &|| false))).break_value(),
             Self::Threads(threads, jobs) => (*threads, jobs),
         };
-        let (is_dropped, mut waiting) = (Arc::new(AtomicBool::new(false)), VecDeque::<Receiver<R>>::new());
+
+        let is_dropped = Arc::new(AtomicBool::new(false));
+        let mut pending_results = VecDeque::<Receiver<R>>::new();
         loop {
             // Two trials for each thread are queued, so that a thread that finishes early finds more work.
-            for trial in trials.by_ref().take(2 * threads - waiting.len()) {
+            for trial in trials.by_ref().take(2 * threads - pending_results.len()) {
                 let (result, receiver) = channel();
                 drop(jobs.send(Job { trial, is_dropped: Arc::clone(&is_dropped), result }));
-                waiting.push_back(receiver);
+                pending_results.push_back(receiver);
             }
-            if let ControlFlow::Break(value) = take(waiting.pop_front()?.recv().expect("a trial has panicked")) {
+
+            let oldest_result = pending_results.pop_front()?.recv().expect("a trial has panicked");
+            if let ControlFlow::Break(value) = take(oldest_result) {
                 is_dropped.store(true, Ordering::Relaxed);
                 return Some(value);
             }
@@ -56,32 +66,34 @@ impl<T, R> Trials<'_, T, R> {
     }
 }
 
-/// Calls `then` with this number of threads. Each of them calls `start` once.
+/// Starts this number of threads, and calls `work` with them. Each thread calls `start` once, to create its runner.
 pub fn on_threads<'a, T: Send, R: Send, O>(
     threads: usize,
     start: &(dyn Fn() -> Runner<'a, T, R> + Sync),
-    then: impl FnOnce(&mut Trials<'a, T, R>) -> O,
+    work: impl FnOnce(&mut Trials<'a, T, R>) -> O,
 ) -> O {
     if threads <= 1 {
-        return then(&mut Trials::Here(start()));
+        return work(&mut Trials::Here(start()));
     }
+
     let (jobs, receiver) = channel::<Job<T, R>>();
     let receiver = Mutex::new(receiver);
-    let next = || receiver.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
+    let next_job = || receiver.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
     std::thread::scope(|scope| {
         for _ in 0..threads {
             scope.spawn(|| {
                 let mut run = start();
-                while let Some(Job { trial, is_dropped, result }) = next() {
+                while let Some(Job { trial, is_dropped, result }) = next_job() {
                     if !is_dropped.load(Ordering::Relaxed) {
                         drop(result.send(run(trial, &|| is_dropped.load(Ordering::Relaxed))));
                     }
                 }
             });
         }
+
         // The threads end when this is dropped.
         let mut trials = Trials::Threads(threads, jobs);
-        then(&mut trials)
+        work(&mut trials)
     })
 }
 

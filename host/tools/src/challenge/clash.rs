@@ -1,6 +1,7 @@
 //! The evidence of a solved challenge: two things that cannot both be true, in the words of the first page.
 //!
-//! The account of a failure explains the first wrong step. A student wants to see the harm that the challenge asked for:
+//! The account of a failure explains the first wrong step. A student wants to see the harm that the challenge asked
+//! for:
 //!
 //! | property | one side | the other side |
 //! |---|---|---|
@@ -153,7 +154,8 @@ impl<'a> Run<'a> {
 
         // The first missing entry can be a read, which nobody would miss.
         let missing = || self.committed.iter().filter(|entry| entry.index >= first_missing && entry.event <= event);
-        let confirmed_write = missing().find(|entry| self.is_write(**entry) && self.told_client(**entry).is_some());
+        let confirmed_write =
+            missing().find(|entry| self.is_write(**entry) && self.confirmed_client(**entry).is_some());
         let lost = *confirmed_write.or(missing().next())?;
         let name = self.name(lost);
 
@@ -258,7 +260,7 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the client of an entry, if the node that committed it has answered with a success.
-    fn told_client(&self, entry: Committed) -> Option<ClientId> {
+    fn confirmed_client(&self, entry: Committed) -> Option<ClientId> {
         let request = self.request(entry)?;
         let operation = self.recording.tables().operations.get(request.client, request.number)?;
         let attempts = operation.attempts.iter().filter(|attempt| attempt.to == entry.node);
@@ -277,7 +279,7 @@ impl<'a> Run<'a> {
 
     fn describe_commit(&self, entry: Committed) -> String {
         let commit = format!("S{} committed {}", entry.node, self.name(entry));
-        match self.told_client(entry) {
+        match self.confirmed_client(entry) {
             Some(client) if self.is_write(entry) => format!("{commit}, and told the client C{client} “done”."),
             _ => format!("{commit}."),
         }

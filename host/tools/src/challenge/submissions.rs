@@ -1,7 +1,7 @@
 //! Finds the links and the names in a teacher's list.
 //!
-//! Such a list comes from an editor, a spreadsheet or mails. So a link can stand anywhere in its line, and the rest of the line is
-//! its name. All of these lines give the name "Ada Lovelace":
+//! Such a list comes from an editor, a spreadsheet or mails. So a link can stand anywhere in its line, and the rest of
+//! the line is its name. All of these lines give the name "Ada Lovelace":
 //!
 //! ```text
 //! Ada Lovelace https://example.org/sandbox.html#lesson=two-truths&link=BQE…&at=3.4

@@ -1,4 +1,7 @@
-//! Lists all faults of a plan, each with the plan that lacks it.
+//! Lists all faults of a failing plan, each with a copy of the plan that lacks it.
+//!
+//! `needed` runs those copies. If one passes, the failure needs that fault. A fault is one step of the scenario, or a
+//! whole source of trouble, such as "an unreliable network".
 
 use super::Candidate;
 use raftbox_event::units::Ratio;
@@ -32,7 +35,7 @@ pub(super) fn all(plan: &Plan) -> Vec<Candidate> {
         }
     }
 
-    // Wrong clocks are drawn like random faults, but have their own row below.
+    // Wrong clocks are drawn like random faults, but are a candidate of their own below.
     let with_exact_clocks = Scenario { clock: scenario.clock.exact(), ..scenario.clone() };
     if !fault_schedule::draw(&with_exact_clocks, plan.seed).is_empty() {
         add("the random faults", &|scenario| scenario.faults = Faults::default());

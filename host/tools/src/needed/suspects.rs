@@ -1,6 +1,12 @@
-//! Chooses the *suspects* of a failure: the last faults of the server that it points to.
+//! Chooses the *suspects* of a failure, the last faults of the server that it points to, and tries them.
 //!
-//! The command tries them for the *account*, the explanation of the failure, so they must need only a few runs.
+//! The command prints an *account* of each failure: the lines that explain it. One row says which faults were needed.
+//! That must take only a few runs, so each of at most three suspects gets two:
+//!
+//! ```text
+//! without "crash S2 at 1.2 s"    the run passes
+//! with that crash 1 ms later     the run still fails: this *control* shows that not any change hides the failure
+//! ```
 
 use super::{Candidate, Relevance, Start, TriedFault, try_faults};
 use crate::shrink::{GRACE_PERIOD, WantedViolation, find_violation, materialize_run};
