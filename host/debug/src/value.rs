@@ -1,7 +1,13 @@
-//! Reads values from the memory of a paused process. It runs no code of the program.
+//! Reads values for the debugger from the memory of a paused process in Go or Rust. It runs no code of the program.
 //!
 //! A [`Place`] is a type with its storage. Its [`Shape`] is its meaning in the source: a `Vec` is a list, and no struct
-//! with a pointer. Expressions and texts work on shapes, and so on both languages.
+//! with a pointer. Expressions and texts work on shapes, and so on both languages. A [`Reader`] finds them:
+//!
+//! ```text
+//! place                            shape
+//! Arc<Mutex<Vec<u8>>> at 0x100     Wrapper, Wrapper, ..., and at last a List
+//! map[string]int at 0x200          Map, with its number of entries
+//! ```
 //!
 //! The program owns the memory, so each read is checked, and each walk has a limit.
 //!
@@ -94,6 +100,11 @@ impl Place {
         Self { of_type, location, constant_since: None }
     }
 
+    /// Returns the name of its type without the generic arguments of Rust.
+    fn bare_type_name(&self) -> &'static str {
+        self.of_type.name.split('<').next().unwrap_or_default()
+    }
+
     pub(crate) fn address(&self) -> Option<u64> {
         if let Location::Memory(address) = self.location { Some(address) } else { None }
     }
@@ -146,6 +157,7 @@ impl List {
     }
 }
 
+/// The meaning of a value in the source.
 #[derive(Clone, Debug)]
 pub(crate) enum Shape {
     Scalar(Scalar),
@@ -169,6 +181,7 @@ pub(crate) enum Shape {
     Opaque(String),
 }
 
+/// Reads the memory of one process by the types in the DWARF of its program, the `image`.
 pub(crate) struct Reader<'a> {
     pub(crate) image: &'a Image,
     memory: &'a [u8],

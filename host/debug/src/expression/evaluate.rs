@@ -1,4 +1,11 @@
-//! The meaning of expressions.
+//! Evaluates an expression of the debugger, such as `len(r.log) > 3 && r.state == Leader`, in a paused process.
+//!
+//! A [`Value`] is either still stored in the program, as a [`Place`] with an address and a type, or computed here. A
+//! place is read only as far as the expression needs it. Its [`Shape`] hides the layout, so the same code serves a
+//! slice of Go and a `Vec` of Rust. Pointers, interfaces, locks and `Some` are followed without any syntax.
+//!
+//! An expression without a value gives a [`Missing`]. `Missing::Mistake` means that it does not fit the program's
+//! types.
 
 use super::{Node, Operator};
 use crate::code::Language;
@@ -96,6 +103,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Returns the field with a name, as `owner.name` in the source would.
     fn select(&self, owner: &Place, name: &str) -> ReadResult<Place> {
         let (owner, fields) = match self.content(owner)? {
             (_, Shape::Scalar(Scalar::Nil) | Shape::Record { variant: Some("None"), .. }) => return Err(Missing::Nil),
@@ -108,7 +116,8 @@ impl Reader<'_> {
             return Ok(field.clone());
         }
 
-        // Go promotes the fields of an embedded struct. In Rust, `Some(x)` and a struct that derefs stand for their content.
+        // Go promotes the fields of an embedded struct. In Rust, `Some(x)` and a struct that derefs stand for their
+        // content.
         let is_transparent = |own: &str| {
             own == "0" && fields.len() == 1 || owner.of_type.field(own).is_some_and(|field| field.is_embedded)
         };
@@ -196,6 +205,7 @@ impl Reader<'_> {
     }
 
     fn are_equal(&self, left: &Node, right: &Node, lookup: Lookup<'_>) -> ReadResult<bool> {
+        // If either side is `nil`, or a name that is no variable, the type of the other side gives its meaning.
         for (one, other) in [(left, right), (right, left)] {
             let constant_name = match other {
                 Node::Name(name) if lookup(name).is_none() => Some(name),
@@ -223,12 +233,11 @@ impl Reader<'_> {
 
     /// As in Go, an interface that holds a nil pointer is not nil.
     fn is_nil(&self, place: &Place) -> ReadResult<bool> {
-        let is_interface = matches!(self.shape(place)?, Shape::Dynamic(_));
-        Ok(!is_interface
-            && matches!(
-                self.content(place)?.1,
-                Shape::Scalar(Scalar::Nil) | Shape::Record { variant: Some("None"), .. }
-            ))
+        if matches!(self.shape(place)?, Shape::Dynamic(_)) {
+            return Ok(false);
+        }
+        let (_, shape) = self.content(place)?;
+        Ok(matches!(shape, Shape::Scalar(Scalar::Nil) | Shape::Record { variant: Some("None"), .. }))
     }
 
     /// Whether a value is a constant or a variant of its type. A name that the type lacks is a mistake.

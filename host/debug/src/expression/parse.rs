@@ -1,8 +1,9 @@
-//! The syntax of expressions.
+//! Parses the expressions of the debugger, such as `len(r.log) > 3 && r.state == Leader`.
 //!
 //! ```text
 //! expression   operand, or two expressions with an operator:  ||   &&   == != < <= > >=   + -   * / %
-//! operand      ! operand | - operand | * operand | & operand | atom, followed by any of  .name  .0  .len()  [expression]
+//! operand      ! operand | - operand | * operand | & operand
+//!              | atom, followed by any of  .name  .0  .len()  [expression]
 //! atom         name | path::name | number | "text" | true | false | nil | len(expression) | (expression)
 //! ```
 //!

@@ -1,4 +1,16 @@
-//! The shapes of Go's strings, slices, maps, interfaces, channels and functions, and of some types of its library.
+//! Recognises Go's strings, slices, maps, interfaces, channels and functions in the memory of a paused program, and
+//! some types of its library.
+//!
+//! The debugger knows a value as a [`Place`]: its address, and its type from DWARF. This file gives it the [`Shape`]
+//! that it has in the source, so that a user sees `[1, 2]` and not the fields of a slice. The names of the fields are
+//! those of Go's runtime:
+//!
+//! ```text
+//! string      { str, len }
+//! slice       { array, len, cap }
+//! interface   { tab or _type, data }
+//! map      ─▶ { used, dirPtr, dirLen } ─▶ tables { groups } ─▶ groups { ctrl, slots }
+//! ```
 
 use super::text::without_paths;
 use super::{ENTRIES_MAX, Missing, Place, ReadResult, Reader, Scalar, Shape, has_value};
@@ -140,7 +152,12 @@ fn is_single_pointer(reader: &Reader<'_>, of_type: &Type) -> ReadResult<bool> {
         Layout::Struct(fields) => fields.iter().map(|field| field.type_id).collect(),
         _ => return Ok(false),
     };
-    inner.into_iter().try_fold(false, |is_found, id| Ok(is_found || is_single_pointer(reader, &*reader.type_of(id)?)?))
+    for type_id in inner {
+        if is_single_pointer(reader, &*reader.type_of(type_id)?)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the entries of a map. It has a directory of tables, and each table has groups of 8 slots.
@@ -156,6 +173,7 @@ pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place
 
     let mut entries = Vec::new();
     if directory.len == 0 {
+        // Only the type of a table leads to the type of a group, so this reads no memory at address 0.
         let Layout::Pointer(Some(table_type)) = directory.first.of_type.layout else { return Err(Missing::Unreadable) };
         let group_pointer_type = reader.raw_field(&reader.at(0, table_type)?, "groups.data")?.of_type;
         match reader.target(&directory_pointer.part(0, group_pointer_type)) {
@@ -171,7 +189,9 @@ pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place
         if std::mem::replace(&mut previous_table, table.address()) != table.address() {
             let group_count = reader.raw_word(&table, "groups.lengthMask")?.saturating_add(1);
             let groups = reader.list(&reader.raw_field(&table, "groups.data")?, group_count)?;
-            (0..group_count).try_for_each(|group| add_group(reader, &groups.get(group)?, &mut entries))?;
+            for group_index in 0..group_count {
+                add_group(reader, &groups.get(group_index)?, &mut entries)?;
+            }
         }
     }
     Ok(entries)

@@ -1,4 +1,13 @@
-//! The shapes of Rust's enums, slices and trait objects, and of the containers in its standard library.
+//! Recognises Rust's slices, trait objects and standard containers in the memory of a paused program.
+//!
+//! The debugger knows a value as a [`Place`]: its address, and its type from DWARF. This file gives it the [`Shape`]
+//! that it has in the source, so that a user sees `[1, 2]` and not the fields of a `Vec`:
+//!
+//! ```text
+//! Vec<u64> { buf: { inner: { ptr, cap } }, len }      a list of `len` elements at `ptr`
+//! Arc<T> { ptr } ─▶ ArcInner<T> { .., data }          two wrappers, which stand for `data`
+//! &dyn Trait { pointer, vtable }                      the value at `pointer`, of the type that owns `vtable`
+//! ```
 //!
 //! A type is recognised by its name and its fields. So a user's own `Vec` or `Mutex` stays a plain struct.
 
@@ -34,40 +43,40 @@ const WRAPPERS: [(&str, &str); 22] = [
 /// The same for the locks of tokio, whose field has a name that users' structs have too. They also have a field `s`.
 const TOKIO_LOCKS: [&str; 2] = ["Mutex", "RwLock"];
 
-/// Returns the name of a type without its generic arguments.
-pub(super) fn bare_name(place: &Place) -> &'static str {
-    place.of_type.name.split('<').next().unwrap_or_default()
-}
+/// The size of the strong and the weak count of an `Arc` or an `Rc`.
+const COUNTERS_BYTES: u64 = 8;
 
 /// Returns the shape of a place, unless its layout alone gives the right one.
 pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> ReadResult<Option<Shape>> {
-    let name = bare_name(place);
-    let has = |field: &str| place.of_type.field(field).is_some();
-    if let Some((_, field)) = WRAPPERS.iter().find(|(own, field)| *own == name && has(field)) {
+    let name = place.bare_type_name();
+    let has_field = |field: &str| place.of_type.field(field).is_some();
+    if let Some((_, field)) = WRAPPERS.iter().find(|(own, field)| *own == name && has_field(field)) {
         return Ok(Some(Shape::Wrapper(reader.raw_field(place, field)?)));
     }
 
     Ok(Some(match name {
-        _ if has("data_ptr") && has("length") => slice(reader, place)?,
-        _ if has("pointer") && has("vtable") => trait_object(reader, place)?,
-        "String" if has("vec") => Shape::Text(vector(reader, &reader.raw_field(place, "vec")?)?),
-        "Vec" if has("buf") => Shape::List(vector(reader, place)?),
-        "VecDeque" if has("head") => {
+        _ if has_field("data_ptr") && has_field("length") => slice(reader, place)?,
+        _ if has_field("pointer") && has_field("vtable") => trait_object(reader, place)?,
+        "String" if has_field("vec") => Shape::Text(vector(reader, &reader.raw_field(place, "vec")?)?),
+        "Vec" if has_field("buf") => Shape::List(vector(reader, place)?),
+        "VecDeque" if has_field("head") => {
             let ring = Some((reader.raw_word(place, "head")?, reader.raw_word(place, "buf.inner.cap")?));
             Shape::List(List { ring, ..vector(reader, place)? })
         }
-        "Bytes" if has("ptr") && has("vtable") => {
+        "Bytes" if has_field("ptr") && has_field("vtable") => {
             Shape::List(reader.list(&reader.raw_field(place, "ptr")?, reader.raw_word(place, "len")?)?)
         }
-        "HashMap" | "BTreeMap" if has("table") || has("root") => Shape::Map(rust_maps::len(reader, place)?),
-        "Duration" if has("secs") => {
+        "HashMap" | "BTreeMap" if has_field("table") || has_field("root") => Shape::Map(rust_maps::len(reader, place)?),
+        "Duration" if has_field("secs") => {
             let seconds = Duration::from_secs(reader.raw_word(place, "secs")?);
             let duration = seconds.saturating_add(Duration::from_nanos(reader.raw_word(place, "nanos")?));
             Shape::Named(format!("{duration:?}"), Scalar::Integer(duration.as_nanos().cast_signed()))
         }
-        "AtomicBool" if has("v") => Shape::Scalar(Scalar::Bool(reader.word(place)? != 0)),
-        _ if name.starts_with("Atomic") && has("v") => Shape::Wrapper(reader.raw_field(place, "v")?),
-        _ if TOKIO_LOCKS.contains(&name) && has("s") && has("c") => Shape::Wrapper(reader.raw_field(place, "c")?),
+        "AtomicBool" if has_field("v") => Shape::Scalar(Scalar::Bool(reader.word(place)? != 0)),
+        _ if name.starts_with("Atomic") && has_field("v") => Shape::Wrapper(reader.raw_field(place, "v")?),
+        _ if TOKIO_LOCKS.contains(&name) && has_field("s") && has_field("c") => {
+            Shape::Wrapper(reader.raw_field(place, "c")?)
+        }
         _ => return Ok(None),
     }))
 }
@@ -85,7 +94,7 @@ fn slice(reader: &Reader<'_>, place: &Place) -> ReadResult<Shape> {
     let len = reader.raw_word(place, "length")?;
 
     // The counters of an `Arc` or an `Rc` come before its elements.
-    let list = if name.contains("ArcInner<") || name.contains("RcInner<") {
+    let list = if is_reference_counted(name) {
         let inner = reader.target(&pointer)?;
         let first = reader.member(&inner, inner.of_type.fields().last().ok_or(Missing::Unreadable)?)?;
         reader.list_at(first.address().ok_or(Missing::Unreadable)?, first.of_type.id, len)?
@@ -102,9 +111,14 @@ fn trait_object(reader: &Reader<'_>, place: &Place) -> ReadResult<Shape> {
     let Some(type_id) = type_id else { return Ok(Shape::Opaque(format!("<{}>", super::text::without_paths(name)))) };
 
     let content = reader.at(reader.address_in(&reader.raw_field(place, "pointer")?)?, *type_id)?;
-    let has_counters = name.contains("ArcInner<") || name.contains("RcInner<");
-    let offset = if has_counters { 8_u64.next_multiple_of(content.of_type.alignment.max(1)) } else { 0 };
+    let offset =
+        if is_reference_counted(name) { COUNTERS_BYTES.next_multiple_of(content.of_type.alignment.max(1)) } else { 0 };
     Ok(Shape::Dynamic(content.part(offset, content.of_type.clone())))
+}
+
+/// Whether the target of a pointer with this type begins with the counters of an `Arc` or an `Rc`.
+fn is_reference_counted(type_name: &str) -> bool {
+    type_name.contains("ArcInner<") || type_name.contains("RcInner<")
 }
 
 impl Reader<'_> {
@@ -120,7 +134,9 @@ impl Reader<'_> {
             matching =
                 variants.iter().find(|one| one.discriminant.is_some_and(|own| has_value(own, value, tag.of_type.size)));
         }
-        let other = || variants.iter().find(|variant| variant.discriminant.is_none());
-        matching.or_else(other).cloned().ok_or(Missing::Unreadable)
+
+        // With a niche, as in `Option<&T>`, one variant has all values that the others do not have.
+        let untagged = || variants.iter().find(|variant| variant.discriminant.is_none());
+        matching.or_else(untagged).cloned().ok_or(Missing::Unreadable)
     }
 }

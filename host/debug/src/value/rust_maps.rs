@@ -1,6 +1,13 @@
-//! The entries of Rust's `HashMap`, which is that of hashbrown, and of its `BTreeMap`.
+//! Reads the entries of Rust's `HashMap` and `BTreeMap` from the memory of a paused program.
+//!
+//! Each key and each value is a [`Place`]: an address with a type from DWARF. The paths of fields, such as
+//! `table.bucket_mask`, are those of the standard library. A `HashMap` is a table of hashbrown, here with four buckets:
+//!
+//! ```text
+//! bucket 3 | bucket 2 | bucket 1 | bucket 0 | control 0 | control 1 | control 2 | control 3
+//!                                           ^ `ctrl`
+//! ```
 
-use super::rust::bare_name;
 use super::{ENTRIES_MAX, Missing, Place, ReadResult, Reader};
 use crate::dwarf::EntryId;
 use crate::dwarf::location::little_endian;
@@ -11,13 +18,13 @@ const POINTER_BYTES: u64 = 4;
 const HEIGHT_MAX: u64 = 16;
 
 pub(super) fn len(reader: &Reader<'_>, map: &Place) -> ReadResult<u64> {
-    reader.raw_word(map, if bare_name(map) == "HashMap" { "table.table.items" } else { "length" })
+    reader.raw_word(map, if map.bare_type_name() == "HashMap" { "table.table.items" } else { "length" })
 }
 
 pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
     match len(reader, map)? {
         0 => Ok(Vec::new()),
-        1..=ENTRIES_MAX if bare_name(map) == "HashMap" => hash_entries(reader, map),
+        1..=ENTRIES_MAX if map.bare_type_name() == "HashMap" => hash_entries(reader, map),
         1..=ENTRIES_MAX => tree_entries(reader, map),
         _ => Err(Missing::TooLarge),
     }
@@ -50,10 +57,11 @@ fn tree_entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place, Plac
 
     // An inner node begins with a leaf, and has its edges behind that.
     let mut tree = Tree { reader, key_type, value_type, edges_offset: leaf.of_type.size, entries: Vec::new() };
-    tree.add_node(
-        &leaf,
-        Some(reader.raw_word(&root, "height")?).filter(|height| *height < HEIGHT_MAX).ok_or(Missing::Unreadable)?,
-    )?;
+    let height = reader.raw_word(&root, "height")?;
+    if height >= HEIGHT_MAX {
+        return Err(Missing::Unreadable);
+    }
+    tree.add_node(&leaf, height)?;
     Ok(tree.entries)
 }
 

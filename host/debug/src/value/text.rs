@@ -1,4 +1,14 @@
-//! Writes a value on one line, as the source of its language would.
+//! Writes a value of a paused program on one line, as the source of its language would.
+//!
+//! A value is a [`Place`], an address with a type. Its [`Shape`] says whether it is a number, a list, a map or a
+//! struct. The *depth* limits the levels of its parts:
+//!
+//! ```text
+//! depth   Rust                                     Go
+//! 0       Node { … }                               {…}
+//! 1       Node { term: 3, log: [2 in all] }        {term: 3, log: [2 in all]}
+//! 2       Node { term: 3, log: [1, 3] }            {term: 3, log: [1, 3]}
+//! ```
 
 use super::{List, Place, ReadResult, Reader, Scalar, Shape, WRAPPERS_MAX};
 use crate::code::Language;
@@ -13,24 +23,25 @@ const TEXT_BYTES_MAX: u64 = 200;
 impl Reader<'_> {
     /// Returns the text of a value, with `depth` levels of its parts. A part without a value says why.
     pub(crate) fn text(&self, place: &Place, depth: u32) -> ReadResult<String> {
-        let mut prefix = String::new();
+        // The content of an interface in Go has its type before it, as in `int(3)`.
+        let mut dynamic_type = String::new();
         let mut current = place.clone();
         for _ in 0..WRAPPERS_MAX {
             match self.shape(&current)? {
                 Shape::Wrapper(inner) => current = inner,
                 Shape::Dynamic(inner) => {
                     if self.image.language() == Language::Go {
-                        prefix = without_paths(inner.of_type.name);
+                        dynamic_type = without_paths(inner.of_type.name);
                     }
                     current = inner;
                 }
                 shape => {
                     let is_record = matches!(shape, Shape::Record { .. });
                     let text = self.shape_text(&current, shape, depth)?;
-                    return Ok(if prefix.is_empty() || is_record {
-                        prefix + &text
+                    return Ok(if dynamic_type.is_empty() || is_record {
+                        dynamic_type + &text
                     } else {
-                        format!("{prefix}({text})")
+                        format!("{dynamic_type}({text})")
                     });
                 }
             }
@@ -52,7 +63,7 @@ impl Reader<'_> {
             Shape::List(List { len: len @ 1.., .. }) if depth == 0 => format!("[{len} in all]"),
             Shape::List(list) => {
                 let elements = (0..list.len).take(ITEMS_MAX).flat_map(|index| list.get(index));
-                format!("[{}]", joined(elements.map(|element| self.part_text(&element, depth - 1)), list.len))
+                format!("[{}]", join_items(elements.map(|element| self.part_text(&element, depth - 1)), list.len))
             }
             Shape::Map(len @ 1..) if depth == 0 => format!("{{{len} in all}}"),
             Shape::Map(len) => {
@@ -61,7 +72,7 @@ impl Reader<'_> {
                     let is_set = value.of_type.size == 0 && self.image.language() == Language::Rust;
                     if is_set { key } else { format!("{key}: {}", self.part_text(value, depth - 1)) }
                 };
-                format!("{{{}}}", joined(self.sorted_entries(place)?.iter().take(ITEMS_MAX).map(entry_text), len))
+                format!("{{{}}}", join_items(self.sorted_entries(place)?.iter().take(ITEMS_MAX).map(entry_text), len))
             }
             Shape::Record { variant, fields } => self.record_text(place, variant, &fields, depth),
             Shape::Wrapper(_) | Shape::Dynamic(_) => unreachable!("the caller has followed those"),
@@ -82,7 +93,7 @@ impl Reader<'_> {
         };
         let content = match inner_depth {
             None if !fields.is_empty() => "…".into(),
-            _ => joined(fields.iter().take(ITEMS_MAX).map(field_text), fields.len() as u64),
+            _ => join_items(fields.iter().take(ITEMS_MAX).map(field_text), fields.len() as u64),
         };
 
         match (is_rust, is_tuple) {
@@ -126,16 +137,19 @@ pub(crate) fn scalar_text(scalar: &Scalar) -> String {
             Ok(text) if !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace()) => {
                 format!("{text:?}")
             }
-            _ => bytes.iter().fold("0x".into(), |mut digits, byte| {
-                write!(digits, "{byte:02x}").expect("a string takes everything");
+            _ => {
+                let mut digits = String::from("0x");
+                for byte in bytes {
+                    write!(digits, "{byte:02x}").expect("a string takes everything");
+                }
                 digits
-            }),
+            }
         },
     }
 }
 
 /// Joins the first items of `total`.
-fn joined(items: impl Iterator<Item = String>, total: u64) -> String {
+fn join_items(items: impl Iterator<Item = String>, total: u64) -> String {
     let mut items = Vec::from_iter(items);
     if total > items.len() as u64 {
         items.push(format!("… {total} in all"));
