@@ -1,4 +1,10 @@
-//! A program as the debugger knows it: its DWARF, its sources and its probes.
+//! A program as the debugger knows it: its DWARF, its sources, and its *probes*, the inserted calls of the debugger.
+//!
+//! ```text
+//! linked module with DWARF ──Placement──▶ the site of each probe ──insert_probes──▶ the module that runs
+//! ```
+//!
+//! All addresses in DWARF refer to the linked module, so an [`Image`] keeps both modules.
 
 use crate::code::{Code, Language};
 use crate::dwarf::index::Index;
@@ -39,7 +45,7 @@ pub(crate) struct Image {
 impl Image {
     /// Reads a build, and inserts its probes. `included` chooses further files for them.
     ///
-    /// A program in Rust has this `role` for a guide.
+    /// `role` says whether a program in Rust records the interruptions of its threads, or repeats recorded ones.
     pub(crate) fn prepare(build: DebugBuild, included: &[String], role: Option<Role>) -> Result<Self> {
         let linked = keep_forever(build.module);
         let code = Code::read(linked)?;
@@ -89,13 +95,15 @@ impl Image {
     pub(crate) fn short_name<'a>(&self, file: &'a SourceFile) -> &'a str {
         let others = || self.tables.sites.files.iter().filter(|other| other.name != file.name);
         let is_unique = |ending: &&str| others().all(|other| !other.is_meant_by(ending));
-        let least = if self.tables.sources.has_probes(file) { 1 } else { 2 };
-        let part_counts = least..=file.name.split('/').count();
+        // A file without probes is not in that list, so it keeps its folder.
+        let parts_min = if self.tables.sources.has_probes(file) { 1 } else { 2 };
+        let part_counts = parts_min..=file.name.split('/').count();
         part_counts.map(|count| file.name_ending(count)).find(is_unique).unwrap_or(&file.name)
     }
 
     /// Returns the function of Go that a pc of its runtime belongs to.
     pub(crate) fn go_function(&self, pc: u64) -> Option<EntryId> {
+        // The low 16 bits are a position within the function.
         self.tables.index.functions.get(&(pc & !0xffff)).copied()
     }
 
@@ -134,9 +142,9 @@ pub(crate) fn insert_probes(
 
     for own_probes in probes.values_mut() {
         let by_position = std::mem::take(&mut own_probes.inside);
-        own_probes
-            .inside
-            .extend(by_position.into_iter().map(|(position, probe)| (offsets_in_bodies[&position], probe)));
+        for (position, probe) in by_position {
+            own_probes.inside.insert(offsets_in_bodies[&position], probe);
+        }
     }
     Ok(probes::insert(lowered.as_deref().unwrap_or(linked), &probes)?)
 }

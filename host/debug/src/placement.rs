@@ -1,4 +1,9 @@
-//! Chooses the places of the probes in a program.
+//! Chooses the places of the debugger's probes in a program.
+//!
+//! A *probe* is a call of the host that is inserted into the WebAssembly. It passes its number, which selects its
+//! [`Site`], and three *operands*. The places of statements come from the *rows* of DWARF's line table, each of which
+//! marks the first instruction of some line. Only the user's code and its Raft library get those. The other probes are
+//! in the runtime.
 //!
 //! | [`Site`] | place | operands in Rust | last operand in Go |
 //! |---|---|---|---|
@@ -140,7 +145,8 @@ impl<'a> Placement<'a> {
         Ok((placement.sites, placement.probes))
     }
 
-    fn probe(&mut self, site: Site, some_operands: &[Operand]) -> Probe {
+    /// Adds a site, and returns its probe.
+    fn add_site(&mut self, site: Site, some_operands: &[Operand]) -> Probe {
         let operands = std::array::from_fn(|index| some_operands.get(index).copied().unwrap_or_default());
         let number = u32::try_from(self.sites.all.len()).expect("a module has fewer instructions");
         let locals = if let Site::Statement(statement) = &site { statement.locals.clone() } else { Vec::new() };
@@ -157,24 +163,24 @@ impl<'a> Placement<'a> {
         let mut probes = FunctionProbes::default();
         match name.strip_prefix("__rustc::").unwrap_or(name) {
             "runtime.mallocgc" => {
-                probes.at_exit = Some(self.probe(Site::Allocation, &[STACK_POINTER, GOROUTINE, Operand::Result]));
+                probes.at_exit = Some(self.add_site(Site::Allocation, &[STACK_POINTER, GOROUTINE, Operand::Result]));
             }
             // The stack of a thread comes straight from the allocator of C.
             "__rust_alloc" | "__rust_alloc_zeroed" | "malloc" => {
-                probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(0)]));
+                probes.at_exit = Some(self.add_site(Site::Allocation, &[Operand::Result, Operand::Local(0)]));
             }
-            "__rust_dealloc" => probes.at_entry = Some(self.probe(Site::Deallocation, &[Operand::Local(0)])),
+            "__rust_dealloc" => probes.at_entry = Some(self.add_site(Site::Deallocation, &[Operand::Local(0)])),
             "__rust_realloc" => {
-                probes.at_entry = Some(self.probe(Site::Deallocation, &[Operand::Local(0)]));
-                probes.at_exit = Some(self.probe(Site::Allocation, &[Operand::Result, Operand::Local(3)]));
+                probes.at_entry = Some(self.add_site(Site::Deallocation, &[Operand::Local(0)]));
+                probes.at_exit = Some(self.add_site(Site::Allocation, &[Operand::Result, Operand::Local(3)]));
             }
-            "testing.__common_.Fail" | "rust_begin_unwind" => probes.at_entry = Some(self.probe(Site::Failure, &[])),
-            "tokio::runtime::task::raw::dealloc" => probes.at_entry = Some(self.probe(Site::TaskDrop, task)),
+            "testing.__common_.Fail" | "rust_begin_unwind" => probes.at_entry = Some(self.add_site(Site::Failure, &[])),
+            "tokio::runtime::task::raw::dealloc" => probes.at_entry = Some(self.add_site(Site::TaskDrop, task)),
             "tokio::runtime::task::raw::poll" => {
                 let arguments = entry.and_then(|entry| self.dwarf.generic_arguments(entry));
                 let Some(cell) = arguments.and_then(|arguments| self.index.task_cells.get(arguments)) else { return };
-                probes.at_entry = Some(self.probe(Site::TaskPoll(*cell), task));
-                probes.at_exit = Some(self.probe(Site::TaskPause, &[]));
+                probes.at_entry = Some(self.add_site(Site::TaskPoll(*cell), task));
+                probes.at_exit = Some(self.add_site(Site::TaskPause, &[]));
             }
             _ => return,
         }
@@ -198,7 +204,7 @@ impl<'a> Placement<'a> {
         };
         let mut inside = BTreeMap::new();
         for (position, statement) in self.find_statements(&function, rows, &self.code.instructions(number)?) {
-            inside.insert(position, self.probe(Site::Statement(statement), &operands));
+            inside.insert(position, self.add_site(Site::Statement(statement), &operands));
         }
         if inside.is_empty() {
             return Ok(());
@@ -211,8 +217,8 @@ impl<'a> Placement<'a> {
             ],
             Language::Rust => [&[STACK_POINTER], &[]],
         };
-        let at_entry = Some(self.probe(Site::Entry, entry_operands));
-        let at_exit = Some(self.probe(Site::Exit, exit_operands));
+        let at_entry = Some(self.add_site(Site::Entry, entry_operands));
+        let at_exit = Some(self.add_site(Site::Exit, exit_operands));
         self.probes.insert(number, FunctionProbes { at_entry, inside, at_exit });
         Ok(())
     }

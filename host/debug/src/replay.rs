@@ -1,4 +1,15 @@
-//! Runs the subject again with its probes, and checks that the run stays the same.
+//! Runs a cluster or a test again for the debugger, and checks that the run stays the same.
+//!
+//! The programs of a replay have *probes*: calls of the debugger before each statement. They go to a [`Tracker`], which
+//! passes them on to the [`Observer`] of the current question. A cluster repeats its recorded inputs one by one, and
+//! each must have the recorded effects. A test has no such record, so only its end, its time and its output are
+//! compared.
+//!
+//! A cluster has *guests*, which are Rafts written for raftbox, or ordinary programs, with one [`Kind`] for each. An
+//! [`Image`] is one such module with its probes.
+//!
+//! The debugger's build of Rust is not optimised, so its threads would be interrupted at other points. A first replay
+//! with the usual build records those [`Preemptions`], and a [`Guide`] then makes the debugger's build repeat them.
 
 use crate::error::{Error, Result};
 use crate::image::Image;
@@ -55,11 +66,15 @@ impl ClusterRun {
             .take_while(|step| self.failure.is_none_or(|last| step.first.get() <= last))
     }
 
-    /// Replays the run, and records where its threads can switch. Each program replaces the kind with that index.
-    pub(crate) fn record_preemptions(&self, leaders: impl Iterator<Item = (usize, Program)>) -> Result<Preemptions> {
+    /// Replays the run, and records where its threads can switch. Each of the `usual_builds` replaces the kind with its
+    /// index.
+    pub(crate) fn record_preemptions(
+        &self,
+        usual_builds: impl Iterator<Item = (usize, Program)>,
+    ) -> Result<Preemptions> {
         let guide = Guide::new(None);
         let mut kinds = self.kinds.clone();
-        for (kind, program) in leaders {
+        for (kind, program) in usual_builds {
             kinds[kind].program = program.with_guide(&guide);
         }
 
@@ -76,9 +91,9 @@ pub type RunTest = dyn Fn(Program) -> std::result::Result<TestRuns, raftbox_sim:
 
 /// The run of a test that the user has seen, and its replay.
 pub struct TestRuns {
-    /// The former.
+    /// The run without probes.
     pub original: raftbox_programs::Outcome,
-    /// The latter.
+    /// The run with them.
     pub replayed: raftbox_programs::Outcome,
 }
 
@@ -132,7 +147,10 @@ impl Subject {
         let tracker = Shared(Arc::new(Mutex::new(Some(Tracker::new(Arc::clone(images), observer)))));
         let guide = preemptions.map(|preemptions| Guide::new(Some(Arc::clone(preemptions))));
         let inspected = |image: usize, program: &Program| {
-            let program = guide.as_ref().map_or_else(|| program.clone(), |guide| program.with_guide(guide));
+            let program = match &guide {
+                Some(guide) => program.with_guide(guide),
+                None => program.clone(),
+            };
             program.with_inspector(Arc::new(ProgramInspector { image, tracker: tracker.share() }))
         };
 
@@ -172,7 +190,9 @@ fn guest_engine<O: Observer>(run: &ClusterRun, compiled: &Compiled, tracker: Sha
             let elapsed = Default::default();
             tracker.take_probe(&ProbeCall { number, operands, process, thread: 1, elapsed, event_count, memory })
         });
-        (reply != Reply::End).then_some(reply == Reply::PassLocals)
+
+        // The engine wants to know whether to pass the locals. `None` ends the guest.
+        if reply == Reply::End { None } else { Some(reply == Reply::PassLocals) }
     });
     Ok(Wasmtime::with_probes(compiled, &take_probe)?)
 }
@@ -194,10 +214,11 @@ fn replay_cluster<O: Observer>(run: &ClusterRun, engine: impl Engine<Turn>, trac
 fn repeat_step(world: &mut World<impl Engine<Turn>>, step: &RecordedStep<'_>) -> Result<()> {
     let replayed = world.apply(step.at, &step.cause)?;
 
+    // The first event is the cause.
     let replayed_count = replayed.ends().len() - 1;
     let is_same = |index: &usize| {
         *index < replayed_count
-            && step.effects.get(*index).is_some_and(|event| agree(event, &replayed.event(index + 1)))
+            && step.effects.get(*index).is_some_and(|event| events_agree(event, &replayed.event(index + 1)))
     };
     match (0..replayed_count.max(step.effects.len())).find(|index| !is_same(index)) {
         Some(index) => {
@@ -208,7 +229,7 @@ fn repeat_step(world: &mut World<impl Engine<Turn>>, step: &RecordedStep<'_>) ->
 }
 
 /// Whether two events are the same, apart from the addresses that a server prints, as in a panic.
-fn agree(original: &Event<'_>, replayed: &Event<'_>) -> bool {
+fn events_agree(original: &Event<'_>, replayed: &Event<'_>) -> bool {
     match (original, replayed) {
         _ if original == replayed => true,
         // Another build has other sizes.
@@ -242,8 +263,8 @@ pub fn compare_tests(TestRuns { original, replayed }: &TestRuns) -> Result<()> {
     Err(Error::OtherRun(difference.into()))
 }
 
-/// Returns a text without the hexadecimal digits behind each `0x`. In a stack of Go, it also drops the arguments of calls:
-/// they are raw words, and an optimised call has lost some.
+/// Returns a text without the hexadecimal digits behind each `0x`. In a stack of Go, it also drops the arguments of
+/// calls: they are raw words, and an optimised call has lost some. So `main.f(0xc0, {0x1, 0x2})` becomes `main.f`.
 fn without_addresses(text: &[u8]) -> Vec<u8> {
     let mut kept = Vec::new();
     for mut line in text.split_inclusive(|byte| *byte == b'\n') {
@@ -275,7 +296,7 @@ mod tests {
     fn only_addresses_may_differ_in_a_printed_line() {
         let agree_on = |node, one: &str, other: &str| {
             let printed = |line| Event::Effect(Effect::Printed { node, line });
-            agree(&printed(one.as_bytes()), &printed(other.as_bytes()))
+            events_agree(&printed(one.as_bytes()), &printed(other.as_bytes()))
         };
         assert!(agree_on(1, "\tmain.go:12 +0x1f", "\tmain.go:12 +0x2"));
         assert!(agree_on(1, "main.(*store).get(0x1c0, {0x2?, 0x3})", "main.(*store).get(0x4d00, {0x2, 0x3})"));

@@ -1,6 +1,16 @@
-//! The *trace*: the statement of each moment of a run, with its process, its task and its time.
+//! The debugger's *trace*: the statement of each moment of a run, with its process, its task and its time.
 //!
-//! One replay records it. Stepping and breakpoints only search it, and so work in both directions.
+//! A *moment* is one execution of a statement, numbered from `@1`. A *task* is a goroutine or a thread. A *turn* is the
+//! work of a server between one input and its next wait. One replay records the trace. Stepping and breakpoints only
+//! search it, and so work in both directions.
+//!
+//! A run has millions of moments. So each has only a small [`Point`], and a [`Stretch`] has the rest for many of them:
+//!
+//! ```text
+//! moment      @1   @2   @3   @4   @5
+//! points      12   13   40   7    8       the number of each statement's probe, its *site*
+//! stretches   S1 at 5 ms     S2 at 7 ms
+//! ```
 
 use crate::moment::Moment;
 use crate::tracker::{Observer, ProcessState, Visit};
@@ -33,7 +43,8 @@ pub(crate) struct Stretch {
     pub(crate) process: u32,
     pub(crate) task: u64,
     pub(crate) time: Micros,
-    /// Identifies its turn. In a cluster, that is the number of the turn's cause. In a test, a turn lasts until another task runs.
+    /// Identifies its turn. In a cluster, that is the number of the turn's cause. In a test, a turn lasts until another
+    /// task runs.
     pub(crate) turn: u64,
     /// The number of the latest event, in a cluster.
     pub(crate) event: Option<u64>,
@@ -104,12 +115,19 @@ impl Trace {
     }
 }
 
+#[derive(Clone, Copy)]
+struct TurnCause {
+    time: Micros,
+    event: u64,
+    node: Option<NodeId>,
+}
+
 /// Records the trace of a replay.
 #[derive(Default)]
 pub(crate) struct Recorder {
     pub(crate) trace: Trace,
-    /// The time, the number and the node of the current step's cause, in a cluster.
-    step: Option<(Micros, u64, Option<NodeId>)>,
+    /// The input that has begun the current turn, in a cluster.
+    cause: Option<TurnCause>,
     /// The latest moment of each process.
     latest: BTreeMap<u32, Moment>,
     /// The latest writes to sockets of each node, each with its moment.
@@ -134,7 +152,7 @@ impl Observer for Recorder {
         let previous = self.trace.stretches.last();
         let mut stretch =
             Stretch { first: visit.moment, process: call.process, task: state.task, time: 0, turn: 0, event: None };
-        if let Some((time, cause, _)) = self.step {
+        if let Some(TurnCause { time, event: cause, .. }) = self.cause {
             stretch.time = time;
             stretch.turn = cause;
             stretch.event = Some(cause + (call.event_count as u64).saturating_sub(1));
@@ -145,8 +163,10 @@ impl Observer for Recorder {
             stretch.time = call.elapsed.as_micros();
         }
 
-        if previous.is_none_or(|previous| Stretch { first: previous.first, ..stretch } != *previous) {
-            let node = self.step.and_then(|(_, _, node)| node);
+        let continues_previous =
+            previous.is_some_and(|previous| Stretch { first: previous.first, ..stretch } == *previous);
+        if !continues_previous {
+            let node = self.cause.and_then(|cause| cause.node);
             self.trace.processes.entry(call.process).or_insert(Process { image: state.image, node });
             self.trace.stretches.push(stretch);
         }
@@ -158,14 +178,16 @@ impl Observer for Recorder {
     }
 
     fn sent(&mut self, process: u32, bytes: &[u8]) {
-        let (Some((_, _, Some(node))), Some(moment)) = (self.step, self.latest.get(&process)) else { return };
+        let Some(node) = self.cause.and_then(|cause| cause.node) else { return };
+        let Some(moment) = self.latest.get(&process) else { return };
         let writes = self.writes.entry(node).or_default();
         writes.push_front((*moment, bytes.to_vec()));
         writes.truncate(WRITES_KEPT);
     }
 
     fn begin_step(&mut self, step: &RecordedStep<'_>) {
-        self.step = Some((step.at, step.first.get(), Event::Cause(step.cause.clone()).node()));
+        let node = Event::Cause(step.cause.clone()).node();
+        self.cause = Some(TurnCause { time: step.at, event: step.first.get(), node });
     }
 
     /// Packets leave at the end of a turn, or in a later one. So only their bytes lead back to their writes.

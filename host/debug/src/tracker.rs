@@ -1,7 +1,20 @@
-//! Follows the probes of a replay: counts its moments, and keeps the calls of each task.
+//! Follows the probes of a replay: counts its moments, and keeps the call stack of each task.
 //!
-//! A *task* is a goroutine or a thread. A *moment* is one execution of a statement's probe, counted over the whole
-//! run. The tracker passes each moment to an [`Observer`], which can stop there to read variables.
+//! A *probe* is a call of the debugger that `placement` has inserted into a program. Its number selects its [`Site`],
+//! which says what it means, and it passes three *operands*, such as the stack pointer. A *task* is a goroutine or a
+//! thread. A *moment* is one execution of a statement's probe, counted over the whole run:
+//!
+//! ```text
+//! probe                 calls of the task    moment
+//! Entry of step         step
+//! Statement step:10     step                 @1
+//! Entry of send         step, send
+//! Statement send:30     step, send           @2
+//! Exit of send          step                       in Go, only the next probe shows that `send` has returned
+//! ```
+//!
+//! The tracker passes each moment to an [`Observer`], which can stop there to read variables. Some of those are in
+//! *locals*, the registers of WebAssembly. The probe then calls again, with three locals each time.
 
 use crate::code::Language;
 use crate::dwarf::EntryId;
@@ -27,8 +40,9 @@ const GO_MALLOC_RESULT: u64 = 24;
 pub(crate) struct Activation {
     /// In Rust, its frame. In Go, whose stacks move, the distances of that frame from the top of the stack.
     pub(crate) frame: Range<u64>,
-    /// Its first moment and its latest one, with the site of that.
+    /// Its first moment.
     pub(crate) first: Option<Moment>,
+    /// Its latest moment, with the number of that moment's site.
     pub(crate) latest: Option<(Moment, u32)>,
     /// The latest site at each depth of inlining.
     sites_by_depth: Vec<Option<u32>>,
@@ -176,7 +190,7 @@ impl<O: Observer> Tracker<O> {
             *missing_locals = missing_locals.saturating_sub(call.operands.len());
         } else {
             let site = &image.tables.sites.all[call.number as usize];
-            let Some(visit) = follow(site, call, image, state, latest, observer) else { return Reply::Continue };
+            let Some(visit) = track_probe(site, call, image, state, latest, observer) else { return Reply::Continue };
             if !observer.visit(&visit, call, state) {
                 return Reply::Continue;
             }
@@ -199,7 +213,7 @@ pub(crate) fn read_word(memory: &[u8], address: u64) -> u64 {
 }
 
 /// Updates the state of a process for a probe. Returns its moment, if it is one.
-fn follow(
+fn track_probe(
     site: &Site,
     call: &ProbeCall<'_>,
     image: &Image,
@@ -208,49 +222,60 @@ fn follow(
     observer: &mut impl Observer,
 ) -> Option<Visit> {
     let is_go = image.language() == Language::Go;
-    let [first, second, third] = call.operands;
     let thread = u64::from(call.thread);
     match site {
-        Site::Allocation if !is_go => {
-            state.heap.allocate(first..first + second, *latest);
-            observer.allocated(call.process, first..first + second);
+        Site::Allocation if is_go => {
+            let [stack_pointer, _, is_pausing] = call.operands;
+            if is_pausing == 0 {
+                let size = read_word(call.memory, stack_pointer);
+                let address = read_word(call.memory, stack_pointer + GO_MALLOC_RESULT);
+                observer.allocated(call.process, address..address.saturating_add(size));
+            }
         }
-        Site::Allocation if third == 0 => {
-            let address = read_word(call.memory, first + GO_MALLOC_RESULT);
-            observer.allocated(call.process, address..address.saturating_add(read_word(call.memory, first)));
+        Site::Allocation => {
+            let [address, size, _] = call.operands;
+            state.heap.allocate(address..address + size, *latest);
+            observer.allocated(call.process, address..address + size);
         }
-        Site::Allocation => {}
-        Site::Deallocation => state.heap.free(first),
+        Site::Deallocation => state.heap.free(call.operands[0]),
         Site::Failure => {
             let task = if is_go { state.task } else { thread };
-            state.current_moments(task).take(1).for_each(|moment| observer.failed(moment));
+            if let Some(moment) = state.current_moments(task).next() {
+                observer.failed(moment);
+            }
         }
-        Site::TaskPoll(cell) => {
-            state.async_tasks.insert(first, *cell);
-            state.polled.insert(thread, first);
+
+        Site::TaskPoll(task_type) => {
+            let [address, ..] = call.operands;
+            state.async_tasks.insert(address, *task_type);
+            state.polled.insert(thread, address);
         }
         Site::TaskPause => _ = state.polled.remove(&thread),
-        Site::TaskDrop => _ = state.async_tasks.remove(&first),
+        Site::TaskDrop => _ = state.async_tasks.remove(&call.operands[0]),
 
-        // A goroutine that pauses leaves its functions with the registers of the scheduler.
-        Site::Exit if third != 0 => {
+        // A goroutine that only pauses leaves its functions too, with the registers of the scheduler.
+        Site::Exit if matches!(call.operands, [_, _, is_pausing] if is_pausing != 0) => {
             observer.before_probe(call.process, None, Paused { image, state, memory: call.memory });
         }
         Site::Entry | Site::Exit | Site::Statement(_) => {
-            let task = if is_go { read_word(call.memory, second + image.goid_offset) } else { thread };
+            let [stack_pointer, goroutine, _] = call.operands;
+            let task = if is_go { read_word(call.memory, goroutine + image.goid_offset) } else { thread };
             observer.before_probe(call.process, Some(task), Paused { image, state, memory: call.memory });
             state.task = task;
 
-            let position =
-                if is_go { read_word(call.memory, second + GO_STACK_TOP).wrapping_sub(first) } else { first };
-            return follow_call(site, call, position, image, state, latest);
+            let position = if is_go {
+                read_word(call.memory, goroutine + GO_STACK_TOP).wrapping_sub(stack_pointer)
+            } else {
+                stack_pointer
+            };
+            return track_calls(site, call, position, image, state, latest);
         }
     }
     None
 }
 
 /// Updates the calls of the running task. `position` is its stack pointer, as [`Activation::frame`] counts.
-fn follow_call(
+fn track_calls(
     site: &Site,
     call: &ProbeCall<'_>,
     position: u64,
@@ -261,13 +286,16 @@ fn follow_call(
     let is_go = image.language() == Language::Go;
     let calls = state.calls.entry(state.task).or_default();
 
-    // A panic in Go leaves functions without their exits, and a function whose stack must grow starts twice.
-    let is_new_call = matches!(site, Site::Entry) && call.operands[2] == 0;
+    // A goroutine that resumes enters its functions again, with a resume point other than 0.
+    let [_, _, resume_point] = call.operands;
+    let is_new_call = matches!(site, Site::Entry) && resume_point == 0;
+
+    // A panic in Go leaves functions without their exits, and a function whose stack must grow starts twice. So the
+    // stack pointer decides which calls have ended.
     if is_go {
-        while calls
-            .pop_if(|last| last.frame.start > position || (is_new_call && last.frame.start == position))
-            .is_some()
-        {}
+        let has_ended =
+            |last: &mut Activation| last.frame.start > position || (is_new_call && last.frame.start == position);
+        while calls.pop_if(has_ended).is_some() {}
     }
 
     match site {
@@ -279,7 +307,8 @@ fn follow_call(
             latest.0 += 1;
             let depth = calls.len();
             let begins_call = calls.last().is_none_or(|own| own.first.is_none());
-            let begins_line = calls.last_mut().is_none_or(|own| own.reach(*latest, call.number, position, image));
+            let begins_line =
+                calls.last_mut().is_none_or(|own| own.record_statement(*latest, call.number, position, image));
             return Some(Visit { moment: *latest, site: call.number, depth, begins_line, begins_call });
         }
         _ => {}
@@ -293,7 +322,7 @@ fn follow_call(
 
 impl Activation {
     /// Notes a statement of this call. Returns whether its line begins there.
-    fn reach(&mut self, moment: Moment, site: u32, position: u64, image: &Image) -> bool {
+    fn record_statement(&mut self, moment: Moment, site: u32, position: u64, image: &Image) -> bool {
         self.first.get_or_insert(moment);
         self.latest = Some((moment, site));
         match image.language() {
