@@ -1,4 +1,9 @@
-//! The questions. Each is a method of [`Session`](crate::Session) that returns an [answer](crate::answer).
+//! The questions that a user can ask the debugger about a run. Each is a method of [`Session`](crate::Session) that
+//! returns an [answer](crate::answer). This file has their common part: it picks a frame of a paused process, and
+//! evaluates expressions there.
+//!
+//! A *task* is a goroutine, a thread or a task of tokio. Only the user's code and its Raft library have *probes*, the
+//! calls of the debugger before each statement.
 //!
 //! | file | question |
 //! |---|---|
@@ -57,11 +62,11 @@ impl Reader<'_> {
 }
 
 impl Paused<'_> {
-    /// Returns a task with its frames. Of the running one it may return only the first `least`.
-    pub(crate) fn task(&self, id: Option<u64>, least: usize) -> Result<TaskStack> {
+    /// Returns a task with its frames. Of the running one it may return only the first `frames_needed`.
+    pub(crate) fn task(&self, id: Option<u64>, frames_needed: usize) -> Result<TaskStack> {
         let running = self.state.task;
         let Some(id) = id.filter(|id| *id != running) else {
-            return Ok(TaskStack { id: running, is_async: false, reason: None, frames: self.frames(least) });
+            return Ok(TaskStack { id: running, is_async: false, reason: None, frames: self.frames(frames_needed) });
         };
         // The numbers of threads and of tokio's tasks can be the same. The latter come last, and have more to show.
         let task = self.waiting_tasks().into_iter().rfind(|task| task.id == id);

@@ -1,4 +1,8 @@
-//! `at`: the stack at a moment with its variables, and the other tasks of that process.
+//! Answers the debugger's question `at`: the stack at a moment with its variables, and the other tasks of that process.
+//!
+//! A *moment* is the execution of one statement in the run. The debugger replays the run up to it, and reads the memory
+//! of the paused process. A *task* is a goroutine, a thread or a task of tokio. The user's [`Focus`] chooses the task
+//! and the frame.
 
 use super::Focus;
 use crate::answer::{StackFrame, State, Task};
@@ -33,7 +37,7 @@ impl Session {
                 others.insert(0, TaskStack { reason: Some("running".into()), ..paused.task(None, usize::MAX)? });
             }
 
-            let variable_depth = Some(focus.depth).filter(|_| expressions.is_empty());
+            let variable_depth = if expressions.is_empty() { Some(focus.depth) } else { None };
             let other_tasks = others.iter().map(|task| paused.describe_task(task, None)).collect();
             Ok(State {
                 position: position.clone(),
@@ -46,18 +50,16 @@ impl Session {
 }
 
 impl Paused<'_> {
-    /// With a `depth`, the frames that have probes list their variables.
+    /// With a `depth`, the frames of the user's code and of its Raft library list their variables, with this many
+    /// levels.
     fn describe_task(&self, task: &TaskStack, depth: Option<u32>) -> Task {
         let describe_frame = |frame: &Frame| {
             let location = self.image.location(&frame.line, frame.function);
             let mut variables = Vec::new();
             if let Some(depth) = depth.filter(|_| location.has_probes) {
                 for variable in frame.visible_variables() {
-                    variables.push(self.reader().named_value(
-                        &variable.name,
-                        variable.place.clone().map(Value::Stored),
-                        depth,
-                    ));
+                    let value = variable.place.clone().map(Value::Stored);
+                    variables.push(self.reader().named_value(&variable.name, value, depth));
                 }
             }
             StackFrame { location, variables }

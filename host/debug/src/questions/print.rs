@@ -1,11 +1,16 @@
-//! `print`: each visit of a line on any server, with values. It is a log line that needs no edit.
+//! Answers the debugger's question `print`: each visit of a line on any server, with values. It is a log line that
+//! needs no edit.
+//!
+//! A *probe* before each statement calls the debugger, and each such call is a *moment*. The *trace* lists the
+//! statement of each moment, so it has the visits of a line. Only a condition or a value needs a replay of the run,
+//! which then stops at those moments.
 
 use super::Focus;
 use crate::answer::{Location, Visit, Visits};
 use crate::error::{Error, Result};
 use crate::expression::Expression;
 use crate::moment::Moment;
-use crate::placement::{Site, Statement};
+use crate::placement::Site;
 use crate::session::Session;
 use crate::sources::SourceFile;
 use crate::trace::Stretch;
@@ -29,10 +34,13 @@ impl FromStr for SourceLine {
     type Err = String;
 
     fn from_str(text: &str) -> std::result::Result<Self, String> {
-        let parts = text.rsplit_once(':').and_then(|(file, line)| Some((file, line.parse().ok()?)));
-        let (file, line) =
-            parts.filter(|(file, _)| !file.is_empty()).ok_or("expected FILE:LINE, for example raft.go:120")?;
-        Ok(Self { file: file.into(), line })
+        if let Some((file, line)) = text.rsplit_once(':')
+            && let Ok(line) = line.parse()
+            && !file.is_empty()
+        {
+            return Ok(Self { file: file.into(), line });
+        }
+        Err("expected FILE:LINE, for example raft.go:120".into())
     }
 }
 
@@ -79,10 +87,15 @@ impl Session {
         let look = move |paused: Paused<'_>| {
             let frame = paused.focused_frame(focus).map_err(|error| Missing::Mistake(error.to_string()))?;
             let lookup = &|name: &str| paused.lookup(&frame, name);
-            let is_true =
-                condition.as_ref().map_or(Ok(true), |condition| paused.reader().is_true(&condition.root, lookup))?;
-            Ok(is_true.then(|| paused.values(&frame, &expressions, focus.depth)))
+            if let Some(condition) = &condition
+                && !paused.reader().is_true(&condition.root, lookup)?
+            {
+                return Ok(None);
+            }
+            Ok(Some(paused.values(&frame, &expressions, focus.depth)))
         };
+
+        // Each visit gives its values, `None` if the condition is false, or the reason why the condition has no value.
         let results =
             if needs_values { self.look_at(&moments, look)? } else { vec![Ok(Some(Vec::new())); moments.len()] };
 
@@ -99,9 +112,12 @@ impl Session {
         let unknown_count = unknown.len();
         let unknown_reason = unknown.last().map(ToString::to_string);
 
-        let mut matches = Vec::from_iter(
-            moments.into_iter().zip(results).filter_map(|(moment, result)| Some((moment, result.ok()??))),
-        );
+        let mut matches = Vec::new();
+        for (moment, result) in moments.into_iter().zip(results) {
+            if let Ok(Some(values)) = result {
+                matches.push((moment, values));
+            }
+        }
         let match_count = if filter.condition.is_some() { matches.len() } else { visit_count };
         matches.drain(..matches.len().saturating_sub(filter.most));
         let visits =
@@ -125,27 +141,29 @@ impl Session {
     fn visits(&self, line: &SourceLine, filter: &VisitFilter) -> Result<(Location, Vec<Moment>)> {
         let file = self.find_file(&line.file)?;
 
-        // Several programs can have the same file.
+        // Find the probes of the line in each program. Several programs can have the same file.
         let mut location = None;
         let mut lines_with_code = BTreeSet::new();
-        let mut is_wanted_site = Vec::new();
+        let mut wanted_sites_by_image = Vec::new();
         for image in self.images.iter() {
-            let mut is_wanted = |statement: &Statement| {
+            let sites = &image.tables.sites.all;
+            let mut is_wanted = vec![false; sites.len()];
+            for (index, site) in sites.iter().enumerate() {
+                let Site::Statement(statement) = site else { continue };
                 if image.file_of(statement).name != file.name {
-                    return false;
+                    continue;
                 }
                 lines_with_code.insert(statement.line);
                 if statement.line == line.line {
                     location.get_or_insert_with(|| image.statement_location(statement));
+                    is_wanted[index] = true;
                 }
-                statement.line == line.line
-            };
-            let sites = image.tables.sites.all.iter();
-            is_wanted_site
-                .push(Vec::from_iter(sites.map(|site| matches!(site, Site::Statement(one) if is_wanted(one)))));
+            }
+            wanted_sites_by_image.push(is_wanted);
         }
-        let location = location.ok_or_else(|| no_code(line, &lines_with_code))?;
+        let location = location.ok_or_else(|| error_for_line_without_code(line, &lines_with_code))?;
 
+        // A stretch is a series of moments with the same process and the same time.
         let process_of = |stretch: &Stretch| self.trace.processes[&stretch.process];
         let is_chosen = |stretch: &Stretch| {
             let is_on_node =
@@ -154,7 +172,7 @@ impl Session {
         };
         let mut moments = Vec::new();
         for (index, stretch) in self.trace.stretches.iter().enumerate().filter(|(_, stretch)| is_chosen(stretch)) {
-            let is_wanted_site = &is_wanted_site[process_of(stretch).image];
+            let is_wanted_site = &wanted_sites_by_image[process_of(stretch).image];
             moments.extend(self.trace.numbers_of(index).map(Moment).filter(|moment| {
                 let point = self.trace.point(*moment);
                 point.begins_line && is_wanted_site[point.site as usize]
@@ -185,7 +203,7 @@ impl Session {
     }
 }
 
-fn no_code(line: &SourceLine, lines_with_code: &BTreeSet<u32>) -> Error {
+fn error_for_line_without_code(line: &SourceLine, lines_with_code: &BTreeSet<u32>) -> Error {
     let before = lines_with_code.range(..line.line).next_back();
     let after = lines_with_code.range(line.line..).next();
     let nearest = Vec::from_iter(before.into_iter().chain(after).map(u32::to_string)).join(" or ");

@@ -1,4 +1,15 @@
-//! `turn`: the lines that a server has run between one input and its next wait.
+//! Answers the debugger's question `turn`: the lines that a server has run between one input and its next wait.
+//!
+//! The answer comes from the *trace*, which has the statement of each *moment* of the run. It is a tree, in which each
+//! line appears once below the line that has called its function:
+//!
+//! ```text
+//! lines in the order of the run          answer               count
+//! step:10                                step:10              1
+//! step:11                                step:11              2
+//! send:30, called by step:11               send:30            2
+//! step:11 and send:30 again, in a loop
+//! ```
 
 use crate::answer::{Turn, TurnLine};
 use crate::dwarf::EntryId;
@@ -9,13 +20,17 @@ use std::collections::BTreeMap;
 /// The first visit of a line by a task.
 struct FirstVisit {
     moment: Moment,
+    /// Its depth in the tree of the answer.
     depth: usize,
+    /// The number of all its visits.
     count: usize,
+    /// Whether it is in the user's own code.
     is_own: bool,
 }
 
 /// A call that has had a line in the turn, and has not returned.
 struct OpenCall {
+    /// See [`Session::level`].
     level: (u16, usize),
     function: EntryId,
     /// The index of the first visit of its current line.
@@ -54,7 +69,7 @@ impl Session {
 
     fn first_visits(&self, turn: u64, only: &str) -> Vec<FirstVisit> {
         let mut visits = Vec::<FirstVisit>::new();
-        let mut indexes = BTreeMap::new();
+        let mut visit_indexes = BTreeMap::new();
         let mut open_calls = BTreeMap::<u64, Vec<OpenCall>>::new();
 
         for (moment, stretch) in self.trace.moments_where(move |stretch| stretch.turn == turn) {
@@ -79,7 +94,7 @@ impl Session {
             let caller = callers[..outer_call.unwrap_or(callers.len())].last().map(|caller| caller.visit);
             let depth = caller.map_or(0, |caller| visits[caller].depth + 1);
             let key = (stretch.task, statement.file, statement.line, caller);
-            let index = *indexes.entry(key).or_insert_with(|| {
+            let index = *visit_indexes.entry(key).or_insert_with(|| {
                 visits.push(FirstVisit { moment, depth, count: 0, is_own: file.is_own });
                 visits.len() - 1
             });

@@ -1,4 +1,7 @@
-//! Follows the value of an expression through a replay.
+//! Follows the value of an expression through a replay, for the debugger's question `why`.
+//!
+//! A *probe* before each statement calls the debugger, and each such call is a *moment*. At each probe, a [`Watch`]
+//! checks whether the statement before it has changed the value.
 //!
 //! A watch follows no address. It remembers the bytes that the expression has read, and evaluates the expression again
 //! when one of them changes. So it survives the growth of a map or of a vector.
@@ -56,10 +59,12 @@ impl Pinned {
 #[derive(Clone)]
 pub(super) struct Sighting {
     pub(super) value: NamedValue,
-    /// The statements that the writing task was in, the innermost first. There are none if it was in no code with probes.
+    /// The statements that the writing task was in, the innermost first. There are none if it was in no code with
+    /// probes.
     pub(super) writers: Vec<Moment>,
     /// The statement of another thread that may have written it instead.
     pub(super) other_writer: Option<Moment>,
+    /// The last moment before the watch saw it.
     pub(super) seen_after: Moment,
 }
 
@@ -84,6 +89,7 @@ impl Timeline {
 
 pub(super) struct Watch {
     pinned: Pinned,
+    /// The number of levels of the value that count.
     depth: u32,
     process: u32,
     /// The moments in which the value can exist, and the moment of the question.
@@ -137,6 +143,7 @@ impl Watch {
         let reader = paused.reader();
         let value = reader.named_value(&self.pinned.expression.text, self.pinned.evaluate(&reader), self.depth);
 
+        // Merge the ranges that touch, so that each probe has few to compare.
         let mut reads = reader.reads.take();
         reads.sort_by_key(|range| range.start);
         reads.dedup_by(|next, merged| {
@@ -146,8 +153,11 @@ impl Watch {
             }
             touches
         });
+
         let copy = |range: Range<u64>| {
-            Some((range.start.try_into().ok()?, reader.memory(range.start, range.end - range.start).ok()?.to_vec()))
+            let start = range.start.try_into().ok()?;
+            let bytes = reader.memory(range.start, range.end - range.start).ok()?;
+            Some((start, bytes.to_vec()))
         };
         self.watched = Some(reads.into_iter().filter_map(copy).collect());
         value

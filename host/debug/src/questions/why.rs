@@ -1,4 +1,7 @@
-//! `why`: the lines that have changed a value.
+//! Answers the debugger's question `why`: the lines that have changed a value.
+//!
+//! A *probe* before each statement calls the debugger, and each such call is a *moment*. The *trace* lists them all.
+//! The result here is a [`Timeline`]: each value that an expression has had, with the statement that wrote it.
 //!
 //! A first replay evaluates the expression at the moment of the question, and finds out where its value lives:
 //!
@@ -27,14 +30,16 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy)]
 struct Call {
     first: Moment,
+    /// The number of such calls on the stack of its task, with this one.
     depth: usize,
 }
 
 /// The place in which a value lives.
-enum Home {
+enum Storage {
     /// A variable of this function, which is that call or is inlined into it.
     Variable { call: Call, function: Option<EntryId> },
-    /// Memory, of which this address is read first. If it lies in a frame, it exists only during that call.
+    /// Memory, of which the address `anchor` is read first. If that lies in a frame, it exists only during the call
+    /// `owner`.
     Memory { pinned: Pinned, anchor: u64, owner: Option<Call> },
 }
 
@@ -64,11 +69,8 @@ impl Session {
     /// As for [`why`](Self::why).
     pub fn change_moments(&self, moment: Moment, expression: &Expression, focus: Focus) -> Result<Vec<Moment>> {
         let process = self.trace.stretch(moment).process;
-        let last = self
-            .trace
-            .moments_where(move |stretch| stretch.process == process)
-            .next_back()
-            .map_or(moment, |(last, _)| last);
+        let mut moments_of_process = self.trace.moments_where(move |stretch| stretch.process == process);
+        let last = moments_of_process.next_back().map_or(moment, |(last, _)| last);
         let (_, timeline) = self.timeline(moment, expression, focus, last)?;
 
         let writer = |sighting: &Sighting| sighting.writers.first().copied().unwrap_or(sighting.seen_after);
@@ -101,15 +103,18 @@ impl Session {
         end: Moment,
     ) -> Result<(NamedValue, Timeline)> {
         let own_expression = expression.clone();
-        let (value, home) = self.look_once(moment, move |paused| paused.find_home(&own_expression, focus))??;
+        let (value, storage) = self.look_once(moment, move |paused| paused.find_storage(&own_expression, focus))??;
 
-        let timeline = match home {
-            Home::Variable { call, function } => self.follow_variable(expression, call, function, focus.depth, end)?,
-            Home::Memory { pinned, anchor, owner } => {
+        let timeline = match storage {
+            Storage::Variable { call, function } => {
+                self.follow_variable(expression, call, function, focus.depth, end)?
+            }
+            Storage::Memory { pinned, anchor, owner } => {
                 let start = owner.map_or(Moment(0), |call| call.first);
-                let end = owner
-                    .and_then(|call| self.moments_within(call).last())
-                    .map_or(end, |last| last.max(moment).min(end));
+                let end = match owner.and_then(|call| self.moments_within(call).last()) {
+                    Some(end_of_call) => end_of_call.max(moment).min(end),
+                    None => end,
+                };
                 let process = self.trace.stretch(moment).process;
                 let watch = Watch::new(pinned, focus.depth, process, start..=end, moment, anchor);
                 let mut timeline = self.observe(watch)?.timeline;
@@ -137,6 +142,7 @@ impl Session {
         })
     }
 
+    /// Evaluates an expression at each statement of one call, up to `end`.
     fn follow_variable(
         &self,
         expression: &Expression,
@@ -170,7 +176,7 @@ impl Session {
 
 impl Paused<'_> {
     /// Returns the value of an expression, and the place in which it lives.
-    fn find_home(&self, expression: &Expression, focus: Focus) -> Result<(NamedValue, Home)> {
+    fn find_storage(&self, expression: &Expression, focus: Focus) -> Result<(NamedValue, Storage)> {
         let task = self.task(focus.task, usize::MAX)?;
         let index = self.frame_index(&task.frames, focus.frame)?;
         let frame = &task.frames[index];
@@ -185,7 +191,7 @@ impl Paused<'_> {
         }
         let value = self.reader().named_value(&expression.text, result, focus.depth);
 
-        // With pinned variables, the expression reads memory only if its value lies outside them.
+        // The pinned variables are copies. So the expression reads memory only if its value lies outside them.
         let mut pinned = self.pin(expression, frame).map_err(|missing| refusal(&missing))?;
         let reader = self.reader();
         let own_address = if let Ok(Value::Stored(place)) = pinned.evaluate(&reader) { place.address() } else { None };
@@ -194,9 +200,10 @@ impl Paused<'_> {
             let call = call.ok_or_else(|| {
                 Error::Question(format!("`{}` is a variable of a call without probes", expression.text))
             })?;
-            return Ok((value, Home::Variable { call, function: frame.function }));
+            return Ok((value, Storage::Variable { call, function: frame.function }));
         };
 
+        // Find the call whose frame has the value, if it lies on a stack.
         let owner = match self.image.language() {
             Language::Go => {
                 pinned.go_stack = self.go_stack(task.id).filter(|(_, stack)| stack.contains(&anchor));
@@ -207,7 +214,7 @@ impl Paused<'_> {
                 self.state.calls.keys().find_map(|thread| self.find_call(*thread, |call| call.frame.contains(&anchor)))
             }
         };
-        Ok((value, Home::Memory { pinned, anchor, owner }))
+        Ok((value, Storage::Memory { pinned, anchor, owner }))
     }
 
     /// Copies the variables of an expression. One on the heap, and a global one, keep their addresses instead.
@@ -230,7 +237,7 @@ impl Paused<'_> {
     fn go_stack(&self, task: u64) -> Option<(u64, std::ops::Range<u64>)> {
         let [_, goroutine, _] = self.state.operands;
         let stack = read_word(self.memory, goroutine)..read_word(self.memory, goroutine + GO_STACK_TOP);
-        Some((goroutine, stack)).filter(|_| task == self.state.task)
+        if task == self.state.task { Some((goroutine, stack)) } else { None }
     }
 
     /// Returns the outermost call of a task that `is_wanted` accepts.
