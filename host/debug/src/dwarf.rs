@@ -1,7 +1,7 @@
 //! Reads DWARF, the tables in which a compiler describes a program.
 //!
-//! DWARF has one *unit* for each package. A unit is a tree of *entries*, such as functions, variables and types. A large
-//! program has millions of them, and a question needs a few. So each part is parsed when it is first used.
+//! DWARF has one *unit* for each package. A unit is a tree of *entries*, such as functions, variables and types. A
+//! large program has millions of them, and a question needs a few. So each part is parsed when it is first used.
 //!
 //! | file | contents |
 //! |---|---|

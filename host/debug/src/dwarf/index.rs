@@ -1,4 +1,8 @@
-//! Finds the entries that a question must look up by address or by name. This is the only pass over all entries.
+//! Builds the debugger's index of a program's DWARF: its functions by address, and its globals and constants by name.
+//!
+//! DWARF is a tree of *entries*, such as functions, variables and types. Most are reached from another one, and are
+//! parsed only when a question needs them. This is the only pass over all entries, and it skips the insides of
+//! functions.
 
 use super::location::{Location, Registers};
 use super::{Dwarf, Entry, EntryId};
@@ -46,13 +50,15 @@ impl Index {
                 if function_depth.is_some_and(|depth| raw.depth() > depth) {
                     continue;
                 }
-                function_depth = Some(raw.depth()).filter(|_| raw.tag() == constants::DW_TAG_subprogram);
+                let is_function = raw.tag() == constants::DW_TAG_subprogram;
+                function_depth = is_function.then_some(raw.depth());
                 index.add(&Entry { unit, raw: raw.clone() });
             }
         }
         Ok(index)
     }
 
+    /// Adds an entry if it is of a wanted kind. `None` means that it lacks an attribute, and is no error.
     fn add(&mut self, entry: &Entry<'_>) -> Option<()> {
         if let Some(offset @ 1..) = entry.number(GO_RUNTIME_TYPE) {
             self.dynamic_types.entry(offset).or_insert(entry.id());

@@ -1,4 +1,15 @@
-//! The line table of a unit. Each *row* gives the source line of the instructions from its address to the next row.
+//! Reads the line tables of DWARF, from which the debugger learns the source line of each instruction.
+//!
+//! Each *unit*, the DWARF of one package, has such a table. A *row* gives the line of the instructions from its address
+//! to the next row. A *sequence* has the rows of one function:
+//!
+//! ```text
+//! address   line
+//! 0x100     raft.go:10    the prologue, which sets up the frame
+//! 0x108     raft.go:11
+//! 0x120     log.go:52     an inlined call
+//! 0x12c     raft.go:11
+//! ```
 
 use super::index::DROPPED;
 use super::{Dwarf, EntryId, Unit};

@@ -2,6 +2,13 @@
 //!
 //! An optimised variable has other expressions for other instructions, and none where it has no value. Its parts can
 //! also lie in different *locals*, the registers of WebAssembly.
+//!
+//! ```text
+//! expression                                    location
+//! FrameOffset 16                                the memory at the frame base + 16
+//! WasmLocal 3, StackValue                       a copy of local 3
+//! WasmLocal 3, StackValue, Piece 8, Piece 8     8 bytes of local 3, and 8 that are optimised out
+//! ```
 
 use super::{Bytes, Dwarf, Entry, EntryId};
 use gimli::{AttributeValue, DebugAddrIndex, Operation, constants};
@@ -108,6 +115,7 @@ impl Dwarf {
     }
 }
 
+/// The stack machine that runs the expressions of one variable.
 struct Machine<'a> {
     dwarf: &'a Dwarf,
     entry: EntryId,

@@ -1,4 +1,14 @@
-//! The scopes of a function: its blocks and its inlined calls, each with its variables.
+//! Reads the scopes of a function from DWARF: its blocks and its inlined calls, each with its variables.
+//!
+//! The debugger uses them to turn one frame of the machine into the calls that the source has. If `step` has inlined
+//! `send`, an instruction of `send` belongs to two [`SourceCall`]s:
+//!
+//! ```text
+//! scopes                                  calls at that instruction
+//! step, with `r`                          step at line 12, with `r` and `peer`
+//!   block, with `peer`
+//!     send, called in line 12, with `m`   send at the instruction's line, with `m`
+//! ```
 
 use super::lines::Line;
 use super::location::Locations;
@@ -163,6 +173,7 @@ impl Function {
         self.scopes[variable.scope].ranges.iter().any(|range| range.contains(&address))
     }
 
+    /// Adds the scope with an index to `calls`, and then those inside it that contain an address.
     fn collect_calls<'a>(&'a self, index: usize, address: u64, calls: &mut Vec<SourceCall<'a>>) {
         let scope = &self.scopes[index];
         if let Some(CallSite { instance, line }) = &scope.call {

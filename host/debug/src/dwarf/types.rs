@@ -1,4 +1,7 @@
-//! The layout of values. A type refers to others by their entries, so it can contain a pointer to itself.
+//! Reads the types of a program in Go or Rust from its DWARF, so that the debugger can decode its values.
+//!
+//! DWARF is a tree of *entries*, and each type is one. A [`Type`] refers to others by the IDs of their entries, and
+//! those are parsed only on demand. So it can contain a pointer to itself.
 
 use super::lines::Line;
 use super::{Dwarf, Entry, EntryId};
