@@ -1,7 +1,8 @@
-//! Counts the lines of the user's code that run, with the probes of the debugger.
+//! Finds the lines of the user's code that run in a search, for `--cover`.
 //!
-//! A probe is a call of the host, which is too slow for a busy loop. But a line needs no probe once it has run. So a
-//! caller runs one seed with all probes, and the others with those that are left. Those rarely fire.
+//! It inserts a *probe*, a call of the host, before each line. That is too slow for a busy loop. But a line needs no
+//! probe once it has run. So a caller runs one seed with all probes, and the others with those that are left. Those
+//! rarely fire.
 //!
 //! | file | contents |
 //! |---|---|

@@ -1,4 +1,8 @@
-//! Finds the functions and methods in a source file of Go. As in `go tool cover`, a closure belongs to the function around it.
+//! Finds the functions and methods in a source file of Go, so that `--cover` can name those that never ran.
+//!
+//! It needs no parser: a declaration ends with the line that closes all its brackets. A method gets the name of its
+//! type, so `func (n *Node[T]) step() {` is `Node.step`. As in `go tool cover`, a closure belongs to the function
+//! around it.
 
 use super::report::Function;
 use crate::declarations::{bare_go_code, open_brackets_after};

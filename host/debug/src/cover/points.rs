@@ -1,7 +1,8 @@
-//! Chooses the places of the probes that count lines.
+//! Chooses the instructions before which `--cover` inserts its *probes*, the calls that report that a line has run.
 //!
-//! The debugger stops only at statements. Here each row of the line table counts, because a small function can be
-//! inlined without any statement.
+//! DWARF's line table has a *row* wherever the instructions of another line begin. Each row of the user's code gets a
+//! [`Point`], unless the point before it already proves the same lines. The debugger uses only the rows that begin a
+//! statement. Here all count, because a small function can be inlined without any statement.
 
 use crate::code::Code;
 use crate::dwarf::Dwarf;
@@ -56,6 +57,8 @@ pub(super) fn find(code: &Code, sources: &Sources) -> Result<Vec<Point>> {
     for rows in dwarf.rows_of_all_functions() {
         let start = rows[0].address;
         let Some(number) = code.function_at(start) else { continue };
+
+        // A build with only line tables can lack the entry of a function.
         let entry = index.functions.range(..=start).next_back();
         let entry = entry.filter(|(address, _)| code.function_at(**address) == Some(number)).map(|(_, id)| *id);
         let name = || entry.map(|id| dwarf.function_name(id)).unwrap_or_default();
@@ -71,7 +74,10 @@ pub(super) fn find(code: &Code, sources: &Sources) -> Result<Vec<Point>> {
 
     // An interface calls `T.Len` through a wrapper `(*T).Len`. If it is inlined there, none of its lines may be left.
     for (name, number, body) in wrappers {
-        if let Some((line, first_row)) = first_lines.get(&name.replace("(*", "").replace(')', "")).zip(body.first()) {
+        let wrapped_name = name.replace("(*", "").replace(')', "");
+        if let Some(line) = first_lines.get(&wrapped_name)
+            && let Some(first_row) = body.first()
+        {
             finder.add_function(number, None, &[Row { line: (*line).clone(), ..first_row.clone() }])?;
         }
     }

@@ -1,4 +1,16 @@
-//! The lines and the functions that ran, summed over programs. It can be written as lcov, or as a profile of Go.
+//! The result of `--cover`: the lines and the functions that ran, summed over programs.
+//!
+//! It can be written in two formats. For a function `step` whose line 3 has run, and whose line 4 has not:
+//!
+//! ```text
+//! lcov                              profile of Go
+//! SF:/src/raft.go                   mode: set
+//! FN:3,step                         example.org/raft/raft.go:3.1,3.14 1 1
+//! FNDA:1,step                       example.org/raft/raft.go:4.1,4.9 1 0
+//! ...
+//! DA:3,1
+//! DA:4,0
+//! ```
 
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};

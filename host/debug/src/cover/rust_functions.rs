@@ -1,6 +1,8 @@
-//! Finds the functions and methods in a source file of Rust. A closure or an inner function belongs to the function around it.
+//! Finds the functions and methods in a source file of Rust, so that `--cover` can name those that never ran.
 //!
 //! The usual build has no DWARF for that: it names functions without their types, and lacks those that nothing calls.
+//! So this reads the tokens of the source. An item is a *header* followed by a body in braces, and `fn save` within
+//! `impl Storage for Store` is `Store::save`. A closure or an inner function belongs to the function around it.
 
 use super::report::Function;
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
@@ -10,25 +12,26 @@ use std::collections::BTreeSet;
 pub(super) fn find(text: &[String]) -> Vec<Function> {
     let mut functions = Vec::new();
     if let Ok(tokens) = text.join("\n").parse() {
-        add_items(tokens, &Surroundings::default(), &mut functions);
+        add_items(tokens, &Context::default(), &mut functions);
     }
     functions
 }
 
 #[derive(Clone, Default)]
-struct Surroundings {
+struct Context {
     /// The type or the trait whose methods these are.
     owner: Option<String>,
+    /// Whether an attribute such as `#[cfg]` can leave these items out of a build.
     is_conditional: bool,
 }
 
-fn add_items(tokens: TokenStream, surroundings: &Surroundings, functions: &mut Vec<Function>) {
+fn add_items(tokens: TokenStream, context: &Context, functions: &mut Vec<Function>) {
     // The tokens of the current item before its body.
     let mut header = Vec::new();
     for token in tokens {
         match token {
             TokenTree::Group(body) if body.delimiter() == Delimiter::Brace => {
-                add_item(&std::mem::take(&mut header), &body, surroundings, functions);
+                add_item(&std::mem::take(&mut header), &body, context, functions);
             }
             TokenTree::Punct(sign) if sign.as_char() == ';' => header.clear(),
             other => header.push(other),
@@ -36,30 +39,30 @@ fn add_items(tokens: TokenStream, surroundings: &Surroundings, functions: &mut V
     }
 }
 
-fn add_item(header: &[TokenTree], body: &Group, surroundings: &Surroundings, functions: &mut Vec<Function>) {
-    let is_conditional = surroundings.is_conditional || header.iter().any(is_condition);
+fn add_item(header: &[TokenTree], body: &Group, context: &Context, functions: &mut Vec<Function>) {
+    let is_conditional = context.is_conditional || header.iter().any(is_condition);
     let position_of = |keyword: &str| header.iter().position(|token| is_word(token, keyword));
 
     if let Some(start) = position_of("fn")
         && let Some(TokenTree::Ident(name)) = header.get(start + 1)
     {
-        let name = surroundings.owner.as_ref().map_or_else(|| name.to_string(), |owner| format!("{owner}::{name}"));
+        let name = match &context.owner {
+            Some(owner) => format!("{owner}::{name}"),
+            None => name.to_string(),
+        };
         let mut lines = BTreeSet::new();
         add_lines(header[start..].iter().cloned().chain(body.stream()).collect(), &mut lines);
         if !body.stream().is_empty() {
             functions.push(Function { name, lines: Vec::from_iter(lines), is_conditional });
         }
     } else if let Some(start) = position_of("impl") {
-        add_items(
-            body.stream(),
-            &Surroundings { owner: implemented_type(&header[start..]), is_conditional },
-            functions,
-        );
+        let owner = implemented_type(&header[start..]);
+        add_items(body.stream(), &Context { owner, is_conditional }, functions);
     } else if let Some(start) = position_of("trait") {
         let owner = header.get(start + 1).map(ToString::to_string);
-        add_items(body.stream(), &Surroundings { owner, is_conditional }, functions);
+        add_items(body.stream(), &Context { owner, is_conditional }, functions);
     } else if position_of("mod").is_some() {
-        add_items(body.stream(), &Surroundings { owner: None, is_conditional }, functions);
+        add_items(body.stream(), &Context { owner: None, is_conditional }, functions);
     }
 }
 
