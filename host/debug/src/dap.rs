@@ -1,7 +1,7 @@
 //! Serves an editor through the [Debug Adapter Protocol](https://microsoft.github.io/debug-adapter-protocol/).
 //!
-//! The run has ended before the editor connects. So nothing runs here: each request moves to another moment, and reports
-//! a stop at once. The session begins at the failure.
+//! The run has ended before the editor connects. So nothing runs here: each request moves to another *moment*, the
+//! execution of one statement in that run, and reports a stop at once. The session begins at the failure.
 //!
 //! | file | contents |
 //! |---|---|
@@ -161,12 +161,15 @@ impl Debugger {
         self.session.step(self.moment, motion, direction).unwrap_or(self.moment)
     }
 
-    /// Returns the nearest moment at which a breakpoint stops, or else an end of the run, with the reason for that stop.
+    /// Returns the nearest moment at which a breakpoint stops, or else an end of the run, with the reason for that
+    /// stop.
     fn next_stop(&self, direction: Direction) -> (Moment, &'static str) {
-        let lists =
-            self.line_stops.values().map(|stops| (stops, "breakpoint")).chain([(&self.data_stops, "data breakpoint")]);
-        let candidates =
-            lists.filter_map(|(stops, reason)| Some((direction.nearest(self.moment, stops.iter().copied())?, reason)));
+        let breakpoints = self.line_stops.values().map(|stops| (stops, "breakpoint"));
+        let data_breakpoints = [(&self.data_stops, "data breakpoint")];
+        let candidates = breakpoints.chain(data_breakpoints).filter_map(|(stops, reason)| {
+            let nearest = direction.nearest(self.moment, stops.iter().copied())?;
+            Some((nearest, reason))
+        });
         match direction {
             Direction::Forward => candidates.min().unwrap_or((self.session.last_moment(), "end of the run")),
             Direction::Backward => candidates.max().unwrap_or((Moment(1), "entry")),

@@ -1,6 +1,16 @@
-//! The state at one moment, as an editor browses it. It has a copy of the memory, so a click needs no replay.
+//! The state of a paused process, as an editor browses it through the Debug Adapter Protocol.
 //!
-//! The protocol refers to threads, frames and values by numbers from 1. Each is an index into a list here, plus 1.
+//! A [`View`] belongs to one *moment*, the execution of one statement in the run. It has a copy of the memory, so a
+//! click needs no replay. A *task* is a goroutine, a thread or a task of tokio, and the editor shows each as a thread.
+//!
+//! The protocol refers to threads, frames and values by numbers from 1. Each is an index into a list here, plus 1:
+//!
+//! ```text
+//! threads                    ─▶ threadId             an item of `tasks`
+//! stackTrace(threadId)       ─▶ frameId              an item of `frames`
+//! scopes(frameId)            ─▶ variablesReference   a new item of `containers`
+//! variables(reference)       ─▶ variablesReference   a new one for each value that can be unfolded, and else 0
+//! ```
 
 use super::WatchedValue;
 use crate::answer::Position;
@@ -10,7 +20,7 @@ use crate::expression::evaluate::Value;
 use crate::image::Image;
 use crate::moment::Moment;
 use crate::session::Session;
-use crate::stack::{Frame, TaskStack};
+use crate::stack::{Frame, FrameVariable, TaskStack};
 use crate::tracker::{Paused, ProcessState};
 use crate::value::{Place, ReadResult, Reader, Shape};
 use raftbox_event::units::seconds;
@@ -56,7 +66,8 @@ pub(super) struct View {
     containers: Vec<Container>,
 }
 
-fn item<T>(list: &[T], number: usize) -> Result<&T> {
+/// Returns the item with a number of the protocol, which counts from 1.
+fn by_number<T>(list: &[T], number: usize) -> Result<&T> {
     list.get(number.wrapping_sub(1)).ok_or_else(|| Error::Question("this belongs to another moment".into()))
 }
 
@@ -68,8 +79,8 @@ impl View {
         })?;
 
         let mut frames = Vec::new();
-        for (task, waiting) in tasks.iter().enumerate() {
-            frames.extend((0..waiting.frames.len()).map(|frame| FrameIndex { task, frame }));
+        for (task, stack) in tasks.iter().enumerate() {
+            frames.extend((0..stack.frames.len()).map(|frame| FrameIndex { task, frame }));
         }
         let images = Arc::clone(&session.images);
         Ok(Self { images, position: session.position(moment), state, memory, tasks, frames, containers: Vec::new() })
@@ -99,7 +110,7 @@ impl View {
     }
 
     pub(super) fn stack_trace(&self, thread: usize) -> Result<Json> {
-        item(&self.tasks, thread)?;
+        by_number(&self.tasks, thread)?;
         let mut frames = Vec::new();
         for (number, index) in (1..).zip(&self.frames).filter(|(_, index)| index.task + 1 == thread) {
             let frame = self.frame(*index);
@@ -117,12 +128,12 @@ impl View {
     }
 
     pub(super) fn scopes(&mut self, frame_number: usize) -> Result<Json> {
-        self.containers.push(Container { frame: *item(&self.frames, frame_number)?, value: None });
+        self.containers.push(Container { frame: *by_number(&self.frames, frame_number)?, value: None });
         Ok(json!({ "scopes": [{ "name": "Locals", "variablesReference": self.containers.len(), "expensive": false }] }))
     }
 
     pub(super) fn variables(&mut self, reference: usize) -> Result<Json> {
-        let container = item(&self.containers, reference)?.clone();
+        let container = by_number(&self.containers, reference)?.clone();
         let mut variables = Vec::new();
         for Child { name, expression, place } in self.children(&container) {
             let mut described = self.describe(&expression, place.map(Value::Stored), container.frame, "value");
@@ -134,7 +145,7 @@ impl View {
     }
 
     pub(super) fn evaluate(&mut self, text: &str, frame_number: Option<usize>) -> Result<Json> {
-        let frame = *item(&self.frames, frame_number.unwrap_or(1))?;
+        let frame = *by_number(&self.frames, frame_number.unwrap_or(1))?;
         let value = self.paused().evaluate(self.frame(frame), &Expression::parse(text)?);
         if let Err(missing) = &value {
             return Err(Error::Question(missing.to_string()));
@@ -151,11 +162,11 @@ impl View {
     ) -> Result<WatchedValue> {
         let (frame, expression) = match reference.filter(|reference| *reference > 0) {
             Some(reference) => {
-                let container = item(&self.containers, reference)?;
+                let container = by_number(&self.containers, reference)?;
                 let child = self.children(container).into_iter().find(|child| child.name == name);
                 (container.frame, child.map_or_else(|| name.into(), |child| child.expression))
             }
-            None => (*item(&self.frames, frame_number.unwrap_or(1))?, name.into()),
+            None => (*by_number(&self.frames, frame_number.unwrap_or(1))?, name.into()),
         };
         Ok(WatchedValue {
             expression,
@@ -183,30 +194,36 @@ impl View {
 
     fn children(&self, container: &Container) -> Vec<Child> {
         let Some((owner, place)) = &container.value else {
-            let variables = self.frame(container.frame).visible_variables();
-            return variables
-                .map(|one| Child { name: one.name.clone(), expression: one.name.clone(), place: one.place.clone() })
-                .collect();
+            let to_child = |variable: &FrameVariable| Child {
+                name: variable.name.clone(),
+                expression: variable.name.clone(),
+                place: variable.place.clone(),
+            };
+            return self.frame(container.frame).visible_variables().map(to_child).collect();
         };
 
         let reader = self.paused().reader();
         let indexed = |key: String, place| Child { expression: format!("{owner}[{key}]"), name: key, place };
+        let mut children = Vec::new();
         match reader.content(place) {
-            Ok((_, Shape::Record { fields, .. })) => fields
-                .into_iter()
-                .map(|(name, place)| Child { expression: format!("{owner}.{name}"), name, place: Ok(place) })
-                .collect(),
+            Ok((_, Shape::Record { fields, .. })) => {
+                for (name, place) in fields {
+                    children.push(Child { expression: format!("{owner}.{name}"), name, place: Ok(place) });
+                }
+            }
             Ok((_, Shape::List(list))) => {
-                (0..list.len).take(CHILDREN_MAX).map(|index| indexed(index.to_string(), list.get(index))).collect()
+                for index in (0..list.len).take(CHILDREN_MAX) {
+                    children.push(indexed(index.to_string(), list.get(index)));
+                }
             }
             Ok((map, Shape::Map(_))) => {
-                let entries = reader.sorted_entries(&map).unwrap_or_default().into_iter().take(CHILDREN_MAX);
-                entries
-                    .map(|(key, value)| indexed(reader.text(&key, TEXT_DEPTH).unwrap_or_default(), Ok(value)))
-                    .collect()
+                for (key, value) in reader.sorted_entries(&map).unwrap_or_default().into_iter().take(CHILDREN_MAX) {
+                    children.push(indexed(reader.text(&key, TEXT_DEPTH).unwrap_or_default(), Ok(value)));
+                }
             }
-            _ => Vec::new(),
+            _ => {}
         }
+        children
     }
 }
 

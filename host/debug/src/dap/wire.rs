@@ -1,4 +1,14 @@
-//! The messages of the protocol. Each is JSON, behind a header with its length.
+//! Reads and writes the messages of the Debug Adapter Protocol, through which an editor controls the debugger.
+//!
+//! Each message is JSON, behind a header with its length in bytes:
+//!
+//! ```text
+//! Content-Length: 46
+//!
+//! {"seq":7,"type":"request","command":"threads"}
+//! ```
+//!
+//! The editor sends requests. The debugger sends a response to each, and events such as `stopped`.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -45,7 +55,12 @@ impl<'a> Connection<'a> {
     }
 
     pub(super) fn respond(&mut self, request: &Request, result: Result<Value, String>) -> io::Result<()> {
-        let mut message = json!({ "type": "response", "request_seq": request.seq, "command": request.command, "success": result.is_ok() });
+        let mut message = json!({
+            "type": "response",
+            "request_seq": request.seq,
+            "command": request.command,
+            "success": result.is_ok(),
+        });
         match result {
             Ok(Value::Null) => {}
             Ok(body) => message["body"] = body,
