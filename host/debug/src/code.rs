@@ -1,9 +1,10 @@
-//! The functions of a linked module, and the addresses that its DWARF has for their instructions.
+//! Reads a linked WebAssembly module for the debugger: its functions, and the addresses that its DWARF has for their
+//! instructions.
 //!
 //! | language | address of an instruction |
 //! |---|---|
 //! | Rust | its offset in the code section |
-//! | Go | the function's slot in the table, shifted by 16 bits, plus the number of the instruction in that function |
+//! | Go | the function's slot in the table, shifted by 16 bits, plus the instruction's number in that function |
 
 use crate::error::Result;
 use serde::{Deserialize, Serialize};

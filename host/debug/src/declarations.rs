@@ -1,4 +1,5 @@
-//! Reads the facts about a declaration that DWARF lacks: whether a variable of Rust can change, and where one of Go is set.
+//! Reads two facts from the source text that DWARF lacks: whether a variable of Rust can change, and in which line one
+//! of Go gets its value. The debugger needs them so that it never shows stale bytes as a value.
 //!
 //! DWARF has only the first line. In the lines after that one, a variable of Go is in scope and still has no value:
 //!
@@ -11,7 +12,7 @@
 use raftbox_toolchain::go::masked;
 
 /// The words that begin a statement whose body follows its declarations.
-const HEADERS: [&str; 5] = ["for", "if", "switch", "case", "else"];
+const HEADER_KEYWORDS: [&str; 5] = ["for", "if", "switch", "case", "else"];
 
 /// Returns lines of Go without their comments, and with blank strings. The brackets in those do not count.
 pub(crate) fn bare_go_code(lines: &[String]) -> String {
@@ -34,7 +35,7 @@ pub(crate) fn last_line(lines: &[String], first_line: u32, line_max: u32) -> u32
     let code = bare_go_code(lines);
     let code = code.trim_start_matches([' ', '\t', '}']);
     let first_word = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
-    let is_header = HEADERS.contains(&first_word);
+    let is_header = HEADER_KEYWORDS.contains(&first_word);
 
     let mut open_brackets = 0_usize;
     for (number, line) in (first_line..).zip(code.lines()) {

@@ -1,7 +1,14 @@
-//! The blocks on the heap of a Rust process.
+//! Follows the blocks on the heap of a Rust process, so that the debugger does not print a value that is gone.
 //!
 //! A variable keeps its bytes when it is moved or dropped, and DWARF does not say that it is gone. Its pointers then
-//! lead to free memory, or to the data of another value. The times of the allocations show both cases.
+//! lead to free memory, or to the data of another value. The times of the allocations show both cases. Time
+//! counts in *moments*, the executions of statements:
+//!
+//! ```text
+//! @3   let a = vec![1];    allocates the block at 0x100
+//! @4   drop(a);            `a` dangles: that block is free
+//! @5   let b = vec![2];    `a` still dangles: the block at 0x100 is newer than `a`
+//! ```
 
 use crate::moment::Moment;
 use std::collections::BTreeMap;

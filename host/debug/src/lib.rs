@@ -2,8 +2,8 @@
 //!
 //! The toolchain builds the programs again, with DWARF. This crate inserts a *probe* before each statement of the
 //! user's code and of its Raft library. A probe calls the host, and changes nothing that the program can notice. One
-//! replay then records the *trace*: the statement of each [`Moment`]. A question searches that trace. If it needs values,
-//! it replays the run once more, and reads the memory at the moments that it has found.
+//! replay then records the *trace*: the statement of each [`Moment`]. A question searches that trace. If it needs
+//! values, it replays the run once more, and reads the memory at the moments that it has found.
 //!
 //! ```text
 //! DebugBuild ──▶ Image: DWARF, probes ──▶ replay ──▶ Tracker ──▶ Observer ──▶ Answer ──▶ text, JSON, an editor

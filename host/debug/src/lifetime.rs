@@ -7,7 +7,8 @@
 //! finish();                   both are in scope, and their places in the new frame have the bytes of other calls
 //! ```
 //!
-//! The statements that a call has run show when it has entered the scope of a variable.
+//! The debugger numbers each execution of a statement, a *moment*. An [`Activation`] has the latest moment of each
+//! statement that one call has run. Those show when the call has entered the scope of a variable.
 
 use crate::declarations::is_immutable;
 use crate::dwarf::lines::Line;
@@ -25,10 +26,17 @@ pub(crate) struct Lifetime<'a> {
     pub(crate) variable: &'a Variable,
 }
 
+/// The position of a statement relative to the scope of a variable.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Inside,
+    Outside,
+}
+
 impl Lifetime<'_> {
     /// Returns the place of the variable at a line, with the moment since which it is constant.
     pub(crate) fn check(&self, place: Place, line: &Line) -> ReadResult<Place> {
-        let last_outside = self.visits(false).max();
+        let last_outside = self.visits(Side::Outside).max();
 
         // The first statement of an `async` body only jumps to the `.await` at which it continues.
         let has_entered_scope = self.variable.is_argument || last_outside > self.activation.first;
@@ -43,15 +51,16 @@ impl Lifetime<'_> {
         if !declaration.is_some_and(|text| is_immutable(text, self.variable.name)) {
             return Ok(place);
         }
-        let constant_since = self.visits(true).filter(|moment| Some(*moment) > last_outside).min();
+        let constant_since = self.visits(Side::Inside).filter(|moment| Some(*moment) > last_outside).min();
         Ok(Place { constant_since, ..place })
     }
 
     /// Returns the latest moment of each statement of the call inside the scope of the variable, or outside it.
-    fn visits(&self, is_inside: bool) -> impl Iterator<Item = Moment> {
+    fn visits(&self, side: Side) -> impl Iterator<Item = Moment> {
         self.activation.visits.iter().filter_map(move |(site, moment)| {
             let address = self.image.statement(*site).address;
-            (self.function.is_in_scope(self.variable, address) == is_inside).then_some(*moment)
+            let own_side = if self.function.is_in_scope(self.variable, address) { Side::Inside } else { Side::Outside };
+            (own_side == side).then_some(*moment)
         })
     }
 }

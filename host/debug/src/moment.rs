@@ -1,4 +1,4 @@
-//! The clock of the debugger.
+//! The clock of the debugger. It counts the statements that run, on all servers together.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -1,4 +1,15 @@
-//! Finds the moment that a user names, and follows a message back to its sender.
+//! Finds the moment that a user of the debugger names, and follows a message back to its sender.
+//!
+//! A *moment* is the execution of one statement, and the *trace* lists them all. Only code with *probes*, the
+//! debugger's hooks, has moments. The user often knows only an event from the story of the run. A *step* of a run is
+//! one input of a machine, its *cause*, with the *effects* of the turn that handles it:
+//!
+//! ```text
+//! event                            its moment
+//! e120  cause: a packet arrives    the first statement of that turn
+//! e121  effect: a line is printed  the last statement before it
+//! e122  effect: a packet is sent   the statement that wrote its data to the socket
+//! ```
 
 use crate::error::{Error, Result};
 use crate::moment::Moment;
@@ -54,7 +65,7 @@ impl Session {
         }
     }
 
-    fn run(&self) -> Result<&ClusterRun> {
+    fn cluster_run(&self) -> Result<&ClusterRun> {
         match &*self.subject {
             Subject::Cluster(run) => Ok(run),
             Subject::Test(_) => {
@@ -66,7 +77,7 @@ impl Session {
     /// Returns the step of the run that has an event.
     fn step_with(&self, event: u64) -> Result<RecordedStep<'_>> {
         let mut last_event = 0;
-        for step in self.run()?.steps() {
+        for step in self.cluster_run()?.steps() {
             last_event = step.first.get() + step.effects.len() as u64;
             if last_event >= event {
                 return Ok(step);
@@ -77,7 +88,8 @@ impl Session {
 
     /// Returns the statement that has caused an effect, or the first one after a cause.
     ///
-    /// A client without probes prints an answer when the reply arrives. Such an event leads to the server's write of that reply.
+    /// A client without probes prints an answer when the reply arrives. Such an event leads to the server's write of
+    /// that reply.
     fn moment_of_event(&self, event: u64) -> Result<Moment> {
         if let Some(moment) = self.trace.sends.get(&event) {
             return Ok(*moment);
@@ -98,8 +110,8 @@ impl Session {
             number.get() == event && matches!(effect, Event::Effect(Effect::Exited { .. }))
         };
         let is_in_step = |moment: &&Moment| self.trace.stretch(**moment).turn == step.first.get();
-        if let Some(panic) =
-            self.trace.failures.iter().find(is_in_step).filter(|_| step.numbered_effects().any(is_exit))
+        if let Some(panic) = self.trace.failures.iter().find(is_in_step)
+            && step.numbered_effects().any(is_exit)
         {
             return Ok(*panic);
         }
@@ -123,11 +135,14 @@ impl Session {
 
     /// Returns the moment in which the data of a message was written to its socket.
     fn moment_of_send(&self, message: MessageName) -> Result<Moment> {
-        let is_its_send = |(_, event): (_, Event<'_>)| matches!(event, Event::Effect(Effect::Sent { message: own, .. }) if own == message);
-        let event = self.run()?.file.events().position(is_its_send).unwrap_or(usize::MAX) as u64;
+        let is_its_send = |(_, event): (_, Event<'_>)| match event {
+            Event::Effect(Effect::Sent { message: sent, .. }) => sent == message,
+            _ => false,
+        };
+        let event = self.cluster_run()?.file.events().position(is_its_send).unwrap_or(usize::MAX) as u64;
 
         // A guest's message is an event at once, and a program's packet only when the turn ends.
-        if self.run()?.has_guests() && self.has_probes(Some(message.from.program())) {
+        if self.cluster_run()?.has_guests() && self.has_probes(Some(message.from.program())) {
             return self.moment_of_event(event);
         }
         self.trace.sends.get(&event).copied().ok_or_else(|| {
@@ -162,7 +177,7 @@ impl Session {
             matches!(earlier.cause, Cause::Deliver { message, .. } if Some(message.to.program()) == node)
                 && has_run_code()
         };
-        let earlier_steps = self.run()?.steps().take_while(|earlier| earlier.first < step.first);
+        let earlier_steps = self.cluster_run()?.steps().take_while(|earlier| earlier.first < step.first);
         let advice = earlier_steps.filter(is_arrival).last().map(|arrival| {
             format!(". The last one before it arrived in e{}, but need not be its cause", arrival.first)
         });

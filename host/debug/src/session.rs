@@ -1,4 +1,11 @@
-//! A run that is ready for questions: its programs with their probes, and its trace.
+//! A run that is ready for the debugger's questions.
+//!
+//! [`Session::record`] inserts a *probe*, a call of the debugger, before each statement of the run's programs. Each
+//! such program is an `Image`. One replay then records the *trace*: the statement of each [`Moment`], which is one call
+//! of a probe. That is slow, so a session can be saved and restored.
+//!
+//! The trace has no values. A question that needs some replays the run again, and reads the paused process at the
+//! moments that it has chosen.
 
 use crate::answer::{Location, Position};
 use crate::dwarf::EntryId;
@@ -123,7 +130,7 @@ impl Session {
             return Ok(Vec::new());
         }
         let remaining = moments.iter().rev().map(|moment| (*moment, self.trace.point(*moment).site)).collect();
-        let Looker { results, .. } = self.observe(Looker { remaining, look, results: Vec::new() })?;
+        let MomentReader { results, .. } = self.observe(MomentReader { remaining, look, results: Vec::new() })?;
         if results.len() == moments.len() {
             Ok(results)
         } else {
@@ -163,7 +170,8 @@ impl Session {
     }
 }
 
-/// Replays a cluster with the usual builds of its programs in Rust, if the debugger's builds need them as their guide.
+/// Replays a cluster with the usual builds of its programs in Rust, if the debugger's builds must repeat the
+/// interruptions of their threads.
 fn record_preemptions(subject: &Subject, builds: &[DebugBuild], compile: Compile<'_>) -> Result<Option<Preemptions>> {
     let Subject::Cluster(run) = subject else { return Ok(None) };
     let mut kinds = Vec::new();
@@ -218,14 +226,14 @@ impl Image {
 }
 
 /// Stops at some moments.
-struct Looker<F, T> {
+struct MomentReader<F, T> {
     /// The moments that are left, each with its site in the trace. The next one is the last.
     remaining: Vec<(Moment, u32)>,
     look: F,
     results: Vec<T>,
 }
 
-impl<F: FnMut(Paused<'_>) -> T + Send + 'static, T: Send + 'static> Observer for Looker<F, T> {
+impl<F: FnMut(Paused<'_>) -> T + Send + 'static, T: Send + 'static> Observer for MomentReader<F, T> {
     fn visit(&mut self, visit: &Visit, _: &ProbeCall<'_>, _: &ProcessState) -> bool {
         self.remaining.last() == Some(&(visit.moment, visit.site))
     }

@@ -1,4 +1,5 @@
-//! Finds the source files behind the paths in DWARF, and chooses those that get probes.
+//! Finds the source files behind the paths in DWARF, and chooses those that get *probes*: calls of the debugger before
+//! each statement.
 //!
 //! raftbox keeps the user's folders out of a program. So DWARF has `example.org/raft@v1.2.0/log.go` or
 //! `raft-0.7.0/src/log.rs`, and the list of the build's packages leads back to the real file.

@@ -1,7 +1,18 @@
-//! The stacks of a paused process, with the variables of each call.
+//! Reads the call stacks of a process that the debugger has paused, with the variables of each call.
 //!
-//! Go keeps its stacks in memory, so all its calls are known. Rust keeps them in the engine, and the tracker knows
-//! only those with probes. A call destroys the locals in Go, and hides them in Rust. So a caller has only the
+//! Go keeps its stacks in memory, so all its calls are known. Each frame has a fixed size, and ends with the return
+//! address into its caller:
+//!
+//! ```text
+//! stack pointer ─▶ variables of f | return address | variables of its caller | return address | ...
+//!                                                  ^ the frame base of f, and the stack pointer of its caller
+//! ```
+//!
+//! Rust keeps its stacks in the engine. So only the calls with *probes*, the debugger's hooks in the user's code, are
+//! known: the tracker has an [`Activation`] for each. A waiting task of tokio has no stack, and its frames are the
+//! futures that await each other.
+//!
+//! A call destroys the *locals*, the registers of WebAssembly, in Go, and hides them in Rust. So a caller has only the
 //! variables in its frame.
 
 use crate::code::Language;
@@ -39,7 +50,7 @@ pub(crate) struct FrameVariable {
     pub(crate) is_on_heap: bool,
 }
 
-/// A goroutine, a thread or a task of tokio that does not run.
+/// A goroutine, a thread or a task of tokio, with its calls.
 pub(crate) struct TaskStack {
     pub(crate) id: u64,
     pub(crate) is_async: bool,
@@ -78,6 +89,8 @@ impl<'a> Paused<'a> {
         if self.image.language() == Language::Rust {
             return self.reader().global(name);
         }
+
+        // The package of `example.org/raft.(*Node).step` is `example.org/raft`.
         let function = self.image.dwarf.function_name(frame.function?);
         let path = function.split(['(', '[']).next()?;
         let last_part = path.rfind('/').unwrap_or(0);
@@ -85,8 +98,8 @@ impl<'a> Paused<'a> {
         self.reader().global(&format!("{package}.{name}"))
     }
 
-    /// Returns the calls of the running task, the innermost first. It can stop after the first `least` of them.
-    pub(crate) fn frames(&self, least: usize) -> Vec<Frame> {
+    /// Returns the calls of the running task, the innermost first. It can stop after the first `frames_needed` of them.
+    pub(crate) fn frames(&self, frames_needed: usize) -> Vec<Frame> {
         let calls = self.state.calls.get(&self.state.task).map_or(&[][..], Vec::as_slice);
         let Some((innermost, callers)) = calls.split_last() else { return Vec::new() };
         let Some((_, site)) = innermost.latest else { return Vec::new() };
@@ -104,7 +117,7 @@ impl<'a> Paused<'a> {
         // The calls that are inlined into the statement count as its line.
         frames.drain(..frames.len().saturating_sub(statement.inline_depth + 1));
         match (self.image.language(), frame_base) {
-            _ if frames.len() >= least => {}
+            _ if frames.len() >= frames_needed => {}
             (Language::Go, Some(base)) => {
                 self.add_go_frames(read_word(self.memory, base - GO_WORD_BYTES), base, &mut frames);
             }
@@ -157,15 +170,16 @@ impl<'a> Paused<'a> {
 
         // The blocks of Go's variables begin before their declarations, and those of Rust's after them.
         let mut is_set = true;
-        if let Some(first_line) =
-            variable.declared_in.filter(|_| self.image.language() == Language::Go && !variable.is_argument)
+        if self.image.language() == Language::Go
+            && !variable.is_argument
+            && let Some(first_line) = variable.declared_in
         {
             if first_line > line.number {
                 return None;
             }
             let sources = &self.image.tables.sources;
-            is_set = declarations::last_line(&sources.lines(&sources.file(&line.file)), first_line, line.number)
-                < line.number;
+            let source_lines = sources.lines(&sources.file(&line.file));
+            is_set = declarations::last_line(&source_lines, first_line, line.number) < line.number;
         }
 
         let reader = self.reader();
@@ -198,12 +212,8 @@ impl<'a> Paused<'a> {
                 return;
             };
             let Some(base) = self.go_frame_base(function, stack_pointer) else { return };
-            frames.extend(self.frames_at(
-                function,
-                address,
-                &Registers { frame_base: Some(base), locals: Vec::new() },
-                None,
-            ));
+            let registers = Registers { frame_base: Some(base), locals: Vec::new() };
+            frames.extend(self.frames_at(function, address, &registers, None));
             pc = read_word(self.memory, base - GO_WORD_BYTES);
             stack_pointer = base;
         }
@@ -214,8 +224,8 @@ impl<'a> Paused<'a> {
         for call in calls.iter().rev().take(FRAMES_MAX) {
             let Some((_, site)) = call.latest else { continue };
             let statement = self.image.statement(site);
-            let registers =
-                Registers { frame_base: Some(call.frame.start).filter(|_| !call.frame.is_empty()), locals: Vec::new() };
+            let frame_base = if call.frame.is_empty() { None } else { Some(call.frame.start) };
+            let registers = Registers { frame_base, locals: Vec::new() };
             let own_frames = self.frames_at(statement.function, statement.address, &registers, Some(call));
             let inlined_into_line = own_frames.len().saturating_sub(statement.inline_depth + 1);
             frames.extend(own_frames.into_iter().skip(inlined_into_line));
@@ -262,18 +272,14 @@ impl<'a> Paused<'a> {
                 WAITING => reader.text(&reasons.get(reader.raw_word(&goroutine, "waitreason")?)?, 0)?.replace('"', ""),
                 _ => continue,
             };
+
+            let pc = reader.raw_word(&goroutine, "sched.pc")?;
+            let stack_pointer = reader.raw_word(&goroutine, "sched.sp")?;
             let mut frames = Vec::new();
-            self.add_go_frames(
-                reader.raw_word(&goroutine, "sched.pc")?,
-                reader.raw_word(&goroutine, "sched.sp")?,
-                &mut frames,
-            );
-            waiting.push(TaskStack {
-                id: reader.raw_word(&goroutine, "goid")?,
-                is_async: false,
-                reason: Some(reason),
-                frames,
-            });
+            self.add_go_frames(pc, stack_pointer, &mut frames);
+
+            let id = reader.raw_word(&goroutine, "goid")?;
+            waiting.push(TaskStack { id, is_async: false, reason: Some(reason), frames });
         }
         Ok(waiting)
     }

@@ -1,4 +1,7 @@
-//! Steps through the lines of one task, in both directions. That needs only the trace.
+//! The debugger's steps "into", "over" and "out", forwards and backwards, within one goroutine or thread (a *task*).
+//!
+//! A step runs nothing. It searches the *trace*, which has the statement and the call depth of each *moment*, each
+//! execution of a statement in the run.
 
 use crate::moment::Moment;
 use crate::session::Session;
@@ -24,7 +27,8 @@ pub enum Motion {
 }
 
 impl Direction {
-    /// Returns the first of some moments that lies in this direction from another. They must be in the order of the run.
+    /// Returns the first of some moments that lies in this direction from another. They must be in the order of the
+    /// run.
     pub fn nearest(self, from: Moment, mut moments: impl DoubleEndedIterator<Item = Moment>) -> Option<Moment> {
         match self {
             Self::Forward => moments.find(|moment| *moment > from),
