@@ -28,7 +28,8 @@ pub struct Expect {
     pub violates: Vec<String>,
     /// Facts that must be true at the end of `for`, before the faults are healed: `["commit of S1 = 4"]`.
     pub facts: Vec<Fact>,
-    /// Whether the facts need guests whose new leaders append an empty entry. For other guests, they are not applicable.
+    /// Whether the facts need guests whose new leaders append an empty entry. For other guests, they are not
+    /// applicable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub no_op: Option<bool>,
 }

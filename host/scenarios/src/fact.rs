@@ -1,10 +1,21 @@
 //! Facts: statements about a run, in one line that people can read and raftbox can check.
 //!
-//! A fact has a quantity, a comparison and a value: `winner of term 5 = S5`, `commit of S1 >= 3`. The value can be another
-//! quantity: `commit of S3 = commit of S1`. Scenarios wait for facts (`once` of a step), expect them at some time (the step
-//! `expect`), and expect them in the end (`[expect]`).
+//! A fact has a quantity, a comparison and a value: `winner of term 5 = S5`, `commit of S1 >= 3`. The value can be
+//! another quantity: `commit of S3 = commit of S1`. Scenarios wait for facts (`once` of a step), expect them at some
+//! time (the step `expect`), and expect them in the end (`[expect]`).
 //!
-//! The [guide](crate::GUIDE) lists all quantities.
+//! A [`Fact`] is only the statement. [`Facts`] follows the events of a run and has the current value of each quantity,
+//! and [`Fact::ask`] evaluates the statement against it. The [guide](crate::GUIDE) lists all quantities.
+//!
+//! Some facts have words instead of a comparison, such as `S1 reaches S2` or `S1 has printed ready`. They have the
+//! same three parts. A quantity then only names its node:
+//!
+//! ```text
+//! text                     subject                relation     value
+//! commit of S1 >= 3        commit of S1           AtLeast      3
+//! S1 reaches S2            log of S1              Reaches      log of S2
+//! S1 has printed ready     lines printed by S1    HasPrinted   "ready"
+//! ```
 
 mod facts;
 mod membership;
@@ -27,17 +38,17 @@ use subject::{Operand, QuantityRef};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Relation {
     Equal,
-    Other,
+    NotEqual,
     AtMost,
     AtLeast,
     Less,
-    More,
+    Greater,
     /// `S3 has the log of S1`: S3 has the last entry of S1's log, and so all entries before it.
-    Has,
+    HasLogOf,
     /// `S1 reaches S2`: The link in this direction works.
     Reaches,
     /// `S1 does not reach S2`: The link in this direction is cut.
-    Misses,
+    DoesNotReach,
     /// `S2 has voted for S1`: The disk of S2 has this vote for its current term.
     VotedFor,
     /// `S1 has printed ready`: The program has printed a line with this text.
@@ -50,22 +61,25 @@ enum Relation {
     Reports,
 }
 
-/// The text of each relation. Those with two characters come first, since their first character alone is a relation
+/// The sign of each comparison. Those with two characters come first, since their first character alone is a relation
 /// too.
-const RELATIONS: &[(&str, Relation)] = &[
-    ("!=", Relation::Other),
+const COMPARISONS: &[(&str, Relation)] = &[
+    ("!=", Relation::NotEqual),
     ("<=", Relation::AtMost),
     (">=", Relation::AtLeast),
     ("<", Relation::Less),
-    (">", Relation::More),
+    (">", Relation::Greater),
     ("=", Relation::Equal),
 ];
 
+/// The characters with which a comparison begins.
+const SIGNS: [char; 4] = ['=', '!', '<', '>'];
+
 /// The words of the relations between two nodes.
-const BETWEEN: [(&str, Relation); 4] = [
-    (" has the log of ", Relation::Has),
+const NODE_RELATIONS: [(&str, Relation); 4] = [
+    (" has the log of ", Relation::HasLogOf),
     (" reaches ", Relation::Reaches),
-    (" does not reach ", Relation::Misses),
+    (" does not reach ", Relation::DoesNotReach),
     (" has voted for ", Relation::VotedFor),
 ];
 
@@ -88,10 +102,10 @@ pub struct Fact {
 
 impl Fact {
     fn new(quantity: Quantity, relation: Relation, value: Value) -> Self {
-        Self::of(quantity.into(), relation, Operand::Value(value))
+        Self::from_parts(quantity.into(), relation, Operand::Value(value))
     }
 
-    fn of(subject: QuantityRef, relation: Relation, value: Operand) -> Self {
+    fn from_parts(subject: QuantityRef, relation: Relation, value: Operand) -> Self {
         Self { subject, relation, value, carried: None }
     }
 
@@ -105,10 +119,10 @@ impl Fact {
         Self::new(Quantity::Answer(client), Relation::Equal, Value::Text(answer.into()))
     }
 
-    /// The fact that the node has this place in the last committed configuration.
+    /// The fact that the node has this membership, such as `voter`, in the last committed configuration.
     #[doc(hidden)]
-    pub fn of_membership(node: NodeId, place: &str) -> Self {
-        Self::new(Quantity::Node(OfNode::Membership, node), Relation::Equal, Value::Text(place.into()))
+    pub fn of_membership(node: NodeId, membership: &str) -> Self {
+        Self::new(Quantity::Node(OfNode::Membership, node), Relation::Equal, Value::Text(membership.into()))
     }
 
     /// The fact that a server has just done something rare.
@@ -125,7 +139,7 @@ impl Fact {
             Operand::Quantity(other) => Some(*other),
             _ => None,
         };
-        [Some(self.subject), other].into_iter().flatten().map(QuantityRef::of_any)
+        [Some(self.subject), other].into_iter().flatten().map(QuantityRef::unresolved)
     }
 
     /// Whether it asks only if a node is down or paused, which needs no report of that node.
@@ -139,39 +153,44 @@ impl Fact {
     #[must_use]
     #[inline] // A run asks after each event, and this crate is not optimised.
     pub fn ask(&self, facts: &Facts) -> (Value, bool) {
-        let is = facts.value(self.subject.quantity(facts));
+        let actual = facts.value(self.subject.resolve(facts));
         let other = match &self.value {
             Operand::Value(value) => value,
             Operand::Target(target) => &Value::Node(Some(facts.target(*target))),
-            Operand::Quantity(other) => &facts.value(other.quantity(facts)),
+            Operand::Quantity(other) => &facts.value(other.resolve(facts)),
         };
-        let so = match self.relation {
-            Relation::Equal => is == *other,
-            Relation::Other => is != *other,
-            Relation::AtMost => is <= *other,
-            Relation::AtLeast => is >= *other,
-            Relation::Less => is < *other,
-            Relation::More => is > *other,
-            Relation::Has | Relation::Reaches | Relation::Misses | Relation::VotedFor => self.relates(facts),
+
+        let is_true = match self.relation {
+            Relation::Equal => actual == *other,
+            Relation::NotEqual => actual != *other,
+            Relation::AtMost => actual <= *other,
+            Relation::AtLeast => actual >= *other,
+            Relation::Less => actual < *other,
+            Relation::Greater => actual > *other,
+            Relation::HasLogOf | Relation::Reaches | Relation::DoesNotReach | Relation::VotedFor => {
+                self.holds_between_nodes(facts)
+            }
             Relation::HasPrinted | Relation::Prints => self.has_printed(facts),
-            Relation::DoesRare => facts.rare.map(Quantity::Lines) == Some(self.subject.quantity(facts)),
+            Relation::DoesRare => facts.rare_actor.map(Quantity::Lines) == Some(self.subject.resolve(facts)),
             Relation::Reports => self.has_reported(facts),
         };
-        (is, so)
+        (actual, is_true)
     }
 
     /// Whether the relation between two nodes holds.
-    fn relates(&self, facts: &Facts) -> bool {
-        let node = |subject: &QuantityRef| match subject.quantity(facts) {
+    fn holds_between_nodes(&self, facts: &Facts) -> bool {
+        let node_of = |side: &QuantityRef| match side.resolve(facts) {
             Quantity::Node(_, node) => node,
             _ => 0,
         };
-        let Operand::Quantity(other) = &self.value else { return false };
-        let (one, other) = (node(&self.subject), node(other));
+        let Operand::Quantity(value) = &self.value else { return false };
+        let left = node_of(&self.subject);
+        let right = node_of(value);
         match self.relation {
-            Relation::Has => facts.has_log(one, other),
-            Relation::VotedFor => facts.vote(one) == other,
-            relation => facts.is_cut(one, other) == (relation == Relation::Misses),
+            Relation::HasLogOf => facts.has_log(left, right),
+            Relation::VotedFor => facts.vote(left) == right,
+            Relation::DoesNotReach => facts.is_cut(left, right),
+            _ => !facts.is_cut(left, right),
         }
     }
 
@@ -186,16 +205,17 @@ impl Fact {
     }
 
     fn has_printed(&self, facts: &Facts) -> bool {
-        match (self.subject.quantity(facts), self.printed()) {
-            (Quantity::Lines(program), Some(text)) => {
-                facts.has_printed(program, text, self.relation == Relation::Prints)
+        match (self.subject.resolve(facts), self.printed()) {
+            (Quantity::Lines(program), Some(text)) if self.relation == Relation::Prints => {
+                facts.has_just_printed(program, text)
             }
+            (Quantity::Lines(program), Some(text)) => facts.has_printed(program, text),
             _ => false,
         }
     }
 
     fn has_reported(&self, facts: &Facts) -> bool {
-        match (self.subject.quantity(facts), &self.value) {
+        match (self.subject.resolve(facts), &self.value) {
             (Quantity::Lines(program), Operand::Value(Value::Text(kind))) => facts.has_reported(program, kind),
             _ => false,
         }
@@ -204,23 +224,23 @@ impl Fact {
     /// The current values on both sides, for a report of a fact that is not true.
     #[must_use]
     pub fn actual(&self, facts: &Facts) -> String {
-        let (is, so) = self.ask(facts);
+        let (actual, is_true) = self.ask(facts);
         if matches!(
             self.relation,
-            Relation::Reaches | Relation::Misses | Relation::VotedFor | Relation::DoesRare | Relation::Reports
+            Relation::Reaches | Relation::DoesNotReach | Relation::VotedFor | Relation::DoesRare | Relation::Reports
         ) {
-            return so.to_string();
+            return is_true.to_string();
         }
         if self.printed().is_some() {
-            return format!("output without this text (lines: {is})");
+            return format!("output without this text (lines: {actual})");
         }
         match &self.value {
-            Operand::Value(_) => is.to_string(),
-            Operand::Target(target) => format!("{is}, and {target} = S{}", facts.target(*target)),
+            Operand::Value(_) => actual.to_string(),
+            Operand::Target(target) => format!("{actual}, and {target} = S{}", facts.target(*target)),
             Operand::Quantity(other) => {
                 let subject =
-                    if self.relation == Relation::Has { format!("{} = ", self.subject) } else { String::new() };
-                format!("{subject}{is}, and {other} = {}", facts.value(other.quantity(facts)))
+                    if self.relation == Relation::HasLogOf { format!("{} = ", self.subject) } else { String::new() };
+                format!("{subject}{actual}, and {other} = {}", facts.value(other.resolve(facts)))
             }
         }
     }
@@ -228,58 +248,61 @@ impl Fact {
     fn names_follower(&self) -> bool {
         let other = match &self.value {
             Operand::Target(target) => Some(*target),
-            Operand::Quantity(other) => other.decided(),
+            Operand::Quantity(other) => other.alias(),
             Operand::Value(_) => None,
         };
-        self.subject.decided().into_iter().chain(other).any(Target::is_follower)
+        self.subject.alias().into_iter().chain(other).any(Target::is_follower)
     }
 
-    /// # Errors
-    /// If the fact is about printed lines, and the nodes are Raft guests, which print none.
+    /// Checks that the nodes can have this fact. Some need *programs*, ordinary servers: raftbox's own Raft nodes, its
+    /// *guests*, print no lines.
     pub(crate) fn check_kind(&self, has_programs: bool) -> Result<(), String> {
-        if !has_programs && self.names_follower() {
+        if has_programs {
+            return Ok(());
+        }
+        if self.names_follower() {
             return Err(format!("{self}: only programs have the node \"follower\""));
         }
-
-        let is_printed = |quantity| matches!(quantity, Quantity::Lines(_));
-        match has_programs || !self.quantities().any(is_printed) {
-            true => Ok(()),
-            false if matches!(self.relation, Relation::DoesRare | Relation::Reports) => {
-                Err(format!("{self}: only programs have this fact"))
-            }
-            false => Err(format!("{self}: only programs print lines, and these nodes are Raft guests")),
+        if !self.quantities().any(|quantity| matches!(quantity, Quantity::Lines(_))) {
+            return Ok(());
+        }
+        match self.relation {
+            Relation::DoesRare | Relation::Reports => Err(format!("{self}: only programs have this fact")),
+            _ => Err(format!("{self}: only programs print lines, and these nodes are Raft guests")),
         }
     }
 
+    /// Checks its names against a cluster with this many nodes and clients.
+    ///
     /// # Errors
     /// If a node or client does not exist.
     pub fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
         let other = match &self.value {
             Operand::Value(Value::Node(Some(node))) => Some(Name(Endpoint::Node(*node))),
-            Operand::Quantity(other) => other.names(),
+            Operand::Quantity(other) => other.name(),
             Operand::Value(_) | Operand::Target(_) => None,
         };
-        self.subject.names().into_iter().chain(other).try_for_each(|name| name.check(nodes, clients))
+        self.subject.name().into_iter().chain(other).try_for_each(|name| name.check(nodes, clients))
     }
 }
 
 impl fmt::Display for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let between = BETWEEN.iter().find(|(_, known)| *known == self.relation);
+        let between = NODE_RELATIONS.iter().find(|(_, known)| *known == self.relation);
         if let (Some((words, _)), Operand::Quantity(other)) = (between, &self.value) {
-            return write!(f, "{}{words}{}", self.subject.node(), other.node());
+            return write!(f, "{}{words}{}", self.subject.node_text(), other.node_text());
         }
         if let Some(text) = self.printed() {
             let verb = if self.relation == Relation::Prints { PRINTS } else { HAS_PRINTED };
-            return write!(f, "{}{verb}{text}", self.subject.node());
+            return write!(f, "{}{verb}{text}", self.subject.node_text());
         }
         if self.relation == Relation::DoesRare {
-            return write!(f, "{}{DOES_RARE}", self.subject.node());
+            return write!(f, "{}{DOES_RARE}", self.subject.node_text());
         }
         if self.relation == Relation::Reports {
-            return write!(f, "{}{REPORTS}{}", self.subject.node(), self.value);
+            return write!(f, "{}{REPORTS}{}", self.subject.node_text(), self.value);
         }
-        let (sign, _) = RELATIONS.iter().find(|(_, known)| *known == self.relation).expect("the table has all");
+        let (sign, _) = COMPARISONS.iter().find(|(_, known)| *known == self.relation).expect("the table has all");
         write!(f, "{} {sign} {}", self.subject, self.value)
     }
 }
@@ -292,15 +315,17 @@ impl FromStr for Fact {
         if text.trim() == "a leader is known" {
             return Ok(Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(1)));
         }
-        let now = text.split_once(PRINTS).filter(|(program, _)| QuantityRef::lines_of(program.trim()).is_ok());
-        if let Some((program, printed)) = now.or_else(|| text.split_once(HAS_PRINTED)) {
+
+        // Facts about a program come first, because a printed text can have any words and signs.
+        let prints_now = text.split_once(PRINTS).filter(|(program, _)| QuantityRef::lines_of(program.trim()).is_ok());
+        if let Some((program, printed)) = prints_now.or_else(|| text.split_once(HAS_PRINTED)) {
             let subject = QuantityRef::lines_of(program.trim()).map_err(wrong)?;
-            let value = Operand::Value(Value::Text(printed.trim().into()));
-            return Ok(Self::of(subject, if now.is_some() { Relation::Prints } else { Relation::HasPrinted }, value));
+            let relation = if prints_now.is_some() { Relation::Prints } else { Relation::HasPrinted };
+            return Ok(Self::from_parts(subject, relation, Operand::Value(Value::Text(printed.trim().into()))));
         }
         if let Some(program) = text.trim().strip_suffix(DOES_RARE) {
             let subject = QuantityRef::lines_of(program).map_err(wrong)?;
-            return Ok(Self::of(subject, Relation::DoesRare, Operand::Value(Value::Number(0))));
+            return Ok(Self::from_parts(subject, Relation::DoesRare, Operand::Value(Value::Number(0))));
         }
         if let Some((program, kind)) = text.trim().split_once(REPORTS)
             && let Ok(subject) = QuantityRef::lines_of(program)
@@ -308,32 +333,44 @@ impl FromStr for Fact {
             if !KINDS.contains(&kind) {
                 return Err(wrong(describe_unknown("kind of fact", kind, &KINDS)));
             }
-            return Ok(Self::of(subject, Relation::Reports, Operand::Value(Value::Text(kind.into()))));
+            return Ok(Self::from_parts(subject, Relation::Reports, Operand::Value(Value::Text(kind.into()))));
         }
-        let at = text.find(['=', '!', '<', '>']);
-        let between = BETWEEN.iter().find_map(|(words, relation)| Some((*relation, text.split_once(words)?)));
-        if let (None, Some((relation, (one, other)))) = (at, between) {
-            let log = |node: &str| {
-                let target: Result<Target, _> = node.trim().parse();
-                target.map(QuantityRef::log_of).map_err(|_| wrong(format!("{node:?} is not a node such as S1")))
+
+        // A relation between two nodes has no sign.
+        if !text.contains(SIGNS)
+            && let Some((left, relation, right)) = split_at_node_relation(text)
+        {
+            let log_of = |node: &str| match node.trim().parse() {
+                Ok(target) => Ok(QuantityRef::log_of(target)),
+                Err(_) => Err(wrong(format!("{node:?} is not a node such as S1"))),
             };
-            return Ok(Self::of(log(one)?, relation, Operand::Quantity(log(other)?)));
+            return Ok(Self::from_parts(log_of(left)?, relation, Operand::Quantity(log_of(right)?)));
         }
-        let found = at.and_then(|at| {
-            let (quantity, rest) = text.split_at(at);
-            let sign = RELATIONS.iter().find_map(|(sign, relation)| Some((*relation, rest.strip_prefix(sign)?)));
-            sign.map(|(relation, value)| (quantity.trim(), relation, value.trim()))
-        });
-        let (subject, relation, value) = found.ok_or_else(|| {
+
+        let (subject, relation, value) = split_at_comparison(text).ok_or_else(|| {
             format!("is {text:?}; expected a quantity, a comparison and a value, for example \"commit of S1 >= 3\"")
         })?;
         let subject: QuantityRef = subject.parse().map_err(wrong)?;
-        if !subject.is_ordered() && !matches!(relation, Relation::Equal | Relation::Other) {
+        if !subject.is_ordered() && !matches!(relation, Relation::Equal | Relation::NotEqual) {
             return Err(wrong(format!("{subject} has no order; use = or !=")));
         }
-        let value = subject.compared_with(value).map_err(wrong)?;
-        Ok(Self::of(subject, relation, value))
+        let value = subject.parse_operand(value).map_err(wrong)?;
+        Ok(Self::from_parts(subject, relation, value))
     }
+}
+
+/// Splits `S1 reaches S2` into the left node, the relation and the right node.
+fn split_at_node_relation(text: &str) -> Option<(&str, Relation, &str)> {
+    NODE_RELATIONS.iter().find_map(|(words, relation)| {
+        let (left, right) = text.split_once(words)?;
+        Some((left, *relation, right))
+    })
+}
+
+/// Splits `commit of S1 >= 3` into the quantity, the comparison and the value.
+fn split_at_comparison(text: &str) -> Option<(&str, Relation, &str)> {
+    let (quantity, rest) = text.split_at(text.find(SIGNS)?);
+    COMPARISONS.iter().find_map(|(sign, relation)| Some((quantity.trim(), *relation, rest.strip_prefix(sign)?.trim())))
 }
 
 as_text!(Fact, "a fact, for example \"commit of S1 >= 3\"");

@@ -1,4 +1,14 @@
-//! The current values of all quantities, computed from the events of a run.
+//! Follows the events of a run, and keeps the current value of each quantity that a [`Fact`] can ask for.
+//!
+//! The simulator calls [`Facts::observe`] for each event. A fact such as `commit of S1 >= 3` then calls
+//! [`Facts::value`]. There are two kinds of nodes:
+//!
+//! - *Guests* are Raft nodes written for raftbox. They report each change of their state as a *note*.
+//! - *Programs* are ordinary servers. raftbox reads their state from the lines that they log, or from *reports* such as
+//!   `append` and `apply`, which they print or a hook in their Raft library sends. A logged role or commit index is
+//!   translated into the note that a guest would write.
+//!
+//! A *turn* is one call into a node. Some facts, such as `S1 prints ready`, are true only until the next turn begins.
 
 use super::membership::Membership;
 use super::quantity::{OfNode, Quantity, Value};
@@ -10,7 +20,7 @@ use raftbox_check::needs::NoteKinds;
 use raftbox_event::sorted::Map;
 use raftbox_event::units::Span;
 use raftbox_event::{
-    Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, Operation as Operating, node_index,
+    Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, Operation as OperatorEvent, node_index,
 };
 use raftbox_observe::client_line::answer_in;
 use raftbox_observe::links::Cuts;
@@ -33,9 +43,27 @@ struct Counts {
 
 /// A client's last operation, and its answer. Registrations do not count.
 #[derive(Clone, Debug)]
-struct Asked {
+struct LastOperation {
     operation: u64,
     answer: Option<String>,
+}
+
+/// A text that some fact waits for in the output of programs.
+#[derive(Clone, Debug)]
+struct WatchedText {
+    text: String,
+    /// The programs that have ever printed a line with it.
+    printed_by: Vec<Endpoint>,
+    /// The program that has done so in the last turn.
+    just_printed_by: Option<Endpoint>,
+}
+
+/// A kind of report that some fact waits for, such as `install`.
+#[derive(Clone, Debug)]
+struct WatchedReport {
+    kind: String,
+    /// The server that has sent one in the last turn.
+    just_sent_by: Option<Endpoint>,
 }
 
 /// The answer of a node that rejects a request.
@@ -50,12 +78,16 @@ pub struct Facts {
     /// The first leader of each term. There are few, so a list is enough, and needs less code than a tree.
     winners: Vec<(u64, NodeId)>,
     elections: u64,
-    asked: Vec<(ClientId, Asked)>,
-    /// Since when there is no leader, and the total time without one before.
-    leaderless: (Option<Micros>, Micros),
-    at: Micros,
+    last_operations: Vec<(ClientId, LastOperation)>,
+    /// The start of the present time without a leader. It is `None` before the first election too.
+    leaderless_since: Option<Micros>,
+    /// The sum of the earlier times without a leader.
+    leaderless_before: Micros,
+    /// The time of the last event.
+    now: Micros,
     /// Whether indexes count only the entries that clients asked for.
-    only_requested: bool,
+    only_client_entries: bool,
+    /// The kinds of notes that the nodes have written.
     notes: NoteKinds,
     /// Whether any server has reported an entry of its log, and one that it applies.
     has_append_facts: bool,
@@ -63,19 +95,19 @@ pub struct Facts {
     /// Whether a leader appended an empty entry.
     has_no_op_entries: bool,
     /// The nodes that steps call `leader` and `crashed` now.
-    decided: [NodeId; 2],
-    /// The number of lines of each program.
+    leader_alias: NodeId,
+    crashed_alias: NodeId,
+    /// The number of lines that each program has printed.
     lines: Map<Endpoint, u64>,
-    /// The texts that facts ask for, each with the programs that have printed it, and the one that has just done so.
-    printed: Vec<(String, Vec<Endpoint>, Option<Endpoint>)>,
-    /// The actions of programs, if a fact asks for a rare one, and the program that has just had one.
+    watched_texts: Vec<WatchedText>,
+    watched_reports: Vec<WatchedReport>,
+    /// Detects the rare actions of programs, if a fact asks for one.
     rarity: Option<Rarity>,
-    pub(super) rare: Option<Endpoint>,
-    /// The kinds of facts that steps wait for, each with the server that has just reported one.
-    reported: Vec<(String, Option<Endpoint>)>,
-    /// The logs of programs, which take the place of notes.
+    /// The program that has done something rare in the last turn.
+    pub(super) rare_actor: Option<Endpoint>,
+    /// Reads the logged lines of programs. It is `None` for guests.
     logs: Option<Logs>,
-    /// The terms that `log.term` has reported beyond those of the roles.
+    /// The term that each program has logged by the rule `log.term`, until it logs a role of that term or a later one.
     terms: Map<NodeId, u64>,
     /// The node that last became the leader.
     elected: Option<NodeId>,
@@ -96,20 +128,22 @@ impl Facts {
             membership: Membership::default(),
             winners: Vec::new(),
             elections: 0,
-            asked: Vec::new(),
-            leaderless: (None, 0),
-            at: 0,
-            only_requested: false,
+            last_operations: Vec::new(),
+            leaderless_since: None,
+            leaderless_before: 0,
+            now: 0,
+            only_client_entries: false,
             notes: NoteKinds::default(),
             has_append_facts: false,
             has_apply_facts: false,
             has_no_op_entries: false,
-            decided: [1; 2],
+            leader_alias: 1,
+            crashed_alias: 1,
             lines: Map::default(),
-            printed: Vec::new(),
+            watched_texts: Vec::new(),
+            watched_reports: Vec::new(),
             rarity: None,
-            rare: None,
-            reported: Vec::new(),
+            rare_actor: None,
             logs: None,
             terms: Map::default(),
             elected: None,
@@ -127,11 +161,15 @@ impl Facts {
             if fact.relation == Relation::DoesRare {
                 self.rarity.get_or_insert_default();
             } else if fact.relation == Relation::Reports {
-                self.reported.push((fact.value.to_string(), None));
+                self.watched_reports.push(WatchedReport { kind: fact.value.to_string(), just_sent_by: None });
             } else if let Some(text) = fact.printed()
-                && self.printed.iter().all(|(known, ..)| known != text)
+                && self.watched_text(text).is_none()
             {
-                self.printed.push((text.to_owned(), Vec::new(), None));
+                self.watched_texts.push(WatchedText {
+                    text: text.to_owned(),
+                    printed_by: Vec::new(),
+                    just_printed_by: None,
+                });
             }
         }
         self
@@ -156,14 +194,14 @@ impl Facts {
     }
 
     /// Translates an event of a program into the note or the crash that a guest would have, and processes that.
-    fn translate(&mut self, observed: &Observed<'_>) {
-        self.observe_order(observed.event);
+    fn observe_program_event(&mut self, observed: &Observed<'_>) {
+        self.observe_built_in_client(observed.event);
         if let Some((node, text)) = facts::text(observed.event) {
             self.observe_report(node, facts::kind_of(text).unwrap_or_default());
         }
 
         let Some(logs) = &mut self.logs else { return };
-        if let Some((node, operation)) = Operating::of(observed.event) {
+        if let Some((node, operation)) = OperatorEvent::of(observed.event) {
             self.roster.apply(observed.at, node, operation);
         }
         if let Event::Effect(Effect::Printed { node, line }) = *observed.event
@@ -171,6 +209,7 @@ impl Facts {
         {
             self.terms.insert(node, term);
         }
+
         if let Some(Reported { node, meaning, server, .. }) = logs.observe(observed.event) {
             self.terms.retain(|other, term| *other != node || *term > server.term);
             let (kind, body) = match server.role.filter(|_| meaning != Meaning::Commit) {
@@ -184,41 +223,43 @@ impl Facts {
         }
     }
 
-    /// Follows the last order of each built-in client, as [`Self::asks`] follows the requests of other clients.
-    fn observe_order(&mut self, event: &Event<'_>) {
+    /// Follows the operations that steps give to raftbox's own client for programs, and their answers.
+    fn observe_built_in_client(&mut self, event: &Event<'_>) {
         let Some(Endpoint::Client(client)) = event.node().map(Endpoint::of_node) else { return };
-        if let Some((_, Operating::Orders(order))) = Operating::of(event) {
-            self.asked.retain(|(id, _)| *id != client);
-            self.asked.push((client, Asked { operation: order.id.into(), answer: None }));
+        if let Some((_, OperatorEvent::Orders(order))) = OperatorEvent::of(event) {
+            self.last_operations.retain(|(id, _)| *id != client);
+            self.last_operations.push((client, LastOperation { operation: order.id.into(), answer: None }));
         } else if let Some((id, text)) = answer_in(event) {
-            self.answered(client, id.into(), || Some(text.into()));
+            self.observe_answer(client, id.into(), || Some(text.into()));
         }
     }
 
-    /// Processes a fact of this kind, which a server's tap or its output reports.
+    /// Processes a server's report of this kind.
     fn observe_report(&mut self, node: NodeId, kind: &str) {
-        for (_, reporter) in self.reported.iter_mut().filter(|(wanted, _)| wanted == kind) {
-            *reporter = Some(Endpoint::of_node(node));
+        for report in self.watched_reports.iter_mut().filter(|report| report.kind == kind) {
+            report.just_sent_by = Some(Endpoint::of_node(node));
         }
 
-        // `Nodes` takes the logs from the facts. Here they only count as the notes that a guest would write.
+        // `Nodes` takes the Raft logs from the reports. Here they only count as the notes that a guest would write.
         self.has_append_facts |= kind == "append";
         self.has_apply_facts |= kind == "apply";
-        if let ("install", Some(counts)) = (kind, self.counts.get_mut(node_index(node))) {
+        if kind == "install"
+            && let Some(counts) = self.counts.get_mut(node_index(node))
+        {
             counts.installed += 1;
         }
     }
 
     /// Whether a server has reported a fact of this kind in the last turn.
     pub(super) fn has_reported(&self, server: Endpoint, kind: &str) -> bool {
-        self.reported.iter().any(|(wanted, reporter)| wanted == kind && *reporter == Some(server))
+        self.watched_reports.iter().any(|report| report.kind == kind && report.just_sent_by == Some(server))
     }
 
-    /// Sets whether indexes count only the entries that clients asked for. A scenario with `no_op = false` needs that for nodes
-    /// whose leaders append entries of their own nevertheless.
+    /// Sets whether indexes count only the entries that clients asked for. A scenario with `no_op = false` needs that
+    /// for nodes whose leaders append entries of their own nevertheless.
     #[must_use]
-    pub fn counting_only_requested(self, only_requested: bool) -> Self {
-        Self { only_requested, ..self }
+    pub fn counting_only_requested(self, only_client_entries: bool) -> Self {
+        Self { only_client_entries, ..self }
     }
 
     /// Whether a leader appended an empty entry.
@@ -241,9 +282,11 @@ impl Facts {
             Quantity::Node(OfNode::Membership, _) if self.logs.is_some() => return None,
             Quantity::Node(OfNode::Membership, _) => (kind::CONFIG, "Config"),
             Quantity::Node(OfNode::VotesRefused | OfNode::AppendsRefused | OfNode::RequestsRefused, _) => {
-                // A node that never refuses anything writes no such note. But a node that has dropped entries has refused an append first.
-                let was_due = self.counts.iter().any(|counts| counts.dropped > 0);
-                return (was_due && !self.notes.has(kind::REFUSED)).then_some("Refused");
+                // A node that never refuses anything writes no such note. But a node that has dropped entries has
+                // refused an append first.
+                let must_have_refused = self.counts.iter().any(|counts| counts.dropped > 0);
+                let is_missing = must_have_refused && !self.notes.has(kind::REFUSED);
+                return if is_missing { Some("Refused") } else { None };
             }
             Quantity::Node(OfNode::Installed, _) | Quantity::Answer(_) | Quantity::Lines(_) => return None,
         };
@@ -267,53 +310,63 @@ impl Facts {
         if is_known { None } else { Some(source) }
     }
 
-    /// Converts a log index to the one that facts use. With `only_requested`, that counts only the entries of clients.
-    fn count(&self, node: &Node, index: u64) -> u64 {
-        if self.only_requested { node.log.requested(index) } else { index }
+    /// Converts a log index to the one that facts use. With `only_client_entries`, that counts only the entries of
+    /// clients.
+    fn visible_index(&self, node: &Node, index: u64) -> u64 {
+        if self.only_client_entries { node.log.requested(index) } else { index }
     }
 
     /// Processes the next event.
     // Inline functions are compiled in the simulator, which is optimised, unlike this crate.
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        self.at = observed.at;
+        self.now = observed.at;
+
         // A browser runs no programs.
         if !cfg!(target_family = "wasm") && self.logs.is_some() {
+            // Each cause begins a turn, except a decision within one.
             if matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. })) {
                 self.end_turn();
             }
             if self.rarity.as_mut().is_some_and(|rarity| rarity.observe(observed.event)) {
-                self.rare = observed.event.node().map(Endpoint::of_node);
+                self.rare_actor = observed.event.node().map(Endpoint::of_node);
             }
-            self.translate(observed);
+            self.observe_program_event(observed);
         }
+
         self.notes.observe(observed);
         match observed.event {
             Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
-                self.asks(client, operation, body);
+                self.observe_request(client, operation, body);
             }
             Event::Cause(Cause::ClientTimeout { client, operation, last: true, .. }) => {
-                self.answered(*client, *operation, || Some("unknown".into()));
+                self.observe_answer(*client, *operation, || Some("unknown".into()));
             }
             Event::Cause(Cause::Link { from, to, up }) => self.cuts.set(*from, *to, *up),
             Event::Effect(Effect::Received { client, operation, body }) => {
                 let Attempt { operation, .. } = Attempt::unpack(*operation);
-                self.answered(*client, operation, || answer(body));
+                self.observe_answer(*client, operation, || describe_reply(body));
             }
             Event::Effect(Effect::Note { node, .. }) => {
                 if let Some(note) = observed.note.filter(|note| note.group == 0) {
-                    self.membership.note(*node, self.nodes.get(*node).map_or(0, |node| node.commit), &note.body);
-                    self.note(*node, &note.body);
+                    let old_commit = self.nodes.get(*node).map_or(0, |node| node.commit);
+                    self.membership.observe_note(*node, old_commit, &note.body);
+                    self.observe_note(*node, &note.body);
                 }
             }
-            Event::Effect(Effect::Printed { node, line }) => self.prints(Endpoint::of_node(*node), line),
+            Event::Effect(Effect::Printed { node, line }) => self.observe_line(Endpoint::of_node(*node), line),
             _ => {}
         }
+
+        // The code above needs the state of the nodes before this event, and the code below that after it.
         self.nodes.observe(observed);
-        let leads = self.nodes.iter().any(|(_, node)| node.role == Some(Role::Leader));
-        match (self.leaderless.0, leads) {
-            (None, false) if self.elections > 0 => self.leaderless.0 = Some(self.at),
-            (Some(since), true) => self.leaderless = (None, self.leaderless.1 + (self.at - since)),
+        let has_leader = self.nodes.iter().any(|(_, node)| node.role == Some(Role::Leader));
+        match self.leaderless_since {
+            None if !has_leader && self.elections > 0 => self.leaderless_since = Some(self.now),
+            Some(since) if has_leader => {
+                self.leaderless_since = None;
+                self.leaderless_before += self.now - since;
+            }
             _ => {}
         }
     }
@@ -321,86 +374,82 @@ impl Facts {
     /// Makes the events so far too old for a fact about the last turn.
     #[doc(hidden)]
     pub fn end_turn(&mut self) {
-        self.printed.iter_mut().for_each(|(.., now)| *now = None);
-        self.rare = None;
-        self.reported.iter_mut().for_each(|(_, reporter)| *reporter = None);
+        for watched in &mut self.watched_texts {
+            watched.just_printed_by = None;
+        }
+        for report in &mut self.watched_reports {
+            report.just_sent_by = None;
+        }
+        self.rare_actor = None;
     }
 
-    fn prints(&mut self, program: Endpoint, line: &[u8]) {
+    fn observe_line(&mut self, program: Endpoint, line: &[u8]) {
         *self.lines.or_default(program) += 1;
         let line = String::from_utf8_lossy(line);
-        for (_, programs, now) in self.printed.iter_mut().filter(|(text, ..)| line.contains(text.as_str())) {
-            *now = Some(program);
-            if !programs.contains(&program) {
-                programs.push(program);
+        for watched in self.watched_texts.iter_mut().filter(|watched| line.contains(watched.text.as_str())) {
+            watched.just_printed_by = Some(program);
+            if !watched.printed_by.contains(&program) {
+                watched.printed_by.push(program);
             }
         }
     }
 
+    fn watched_text(&self, text: &str) -> Option<&WatchedText> {
+        self.watched_texts.iter().find(|watched| watched.text == text)
+    }
+
     /// Whether a program has printed a line with a text that a fact asks for.
-    pub(super) fn has_printed(&self, program: Endpoint, text: &str, is_now: bool) -> bool {
-        let has = |programs: &[Endpoint], now| if is_now { now == Some(program) } else { programs.contains(&program) };
-        self.printed.iter().any(|(of, programs, now)| of == text && has(programs, *now))
+    pub(super) fn has_printed(&self, program: Endpoint, text: &str) -> bool {
+        self.watched_text(text).is_some_and(|watched| watched.printed_by.contains(&program))
+    }
+
+    /// Whether it has done so in the last turn.
+    pub(super) fn has_just_printed(&self, program: Endpoint, text: &str) -> bool {
+        self.watched_text(text).is_some_and(|watched| watched.just_printed_by == Some(program))
     }
 
     #[inline]
-    fn asks(&mut self, client: ClientId, operation: u64, body: &[u8]) {
-        let registers = Request::decode(body).is_none_or(|request| request.operation == Operation::Register);
-        if !registers {
+    fn observe_request(&mut self, client: ClientId, operation: u64, body: &[u8]) {
+        let is_registration = Request::decode(body).is_none_or(|request| request.operation == Operation::Register);
+        if !is_registration {
             // A new request has no answer yet.
-            self.asked.retain(|(id, _)| *id != client);
-            self.asked.push((client, Asked { operation, answer: None }));
+            self.last_operations.retain(|(id, _)| *id != client);
+            self.last_operations.push((client, LastOperation { operation, answer: None }));
         }
     }
 
     #[inline]
-    fn answered(&mut self, client: ClientId, operation: u64, answer: impl FnOnce() -> Option<String>) {
-        if let Some((_, asked)) = self.asked.iter_mut().find(|(id, _)| *id == client)
-            && asked.operation == operation
+    fn observe_answer(&mut self, client: ClientId, operation: u64, answer: impl FnOnce() -> Option<String>) {
+        if let Some((_, last)) = self.last_operations.iter_mut().find(|(id, _)| *id == client)
+            && last.operation == operation
             // A node may reject an earlier attempt, and a later one may still succeed.
-            && asked.answer.as_deref().is_none_or(|answer| answer == REFUSED)
+            && last.answer.as_deref().is_none_or(|answer| answer == REFUSED)
         {
-            asked.answer = answer().or_else(|| asked.answer.take());
+            last.answer = answer().or_else(|| last.answer.take());
         }
     }
 
     #[inline]
-    fn note(&mut self, node: NodeId, body: &Body) {
+    fn observe_note(&mut self, node: NodeId, body: &Body) {
         match *body {
             Body::Role { role: Role::Leader, term, .. } => {
                 if self.winner(term).is_none() {
                     self.winners.push((term, node));
                 }
                 // A leader that changes the members notes its role again.
-                let led = self.nodes.get(node).is_some_and(|node| node.role == Some(Role::Leader));
-                self.elections += u64::from(!led);
+                let was_leader = self.nodes.get(node).is_some_and(|node| node.role == Some(Role::Leader));
+                self.elections += u64::from(!was_leader);
                 self.elected = Some(node);
             }
-            Body::Refused { peer, refusal } => {
-                use Refusal as R;
-                let (whose, what): (_, fn(&mut Counts) -> &mut u64) = match refusal {
-                    R::VoteStaleTerm { .. }
-                    | R::VoteTaken { .. }
-                    | R::VoteOlderLog { .. }
-                    | R::VoteLeaderAlive { .. }
-                    | R::VotePromised { .. } => (peer, |counts| &mut counts.votes_refused),
-                    R::AppendStaleTerm { .. } | R::AppendGap { .. } | R::AppendMismatch { .. } => {
-                        (node, |counts| &mut counts.appends_refused)
-                    }
-                    _ if peer == 0 => (node, |counts| &mut counts.requests_refused),
-                    _ => return,
-                };
-                if let Some(counts) = self.counts.get_mut(node_index(whose)) {
-                    *what(counts) += 1;
-                }
-            }
+            Body::Refused { peer, refusal } => self.count_refusal(node, peer, refusal),
             Body::Append { kind, hash, .. } => {
                 self.has_no_op_entries |=
                     kind == EntryKind::Noop || kind == EntryKind::Command && hash == raftbox_abi::hash(b"");
             }
             Body::Truncate { from } => {
                 let dropped = self.nodes.get(node).map_or(0, |node| {
-                    self.count(node, node.log.last()).saturating_sub(self.count(node, from.saturating_sub(1)))
+                    self.visible_index(node, node.log.last())
+                        .saturating_sub(self.visible_index(node, from.saturating_sub(1)))
                 });
                 if let Some(counts) = self.counts.get_mut(node_index(node)) {
                     counts.dropped += dropped;
@@ -415,20 +464,50 @@ impl Facts {
         }
     }
 
+    /// Counts that `node` has refused a request of `peer`. A client has the number 0 here.
+    #[inline]
+    fn count_refusal(&mut self, node: NodeId, peer: NodeId, refusal: Refusal) {
+        match refusal {
+            // A denied vote counts for the candidate.
+            Refusal::VoteStaleTerm { .. }
+            | Refusal::VoteTaken { .. }
+            | Refusal::VoteOlderLog { .. }
+            | Refusal::VoteLeaderAlive { .. }
+            | Refusal::VotePromised { .. } => {
+                if let Some(counts) = self.counts.get_mut(node_index(peer)) {
+                    counts.votes_refused += 1;
+                }
+            }
+            Refusal::AppendStaleTerm { .. } | Refusal::AppendGap { .. } | Refusal::AppendMismatch { .. } => {
+                if let Some(counts) = self.counts.get_mut(node_index(node)) {
+                    counts.appends_refused += 1;
+                }
+            }
+            _ => {
+                if peer == 0
+                    && let Some(counts) = self.counts.get_mut(node_index(node))
+                {
+                    counts.requests_refused += 1;
+                }
+            }
+        }
+    }
+
     /// Sets the nodes that steps call `leader` and `crashed`.
     #[doc(hidden)]
     #[inline]
     pub fn decide(&mut self, leader: NodeId, crashed: NodeId) {
-        self.decided = [leader, crashed];
+        self.leader_alias = leader;
+        self.crashed_alias = crashed;
     }
 
-    /// The server that steps call `follower`: the next voter of its group after the leader, from the last one back to S1.
+    /// The server that steps call `follower`: the next voter of its group after the leader, from the last one back to
+    /// S1.
     #[doc(hidden)]
     #[must_use]
     pub fn follower(&self) -> NodeId {
-        let [leader, _] = self.decided;
         let voters = self.roster.those(self.group, Server::votes);
-        voters.after(leader).unwrap_or(leader)
+        voters.after(self.leader_alias).unwrap_or(self.leader_alias)
     }
 
     /// The node that a step with this target means now.
@@ -436,8 +515,8 @@ impl Facts {
         match target {
             _ if target.is_follower() => self.follower(),
             Target::Node(node) => node,
-            Target::Leader => self.decided[0],
-            Target::Crashed => self.decided[1],
+            Target::Leader => self.leader_alias,
+            Target::Crashed => self.crashed_alias,
         }
     }
 
@@ -467,15 +546,14 @@ impl Facts {
     #[doc(hidden)]
     #[must_use]
     pub fn leaderless_until(&self, at: Micros) -> Micros {
-        let (since, before) = self.leaderless;
-        before + since.map_or(0, |since| at - since)
+        self.leaderless_before + self.leaderless_since.map_or(0, |since| at - since)
     }
 
     /// Whether any node has the role of the leader.
     #[doc(hidden)]
     #[must_use]
     pub fn has_leader(&self) -> bool {
-        self.elections > 0 && self.leaderless.0.is_none()
+        self.elections > 0 && self.leaderless_since.is_none()
     }
 
     /// The current value of a quantity.
@@ -485,21 +563,21 @@ impl Facts {
         match quantity {
             Quantity::Winner(term) => Value::Node(self.winner(term)),
             Quantity::Elections => Value::Number(self.elections),
-            Quantity::Node(what, node) => self.of_node(what, node),
+            Quantity::Node(what, node) => self.node_value(what, node),
             Quantity::Entry(index, node) => Value::Number(self.nodes.get(node).map_or(0, |node| {
-                node.log.term(if self.only_requested { node.log.nth_requested(index) } else { index })
+                node.log.term(if self.only_client_entries { node.log.nth_requested(index) } else { index })
             })),
             Quantity::Answer(client) => {
-                let asked = self.asked.iter().find(|(id, _)| *id == client);
-                let answer = asked.and_then(|(_, asked)| asked.answer.clone());
+                let last = self.last_operations.iter().find(|(id, _)| *id == client);
+                let answer = last.and_then(|(_, last)| last.answer.clone());
                 Value::Text(answer.unwrap_or_else(|| "none".into()))
             }
-            Quantity::Leaderless => Value::Time(Span(self.leaderless_until(self.at))),
+            Quantity::Leaderless => Value::Time(Span(self.leaderless_until(self.now))),
             Quantity::Lines(program) => Value::Number(self.lines.get(&program).copied().unwrap_or(0)),
         }
     }
 
-    fn of_node(&self, what: OfNode, id: NodeId) -> Value {
+    fn node_value(&self, what: OfNode, id: NodeId) -> Value {
         let (Some(node), Some(counts)) = (self.nodes.get(id), self.counts.get(node_index(id))) else {
             return Value::Text("no such node".into());
         };
@@ -516,14 +594,16 @@ impl Facts {
             OfNode::Membership if !cfg!(target_family = "wasm") && self.logs.is_some() => {
                 let server = self.roster.server(id);
                 let word = if server.is_member() { server.standing.word() } else { "none" };
-                return Value::Text(if server.or.is_some() { "unknown" } else { word }.into());
+                // If a change has an unknown outcome, the server has one of two memberships.
+                let is_uncertain = server.or.is_some();
+                return Value::Text(if is_uncertain { "unknown" } else { word }.into());
             }
-            OfNode::Membership => return Value::Text(self.membership.of(id).into()),
+            OfNode::Membership => return Value::Text(self.membership.word_for(id).into()),
             OfNode::Leader => return Value::Node(Some(node.leader).filter(|leader| *leader != 0)),
             OfNode::Term => self.terms.get(&id).copied().unwrap_or(node.term),
-            OfNode::Log => self.count(node, node.log.last()),
-            OfNode::Commit => self.count(node, node.commit),
-            OfNode::Applied => self.count(node, node.applied),
+            OfNode::Log => self.visible_index(node, node.log.last()),
+            OfNode::Commit => self.visible_index(node, node.commit),
+            OfNode::Applied => self.visible_index(node, node.applied),
             OfNode::VotesRefused => counts.votes_refused,
             OfNode::AppendsRefused => counts.appends_refused,
             OfNode::RequestsRefused => counts.requests_refused,
@@ -534,7 +614,7 @@ impl Facts {
 }
 
 /// The answer to a client, as text; `None` if it is invalid.
-fn answer(body: &[u8]) -> Option<String> {
+fn describe_reply(body: &[u8]) -> Option<String> {
     Some(match Reply::decode(body)? {
         Reply::Ok(outcome) => match outcome {
             Outcome::Done => "done".into(),

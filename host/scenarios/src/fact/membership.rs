@@ -1,4 +1,7 @@
-//! The last committed configuration, according to the notes.
+//! Follows the last committed configuration of a cluster, for facts such as `membership of S3 = learner`.
+//!
+//! Nodes report their state in *notes*. A note `Config` has the configuration that a node now uses, which need not be
+//! committed yet. It counts as committed when the commit index of that node reaches its entry.
 
 use raftbox_abi::note::Body;
 use raftbox_event::NodeId;
@@ -15,26 +18,27 @@ struct Configuration {
 /// The members according to the notes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Membership {
-    /// The configuration in force at each node.
-    in_force: Map<NodeId, Configuration>,
+    /// The configuration that each node uses.
+    latest: Map<NodeId, Configuration>,
     committed: Option<Configuration>,
 }
 
 impl Membership {
-    /// Processes a note of a node whose commit index was `commit` before.
+    /// Processes a note of a node whose commit index was `old_commit` before it.
     #[inline]
-    pub(super) fn note(&mut self, node: NodeId, commit: u64, body: &Body) {
+    pub(super) fn observe_note(&mut self, node: NodeId, old_commit: u64, body: &Body) {
         let commit = match body {
             Body::Config { index, voters, outgoing, learners } => {
-                let (voters, learners) = ([&voters[..], outgoing].concat(), learners.clone());
-                self.in_force.insert(node, Configuration { index: *index, voters, learners });
-                commit
+                let voters = [&voters[..], outgoing].concat();
+                self.latest.insert(node, Configuration { index: *index, voters, learners: learners.clone() });
+                old_commit
             }
             Body::Commit { index } => *index,
             _ => return,
         };
+
         let is_later = |index: u64| self.committed.as_ref().is_none_or(|committed| committed.index < index);
-        if let Some(configuration) = self.in_force.get(&node)
+        if let Some(configuration) = self.latest.get(&node)
             && configuration.index <= commit
             && is_later(configuration.index)
         {
@@ -42,9 +46,9 @@ impl Membership {
         }
     }
 
-    /// The place of a node in the last committed configuration. In a joint configuration, members of either side are
-    /// voters.
-    pub(super) fn of(&self, node: NodeId) -> &'static str {
+    /// Returns the membership of a node in the last committed configuration. In a joint configuration, members of
+    /// either side are voters.
+    pub(super) fn word_for(&self, node: NodeId) -> &'static str {
         match &self.committed {
             None => "unknown",
             Some(Configuration { voters, .. }) if voters.contains(&node) => "voter",

@@ -1,4 +1,6 @@
-//! The quantities of a run, and their values.
+//! The quantities of a run that a fact can compare, such as `commit of S1`, with their values and their text forms.
+//!
+//! The manual is generated from the comments of the variants.
 
 use crate::mistake::{describe_unknown, nearest};
 use crate::names::Name;
@@ -31,7 +33,8 @@ pub enum Quantity {
 pub enum OfNode {
     /// `term of S1`: Its term.
     Term,
-    /// `role of S1`: One of `leader`, `follower`, `candidate`, `pre-candidate`, `learner`, `down`, `paused` and `unknown`.
+    /// `role of S1`: One of `leader`, `follower`, `candidate`, `pre-candidate`, `learner`, `down`, `paused` and
+    /// `unknown`.
     Role,
     /// `leader of S1`: The leader that it follows, or `nobody`.
     Leader,
@@ -78,10 +81,10 @@ const LINES: &str = "lines printed by ";
 pub(super) const ROLES: &[&str] =
     &["leader", "follower", "candidate", "pre-candidate", "learner", "down", "paused", "unknown"];
 
-/// The possible places of a node in a configuration.
+/// The values of `membership of S1`.
 pub(super) const MEMBERSHIPS: &[&str] = &["voter", "learner", "none", "unknown"];
 
-/// The kinds of values that are nodes, and those that have an order.
+// Kinds of values, in the words of error messages. Only times and numbers have an order.
 pub(super) const NODE: &str = "a node";
 pub(super) const TIME: &str = "a time";
 pub(super) const NUMBER: &str = "a number";
@@ -137,6 +140,7 @@ impl FromStr for Quantity {
             _ => Err(format!("{text:?} is not a node such as S1")),
         };
         let number = |text: &str| text.parse::<u64>().map_err(|_| format!("{text:?} is not a number"));
+
         if let Some(term) = text.strip_prefix("winner of term ") {
             return Ok(Self::Winner(number(term)?));
         }
@@ -150,35 +154,40 @@ impl FromStr for Quantity {
             };
         }
         if let Some(program) = text.strip_prefix(LINES) {
-            let program = program.parse().map(|Name(program)| Self::Lines(program));
-            return program.map_err(|_| format!("{:?} is not a program such as S1 or C1", &text[LINES.len()..]));
+            return match program.parse() {
+                Ok(Name(program)) => Ok(Self::Lines(program)),
+                Err(_) => Err(format!("{program:?} is not a program such as S1 or C1")),
+            };
         }
-        let of_node = |(words, what): &(&str, OfNode)| Some((*what, text.strip_prefix(words)?.strip_prefix(' ')?));
-        match (text, OF_NODE.iter().find_map(of_node)) {
-            (_, Some((what, of))) => Ok(Self::Node(what, node(of)?)),
-            ("elections", _) => Ok(Self::Elections),
-            ("time without a leader", _) => Ok(Self::Leaderless),
-            _ => Err(format!("there is no quantity {text:?}; {}", near_quantity(text))),
+        for (words, what) in OF_NODE {
+            if let Some(name) = text.strip_prefix(words).and_then(|rest| rest.strip_prefix(' ')) {
+                return Ok(Self::Node(*what, node(name)?));
+            }
+        }
+
+        match text {
+            "elections" => Ok(Self::Elections),
+            "time without a leader" => Ok(Self::Leaderless),
+            _ => Err(format!("there is no quantity {text:?}; {}", suggest_quantity(text))),
         }
     }
 }
 
 /// The quantity that was probably meant, or examples of quantities.
-fn near_quantity(text: &str) -> String {
+fn suggest_quantity(text: &str) -> String {
     let (words, node) = text.rsplit_once(' ').unwrap_or((text, ""));
-    match (
-        nearest(words, OF_NODE.iter().map(|(words, _)| *words)),
-        nearest(text, ["elections", "time without a leader"]),
-    ) {
-        (Some(near), _) => format!("did you mean \"{near} {node}\"?"),
-        (None, Some(near)) => format!("did you mean {near:?}?"),
-        (None, None) => "examples are \"winner of term 5\", \"commit of S1\" and \"answer to C1\"".into(),
+    if let Some(near) = nearest(words, OF_NODE.iter().map(|(words, _)| *words)) {
+        format!("did you mean \"{near} {node}\"?")
+    } else if let Some(near) = nearest(text, ["elections", "time without a leader"]) {
+        format!("did you mean {near:?}?")
+    } else {
+        "examples are \"winner of term 5\", \"commit of S1\" and \"answer to C1\"".into()
     }
 }
 
 impl Quantity {
     /// Reads a value of this quantity.
-    pub(super) fn read(self, text: &str) -> Result<Value, String> {
+    pub(super) fn parse_value(self, text: &str) -> Result<Value, String> {
         match self {
             Self::Winner(_) | Self::Node(OfNode::Leader, _) => match (text, text.parse()) {
                 ("nobody", _) => Ok(Value::Node(None)),
@@ -208,7 +217,7 @@ impl Quantity {
     }
 
     /// The node or client in it.
-    pub(super) fn names(self) -> Option<Name> {
+    pub(super) fn name(self) -> Option<Name> {
         match self {
             Self::Node(_, node) | Self::Entry(_, node) => Some(Name(Endpoint::Node(node))),
             Self::Answer(client) => Some(Name(Endpoint::Client(client))),

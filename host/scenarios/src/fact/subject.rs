@@ -1,5 +1,7 @@
-//! The two sides of a fact: a quantity of a named node, of the leader or of the node that crashed last; and the value, or
-//! the other quantity, with which the fact compares it.
+//! The two sides of a fact such as `commit of S3 = commit of leader`: a quantity, and its operand.
+//!
+//! Either side can name its node by an *alias*: `leader`, `follower` or `crashed`. Only a run shows which node that
+//! is, so a [`QuantityRef`] is resolved each time its fact is evaluated.
 
 use super::Facts;
 use super::quantity::{NODE, NUMBER, OfNode, Quantity, TIME, Value};
@@ -8,35 +10,34 @@ use raftbox_event::{Endpoint, NodeId};
 use std::fmt;
 use std::str::FromStr;
 
-/// A quantity. Its node can be one that the run decides, as in a step.
+/// A quantity whose node can be an alias.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct QuantityRef {
-    /// The quantity, of S1 if the run decides which node it is.
+    /// The quantity. With an alias, its node is [`PLACEHOLDER_NODE`].
     quantity: Quantity,
-    /// `leader` or `crashed`.
-    decided: Option<Target>,
+    alias: Option<Target>,
 }
 
 /// The other side of a fact.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Operand {
     Value(Value),
-    /// `leader` or `crashed`, as a node.
+    /// An alias, as in `winner of term 3 = leader`.
     Target(Target),
     Quantity(QuantityRef),
 }
 
-/// The node in the text of a quantity, while the run has not decided which one it is.
-const ANY: NodeId = 1;
+/// The node that stands in for an alias. Each cluster has it.
+const PLACEHOLDER_NODE: NodeId = 1;
 
 impl From<Quantity> for QuantityRef {
     fn from(quantity: Quantity) -> Self {
-        Self { quantity, decided: None }
+        Self { quantity, alias: None }
     }
 }
 
 /// Reads `leader`, `follower` or `crashed`.
-fn decided(text: &str) -> Option<Target> {
+fn parse_alias(text: &str) -> Option<Target> {
     text.parse().ok().filter(|target: &Target| target.is_follower() || !matches!(target, Target::Node(_)))
 }
 
@@ -45,33 +46,35 @@ impl QuantityRef {
     pub(super) fn log_of(target: Target) -> Self {
         match target {
             Target::Node(node) if !target.is_follower() => Quantity::Node(OfNode::Log, node).into(),
-            decided => Self { quantity: Quantity::Node(OfNode::Log, ANY), decided: Some(decided) },
+            alias => Self { quantity: Quantity::Node(OfNode::Log, PLACEHOLDER_NODE), alias: Some(alias) },
         }
     }
 
     /// The lines that a program has printed.
     pub(super) fn lines_of(program: &str) -> Result<Self, String> {
-        match (program.parse(), decided(program)) {
+        match (program.parse(), parse_alias(program)) {
             (Ok(Name(program)), _) => Ok(Quantity::Lines(program).into()),
-            (_, Some(target)) => Ok(Self { quantity: Quantity::Lines(Endpoint::Node(ANY)), decided: Some(target) }),
+            (_, Some(target)) => {
+                Ok(Self { quantity: Quantity::Lines(Endpoint::Node(PLACEHOLDER_NODE)), alias: Some(target) })
+            }
             _ => Err(format!("{program:?} is not a program such as S1 or C1")),
         }
     }
 
     /// Returns the quantity. S1 stands in for the nodes `leader` and `crashed`.
-    pub(super) fn of_any(self) -> Quantity {
+    pub(super) fn unresolved(self) -> Quantity {
         self.quantity
     }
 
-    /// Returns the name of its node, if the run decides which one that is.
-    pub(super) fn decided(self) -> Option<Target> {
-        self.decided
+    /// Returns the alias of its node, if it has one.
+    pub(super) fn alias(self) -> Option<Target> {
+        self.alias
     }
 
-    /// The quantity now.
+    /// Returns the quantity, with the node that its alias means now.
     #[inline]
-    pub(super) fn quantity(self, facts: &Facts) -> Quantity {
-        match (self.quantity, self.decided.map(|target| facts.target(target))) {
+    pub(super) fn resolve(self, facts: &Facts) -> Quantity {
+        match (self.quantity, self.alias.map(|target| facts.target(target))) {
             (Quantity::Node(what, _), Some(node)) => Quantity::Node(what, node),
             (Quantity::Entry(index, _), Some(node)) => Quantity::Entry(index, node),
             (Quantity::Lines(_), Some(node)) => Quantity::Lines(Endpoint::Node(node)),
@@ -80,14 +83,14 @@ impl QuantityRef {
     }
 
     /// The node or client that it names.
-    pub(super) fn names(self) -> Option<Name> {
-        self.quantity.names().filter(|_| self.decided.is_none())
+    pub(super) fn name(self) -> Option<Name> {
+        self.quantity.name().filter(|_| self.alias.is_none())
     }
 
     /// The word for its node or client.
-    pub(super) fn node(self) -> String {
-        let named = self.quantity.names().map(|name| name.to_string());
-        self.decided.map(|target| target.to_string()).or(named).unwrap_or_default()
+    pub(super) fn node_text(self) -> String {
+        let named = self.quantity.name().map(|name| name.to_string());
+        self.alias.map(|target| target.to_string()).or(named).unwrap_or_default()
     }
 
     /// Whether its values have an order.
@@ -96,20 +99,23 @@ impl QuantityRef {
     }
 
     /// Reads the other side of a comparison.
-    pub(super) fn compared_with(self, text: &str) -> Result<Operand, String> {
-        let wrong = match self.quantity.read(text) {
+    pub(super) fn parse_operand(self, text: &str) -> Result<Operand, String> {
+        let value_error = match self.quantity.parse_value(text) {
             Ok(value) => return Ok(Operand::Value(value)),
-            Err(wrong) => wrong,
+            Err(value_error) => value_error,
         };
+
+        // It is no plain value, so try an alias, and then another quantity.
         let kind = self.quantity.kind();
-        if let Some(target) = decided(text).filter(|_| kind == NODE) {
+        if let Some(target) = parse_alias(text).filter(|_| kind == NODE) {
             return Ok(Operand::Target(target));
         }
         match text.parse::<Self>() {
             Ok(other) if other.quantity.kind() == kind => Ok(Operand::Quantity(other)),
             Ok(other) => Err(format!("{self} is {kind}, and {other} is {}", other.quantity.kind())),
-            Err(what) if text.contains(" of ") => Err(what),
-            Err(_) => Err(wrong),
+            // The user probably meant a quantity.
+            Err(quantity_error) if text.contains(" of ") => Err(quantity_error),
+            Err(_) => Err(value_error),
         }
     }
 }
@@ -117,7 +123,7 @@ impl QuantityRef {
 impl fmt::Display for QuantityRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = self.quantity.to_string();
-        match (self.decided, text.rsplit_once(' ')) {
+        match (self.alias, text.rsplit_once(' ')) {
             // The name of the node is the last word.
             (Some(target), Some((words, _))) => write!(f, "{words} {target}"),
             _ => f.write_str(&text),
@@ -129,12 +135,13 @@ impl FromStr for QuantityRef {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        // Parse `commit of leader` as `commit of S1`, and keep the alias beside it.
         if let Some((words, last)) = text.rsplit_once(' ')
-            && let Some(target) = decided(last)
-            && let Ok(quantity) = format!("{words} S{ANY}").parse::<Quantity>()
-            && matches!(quantity.names(), Some(Name(Endpoint::Node(_))))
+            && let Some(target) = parse_alias(last)
+            && let Ok(quantity) = format!("{words} S{PLACEHOLDER_NODE}").parse::<Quantity>()
+            && matches!(quantity.name(), Some(Name(Endpoint::Node(_))))
         {
-            return Ok(Self { quantity, decided: Some(target) });
+            return Ok(Self { quantity, alias: Some(target) });
         }
         text.parse().map(|quantity: Quantity| quantity.into())
     }
