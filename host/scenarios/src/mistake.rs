@@ -1,4 +1,13 @@
-//! Mistakes in a scenario, with their places and suggestions.
+//! The error messages about scenario files: where the mistake is, and what the user probably meant.
+//!
+//! The checks of a parsed scenario know only the path of a key, and return a [`WrongKey`]. The reader then calls
+//! [`find`] for the position of that key in the text, and makes a [`Mistake`]:
+//!
+//! ```text
+//! a.toml:3:1: count is 0; expected 1 to 64
+//!    3 | count = 0
+//!      | ^
+//! ```
 
 use strsim::osa_distance;
 use toml::de::{DeTable, DeValue};
@@ -19,10 +28,11 @@ impl Mistake {
     /// A mistake at a byte of a text, or without a place.
     #[doc(hidden)]
     pub fn at(file: &str, text: &str, offset: Option<usize>, what: String) -> Self {
-        Self {
-            file: file.into(),
-            place: offset.map(|offset| place(text, offset)).unwrap_or_default(),
-            what: offset.map_or(what.clone(), |offset| what + &shown(text, offset)),
+        match offset {
+            Some(offset) => {
+                Self { file: file.into(), place: line_and_column(text, offset), what: what + &quote_line(text, offset) }
+            }
+            None => Self { file: file.into(), place: String::new(), what },
         }
     }
 
@@ -36,12 +46,12 @@ impl Mistake {
     /// A text that is not TOML.
     pub(crate) fn of_syntax(file: &str, text: &str, error: &toml::de::Error) -> Self {
         let offset = error.span().map(|span| span.start);
-        let what = match offset.and_then(|offset| odd_character(text, offset)) {
-            // The parser takes numbers of any size.
+        let what = match offset.and_then(|offset| explain_pasted_character(text, offset)) {
+            // The syntax is right, and this parser takes numbers of any size. So only a number can be wrong.
             _ if DeTable::parse(text).is_ok() => {
                 "this number is too large for TOML; write a seed in quotation marks".into()
             }
-            Some(odd) => odd.into(),
+            Some(explanation) => explanation.into(),
             None => error.message().replace('\n', ", "),
         };
         Self::at(file, text, offset, what)
@@ -72,14 +82,17 @@ pub(crate) fn wrong_key(key: impl Into<String>, what: impl Into<String>) -> Chec
     Err(WrongKey { key: key.into(), what: what.into() })
 }
 
-/// Refuses the first of these keys of a table that is given, unless the nodes are programs.
+/// Refuses keys of a table that only real servers can have, unless the scenario has such programs. Each key comes with
+/// whether the file has it.
 pub(crate) fn refuse_keys_of_programs(has_programs: bool, table: &str, keys: &[(&str, bool)]) -> Checked {
-    let given = keys.iter().find(|(_, is_given)| *is_given && !has_programs);
-    given.map_or(Ok(()), |(key, _)| wrong_key(format!("{table}.{key}"), format!("only programs have `{key}`")))
+    match keys.iter().find(|(_, is_given)| *is_given) {
+        Some((key, _)) if !has_programs => wrong_key(format!("{table}.{key}"), format!("only programs have `{key}`")),
+        _ => Ok(()),
+    }
 }
 
 /// Line and column of a byte of a text, from 1.
-fn place(text: &str, offset: usize) -> String {
+fn line_and_column(text: &str, offset: usize) -> String {
     let before = &text[..offset.min(text.len())];
     let line = before.matches('\n').count() + 1;
     let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
@@ -87,7 +100,7 @@ fn place(text: &str, offset: usize) -> String {
 }
 
 /// The source line of a byte, with a mark under the byte.
-fn shown(text: &str, offset: usize) -> String {
+fn quote_line(text: &str, offset: usize) -> String {
     let before = &text[..offset.min(text.len())];
     let start = before.rfind('\n').map_or(0, |end| end + 1);
     let line: String = text[start..].lines().next().unwrap_or_default().chars().take(100).collect();
@@ -98,10 +111,10 @@ fn shown(text: &str, offset: usize) -> String {
 }
 
 /// The likely cause of an error in a line, if an editor or a web page put a character there that TOML does not know.
-fn odd_character(text: &str, offset: usize) -> Option<&'static str> {
+fn explain_pasted_character(text: &str, offset: usize) -> Option<&'static str> {
     let start = text[..offset.min(text.len())].rfind('\n').map_or(0, |end| end + 1);
     let line = text[start..].lines().next().unwrap_or_default();
-    let has = |odd: &[char]| line.contains(odd);
+    let has = |characters: &[char]| line.contains(characters);
     if line.trim_start().starts_with("```") {
         Some("this line belongs to Markdown, not to the scenario; remove it")
     } else if has(&['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}']) {
@@ -113,16 +126,17 @@ fn odd_character(text: &str, offset: usize) -> Option<&'static str> {
     }
 }
 
-/// The known names that are most similar to this one, if somebody could have meant them. Case, spaces and hyphens do not
-/// count.
+/// The known names that are most similar to this one, if somebody could have meant them. Case, spaces and hyphens do
+/// not count.
 fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
-    let plain = |name: &str| name.to_ascii_lowercase().replace([' ', '-'], "_");
-    let name = plain(name);
+    let normalize = |name: &str| name.to_ascii_lowercase().replace([' ', '-'], "_");
+    let name = normalize(name);
+    let by_distance: Vec<_> = known.into_iter().map(|known| (osa_distance(&normalize(known), &name), known)).collect();
+
     // In a short name, a single wrong letter already gives another word.
-    let most = (name.chars().count() / 3).min(2);
-    let known: Vec<_> = known.into_iter().map(|known| (osa_distance(&plain(known), &name), known)).collect();
-    let least = known.iter().map(|(distance, _)| *distance).min().filter(|least| *least <= most);
-    known.into_iter().filter(|(distance, _)| Some(*distance) == least).map(|(_, known)| known).collect()
+    let max_distance = (name.chars().count() / 3).min(2);
+    let best = by_distance.iter().map(|(distance, _)| *distance).min().filter(|best| *best <= max_distance);
+    by_distance.into_iter().filter(|(distance, _)| Some(*distance) == best).map(|(_, known)| known).collect()
 }
 
 /// The known name that somebody probably meant.
@@ -131,11 +145,11 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 }
 
 /// The longest list of names that is easy to read.
-const FEW: usize = 8;
+const LISTED_NAMES_MAX: usize = 8;
 
 /// All names, or the one that somebody probably meant if there are many.
 pub(crate) fn alternatives(name: &str, known: &[&str]) -> String {
-    let similar = if known.len() > FEW { similar(name, known.iter().copied()) } else { Vec::new() };
+    let similar = if known.len() > LISTED_NAMES_MAX { similar(name, known.iter().copied()) } else { Vec::new() };
     if similar.is_empty() {
         format!("available: {}", known.join(", "))
     } else {
@@ -143,29 +157,37 @@ pub(crate) fn alternatives(name: &str, known: &[&str]) -> String {
     }
 }
 
-/// The answer to an unknown name of something.
+/// Returns a message such as `there is no fault "crahs"; did you mean crash?`.
 pub(crate) fn describe_unknown(what: &str, name: &str, known: &[&str]) -> String {
     format!("there is no {what} {name:?}; {}", alternatives(name, known))
 }
 
-/// The place of a key in a text: `clients.count`, or `step.2` for the third step.
+/// Returns the byte offset of a key in a text, by its path: `clients.count`, or `step.2` for the third step.
 pub fn find(text: &str, path: &str) -> Option<usize> {
-    locate(text, &mut path.split('.')).map(|(key, _)| key)
+    locate(text, &mut path.split('.')).map(|offsets| offsets.key)
 }
 
-/// The places of a key and of its value. A path ends early at a value that has no parts.
-pub(crate) fn locate(text: &str, path: &mut dyn Iterator<Item = &str>) -> Option<(usize, usize)> {
+/// The byte offsets at which a key and its value begin.
+pub(crate) struct Offsets {
+    pub(crate) key: usize,
+    pub(crate) value: usize,
+}
+
+/// Finds a key and its value in a text. A path ends early at a value that has no parts.
+pub(crate) fn locate(text: &str, path: &mut dyn Iterator<Item = &str>) -> Option<Offsets> {
     let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
-    let (mut outer, mut places) = (&root, None);
+    let mut parent = &root;
+    let mut offsets = None;
     for part in path {
-        let (key, value) = match outer {
+        let (key_span, value) = match parent {
             DeValue::Table(table) => table.get_key_value(part).map(|(key, value)| (key.span(), value))?,
             DeValue::Array(list) => list.get(part.parse::<usize>().ok()?).map(|item| (item.span(), item))?,
             _ => break,
         };
-        (outer, places) = (value.get_ref(), Some((key.start, value.span().start)));
+        parent = value.get_ref();
+        offsets = Some(Offsets { key: key_span.start, value: value.span().start });
     }
-    places
+    offsets
 }
 
 #[cfg(test)]
@@ -175,7 +197,7 @@ mod tests {
     #[test]
     fn a_key_is_found_by_its_path() {
         let text = "nodes = 3\n[clients]\ncount = 0\n[[step]]\n[[step]]\n";
-        let found = |path| find(text, path).map(|offset| place(text, offset));
+        let found = |path| find(text, path).map(|offset| line_and_column(text, offset));
         assert_eq!(found("clients.count"), Some(":3:1".into()));
         assert_eq!(found("step.1"), Some(":5:1".into()));
         assert_eq!(found("disk.sync"), None);

@@ -1,6 +1,6 @@
 //! The seed in a scenario file. It is not part of the scenario: a plan has the scenario and the seed separately.
 
-use crate::reader::{Misfit, read};
+use crate::reader::{ValueError, read};
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 use std::fmt;
 use toml::Table;
@@ -15,9 +15,9 @@ struct Seed(u64);
 
 impl<'de> Deserialize<'de> for Seed {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Seeds;
+        struct SeedVisitor;
 
-        impl Visitor<'_> for Seeds {
+        impl Visitor<'_> for SeedVisitor {
             type Value = Seed;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -37,14 +37,14 @@ impl<'de> Deserialize<'de> for Seed {
             }
         }
 
-        deserializer.deserialize_any(Seeds)
+        deserializer.deserialize_any(SeedVisitor)
     }
 }
 
 /// Removes the seed from a file and returns it.
-pub(super) fn taken(file: &mut Table) -> Result<Option<u64>, Misfit> {
+pub(super) fn take(file: &mut Table) -> Result<Option<u64>, ValueError> {
     let Some(value) = file.remove(KEY) else { return Ok(None) };
-    read(&value).map(|Seed(seed)| Some(seed)).map_err(|misfit| misfit.under(KEY, &value))
+    read(&value).map(|Seed(seed)| Some(seed)).map_err(|error| error.under(KEY, &value))
 }
 
 /// Writes a seed to a file.

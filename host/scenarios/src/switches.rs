@@ -1,7 +1,14 @@
-//! Switches for random faults: `[faults] replace = false` switches a kind off that the profile has, and `true` switches it on
-//! again.
+//! Switches for random faults: `[faults] replace = false` switches a kind off that the profile has, and `true` switches
+//! it on again.
 //!
-//! A kind that is off stays in the scenario, with its name in `faults.without`. So a seed mixes the other kinds as before.
+//! A *profile* is a built-in file of defaults. A kind that is off stays in the scenario, with its name in
+//! `faults.without`, so that each seed draws the other kinds as before. [`apply`] turns the switches into that list:
+//!
+//! ```text
+//! lower layer    crash = { every = "2s", .. }    rot = { every = "5s" }    without = ["rot"]
+//! upper layer    crash = false                   rot = true
+//! after `apply`, the upper layer has only                                  without = ["crash"]
+//! ```
 
 use crate::{FaultKind, Faults, OwnFile, reader};
 use toml::{Table, Value};
@@ -11,13 +18,20 @@ const FAULTS: &str = "faults";
 /// The kinds that are off.
 const WITHOUT: &str = "without";
 
+/// A kind of fault that is switched on, although no lower layer has its table.
+pub(super) struct UndescribedFault {
+    /// Its key in `[faults]`.
+    pub(super) key: &'static str,
+}
+
 /// Removes the switches from a file that is read without its profile, so that the rest can be checked.
-pub(super) fn removed(file: &mut Table) {
+pub(super) fn remove(file: &mut Table) {
     if let Some(Value::Table(faults)) = file.get_mut(FAULTS) {
         faults.retain(|key, value| !(value.is_bool() && Faults::KINDS.contains(&key)));
     }
 }
 
+/// Whether a table of faults asks for a *walk*: a run of random large steps, which draws its own faults.
 fn walks(faults: &Table) -> bool {
     faults.get("walk") == Some(&Value::Boolean(true))
 }
@@ -28,15 +42,15 @@ fn draws_other_kinds(faults: &Table) -> bool {
     walks(faults) || FaultKind::all_that_use_others().any(describes)
 }
 
-/// Adds the switches and the list `without` of a file to those of the profile below it, or those of a variant to its file.
-/// A kind that is described again is on.
+/// Adds the switches and the list `without` of a file to those of the profile below it, or those of a variant to its
+/// file. A kind that is described again is on.
 ///
 /// # Errors
 /// The first kind that is switched on, but that nothing below describes.
-pub(super) fn apply(under: &Table, over: &mut Table) -> Result<(), String> {
+pub(super) fn apply(under: &Table, over: &mut Table) -> Result<(), UndescribedFault> {
     let Some(Value::Table(own)) = over.get_mut(FAULTS) else { return Ok(()) };
-    let none = Table::new();
-    let below = under.get(FAULTS).and_then(Value::as_table).unwrap_or(&none);
+    let empty = Table::new();
+    let below = under.get(FAULTS).and_then(Value::as_table).unwrap_or(&empty);
     let inherited = below.get(WITHOUT).and_then(Value::as_array).cloned().unwrap_or_default();
     let can_draw_any = draws_other_kinds(below) || draws_other_kinds(own);
 
@@ -47,7 +61,9 @@ pub(super) fn apply(under: &Table, over: &mut Table) -> Result<(), String> {
         off.retain(|kind| kind.as_str() != Some(key));
         match value.as_bool() {
             Some(false) if below.contains_key(key) || can_draw_any => off.push(key.into()),
-            Some(true) if !was_off && !below.contains_key(key) && !walks(below) => return Err(key.to_owned()),
+            Some(true) if !was_off && !below.contains_key(key) && !walks(below) => {
+                return Err(UndescribedFault { key });
+            }
             _ => {}
         }
     }

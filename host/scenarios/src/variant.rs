@@ -33,13 +33,12 @@ pub fn parted(whole: &str) -> (&str, Option<&str>) {
 #[must_use]
 pub fn variants(scenario: &str, text: &str) -> Vec<Variant> {
     let Ok(mut table) = toml::from_str::<toml::Table>(text) else { return Vec::new() };
-    let about = |table: &toml::Table| table.get("about").and_then(toml::Value::as_str).unwrap_or_default().to_owned();
-    let variant = |(name, table): (String, toml::Table)| Variant {
-        whole: full_name(scenario, &name),
-        about: about(&table),
-        name,
-    };
-    take_variants(&mut table).unwrap_or_default().into_iter().map(variant).collect()
+    let mut variants = Vec::new();
+    for (name, variant) in take_variants(&mut table).unwrap_or_default() {
+        let about = variant.get("about").and_then(toml::Value::as_str).unwrap_or_default().to_owned();
+        variants.push(Variant { whole: full_name(scenario, &name), about, name });
+    }
+    variants
 }
 
 /// Removes the variants from a file and returns them.
@@ -48,26 +47,27 @@ pub(super) fn take_variants(file: &mut toml::Table) -> Result<BTreeMap<String, t
     let toml::Value::Table(variants) = variants else {
         return Err("variant is not a table; begin a variant with [variant.NAME]".into());
     };
-    let table = |(name, value): (String, toml::Value)| {
-        let is_name = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
-        match value {
-            toml::Value::Table(table) if is_name => Ok((name, table)),
-            toml::Value::Table(_) => {
-                Err(format!("{name:?} is not a variant name: use only lowercase letters, digits and -"))
-            }
-            _ => Err(format!("the variant {name} is not a table; begin it with [variant.{name}]")),
+
+    let mut tables = BTreeMap::new();
+    for (name, value) in variants {
+        let toml::Value::Table(table) = value else {
+            return Err(format!("the variant {name} is not a table; begin it with [variant.{name}]"));
+        };
+        if !name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-') {
+            return Err(format!("{name:?} is not a variant name: use only lowercase letters, digits and -"));
         }
-    };
-    variants.into_iter().map(table).collect()
+        tables.insert(name, table);
+    }
+    Ok(tables)
 }
 
 /// Merges a variant into its file.
 pub(super) fn merge_variant(file: &mut toml::Table, variant: &toml::Table) {
     let mut variant = variant.clone();
-    if let (Some(toml::Value::Array(steps)), Some(toml::Value::Array(own))) =
+    if let (Some(toml::Value::Array(steps)), Some(toml::Value::Array(variant_steps))) =
         (file.get_mut("step"), variant.get_mut("step"))
     {
-        steps.append(own);
+        steps.append(variant_steps);
         variant.remove("step");
     }
     super::merge_tables(file, &variant);

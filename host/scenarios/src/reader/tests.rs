@@ -1,29 +1,34 @@
-//! Gives each key of each table each type of value.
+//! Tests the error messages of the TOML reader. It gives each key of each table a value of each type, and checks that
+//! the message has a position and none of serde's own words.
 
-use super::form::nested;
+use super::form::file_with;
 use super::*;
 use crate::compat::lesson::{Lesson, LessonFile};
 use crate::{Declaration, Scenario};
 use std::collections::BTreeMap;
 
+/// A value of each type, and some at the limits of their types.
 const VALUES: &str =
     "all = [true, 7, -1, 5000000000, 0.5, 2027-03-01, 'x', [], [7], ['x'], [[0.5]], [{}], {}, { x = 0.5 }]";
-const OF_SERDE: &str = "invalid type|invalid value|invalid length| field|sequence|a map|struct |tuple|array|string|integer|boolean|\
+
+/// Words of serde's own messages, with `|` between them.
+const SERDE_WORDS: &str = "invalid type|invalid value|invalid length| field|sequence|a map|struct |tuple|array|string|integer|boolean|\
                         floating|u8|u16|u32|u64|i32|i64|usize|unknown variant|it there";
 
 /// Checks the answers to all values of all keys, and returns the number of keys.
 fn try_all<T: DeserializeOwned>(read_text: impl Fn(&str) -> Option<Mistake>) -> usize {
-    let (values, tables) = (VALUES.parse::<Table>().unwrap(), tables::<T>());
+    let values = VALUES.parse::<Table>().unwrap();
+    let tables = table_schemas::<T>();
     let keys = || tables.iter().flat_map(|table| table.keys.iter().map(move |(key, _)| (table, *key)));
     for (table, key) in keys() {
-        let path = [&table.path[..], &[Part::Key(key.into())]].concat();
+        let path = [&table.path[..], &[PathPart::Key(key.into())]].concat();
         for value in values["all"].as_array().unwrap() {
-            let file = nested(&path, value.clone());
+            let file = file_with(&path, value.clone());
             let text = toml::to_string(&file).unwrap();
-            if let Err(misfit) = read::<T>(&file) {
-                let what = misfit.describe(&tables);
-                assert!(!OF_SERDE.split('|').any(|word| what.contains(word)), "{text}{what}");
-                assert!(misfit.path.is_empty() || misfit.offset(&text, &[]).is_some(), "{text}{what}");
+            if let Err(error) = read::<T>(&file) {
+                let what = error.describe(&tables);
+                assert!(!SERDE_WORDS.split('|').any(|word| what.contains(word)), "{text}{what}");
+                assert!(error.path.is_empty() || error.offset(&text, &[]).is_some(), "{text}{what}");
             }
             // No key takes this type, so it also tests the whole way from a text.
             if value.is_float() {
@@ -45,8 +50,8 @@ fn each_wrong_type_of_each_key_gets_our_words_and_its_place() {
     ];
     println!("{keys:?} keys");
     assert!(keys[0] > 350 && keys[1] > 50 && keys[2] > 1);
-    let of_course = read_file::<BTreeMap<String, String>>("a", "term = 1").unwrap_err();
-    assert!(of_course.to_string().starts_with("a:1:8: term is 1; expected a text in quotation marks"));
+    let in_map = read_file::<BTreeMap<String, String>>("a", "term = 1").unwrap_err();
+    assert!(in_map.to_string().starts_with("a:1:8: term is 1; expected a text in quotation marks"));
 }
 
 #[test]

@@ -1,4 +1,6 @@
-//! Finds the values of a scenario that do not fit together.
+//! Finds the values of a parsed scenario that are out of range, or do not fit together.
+//!
+//! Each check returns its first mistake, with the path of the wrong key. Most tables check themselves.
 
 use crate::judgement::Known;
 use crate::mistake::{Checked, wrong_key};
@@ -6,8 +8,8 @@ use crate::step::Step;
 use crate::{CLIENTS_MAX, NODES_MAX, Scenario, version};
 
 impl Scenario {
-    /// Checks a scenario that a user has just written. It also refuses values that release 0.1.3 ignored, and that stored runs can
-    /// therefore have.
+    /// Checks a scenario that a user has just written. It also refuses values that release 0.1.3 ignored, and that
+    /// stored runs can therefore have.
     ///
     /// # Errors
     /// The first mistake.
@@ -37,6 +39,7 @@ impl Scenario {
         if self.duration.0 == 0 {
             return wrong_key("for", "for is 0s; expected a longer time");
         }
+
         if !(1..=CLIENTS_MAX).contains(&self.clients.count) && !self.has_programs() {
             return wrong_key("clients.count", format!("count is {}; expected 1 to {CLIENTS_MAX}", self.clients.count));
         }
@@ -44,16 +47,23 @@ impl Scenario {
         if !(1 << 20..=256 << 20).contains(&self.arena.0) {
             return wrong_key("arena", format!("arena is {}; expected 1MiB to 256MiB", self.arena));
         }
+
         self.clock.check(self.has_programs())?;
         self.check_programs()?;
         self.disk.check(self.nodes, self.has_programs())?;
-        self.node.iter().try_for_each(|(key, setting)| version::check_setting("node", key, setting))?;
+
+        for (key, setting) in &self.node {
+            version::check_setting("node", key, setting)?;
+        }
         version::check_draws(&self.draw)?;
         self.check_versions()?;
+
+        // The remaining keys name nodes and clients, which must exist.
         if let Some(expect) = &self.expect {
-            let kinds = || expect.facts.iter().try_for_each(|fact| fact.check_kind(self.has_programs()));
-            let checked = kinds().and_then(|()| expect.check(self.nodes, self.client_count()));
-            checked.or_else(|what| wrong_key("expect", what))?;
+            for fact in &expect.facts {
+                fact.check_kind(self.has_programs()).or_else(|what| wrong_key("expect", what))?;
+            }
+            expect.check(self.nodes, self.client_count()).or_else(|what| wrong_key("expect", what))?;
         }
         self.faults.check(self.nodes, self.has_programs())?;
         if let Some(fact) = &self.faults.once {
@@ -75,13 +85,13 @@ impl Scenario {
     /// # Errors
     /// The first wrong step.
     pub fn check_steps(&self, key: &str, steps: &[Step]) -> Checked {
-        let check = |(number, step): (usize, &Step)| {
-            let refuse = |what: String| wrong_key(format!("{key}.{number}"), format!("step {}: {what}", number + 1));
+        for (index, step) in steps.iter().enumerate() {
+            let refuse = |what: String| wrong_key(format!("{key}.{index}"), format!("step {}: {what}", index + 1));
             if key != "step" && step.when.follows() {
                 return refuse("only steps of a scenario take \"then\" or \"once\"; use \"at\" or \"after\"".into());
             }
-            step.check(self).or_else(refuse)
-        };
-        steps.iter().enumerate().try_for_each(check)
+            step.check(self).or_else(refuse)?;
+        }
+        Ok(())
     }
 }

@@ -1,8 +1,18 @@
-//! Reads a scenario from TOML: the file over its profile, and a variant over the file.
+//! Reads a scenario from TOML. It merges three layers of tables, and a later one overrides an earlier one:
+//!
+//! ```text
+//! the profile, a built-in file of defaults    nodes = 5    for = "10s"
+//! the user's file                             nodes = 3
+//! its table [variant.NAME], if one is chosen               for = "1s"
+//! the result                                  nodes = 3    for = "1s"
+//! ```
+//!
+//! The merged table no longer knows its lines. So each error has the path of its key, and is looked up in the text.
 
 use super::{SHRUNK_MARK, hints};
 use crate::mistake::{Mistake, WrongKey, describe_unknown, find};
-use crate::reader::{self, Misfit, Part};
+use crate::reader::{self, PathPart, ValueError};
+use crate::switches::UndescribedFault;
 use crate::{OwnFile, PROFILES, Program, Scenario, profile_text, seed, switches, variant};
 
 /// Merges `over` into `under`: tables are merged, other values replace the old ones.
@@ -57,6 +67,7 @@ impl Scenario {
         profile: Option<&str>,
     ) -> Result<(Self, Option<u64>), Mistake> {
         let (scenario, seed) = Self::read_over(PROFILES, file, text, variant, profile)?;
+        // A file that `shrink` wrote can keep a key whose fault was not needed.
         if !text.starts_with(SHRUNK_MARK) {
             scenario.refuse_unused_keys(file, OwnFile { text, variant })?;
         }
@@ -72,7 +83,7 @@ impl Scenario {
         profile: Option<&str>,
     ) -> Result<(Self, Option<u64>), Mistake> {
         let (scenario, seed) = Self::parse(profiles, file, text, variant, profile)?;
-        scenario.check_new().map_err(|wrong| placed(file, OwnFile { text, variant }, wrong))?;
+        scenario.check_new().map_err(|wrong| locate_mistake(file, OwnFile { text, variant }, wrong))?;
         Ok((scenario, seed))
     }
 
@@ -85,38 +96,38 @@ impl Scenario {
         profile: Option<&str>,
     ) -> Result<(Self, Option<u64>), Mistake> {
         let mistake = |offset: Option<usize>, what: String| Mistake::at(file, text, offset, what);
-        let mut own = reader::parse(file, text)?;
-        // The file must be valid without its profile and its variants.
-        let mut alone = own.clone();
-        switches::removed(&mut alone);
-        let unfit = |misfit: Misfit| mistake(misfit.offset(text, &[]), hints::describe(&misfit));
-        let (alone, _) = Self::of_table(alone).map_err(unfit)?;
-        let name = profile.unwrap_or(&alone.profile);
-        let base = profile_text(profiles, name)
-            .map_err(|what| mistake(find(text, "profile").filter(|_| profile.is_none()), what))?;
-        let mut whole = reader::parse(name, base)?;
-        let variants = variant::take_variants(&mut own).map_err(|what| mistake(find(text, "variant"), what))?;
-        let switched = |key: String, kind: &str| {
-            let what = format!("the profile does not have {kind}, so true is not enough; describe it with a table");
-            mistake(find(text, &format!("{key}faults.{kind}")), what)
+        let wrong_value = |error: ValueError| mistake(error.offset(text, &[]), hints::describe(&error));
+        // `prefix` is the path of the table with the switch, such as `variant.b.`.
+        let wrong_switch = |prefix: &str, UndescribedFault { key }| {
+            let what = format!("the profile does not have {key}, so true is not enough; describe it with a table");
+            mistake(find(text, &format!("{prefix}faults.{key}")), what)
         };
-        if own.contains_key("program") {
-            Self::check_keys_of_programs(own.keys())
+        let mut file_table = reader::parse(file, text)?;
+
+        // The file must be valid without its profile and its variants.
+        let mut without_switches = file_table.clone();
+        switches::remove(&mut without_switches);
+        let (file_alone, _) = Self::from_table(without_switches).map_err(wrong_value)?;
+
+        // Begin with the profile. If the caller has chosen it, the file is not to blame for its name.
+        let profile_name = profile.unwrap_or(&file_alone.profile);
+        let defaults = profile_text(profiles, profile_name)
+            .map_err(|what| mistake(find(text, "profile").filter(|_| profile.is_none()), what))?;
+        let mut merged = reader::parse(profile_name, defaults)?;
+
+        // Add the file.
+        let variants = variant::take_variants(&mut file_table).map_err(|what| mistake(find(text, "variant"), what))?;
+        if file_table.contains_key("program") {
+            Self::check_keys_of_programs(file_table.keys())
                 .map_err(|WrongKey { key, what }| mistake(find(text, &key), what))?;
-            // The settings and clients of a profile are those of Raft guests.
-            let count = i64::from(own.contains_key("client"));
-            ["node", "draw", "clients"].into_iter().for_each(|key| drop(whole.remove(key)));
-            whole.insert("clients".into(), toml::Table::from_iter([("count".to_owned(), count.into())]).into());
-            // Real disks keep some of what was not synced, and the recovery of programs must cope with that.
-            let disk = whole.entry("disk").or_insert_with(|| toml::Table::new().into());
-            if let Some(disk) = disk.as_table_mut() {
-                disk.entry("survive").or_insert_with(|| Program::SURVIVE.to_string().into());
-            }
+            fit_profile_to_programs(&mut merged, file_table.contains_key("client"));
         }
-        switches::apply(&whole, &mut own).map_err(|kind| switched(String::new(), &kind))?;
-        merge_tables(&mut whole, &own);
+        switches::apply(&merged, &mut file_table).map_err(|fault| wrong_switch("", fault))?;
+        merge_tables(&mut merged, &file_table);
+
+        // Add the variant.
         if let Some(variant) = variant {
-            let Some(over) = variants.get(variant) else {
+            let Some(mut variant_table) = variants.get(variant).cloned() else {
                 let known: Vec<_> = variants.keys().map(String::as_str).collect();
                 let what = match known.as_slice() {
                     [] => "this scenario has no variants".into(),
@@ -124,31 +135,33 @@ impl Scenario {
                 };
                 return Err(mistake(None, what));
             };
-            let mut over = over.clone();
-            let key = format!("variant.{variant}.");
-            if over.get("profile").is_some_and(|own| own.as_str() != Some(&alone.profile)) {
+            let prefix = format!("variant.{variant}.");
+            if variant_table.get("profile").is_some_and(|name| name.as_str() != Some(&file_alone.profile)) {
                 let what = "this has no effect: a variant has the profile of its file; use --profile for another one";
-                return Err(mistake(find(text, &format!("{key}profile")), what.into()));
+                return Err(mistake(find(text, &format!("{prefix}profile")), what.into()));
             }
-            switches::apply(&whole, &mut over).map_err(|kind| switched(key, &kind))?;
-            variant::merge_variant(&mut whole, &over);
-            whole.insert("name".into(), variant::full_name(&alone.name, variant).into());
+            switches::apply(&merged, &mut variant_table).map_err(|fault| wrong_switch(&prefix, fault))?;
+            variant::merge_variant(&mut merged, &variant_table);
+            merged.insert("name".into(), variant::full_name(&file_alone.name, variant).into());
         }
-        whole.insert("profile".into(), name.into());
-        Self::of_table(whole).map_err(|mut misfit| {
-            let Some(variant) = variant else { return unfit(misfit) };
+
+        merged.insert("profile".into(), profile_name.into());
+        Self::from_table(merged).map_err(|mut error| {
+            let Some(variant) = variant else { return wrong_value(error) };
             // The steps of a variant follow those of the file.
-            if let [Part::Key(key), Part::Item(place), ..] = &mut misfit.path[..]
+            if let [PathPart::Key(key), PathPart::Item(index), ..] = &mut error.path[..]
                 && key == "step"
             {
-                *place = place.saturating_sub(alone.step.len());
+                *index = index.saturating_sub(file_alone.step.len());
             }
-            in_variant(file, text, variant, misfit.offset(text, &["variant", variant]), &hints::describe(&misfit))
+            let offset = error.offset(text, &["variant", variant]);
+            mistake_in_variant(file, text, variant, offset, &hints::describe(&error))
         })
     }
 
-    fn of_table(mut table: toml::Table) -> Result<(Self, Option<u64>), Misfit> {
-        let seed = seed::taken(&mut table)?;
+    /// Converts a table to a scenario and its seed.
+    fn from_table(mut table: toml::Table) -> Result<(Self, Option<u64>), ValueError> {
+        let seed = seed::take(&mut table)?;
         let mut scenario: Self = reader::read(&table.into())?;
         scenario.fill_operator_defaults();
         // The page starts no programs, and the scenario of a recorded run is complete.
@@ -170,21 +183,38 @@ impl Scenario {
             let in_a_variant = || variant::variants("", text).iter().any(|one| is_used_in(Some(&one.name), wrong));
             is_shared && (is_used_in(None, wrong) || in_a_variant())
         };
-        let unused = self.unused_keys(own).into_iter().find(|wrong| !is_used_elsewhere(wrong));
-        unused.map_or(Ok(()), |wrong| Err(placed(file, own, wrong)))
+        match self.unused_keys(own).into_iter().find(|wrong| !is_used_elsewhere(wrong)) {
+            Some(unused) => Err(locate_mistake(file, own, unused)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Changes the defaults of a profile, which are written for raftbox's own Raft nodes, for real servers.
+fn fit_profile_to_programs(profile: &mut toml::Table, has_client: bool) {
+    for key in ["node", "draw", "clients"] {
+        profile.remove(key);
+    }
+    let clients = toml::Table::from_iter([("count".to_owned(), i64::from(has_client).into())]);
+    profile.insert("clients".into(), clients.into());
+
+    // Real disks keep some of what was not synced, and the recovery of programs must cope with that.
+    let disk = profile.entry("disk").or_insert_with(|| toml::Table::new().into());
+    if let Some(disk) = disk.as_table_mut() {
+        disk.entry("survive").or_insert_with(|| Program::SURVIVE.to_string().into());
     }
 }
 
 /// Returns the mistake of a key, with its place.
-fn placed(file: &str, OwnFile { text, variant }: OwnFile<'_>, WrongKey { key, what }: WrongKey) -> Mistake {
+fn locate_mistake(file: &str, OwnFile { text, variant }: OwnFile<'_>, WrongKey { key, what }: WrongKey) -> Mistake {
     let Some(variant) = variant else { return Mistake::at(file, text, find(text, &key), what) };
     // The numbers of steps count those of the file too.
-    let own = find(text, &format!("variant.{variant}.{key}")).filter(|_| !key.starts_with("step."));
-    in_variant(file, text, variant, own, &what)
+    let offset = find(text, &format!("variant.{variant}.{key}")).filter(|_| !key.starts_with("step."));
+    mistake_in_variant(file, text, variant, offset, &what)
 }
 
 /// Returns a mistake in a variant: at this place, or else at its table.
-fn in_variant(file: &str, text: &str, variant: &str, offset: Option<usize>, what: &str) -> Mistake {
+fn mistake_in_variant(file: &str, text: &str, variant: &str, offset: Option<usize>, what: &str) -> Mistake {
     let offset = offset.or_else(|| find(text, &format!("variant.{variant}")));
     Mistake::at(file, text, offset, format!("variant {variant}: {what}"))
 }
