@@ -18,14 +18,13 @@ pub(crate) const FOLLOWER: NodeId = NodeId::MAX - 1;
 pub struct Name(pub Endpoint);
 
 impl Name {
-    /// # Errors
-    /// If there is no such node or client.
+    /// Checks that a cluster with this many nodes and clients has it.
     pub(crate) fn check(self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
-        let (number, most, last) = match self.0 {
-            Endpoint::Node(node) => (node, nodes, Endpoint::Node(nodes)),
-            Endpoint::Client(client) => (client, clients, Endpoint::Client(clients)),
+        let (exists, last) = match self.0 {
+            Endpoint::Node(node) => ((1..=nodes).contains(&node), Endpoint::Node(nodes)),
+            Endpoint::Client(client) => ((1..=clients).contains(&client), Endpoint::Client(clients)),
         };
-        if (1..=most).contains(&number) { Ok(()) } else { Err(format!("there is no {self}; the last is {last}")) }
+        if exists { Ok(()) } else { Err(format!("there is no {self}; the last is {last}")) }
     }
 }
 
@@ -90,7 +89,7 @@ impl fmt::Display for Target {
     }
 }
 
-/// A jump of a clock, forward or back.
+/// A jump of a clock, forward or back, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Jump(pub i64);
 
@@ -98,9 +97,15 @@ impl FromStr for Jump {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (sign, span) = text.strip_prefix('-').map_or((1, text), |span| (-1, span));
+        let (sign, magnitude) = match text.strip_prefix('-') {
+            Some(magnitude) => (-1, magnitude),
+            None => (1, text),
+        };
+
+        // The error quotes what was parsed, and should show the sign too.
         let quoted = |text: &str| format!("{text:?}");
-        let micros = span.parse::<Span>().map_err(|wrong| wrong.replacen(&quoted(span), &quoted(text), 1))?.0;
+        let Span(micros) =
+            magnitude.parse().map_err(|error: String| error.replacen(&quoted(magnitude), &quoted(text), 1))?;
         Ok(Self(sign * i64::try_from(micros).expect("a span is at most a day")))
     }
 }
@@ -128,7 +133,7 @@ impl FromStr for Message {
             // Event lines have an arrow, which is hard to type.
             let (from, to) = link.split_once("->").or_else(|| link.split_once('→'))?;
             let (Name(from), Name(to)) = (from.trim().parse().ok()?, to.trim().parse().ok()?);
-            Some(Self(MessageName { from, to, n: number(n)? }))
+            Some(Self(MessageName { from, to, n: parse_digits(n)? }))
         };
         parse().ok_or_else(|| format!("is {text:?}; expected a message such as \"S1->S2#7\""))
     }
@@ -157,11 +162,11 @@ impl FromStr for Sync {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let parse = || {
-            let (whose, n) = text.split_once('#')?;
-            let (node, boot) = whose.split_once('.')?;
+            let (node_and_boot, n) = text.split_once('#')?;
+            let (node, boot) = node_and_boot.split_once('.')?;
             let Name(Endpoint::Node(node)) = node.parse().ok()? else { return None };
-            let boot = number(boot)?.try_into().ok().filter(|boot| *boot > 0)?;
-            Some(Self { node, boot, n: number(n)? })
+            let boot = parse_digits(boot)?.try_into().ok().filter(|boot| *boot > 0)?;
+            Some(Self { node, boot, n: parse_digits(n)? })
         };
         parse().ok_or_else(|| format!("is {text:?}; expected a sync such as \"S1.2#7\": node, boot, number"))
     }
@@ -175,9 +180,9 @@ impl fmt::Display for Sync {
 }
 
 /// A number written in digits alone.
-fn number(text: &str) -> Option<u64> {
-    let digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|_| digits)
+fn parse_digits(text: &str) -> Option<u64> {
+    let is_all_digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    text.parse().ok().filter(|_| is_all_digits)
 }
 
 /// The unsynced writes that survive until a node restarts.

@@ -1,8 +1,17 @@
-//! Steps: scripted events in `[[step]]` tables, and manual interventions, which have the same form.
+//! Steps: the scripted actions of a scenario, and the manual interventions in a run, which have the same form.
 //!
-//! The [times](When) `then` and `once` are only for steps of a scenario. Steps with the same time run in the order of the file, and each
-//! sees the effects of the one before. A manual step after the fault window is not healed. It extends the run by two
-//! seconds, in which the auditor reads again.
+//! A [`Step`] is an action ([`Act`]) at a time ([`When`]):
+//!
+//! ```toml
+//! [[step]]
+//! at = "2s"
+//! do = "crash"
+//! node = "S1"
+//! ```
+//!
+//! The times `then` and `once` are only for steps of a scenario. Steps with the same time run in the order of the file,
+//! and each sees the effects of the one before. A manual step after the end of the faults is not healed. It extends the
+//! run by two seconds, in which the *auditor*, the client that checks all keys at the end, reads again.
 //!
 //! The [guide](super::GUIDE), `host/scenarios/README.md`, has an example of every step. A step without effect is not a
 //! mistake, but is reported as a remark of the scheduler.
@@ -44,8 +53,8 @@ pub struct Step {
 pub enum When {
     /// `at = "1.5s"`: At this time.
     At(Span),
-    /// `after = 1234`: As soon as the run has this number of events. The page writes your clicks this way, so that a replay repeats them
-    /// exactly.
+    /// `after = 1234`: As soon as the run has this number of events. The page writes your clicks this way, so that a
+    /// replay repeats them exactly.
     After(u64),
     /// `then = "50ms"`: This long after the previous step in the file, or after the start of the run.
     Then(Span),
@@ -114,7 +123,9 @@ impl Step {
     /// # Errors
     /// If a node, client or key does not exist.
     pub fn check(&self, scenario: &Scenario) -> Result<(), String> {
-        self.facts().try_for_each(|fact| fact.check_kind(scenario.has_programs()))?;
+        for fact in self.facts() {
+            fact.check_kind(scenario.has_programs())?;
+        }
         if let When::Once(fact) = &self.when {
             fact.check(scenario.nodes, scenario.client_count())?;
         }

@@ -1,4 +1,12 @@
-//! The actions of steps.
+//! The actions of a scenario's scripted steps, such as "crash S1", and the checks that they fit the scenario.
+//!
+//! `verbs.rs` reads an [`Act`] from a file, and the scheduler of `raftbox-sim` performs it. Some actions need one kind
+//! of node:
+//!
+//! - *Guests* are Raft nodes written for raftbox. Only they take *large steps*, which stand for a whole exchange such
+//!   as an election. A *turn* is one call into a guest. The *auditor* is a client that reads their keys at the end.
+//! - *Programs* are ordinary servers. Their *operator* sends the requests that change the members. A [`Lever`] is a
+//!   command to a hook in their Raft library, and a [`Move`] is a prepared sequence of faults.
 
 use super::large::Large;
 use crate::fact::Fact;
@@ -142,7 +150,7 @@ pub enum Damage {
 pub struct Place {
     /// The file.
     pub file: u32,
-    /// The place in the file.
+    /// The offset in the file.
     pub offset: u32,
     /// The value for the exclusive or with the byte.
     pub xor: u8,
@@ -252,10 +260,10 @@ impl Ask {
 
     /// Checks the key and the values. Keys of the auditor take only operations that it can check.
     fn check(&self, keys: u32) -> Result<(), String> {
-        let (key, long) = (&self.key, |text: &String| text.len() > TEXT_MAX);
-        if key.is_empty() || long(key) {
+        if self.key.is_empty() || self.key.len() > TEXT_MAX {
             return Err(format!("expected a key of 1 to {TEXT_MAX} bytes"));
         }
+
         let values = match &self.what {
             Question::Put(value) | Question::Append(value) | Question::CompareAndSet(None, value) => vec![value],
             Question::CompareAndSet(Some(expect), value) => vec![expect, value],
@@ -264,21 +272,28 @@ impl Ask {
             | Question::Increment(_)
             | Question::Transfer(_)
             | Question::Compact
-            | Question::Members { .. } => {
-                vec![]
-            }
+            | Question::Members { .. } => Vec::new(),
         };
-        if values.into_iter().any(long) {
+        if values.iter().any(|value| value.len() > TEXT_MAX) {
             return Err(format!("expected a value of at most {TEXT_MAX} bytes"));
         }
-        if matches!(self.what, Question::Get(_)) {
-            return Ok(());
+
+        let is_read = matches!(self.what, Question::Get(_));
+        match audited_key_kind(self.key.as_bytes()) {
+            Some(letter) if !is_read => self.check_audited_write(letter.into(), keys),
+            _ => Ok(()),
         }
-        let Some(letter) = audited_key_kind(key.as_bytes()).map(char::from) else { return Ok(()) };
-        let exists = key[1..].parse().is_ok_and(|number: u32| number < keys && key[1..] == number.to_string());
-        let last = keys - 1;
+    }
+
+    /// Checks a write to a key of the auditor, which begins with `letter`. There are `keys` of each kind: `a0`, `a1`
+    /// and so on take appends, and `c0`, `c1` and so on are counters.
+    fn check_audited_write(&self, letter: char, keys: u32) -> Result<(), String> {
+        let key = &self.key;
+        let digits = &key[1..];
+        let exists = digits.parse().is_ok_and(|number: u32| number < keys && digits == number.to_string());
         match (letter, &self.what) {
             ('a', Question::Append(value)) if exists => {
+                // The auditor splits the value of the key at each `;`.
                 let token = value.strip_suffix(';').unwrap_or(value);
                 if token.is_empty() || token.contains(';') {
                     return Err(format!("{value:?} is not a value for {key:?}; expected text without \";\""));
@@ -287,6 +302,7 @@ impl Ask {
             }
             ('c', Question::Increment(1..)) if exists => Ok(()),
             _ => {
+                let last = keys - 1;
                 let takes = if letter == 'a' { "\"append\"" } else { "\"increment\" by more than 0" };
                 Err(format!(
                     "key {key:?} is {letter} and a number, which is for the auditor: only {letter}0 to {letter}{last} \
@@ -371,14 +387,13 @@ impl Act {
         }
     }
 
-    /// # Errors
-    /// If a node, client or key does not exist.
+    /// Checks that this kind of node can perform it, and that its nodes, clients and keys exist.
     pub(super) fn check(&self, scenario: &Scenario) -> Result<(), String> {
-        if let Some(why) = self.needs_guests().filter(|_| scenario.has_programs()) {
-            return Err(why.into());
-        }
         if scenario.has_programs() {
-            // S1 stands in for the roles, because each cluster has it.
+            if let Some(why) = self.needs_guests() {
+                return Err(why.into());
+            }
+            // S1 stands in for the roles `leader` and `follower`, because each cluster has it.
             return self.with_roles(1, 1).check_names(scenario);
         }
 
@@ -399,15 +414,14 @@ impl Act {
 
     /// Checks that its nodes, clients and keys exist.
     fn check_names(&self, scenario: &Scenario) -> Result<(), String> {
-        let (nodes, clients) = (scenario.nodes, scenario.client_count());
-        let name = |name: &Name| name.check(nodes, clients);
-        let target = |target: &Target| match target {
-            Target::Node(node) if !(target.is_follower() && scenario.has_programs()) => {
-                name(&Name(Endpoint::Node(*node)))
-            }
-            _ => Ok(()),
+        let nodes = scenario.nodes;
+        let clients = scenario.client_count();
+        let check_name = |name: &Name| name.check(nodes, clients);
+        let check_target = |target: &Target| match target {
+            _ if target.is_follower() && scenario.has_programs() => Ok(()),
+            Target::Node(node) => check_name(&Name(Endpoint::Node(*node))),
+            Target::Leader | Target::Crashed => Ok(()),
         };
-        let links = |from: &[Name], to: &[Name]| from.iter().chain(to).try_for_each(name);
         match self {
             Self::Crash(node, _)
             | Self::Terminate(node)
@@ -424,20 +438,20 @@ impl Act {
             | Self::Fail(Syncs::Of(node))
             | Self::FailCall(node, ..)
             | Self::Pull(node, _)
-            | Self::Move { follower: node, .. } => target(node),
+            | Self::Move { follower: node, .. } => check_target(node),
             Self::Disk(node, damage) => {
-                let other = damage.other().unwrap_or(*node);
-                [node, &other].into_iter().try_for_each(target)?;
+                check_target(node)?;
+                damage.other().iter().try_for_each(check_target)?;
                 if *damage == Damage::Swap(*node) { Err(format!("{node} cannot swap with itself")) } else { Ok(()) }
             }
             Self::Stall(Syncs::One(sync)) | Self::Complete(Syncs::One(sync)) | Self::Fail(Syncs::One(sync)) => {
-                target(&Target::Node(sync.node))
+                check_target(&Target::Node(sync.node))
             }
             Self::Cut(from, to)
             | Self::Heal(from, to)
             | Self::Release(from, to)
             | Self::Hold(Mail::Links(from, to))
-            | Self::Delay(Mail::Links(from, to), _) => links(from, to),
+            | Self::Delay(Mail::Links(from, to), _) => from.iter().chain(to).try_for_each(check_name),
             Self::Hold(Mail::One(one))
             | Self::Delay(Mail::One(one), _)
             | Self::Deliver(one)
@@ -445,22 +459,29 @@ impl Act {
             | Self::Duplicate(one, _)
             | Self::Alter(one, _) => check_message(one, nodes, clients),
             Self::Partition(groups) => {
-                groups.iter().flatten().try_for_each(name)?;
-                twice(groups.iter().flatten()).map_or(Ok(()), |name| Err(format!("{name} is in two groups")))
+                groups.iter().flatten().try_for_each(check_name)?;
+                match first_duplicate(groups.iter().flatten()) {
+                    Some(name) => Err(format!("{name} is in two groups")),
+                    None => Ok(()),
+                }
             }
-            Self::SplitVote(nodes) => nodes.iter().try_for_each(target).and_then(|()| check_candidates(nodes)),
+            Self::SplitVote(nodes) => nodes.iter().try_for_each(check_target).and_then(|()| check_candidates(nodes)),
             Self::Expect(fact) => fact.check(nodes, clients),
-            Self::Operate(task) => task.target().iter().try_for_each(target),
+            Self::Operate(task) => task.target().iter().try_for_each(check_target),
             Self::Large(large) => {
-                let mut last = 1;
-                large.renamed(&mut |node| Some(node).inspect(|node| last = last.max(*node)));
-                target(&Target::Node(last))
+                // Visit each of its nodes, and change none.
+                let mut highest = 1;
+                large.renamed(&mut |node| {
+                    highest = highest.max(node);
+                    Some(node)
+                });
+                check_target(&Target::Node(highest))
             }
             Self::Request(client, ask, node) => {
                 if !scenario.has_programs() {
-                    name(&Name(Endpoint::Client(*client)))?;
+                    check_name(&Name(Endpoint::Client(*client)))?;
                 }
-                node.iter().try_for_each(target)?;
+                node.iter().try_for_each(check_target)?;
                 check_question(scenario, *client, ask)
             }
         }
@@ -475,8 +496,9 @@ impl Act {
             Self::Request(_, Ask { what: Question::Members { voters, learners, gone }, .. }, _)
                 if scenario.has_programs() =>
             {
-                let all = [(voters, Voter), (learners, Learner), (gone, Removed)];
-                all.into_iter().try_for_each(|(nodes, standing)| scenario.check_change(nodes, standing))
+                scenario.check_change(voters, Voter)?;
+                scenario.check_change(learners, Learner)?;
+                scenario.check_change(gone, Removed)
             }
             _ => Ok(()),
         }
@@ -485,9 +507,13 @@ impl Act {
 
 /// Checks that the nodes and the keys in a client's request exist.
 fn check_question(scenario: &Scenario, client: ClientId, ask: &Ask) -> Result<(), String> {
-    let meant = ask.nodes();
-    meant.iter().try_for_each(|id| Name(Endpoint::Node(*id)).check(scenario.nodes, scenario.client_count()))?;
-    twice(meant.iter()).map_or(Ok(()), |id| Err(format!("S{id} is named twice")))?;
+    let nodes = ask.nodes();
+    for node in &nodes {
+        Name(Endpoint::Node(*node)).check(scenario.nodes, scenario.client_count())?;
+    }
+    if let Some(node) = first_duplicate(nodes.iter()) {
+        return Err(format!("S{node} is named twice"));
+    }
     match ask.what {
         Question::Transfer(_) | Question::Compact | Question::Members { .. } => Ok(()),
         _ if scenario.has_programs() => scenario.access_of(client, ask).map(drop),
@@ -497,7 +523,7 @@ fn check_question(scenario: &Scenario, client: ClientId, ask: &Ask) -> Result<()
 
 fn check_candidates(candidates: &[Target]) -> Result<(), String> {
     let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
-    match twice(names.iter()) {
+    match first_duplicate(names.iter()) {
         Some(name) => Err(format!("{name} is named twice")),
         None if names.len() < 2 => Err("a split vote needs at least two nodes".into()),
         None => Ok(()),
@@ -521,15 +547,17 @@ pub fn separated(groups: &[Vec<Name>]) -> impl Iterator<Item = (&Vec<Name>, &Vec
     groups.iter().enumerate().flat_map(move |(number, group)| others(number).map(move |other| (group, other)))
 }
 
-/// The two groups of an isolated node: the node with the next `with` ones, and all others.
+/// Returns the two groups of the step `isolate`: the node `first` with the next `with` ones, and all others.
+///
+/// The count wraps around. Of five nodes, `first = 5` and `with = 1` isolate S5 and S1.
 #[doc(hidden)]
 pub fn isolated(first: NodeId, with: u32, nodes: NodeId) -> [Vec<Name>; 2] {
-    let (one, other): (Vec<_>, Vec<_>) = (1..=nodes).partition(|node| (node + nodes - first) % nodes <= with);
-    [one, other].map(|group| group.into_iter().map(|node| Name(Endpoint::Node(node))).collect())
+    let is_isolated = |node: &NodeId| (node + nodes - first) % nodes <= with;
+    let (inside, outside): (Vec<_>, Vec<_>) = (1..=nodes).partition(is_isolated);
+    [inside, outside].map(|group| group.into_iter().map(|node| Name(Endpoint::Node(node))).collect())
 }
 
-/// The first duplicate.
-fn twice<T: PartialEq>(all: impl Iterator<Item = T>) -> Option<T> {
+fn first_duplicate<T: PartialEq>(all: impl Iterator<Item = T>) -> Option<T> {
     let mut seen = Vec::new();
     for one in all {
         if seen.contains(&one) {

@@ -1,14 +1,14 @@
-//! The words for a step's keys in its sentence.
+//! Prints the values of a step's keys, for a short sentence about that step, such as `partition S1 S2 | S3`.
 
 use crate::fact::Fact;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
 
-/// The words for a key's value.
+/// A value that a key of a step can have.
 pub(super) trait Words {
-    /// The separator in a list.
-    const BETWEEN: &'static str = " ";
-    /// The words.
+    /// The separator between such values in a list.
+    const SEPARATOR: &'static str = " ";
+    /// Returns its text in a sentence.
     fn words(&self) -> String;
 }
 
@@ -26,10 +26,10 @@ macro_rules! words {
 words!(i32, i64, u8, u32, String, Span, Name, Target, Jump, Message, Sync, Survive, CrashPoint, Fact);
 
 impl<T: Words> Words for Vec<T> {
-    const BETWEEN: &'static str = " | ";
+    const SEPARATOR: &'static str = " | ";
 
     fn words(&self) -> String {
-        self.iter().map(Words::words).collect::<Vec<_>>().join(T::BETWEEN)
+        self.iter().map(Words::words).collect::<Vec<_>>().join(T::SEPARATOR)
     }
 }
 

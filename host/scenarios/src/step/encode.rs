@@ -1,4 +1,14 @@
-//! A compact encoding: numbers as LEB128 varints (signed ones zigzag first), texts and lists after their length.
+//! A compact binary encoding for the steps of a scenario, so that a run fits into a link.
+//!
+//! Numbers are LEB128 varints: seven bits a byte, the lowest first, and the top bit says that more follow. Signed ones
+//! are first mapped by zigzag, so that 0, -1, 1, -2 become 0, 1, 2, 3. Texts and lists follow their length.
+//!
+//! ```text
+//! 300_u64         ac 02
+//! -2_i64          03
+//! "ab"            02 61 62
+//! [S1, C1]        02 02 03     a name is twice its number, plus 1 for a client
+//! ```
 //!
 //! Each value has exactly one encoding. The reader does not trust its input.
 
@@ -28,16 +38,20 @@ pub trait Pack: Sized {
     fn unpack(from: &mut Reader<'_>) -> Option<Self>;
 }
 
+/// The bit of a varint's byte which says that another byte follows.
+const MORE_BYTES: u8 = 0x80;
+
 impl Pack for u64 {
     fn pack(&self, out: &mut Vec<u8>) {
         let mut rest = *self;
         loop {
-            let [low, ..] = rest.to_le_bytes();
+            let [low_byte, ..] = rest.to_le_bytes();
             rest >>= 7;
-            out.push(if rest == 0 { low } else { low | 0x80 });
             if rest == 0 {
-                break;
+                out.push(low_byte);
+                return;
             }
+            out.push(low_byte | MORE_BYTES);
         }
     }
 
@@ -45,12 +59,14 @@ impl Pack for u64 {
         let mut value = 0_u64;
         for shift in (0..64).step_by(7) {
             let byte = from.take(1)?[0];
-            let bits = u64::from(byte & 0x7f);
-            if bits << shift >> shift != bits || (byte == 0 && shift > 0) {
+            let bits = u64::from(byte & !MORE_BYTES);
+            let overflows = (bits << shift) >> shift != bits;
+            let is_needless_zero = byte == 0 && shift > 0;
+            if overflows || is_needless_zero {
                 return None;
             }
             value |= bits << shift;
-            if byte & 0x80 == 0 {
+            if byte & MORE_BYTES == 0 {
                 return Some(value);
             }
         }
@@ -69,7 +85,7 @@ impl Pack for i64 {
     }
 }
 
-/// Packs a type as another one.
+/// Packs a type as another one. A row has the conversion to that type, and then the conversion back, which can fail.
 macro_rules! pack_as {
     ($($type:ty as $other:ty: $into:expr, $from:expr;)*) => {
         $(impl Pack for $type {
@@ -125,7 +141,8 @@ impl Pack for Message {
     }
 
     fn unpack(from: &mut Reader<'_>) -> Option<Self> {
-        let (Name(sender), Name(to)) = (Pack::unpack(from)?, Pack::unpack(from)?);
+        let Name(sender) = Pack::unpack(from)?;
+        let Name(to) = Pack::unpack(from)?;
         Some(Self(MessageName { from: sender, to, n: Pack::unpack(from)? }))
     }
 }
@@ -142,7 +159,8 @@ impl Pack for Sync {
     }
 }
 
-/// A number is packed directly. A named effect is packed as its text after [`NAMED`].
+/// A crash after the nth action is packed as that number. One after a named action, such as `"sync"`, is packed as
+/// [`NAMED`] and its text.
 impl Pack for CrashPoint {
     fn pack(&self, out: &mut Vec<u8>) {
         match self {
@@ -160,7 +178,7 @@ impl Pack for CrashPoint {
     }
 }
 
-/// A number that no effect can have. It marks a named effect.
+/// A number that no action can have.
 const NAMED: u64 = 1 << 32;
 
 /// Reads a value that is packed as its text.
@@ -194,7 +212,9 @@ impl Pack for String {
 impl<T: Pack> Pack for Vec<T> {
     fn pack(&self, out: &mut Vec<u8>) {
         (self.len() as u64).pack(out);
-        self.iter().for_each(|item| item.pack(out));
+        for item in self {
+            item.pack(out);
+        }
     }
 
     fn unpack(from: &mut Reader<'_>) -> Option<Self> {

@@ -1,4 +1,18 @@
-//! Large steps. Each is a whole exchange of the protocol, such as an election, in which only some nodes talk.
+//! *Large steps*: scripted steps that stand for a whole exchange of the protocol, such as "S1 is elected by S2 and S3".
+//!
+//! With them, a scenario such as figure 8 of the paper needs a few lines and no times. In each step only some nodes
+//! *talk*: their messages arrive in rounds, and all other messages are lost. For example, this write reaches S2, and
+//! the reply is lost:
+//!
+//! ```toml
+//! [[step]]
+//! do = "ask"
+//! node = "S1"
+//! among = ["S2"]
+//! rounds = 1
+//! ```
+//!
+//! This file has the types and their descriptions. The scheduler of `raftbox-sim` performs them.
 
 use crate::names::{Survive, Target};
 use raftbox_event::{Endpoint, NodeId, names};
@@ -78,7 +92,7 @@ pub struct OldMessage {
 impl Kept {
     /// Returns the numbers of the listed writes, from 1.
     pub fn numbers(bits: u32) -> impl Iterator<Item = u32> {
-        (1..=u32::BITS).filter(move |number| bits >> (number - 1) & 1 == 1)
+        (1..=u32::BITS).filter(move |number| (bits >> (number - 1)) & 1 == 1)
     }
 }
 
@@ -123,39 +137,53 @@ impl Large {
         }
     }
 
-    /// Returns the step with other numbers for its nodes. A node without a new number leaves its sets. Returns `None` if the step needs
-    /// such a node.
-    pub fn renamed(mut self, new: &mut dyn FnMut(NodeId) -> Option<NodeId>) -> Option<Self> {
-        let mut sets = Vec::new();
-        let (node, others) = match &mut self {
-            Self::Lead(node, talk) | Self::Talk(Some(node), talk) => (Some(node), vec![&mut talk.among]),
-            Self::Talk(None, Talk { among, .. }) | Self::Calm(among) => (None, vec![among]),
-            Self::Reboot(node, _) | Self::Replace(node) => (Some(node), Vec::new()),
-            Self::Ask(node, request, talk) => {
-                match request {
-                    Request::Transfer(to) => *to = new(*to)?,
-                    Request::Members(changed) => sets.extend(changed),
-                    _ => {}
-                }
-                (Some(node), vec![&mut talk.among])
+    /// Returns the step with other numbers for its nodes. A node without a new number leaves its sets. Returns `None`
+    /// if the step needs such a node.
+    pub fn renamed(mut self, new_id: &mut dyn FnMut(NodeId) -> Option<NodeId>) -> Option<Self> {
+        // Rename the single nodes, which the step needs.
+        match &mut self {
+            Self::Ask(_, Request::Transfer(successor), _) => *successor = new_id(*successor)?,
+            Self::Redeliver(message, _) => {
+                message.from = new_id(message.from)?;
+                message.to = new_id(message.to)?;
             }
-            Self::Redeliver(message, talk) => {
-                (message.from, message.to) = (new(message.from)?, new(message.to)?);
-                (None, vec![&mut talk.among])
-            }
-        };
-        if let Some(Target::Node(node)) = node {
-            *node = new(*node)?;
+            _ => {}
         }
-        sets.into_iter().chain(others).for_each(|set| *set = set.iter().filter_map(&mut *new).collect());
-        (!matches!(self, Self::Ask(_, Request::Members([NodeSet::EMPTY, NodeSet::EMPTY, NodeSet::EMPTY]), _)))
-            .then_some(self)
+        if let Self::Lead(target, _)
+        | Self::Talk(Some(target), _)
+        | Self::Ask(target, ..)
+        | Self::Reboot(target, _)
+        | Self::Replace(target) = &mut self
+            && let Target::Node(node) = target
+        {
+            *node = new_id(*node)?;
+        }
+
+        // Rename the sets, which can shrink.
+        let mut rename_set = |set: &mut NodeSet| *set = set.iter().filter_map(&mut *new_id).collect();
+        match &mut self {
+            Self::Ask(_, Request::Members(sets), _) => {
+                for set in sets {
+                    rename_set(set);
+                }
+            }
+            Self::Calm(among) => rename_set(among),
+            _ => {}
+        }
+        if let Some(talk) = self.talk() {
+            rename_set(&mut talk.among);
+        }
+
+        match self {
+            Self::Ask(_, Request::Members(sets), _) if sets == [NodeSet::EMPTY; 3] => None,
+            _ => Some(self),
+        }
     }
 
     /// Describes it in plain sentences.
     #[must_use]
     pub fn describe(mut self) -> String {
-        let first = match self {
+        let action = match self {
             Self::Lead(node, _) => format!("{node} times out until it leads"),
             Self::Talk(Some(node), _) => format!("{node}'s timer fires once"),
             Self::Talk(None, _) => "The messages under way arrive".into(),
@@ -166,27 +194,30 @@ impl Large {
                 format!("Message {nth} from S{from} to S{to} in step {step} arrives now")
             }
             Self::Calm(NodeSet::EMPTY) => "All nodes run without faults".into(),
-            Self::Calm(among) => format!("Only {} run, without faults", listed(among)),
+            Self::Calm(among) => format!("Only {} run, without faults", node_names(among)),
         };
-        let own = if let Some(Target::Node(node)) = self.target() { NodeSet::only(node) } else { NodeSet::EMPTY };
+
+        // A second sentence describes the messages.
+        let actor = if let Some(Target::Node(node)) = self.target() { NodeSet::only(node) } else { NodeSet::EMPTY };
         let is_election = matches!(self, Self::Lead(..));
-        let Some(&mut Talk { among, rounds, holds }) = self.talk() else { return first + "." };
-        let who = if among.is_empty() { "All nodes talk".into() } else { format!("Only {} talk", listed(among | own)) };
+        let Some(&mut Talk { among, rounds, holds }) = self.talk() else { return action + "." };
+        let who =
+            if among.is_empty() { "All nodes talk".into() } else { format!("Only {} talk", node_names(among | actor)) };
         let plural = if rounds == Some(1) { "" } else { "s" };
         let rest = if holds { " The next messages stay under way." } else { "" };
         match (rounds, is_election) {
-            (Some(0), false) if holds => format!("{first}. Its messages stay under way."),
-            (Some(0), false) => format!("{first}. Its messages are lost."),
-            _ if among == own && !own.is_empty() => format!("{first}. Its messages are lost."),
-            (None, _) => format!("{first}. {who}."),
-            (Some(0), true) => format!("{first}. {who}, and only until the election.{rest}"),
-            (Some(count), true) => format!("{first}. {who}, until {count} round{plural} after the election.{rest}"),
-            (Some(count), false) => format!("{first}. {who}, for {count} round{plural}.{rest}"),
+            (Some(0), false) if holds => format!("{action}. Its messages stay under way."),
+            (Some(0), false) => format!("{action}. Its messages are lost."),
+            _ if among == actor && !actor.is_empty() => format!("{action}. Its messages are lost."),
+            (None, _) => format!("{action}. {who}."),
+            (Some(0), true) => format!("{action}. {who}, and only until the election.{rest}"),
+            (Some(count), true) => format!("{action}. {who}, until {count} round{plural} after the election.{rest}"),
+            (Some(count), false) => format!("{action}. {who}, for {count} round{plural}.{rest}"),
         }
     }
 }
 
-fn listed(nodes: NodeSet) -> String {
+fn node_names(nodes: NodeSet) -> String {
     names(nodes.iter().map(Endpoint::Node))
 }
 
@@ -215,11 +246,13 @@ impl Request {
             Self::Snapshot => "a request for a snapshot".into(),
             Self::Transfer(to) => format!("a request to hand over to S{to}"),
             Self::Members(changed) => {
-                let parts = ["new voters", "new learners", "remove"].into_iter().zip(changed);
-                let parts = parts
-                    .filter(|(_, nodes)| !nodes.is_empty())
-                    .map(|(word, nodes)| format!("{word}: {}", listed(nodes)));
-                format!("a change of members ({})", Vec::from_iter(parts).join("; "))
+                let mut parts = Vec::new();
+                for (label, nodes) in ["new voters", "new learners", "remove"].into_iter().zip(changed) {
+                    if !nodes.is_empty() {
+                        parts.push(format!("{label}: {}", node_names(nodes)));
+                    }
+                }
+                format!("a change of members ({})", parts.join("; "))
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Servers that a step of programs names by their roles: `leader` and `follower`.
+//! Lets a scripted step for real servers name them by their roles, as in `from = ["leader"], to = ["follower"]`.
 //!
 //! [`Name`] and [`Target`] are released, so they cannot get variants. A role is a number that no node has. The
 //! scheduler calls [`Act::with_roles`] when a step is due, so no other code meets these numbers in a run.

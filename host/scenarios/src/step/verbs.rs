@@ -1,7 +1,16 @@
-//! Steps in files: tables with a verb and its keys.
+//! Converts the steps of a scenario between their form in a file and [`Step`].
 //!
-//! The table [`VERBS`] defines all verbs, and the list in [`keys!`] all keys. Links pack steps by their places in both
-//! (see [`encode`](super::encode)), so new verbs and keys are only added at the end.
+//! In a file, a step is a flat [`Table`] with a time, a *verb* in `do`, and the keys that this verb takes:
+//!
+//! ```text
+//! { at = "2s", do = "isolate", node = "S1", with = 1 }   ◀──▶   Step { when: At(2 s), act: Isolate(S1, 1) }
+//! ```
+//!
+//! [`VERBS`] has a row for each verb, and converts from left to right. [`verb_of`] and `Table::set_keys` convert back.
+//! The list in [`keys!`] has the keys of all verbs.
+//!
+//! A *link* is a URL that contains a whole run. It packs verbs and keys by their indexes in both lists (see
+//! [`encode`](super::encode)), so new ones are only added at the end.
 
 mod disk;
 mod large;
@@ -40,22 +49,22 @@ macro_rules! keys {
 
         impl Table {
             /// The keys of this step, except for its time.
-            fn given(&self) -> Vec<&'static str> {
+            fn given_keys(&self) -> Vec<&'static str> {
                 let keys = [$((stringify!($key), self.$key.is_some())),*];
-                keys.into_iter().filter(|(key, given)| *given && !WHEN.contains(key)).map(|(key, _)| key).collect()
+                keys.into_iter().filter(|(key, given)| *given && !TIME_KEYS.contains(key)).map(|(key, _)| key).collect()
             }
 
             /// The same keys, with the words for their values.
             fn words(&self) -> Vec<(&'static str, String)> {
                 let words = [$((stringify!($key), self.$key.as_ref().map(Words::words))),*];
-                let there = words.into_iter().filter_map(|(key, words)| Some((key, words?)));
-                there.filter(|(key, _)| !WHEN.contains(key)).collect()
+                let given = words.into_iter().filter_map(|(key, words)| Some((key, words?)));
+                given.filter(|(key, _)| !TIME_KEYS.contains(key)).collect()
             }
 
-            /// Packs the set of keys, and then their values.
+            /// Packs a mask with one bit for each key that it has, and then their values. The first key is bit 0.
             fn pack_keys(&self, out: &mut Vec<u8>) {
-                let there = [$(self.$key.is_some()),*];
-                let mask = there.iter().rev().fold(0_u64, |mask, there| mask << 1 | u64::from(*there));
+                let is_given = [$(self.$key.is_some()),*];
+                let mask = is_given.iter().rev().fold(0_u64, |mask, is_given| (mask << 1) | u64::from(*is_given));
                 mask.pack(out);
                 $(if let Some(value) = &self.$key { value.pack(out); })*
             }
@@ -121,7 +130,7 @@ keys! {
 }
 
 /// The keys for the time of a step, besides `at` and `after`.
-const WHEN: &[&str] = &["then", "once"];
+const TIME_KEYS: &[&str] = &["then", "once"];
 
 /// The senders and the receivers.
 type Ends = (Vec<Name>, Vec<Name>);
@@ -129,41 +138,44 @@ type Ends = (Vec<Name>, Vec<Name>);
 /// A value of `do`: its name, its required keys, its optional keys, and the act that it stands for.
 struct Verb(&'static str, &'static [&'static str], &'static [&'static str], fn(&Table) -> Result<Act, String>);
 
-/// Every verb, with its row in the guide. Share links store a verb by its place, so new rows go to the end.
+/// Every verb, with its row in the guide. Share links store a verb by its index, so new rows go to the end.
 const VERBS: &[Verb] = &[
-    // The node crashes. With `effect`, it does so in the middle of its work, after its next `"sync"`, `"write"`, `"truncate"`, `"alarm"`,
-    // `"send"`, `"send to S3"`, `"reply"` or `"reply to C1"`. `effect = 2` is its third action.
-    Verb("crash", &["node"], &["effect"], |it| Ok(Act::Crash(it.node(), it.effect))),
-    // The node restarts. Of its unsynced writes, `"none"`, `"all"` or only the `"last"` survive; `"torn"` keeps a part of the last.
-    Verb("restart", &["node"], &["survive"], |it| Ok(Act::Restart(it.node(), it.survive))),
+    // The node crashes. With `effect`, it does so in the middle of its work, after its next `"sync"`, `"write"`,
+    // `"truncate"`, `"alarm"`, `"send"`, `"send to S3"`, `"reply"` or `"reply to C1"`. `effect = 2` is its third
+    // action.
+    Verb("crash", &["node"], &["effect"], |keys| Ok(Act::Crash(keys.node(), keys.effect))),
+    // The node restarts. Of its unsynced writes, `"none"`, `"all"` or only the `"last"` survive; `"torn"` keeps a part
+    // of the last.
+    Verb("restart", &["node"], &["survive"], |keys| Ok(Act::Restart(keys.node(), keys.survive))),
     // The node stops running, and loses nothing.
-    Verb("pause", &["node"], &[], |it| Ok(Act::Pause(it.node()))),
+    Verb("pause", &["node"], &[], |keys| Ok(Act::Pause(keys.node()))),
     // The node runs again.
-    Verb("resume", &["node"], &[], |it| Ok(Act::Resume(it.node()))),
+    Verb("resume", &["node"], &[], |keys| Ok(Act::Resume(keys.node()))),
     // Messages in this direction are lost.
-    Verb("cut", &["from", "to"], &[], |it| it.links().map(|(from, to)| Act::Cut(from, to))),
+    Verb("cut", &["from", "to"], &[], |keys| keys.links().map(|(from, to)| Act::Cut(from, to))),
     // These links work again, or all links.
-    Verb("heal", &[], &["from", "to"], |it| it.links().map(|(from, to)| Act::Heal(from, to))),
+    Verb("heal", &[], &["from", "to"], |keys| keys.links().map(|(from, to)| Act::Heal(from, to))),
     // The links between the groups are cut. Other nodes and clients keep their links.
-    Verb("partition", &["groups"], &[], |it| Ok(Act::Partition(it.groups.clone().unwrap_or_default()))),
+    Verb("partition", &["groups"], &[], |keys| Ok(Act::Partition(keys.groups.clone().unwrap_or_default()))),
     // The node is cut off from the other nodes. `with = 2` keeps the next two nodes on its side, such as S2 and S3 for
     // S1.
-    Verb("isolate", &["node"], &["with"], |it| Ok(Act::Isolate(it.node(), it.with.unwrap_or(0)))),
+    Verb("isolate", &["node"], &["with"], |keys| Ok(Act::Isolate(keys.node(), keys.with.unwrap_or(0)))),
     // The node's clock jumps, and then drifts by these parts per million.
-    Verb("clock", &["node"], &["jump", "drift"], |it| {
-        Ok(Act::Clock(it.node(), it.jump.unwrap_or_default(), it.drift.unwrap_or(0)))
+    Verb("clock", &["node"], &["jump", "drift"], |keys| {
+        Ok(Act::Clock(keys.node(), keys.jump.unwrap_or_default(), keys.drift.unwrap_or(0)))
     }),
     // The node's clock jumps ahead, so that its timer runs out.
-    Verb("timeout", &["node"], &[], |it| Ok(Act::Timeout(it.node()))),
+    Verb("timeout", &["node"], &[], |keys| Ok(Act::Timeout(keys.node()))),
     // One message waits, or all messages on these links.
-    Verb("hold", &[], &["message", "from", "to"], |it| it.mail().map(Act::Hold)),
+    Verb("hold", &[], &["message", "from", "to"], |keys| keys.messages().map(Act::Hold)),
     // The waiting messages on these links, or on all links, arrive in order.
-    Verb("release", &[], &["from", "to"], |it| it.links().map(|(from, to)| Act::Release(from, to))),
+    Verb("release", &[], &["from", "to"], |keys| keys.links().map(|(from, to)| Act::Release(from, to))),
     // The message arrives now.
-    Verb("deliver", &["message"], &[], |it| it.message().map(Act::Deliver)),
+    Verb("deliver", &["message"], &[], |keys| keys.message().map(Act::Deliver)),
     // The message is lost.
-    Verb("drop", &["message"], &[], |it| it.message().map(Act::Drop)),
-    // One message is delayed `by` a time or `until` one. On links, all messages are delayed `by` a time, until `release`.
+    Verb("drop", &["message"], &[], |keys| keys.message().map(Act::Drop)),
+    // One message is delayed `by` a time or `until` one. On links, all messages are delayed `by` a time, until
+    // `release`.
     Verb("delay", &[], &["message", "from", "to", "by", "until"], Table::delay),
     // A second copy of the message arrives, now or later.
     Verb("duplicate", &["message"], &["by", "until"], Table::duplicate),
@@ -171,13 +183,13 @@ const VERBS: &[Verb] = &[
     Verb("alter", &["message", "offset", "xor"], &[], Table::alter),
     // The node's disk answers no sync until `complete`. With `sync`, it stalls from that sync on. With `what`, a server
     // waits instead before `"applying"` entries, or before `"saving"` a snapshot.
-    Verb("stall", &[], &["sync", "node", "what"], |it| it.stall(Act::Stall, Lever::Stall)),
+    Verb("stall", &[], &["sync", "node", "what"], |keys| keys.stall(Act::Stall, Lever::Stall)),
     // The disk answers its syncs again, or the work `what` goes on.
-    Verb("complete", &[], &["sync", "node", "what"], |it| it.stall(Act::Complete, Lever::Resume)),
+    Verb("complete", &[], &["sync", "node", "what"], |keys| keys.stall(Act::Complete, Lever::Resume)),
     // This sync fails, or the next sync of the node.
-    Verb("fail", &[], &["sync", "node"], |it| it.syncs().map(Act::Fail)),
-    // The client sends a request after its previous one. Without `node`, it chooses a node. The built-in client of servers
-    // sends it at once, by default to the leader.
+    Verb("fail", &[], &["sync", "node"], |keys| keys.syncs().map(Act::Fail)),
+    // The client sends a request after its previous one. Without `node`, it chooses a node. The built-in client of
+    // servers sends it at once, by default to the leader.
     Verb(
         "request",
         &["client", "ask", "key"],
@@ -185,52 +197,54 @@ const VERBS: &[Verb] = &[
         Table::request,
     ),
     // Like `timeout`, and no other node starts an election meanwhile.
-    Verb("elect", &["node"], &[], |it| Ok(Act::Elect(it.node()))),
+    Verb("elect", &["node"], &[], |keys| Ok(Act::Elect(keys.node()))),
     // The nodes ask for votes at the same time, and none of them wins.
-    Verb("split-vote", &["nodes"], &[], |it| Ok(Act::SplitVote(it.nodes.clone().unwrap_or_default()))),
+    Verb("split-vote", &["nodes"], &[], |keys| Ok(Act::SplitVote(keys.nodes.clone().unwrap_or_default()))),
     // A client, by default C1, asks the leader to hand over to the node. For servers, a lever does that.
     Verb("transfer", &["node"], &["client", "answer"], Table::transfer),
-    // A client, or the operator of programs, asks for these voters and learners, and for the removal of those that are `gone`.
+    // A client, or the operator of programs, asks for these voters and learners, and for the removal of those that are
+    // `gone`.
     Verb("members", &[], &["voters", "learners", "gone", "client", "node", "answer"], Table::members),
     // A client asks the node to take a snapshot. For servers, a lever does that, and trims the log too.
     Verb("compact", &["node"], &["client", "answer"], Table::compact),
     // A saved byte changes. With only `node`, raftbox picks a byte whose damage the node can detect. If `disk.rot`
     // names files, it picks a byte in those instead.
-    Verb("rot", &["node"], &["file", "offset", "xor"], |it| it.place().map(|place| it.disk(Damage::Rot(place)))),
+    Verb("rot", &["node"], &["file", "offset", "xor"], |keys| Ok(keys.disk(Damage::Rot(keys.rotten_byte()?)))),
     // The disk of a node that is down is erased.
-    Verb("wipe", &["node"], &[], |it| Ok(it.disk(Damage::Wipe))),
+    Verb("wipe", &["node"], &[], |keys| Ok(keys.disk(Damage::Wipe))),
     // Two nodes that are down exchange their disks.
-    Verb("swap", &["node", "other"], &[], |it| Ok(it.disk(Damage::Swap(it.other.unwrap_or(Target::Leader))))),
+    Verb("swap", &["node", "other"], &[], |keys| Ok(keys.disk(Damage::Swap(keys.other.unwrap_or(Target::Leader))))),
     // The disk confirms syncs, but saves nothing.
-    Verb("lie", &["node"], &[], |it| Ok(it.disk(Damage::Lie(true)))),
+    Verb("lie", &["node"], &[], |keys| Ok(keys.disk(Damage::Lie(true)))),
     // The disk saves data again.
-    Verb("honest", &["node"], &[], |it| Ok(it.disk(Damage::Lie(false)))),
+    Verb("honest", &["node"], &[], |keys| Ok(keys.disk(Damage::Lie(false)))),
     // The disk is full.
-    Verb("fill", &["node"], &[], |it| Ok(it.disk(Damage::Fill(true)))),
+    Verb("fill", &["node"], &[], |keys| Ok(keys.disk(Damage::Fill(true)))),
     // The disk has room again.
-    Verb("free", &["node"], &[], |it| Ok(it.disk(Damage::Fill(false)))),
+    Verb("free", &["node"], &[], |keys| Ok(keys.disk(Damage::Fill(false)))),
     // The next write fails.
-    Verb("fail-write", &["node"], &[], |it| Ok(it.disk(Damage::FailWrite))),
+    Verb("fail-write", &["node"], &[], |keys| Ok(keys.disk(Damage::FailWrite))),
     // The next write goes to another place in its file, and the disk reports success.
-    Verb("misdirect", &["node"], &[], |it| Ok(it.disk(Damage::Misdirect))),
+    Verb("misdirect", &["node"], &[], |keys| Ok(keys.disk(Damage::Misdirect))),
     // The fact must be true now.
-    Verb("expect", &["that"], &[], |it| Ok(Act::Expect(it.that.clone().ok_or("a fact is expected")?))),
+    Verb("expect", &["that"], &[], |keys| Ok(Act::Expect(keys.that.clone().ok_or("a fact is expected")?))),
     // raftbox copies the disk, without its unsynced writes.
-    Verb("backup", &["node"], &[], |it| Ok(it.disk(Damage::Backup))),
+    Verb("backup", &["node"], &[], |keys| Ok(keys.disk(Damage::Backup))),
     // A node that is down gets the last backup of its disk, or of the `other` one.
-    Verb("restore", &["node"], &["other"], |it| Ok(it.disk(Damage::Restore(it.other)))),
+    Verb("restore", &["node"], &["other"], |keys| Ok(keys.disk(Damage::Restore(keys.other)))),
     // Each sync takes this much longer. `"0s"` ends that.
-    Verb("slow-disk", &["node", "by"], &[], |it| Ok(it.disk(Damage::Slow(it.by.unwrap_or_default())))),
+    Verb("slow-disk", &["node", "by"], &[], |keys| Ok(keys.disk(Damage::Slow(keys.by.unwrap_or_default())))),
     // For programs: The program gets SIGTERM. Its machine stays on.
-    Verb("terminate", &["node"], &[], |it| Ok(Act::Terminate(it.node()))),
+    Verb("terminate", &["node"], &[], |keys| Ok(Act::Terminate(keys.node()))),
     // For programs: The program gets SIGKILL. Its machine stays on.
-    Verb("kill", &["node"], &[], |it| Ok(Act::Kill(it.node()))),
+    Verb("kill", &["node"], &[], |keys| Ok(Act::Kill(keys.node()))),
     // For large steps: The node times out until it leads. Its `rounds` count from the election on.
     Verb("lead", &["node"], &["among", "rounds", "rest"], Table::large),
-    // For large steps: The messages that are under way arrive. With `node`, that node times out first, for example for a heartbeat.
+    // For large steps: The messages that are under way arrive. With `node`, that node times out first, for example for
+    // a heartbeat.
     Verb("talk", &[], &["node", "among", "rounds", "rest"], Table::large),
-    // For large steps: The node gets a `"write"`, unless `what` is `"read"`, `"lease-read"`, `"snapshot"`, `"members"`, `"transfer"` to the
-    // `other` node, or `"retry"`: the last write without an answer.
+    // For large steps: The node gets a `"write"`, unless `what` is `"read"`, `"lease-read"`, `"snapshot"`, `"members"`,
+    // `"transfer"` to the `other` node, or `"retry"`: the last write without an answer.
     Verb("ask", &["node"], &["what", "other", "voters", "learners", "gone", "among", "rounds", "rest"], Table::large),
     // For large steps: The node crashes and restarts. `keep = [1]` keeps its first unsynced write.
     Verb("reboot", &["node"], &["survive", "keep"], Table::large),
@@ -240,34 +254,37 @@ const VERBS: &[Verb] = &[
     Verb("replace", &["node"], &["how", "by"], Table::replace),
     // For large steps: The `nth` message on this link in an earlier `step` arrives now, whether it was lost or not.
     Verb("redeliver", &["from", "to", "step"], &["nth", "among", "rounds", "rest"], Table::large),
-    // For large steps: Faults end, except `hold`, `delay`, `slow-disk` and the cuts of clients. The nodes run until they have committed a
-    // new write. With `among`, the others crash.
+    // For large steps: Faults end, except `hold`, `delay`, `slow-disk` and the cuts of clients. The nodes run until
+    // they have committed a new write. With `among`, the others crash.
     Verb("calm", &[], &["among"], Table::large),
     // For programs: The operator shuts the server down for good, and then removes it.
-    Verb("retire", &["node"], &[], |it| Ok(Act::Operate(Task::Retire(it.node())))),
+    Verb("retire", &["node"], &[], |keys| Ok(Act::Operate(Task::Retire(keys.node())))),
     // For programs: The operator restarts the server as its next version, after the time `by`.
-    Verb("upgrade", &["node"], &["by"], |it| Ok(Act::Operate(Task::Upgrade(it.node(), it.by.unwrap_or_default())))),
+    Verb("upgrade", &["node"], &["by"], |keys| {
+        Ok(Act::Operate(Task::Upgrade(keys.node(), keys.by.unwrap_or_default())))
+    }),
     // For programs: The operator sends the request to the node, or to one server after the other until one accepts it.
-    Verb("send", &["request"], &["node"], |it| {
-        Ok(Act::Operate(Task::Send(it.request.clone().unwrap_or_default(), it.node)))
+    Verb("send", &["request"], &["node"], |keys| {
+        Ok(Act::Operate(Task::Send(keys.request.clone().unwrap_or_default(), keys.node)))
     }),
     // For programs: A lever lets the server take a snapshot. It keeps as much of its log as its own settings say.
-    Verb("snapshot", &["node"], &[], |it| Ok(Act::Pull(it.node(), Lever::Snapshot))),
-    // For programs: The move `what` begins when the earlier ones have ended. It chooses the follower `node`, and waits at
-    // most the time `by` for each state. `ask` adds a request to its reads. `also` names a second fault, with `jump` or `nth`.
-    Verb("move", &["what", "by"], &["node", "ask", "also", "jump", "nth"], Table::sequence),
+    Verb("snapshot", &["node"], &[], |keys| Ok(Act::Pull(keys.node(), Lever::Snapshot))),
+    // For programs: The move `what` begins when the earlier ones have ended. It chooses the follower `node`, and waits
+    // at most the time `by` for each state. `ask` adds a request to its reads. `also` names a second fault, with `jump`
+    // or `nth`.
+    Verb("move", &["what", "by"], &["node", "ask", "also", "jump", "nth"], Table::move_act),
     // For programs: The next read of a file fails with `EIO`, or the `nth` from now on. A restart does not cancel that.
-    Verb("fail-read", &["node"], &["nth"], |it| it.failing_call(FileCall::Read)),
+    Verb("fail-read", &["node"], &["nth"], |keys| keys.failing_call(FileCall::Read)),
     // For programs: An `open` fails in the same way, with "too many open files".
-    Verb("fail-open", &["node"], &["nth"], |it| it.failing_call(FileCall::Open)),
+    Verb("fail-open", &["node"], &["nth"], |keys| keys.failing_call(FileCall::Open)),
 ];
 
-/// Checks whether a key is missing or unknown.
-fn misfit(what: &str, given: &[&str], must: &[&str], may: &[&str]) -> Result<(), String> {
-    if let Some(missing) = must.iter().find(|key| !given.contains(key)) {
+/// Checks that the `given` keys have all required ones, and otherwise only optional ones. `what` names their owner.
+fn check_keys(what: &str, given: &[&str], required: &[&str], optional: &[&str]) -> Result<(), String> {
+    if let Some(missing) = required.iter().find(|key| !given.contains(key)) {
         return Err(format!("{what} needs {} {missing:?}", article(missing)));
     }
-    if let Some(extra) = given.iter().find(|key| !must.contains(key) && !may.contains(key)) {
+    if let Some(extra) = given.iter().find(|key| !required.contains(key) && !optional.contains(key)) {
         return Err(format!("{what} takes no {extra:?}"));
     }
     Ok(())
@@ -278,7 +295,7 @@ fn article(word: &str) -> &'static str {
 }
 
 impl Table {
-    /// Returns the value of exactly one of two keys, or of a key and a pair.
+    /// Returns the value of exactly one of two alternatives. `one` and `other` name them in an error.
     fn either<T>(&self, one: &str, other: &str, found: [Option<T>; 2]) -> Result<T, String> {
         let verb = &self.r#do;
         match found {
@@ -327,7 +344,7 @@ impl Table {
         self.both_ends().map(Option::unwrap_or_default)
     }
 
-    fn mail(&self) -> Result<Mail, String> {
+    fn messages(&self) -> Result<Mail, String> {
         let links = self.both_ends()?.map(|(from, to)| Mail::Links(from, to));
         self.either("a \"message\"", "both \"from\" and \"to\"", [self.message.map(Mail::from), links])
     }
@@ -353,7 +370,7 @@ impl Table {
     }
 
     fn delay(&self) -> Result<Act, String> {
-        match (self.mail()?, self.later()?) {
+        match (self.messages()?, self.later()?) {
             (Mail::Links(..), Later::Until(_)) => {
                 Err("the step \"delay\" takes no \"until\" with links, only \"by\"".into())
             }
@@ -377,7 +394,8 @@ impl Table {
     }
 
     fn alter(&self) -> Result<Act, String> {
-        let (offset, xor) = (self.offset.unwrap_or_default(), self.xor.unwrap_or_default());
+        let offset = self.offset.unwrap_or_default();
+        let xor = self.xor.unwrap_or_default();
         if xor == 0 {
             return Err("xor is 0, which changes nothing".into());
         }
@@ -390,18 +408,19 @@ impl TryFrom<Table> for Step {
 
     fn try_from(table: Table) -> Result<Self, String> {
         let verb = table.r#do.as_str();
-        let Some(Verb(_, must, may, act)) = VERBS.iter().find(|Verb(known, ..)| *known == verb) else {
+        let Some(Verb(_, required, optional, to_act)) = VERBS.iter().find(|Verb(known, ..)| *known == verb) else {
             let known: Vec<_> = VERBS.iter().map(|Verb(known, ..)| *known).collect();
             return Err(describe_unknown("step", verb, &known));
         };
-        misfit(&format!("the step {verb:?}"), &table.given(), must, may)?;
-        match (table.when(), act(&table)) {
-            (Ok(None), Ok(act @ Act::Large(_))) => Ok(Self::next(act)),
-            (Ok(None), Ok(_)) => {
-                Err(format!("the step {verb:?} needs an \"at\", an \"after\", a \"then\" or a \"once\""))
-            }
-            (Ok(Some(when)), Ok(act)) => Ok(Self { when, act }),
-            (Err(why), _) | (_, Err(why)) => Err(why),
+        check_keys(&format!("the step {verb:?}"), &table.given_keys(), required, optional)?;
+
+        let when = table.when()?;
+        let act = to_act(&table)?;
+        match when {
+            Some(when) => Ok(Self { when, act }),
+            // Only a large step needs no time: it follows the previous step.
+            None if matches!(act, Act::Large(_)) => Ok(Self::next(act)),
+            None => Err(format!("the step {verb:?} needs an \"at\", an \"after\", a \"then\" or a \"once\"")),
         }
     }
 }
@@ -412,7 +431,8 @@ impl Step {
         Table::from(self.clone()).pack(before, out);
     }
 
-    /// Reads the result of [`pack`](Self::pack). Returns `None` for unknown bytes, and an error for keys that do not fit the verb.
+    /// Reads the result of [`pack`](Self::pack). Returns `None` for unknown bytes, and an error for keys that do not
+    /// fit the verb.
     pub fn unpack(before: &mut [u64; 2], from: &mut Reader<'_>) -> Option<Result<Self, String>> {
         Table::unpack(before, from).map(Self::try_from)
     }
@@ -568,7 +588,7 @@ impl Table {
     }
 
     /// A change of members, in a few words.
-    fn membership(&self) -> String {
+    fn members_sentence(&self) -> String {
         let becomes = |nodes: &Option<Vec<Name>>, what: &str| match nodes.as_deref() {
             None | Some([]) => None,
             Some([one]) => Some(format!("make {one} a {what}")),
@@ -582,47 +602,62 @@ impl Table {
     /// The verb and its object, in a few words.
     pub(super) fn sentence(&self) -> String {
         if self.r#do == "members" {
-            return self.membership();
+            return self.members_sentence();
         }
         if let ("move", Some(name)) = (self.r#do.as_str(), &self.what) {
             let follower = self.node.map(|node| format!(" with {node}")).unwrap_or_default();
             return format!("move {name}{follower}");
         }
+
         let both_ways = self.from.is_some() && self.from == self.to;
-        self.words().into_iter().fold(self.r#do.clone(), |sentence, (key, words)| match key {
-            "from" if both_ways => sentence + " between " + &raftbox_event::names(words.split(' ')),
-            "to" if both_ways => sentence,
-            "node" | "message" | "sync" | "client" | "ask" | "key" | "groups" | "nodes" | "that" | "what" | "how"
-            | "request" => sentence + " " + &words,
-            _ => sentence + " " + key + " " + &words,
-        })
+        let mut sentence = self.r#do.clone();
+        for (key, words) in self.words() {
+            sentence = match key {
+                "from" if both_ways => sentence + " between " + &raftbox_event::names(words.split(' ')),
+                "to" if both_ways => sentence,
+                // These values need no key in front of them.
+                "node" | "message" | "sync" | "client" | "ask" | "key" | "groups" | "nodes" | "that" | "what"
+                | "how" | "request" => sentence + " " + &words,
+                _ => sentence + " " + key + " " + &words,
+            };
+        }
+        sentence
     }
 
-    /// Packs the step after others, whose last times (by `at`, by `after`) are `before`.
-    fn pack(&self, before: &mut [u64; 2], out: &mut Vec<u8>) {
+    /// Packs the step as its verb, its time and its keys.
+    ///
+    /// The first number is twice the index of the verb, plus 1 if the time is an `after` and not an `at`. The time is
+    /// the difference to the last one of the same kind, which `last_times` has for `at` and for `after`. Steps are
+    /// usually in order, so that is a small number.
+    fn pack(&self, last_times: &mut [u64; 2], out: &mut Vec<u8>) {
         let verb = VERBS.iter().position(|Verb(known, ..)| *known == self.r#do).expect("every act has a verb") as u64;
-        let after = usize::from(self.after.is_some());
-        (verb << 1 | after as u64).pack(out);
+        let has_after = self.after.is_some();
+        ((verb << 1) | u64::from(has_after)).pack(out);
+
         // A step that waits for the previous one has no time. It is packed with the last time.
-        let time = self.after.or(self.at.map(|at| at.0)).unwrap_or(before[after]);
-        // Steps are usually in order, so the difference is a small number.
-        time.wrapping_sub(before[after]).cast_signed().pack(out);
-        before[after] = time;
+        let last_time = &mut last_times[usize::from(has_after)];
+        let time = self.after.or(self.at.map(|at| at.0)).unwrap_or(*last_time);
+        time.wrapping_sub(*last_time).cast_signed().pack(out);
+        *last_time = time;
+
         self.pack_keys(out);
     }
 
     /// Reads the result of [`pack`](Self::pack).
-    fn unpack(before: &mut [u64; 2], from: &mut Reader<'_>) -> Option<Self> {
-        let kind = u64::unpack(from)?;
-        let (verb, after) = (VERBS.get(usize::try_from(kind >> 1).ok()?)?.0, kind & 1 == 1);
-        let last = &mut before[usize::from(after)];
-        *last = last.wrapping_add(i64::unpack(from)?.cast_unsigned());
+    fn unpack(last_times: &mut [u64; 2], from: &mut Reader<'_>) -> Option<Self> {
+        let head = u64::unpack(from)?;
+        let Verb(verb, ..) = *VERBS.get(usize::try_from(head >> 1).ok()?)?;
+        let has_after = head & 1 == 1;
         let mut table = Self { r#do: verb.into(), ..Self::default() };
-        if after {
-            table.after = Some(*last);
+
+        let time = &mut last_times[usize::from(has_after)];
+        *time = time.wrapping_add(i64::unpack(from)?.cast_unsigned());
+        if has_after {
+            table.after = Some(*time);
         } else {
-            table.at = Some(Span(*last)).filter(|at| *at <= Span::MAX);
+            table.at = Some(Span(*time)).filter(|at| *at <= Span::MAX);
         }
+
         table.unpack_keys(from)?;
         if table.then.is_some() || table.once.is_some() {
             table.at = None;

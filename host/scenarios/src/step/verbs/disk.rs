@@ -1,4 +1,4 @@
-//! The verbs for disk faults.
+//! Converts the steps for disk faults, such as `do = "wipe"`, between their keys in a file ([`Table`]) and an [`Act`].
 
 use super::Table;
 use crate::step::Target;
@@ -34,7 +34,9 @@ impl Table {
         self.node = Some(node);
         match damage {
             Damage::Rot(Some(Place { file, offset, xor })) => {
-                (self.file, self.offset, self.xor) = (Some(file), Some(offset), Some(xor));
+                self.file = Some(file);
+                self.offset = Some(offset);
+                self.xor = Some(xor);
             }
             Damage::Swap(with) => self.other = Some(with),
             Damage::Restore(other) => self.other = other,
@@ -69,7 +71,7 @@ impl Table {
     }
 
     /// The byte that rots, if given.
-    pub(super) fn place(&self) -> Result<Option<Place>, String> {
+    pub(super) fn rotten_byte(&self) -> Result<Option<Place>, String> {
         match (self.file, self.offset, self.xor) {
             (None, None, None) => Ok(None),
             (Some(_), Some(_), Some(0)) => Err("xor is 0, which changes nothing".into()),

@@ -1,6 +1,15 @@
-//! The keys of large steps.
+//! Converts large steps between their keys in a file ([`Table`]) and [`Large`].
+//!
+//! A *large step* stands for a whole exchange of the protocol, such as an election. Only the nodes in `among` exchange
+//! messages, for at most `rounds` rounds. With `rest = "hold"`, the next messages wait for the next step:
+//!
+//! ```text
+//! { do = "ask", node = "S1", what = "read", among = ["S2"], rounds = 1, rest = "hold" }
+//! ```
+//!
+//! The setters leave out each key that has its default.
 
-use super::{Table, misfit};
+use super::{Table, check_keys};
 use crate::mistake::describe_unknown;
 use crate::names::{Name, Survive, Target};
 use crate::step::act::Act;
@@ -9,13 +18,15 @@ use crate::step::roles::LinkEnd;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_observe::members::NodeSet;
 
-/// The keys that only some requests take.
-const OF_REQUESTS: [&str; 4] = ["voters", "learners", "gone", "other"];
+/// The keys that only some requests take: a change of members, and a transfer.
+const MEMBER_KEYS: [&str; 3] = ["voters", "learners", "gone"];
+const SUCCESSOR_KEY: &str = "other";
 
+/// The value of `rest` that keeps the remaining messages.
 const HOLD: &str = "hold";
 
 /// Reads a list of nodes. A missing key is the empty set.
-fn nodes(key: &str, names: Option<&Vec<Name>>) -> Result<NodeSet, String> {
+fn parse_nodes(key: &str, names: Option<&Vec<Name>>) -> Result<NodeSet, String> {
     if names.is_some_and(Vec::is_empty) {
         return Err(format!("{key} is empty; expected nodes, for example [\"S1\", \"S2\"]"));
     }
@@ -26,13 +37,14 @@ fn nodes(key: &str, names: Option<&Vec<Name>>) -> Result<NodeSet, String> {
     names.into_iter().flatten().map(node).collect()
 }
 
-fn names(nodes: NodeSet) -> Option<Vec<Name>> {
-    (!nodes.is_empty()).then(|| nodes.iter().map(|node| Name(Endpoint::Node(node))).collect())
+/// Returns the value of a key for a set of nodes. The empty set has no key.
+fn to_names(nodes: NodeSet) -> Option<Vec<Name>> {
+    if nodes.is_empty() { None } else { Some(nodes.iter().map(|node| Name(Endpoint::Node(node))).collect()) }
 }
 
 /// Reads a list with exactly one node.
-fn single(key: &str, names: Option<&Vec<Name>>) -> Result<NodeId, String> {
-    let nodes = nodes(key, names)?;
+fn parse_one_node(key: &str, names: Option<&Vec<Name>>) -> Result<NodeId, String> {
+    let nodes = parse_nodes(key, names)?;
     nodes.iter().next().filter(|_| nodes.len() == 1).ok_or_else(|| format!("expected one node in {key}"))
 }
 
@@ -44,55 +56,74 @@ impl Table {
             (Some(HOLD), _) => true,
             (Some(other), _) => return Err(describe_unknown("value of rest", other, &["lose", HOLD])),
         };
-        Ok(Talk { among: nodes("among", self.among.as_ref())?, rounds: self.rounds, holds })
+        Ok(Talk { among: parse_nodes("among", self.among.as_ref())?, rounds: self.rounds, holds })
     }
 
+    /// Reads the request of the verb `ask`.
     fn large_request(&self) -> Result<Request, String> {
         let what = self.what.as_deref().unwrap_or("write");
-        let given = Vec::from_iter(self.given().into_iter().filter(|key| OF_REQUESTS.contains(key)));
-        let fits = |must, may| misfit(&format!("the request {what:?}"), &given, must, may);
-        match (what, self.other) {
-            ("transfer", Some(Target::Node(to))) => fits(&["other"], &[]).map(|()| Request::Transfer(to)),
-            ("transfer", _) => Err("the request \"transfer\" needs a node, for example other = \"S3\"".into()),
-            ("members", _) if given.is_empty() => {
-                Err("the request \"members\" needs \"voters\", \"learners\" or \"gone\"".into())
+        let owner = format!("the request {what:?}");
+        let mut given = self.given_keys();
+        given.retain(|key| MEMBER_KEYS.contains(key) || *key == SUCCESSOR_KEY);
+
+        match what {
+            "transfer" => {
+                let Some(Target::Node(successor)) = self.other else {
+                    return Err("the request \"transfer\" needs a node, for example other = \"S3\"".into());
+                };
+                check_keys(&owner, &given, &[SUCCESSOR_KEY], &[])?;
+                Ok(Request::Transfer(successor))
             }
-            ("members", _) => {
-                fits(&[], &OF_REQUESTS[..3])?;
-                let [voters, learners, gone] = [&self.voters, &self.learners, &self.gone].map(Option::as_ref);
-                let [voters, learners, gone] =
-                    [nodes("voters", voters)?, nodes("learners", learners)?, nodes("gone", gone)?];
-                match (voters & learners | (voters | learners) & gone).iter().next() {
-                    Some(node) => Err(format!("S{node} is named twice")),
-                    None => Ok(Request::Members([voters, learners, gone])),
+            "members" => {
+                if given.is_empty() {
+                    return Err("the request \"members\" needs \"voters\", \"learners\" or \"gone\"".into());
                 }
+                check_keys(&owner, &given, &[], &MEMBER_KEYS)?;
+                self.member_change()
             }
             _ => {
-                let known = [&Request::PLAIN.map(Request::word)[..], &["transfer", "members"]].concat();
-                let request = Request::PLAIN.into_iter().find(|request| request.word() == what);
-                request
-                    .ok_or_else(|| describe_unknown("request", what, &known))
-                    .and_then(|it| fits(&[], &[]).map(|()| it))
+                let Some(request) = Request::PLAIN.into_iter().find(|request| request.word() == what) else {
+                    let known = [&Request::PLAIN.map(Request::word)[..], &["transfer", "members"]].concat();
+                    return Err(describe_unknown("request", what, &known));
+                };
+                check_keys(&owner, &given, &[], &[])?;
+                Ok(request)
             }
         }
     }
 
+    fn member_change(&self) -> Result<Request, String> {
+        let voters = parse_nodes("voters", self.voters.as_ref())?;
+        let learners = parse_nodes("learners", self.learners.as_ref())?;
+        let gone = parse_nodes("gone", self.gone.as_ref())?;
+
+        let in_two_sets = (voters & learners) | (voters & gone) | (learners & gone);
+        match in_two_sets.iter().next() {
+            Some(node) => Err(format!("S{node} is named twice")),
+            None => Ok(Request::Members([voters, learners, gone])),
+        }
+    }
+
+    /// Reads which unsynced writes survive a `reboot`. For example, `keep = [1, 3]` gives the bits `0b101`.
     fn kept(&self) -> Result<Kept, String> {
         let Some(numbers) = &self.keep else { return Ok(Kept::Named(self.survive.unwrap_or(Survive::None))) };
         if self.survive.is_some() {
             return Err("the step \"reboot\" takes \"survive\" or \"keep\", but not both".into());
         }
-        let bit = |number: &u32| 1_u32.checked_shl(number.checked_sub(1)?);
-        let bits = numbers.iter().try_fold(0, |bits, number| Some(bits | bit(number)?));
-        match bits.ok_or("expected the numbers of writes in keep, from 1 to 32")? {
-            0 => Ok(Kept::Named(Survive::None)),
-            bits => Ok(Kept::Listed(bits)),
+
+        let mut bits = 0_u32;
+        for number in numbers {
+            if !(1..=u32::BITS).contains(number) {
+                return Err("expected the numbers of writes in keep, from 1 to 32".into());
+            }
+            bits |= 1 << (number - 1);
         }
+        Ok(if bits == 0 { Kept::Named(Survive::None) } else { Kept::Listed(bits) })
     }
 
     fn old_message(&self) -> Result<OldMessage, String> {
-        let from = single("from", self.from.as_deref().map(LinkEnd::names).as_ref())?;
-        let to = single("to", self.to.as_deref().map(LinkEnd::names).as_ref())?;
+        let from = parse_one_node("from", self.from.as_deref().map(LinkEnd::names).as_ref())?;
+        let to = parse_one_node("to", self.to.as_deref().map(LinkEnd::names).as_ref())?;
         match (self.step, self.nth.unwrap_or(1)) {
             (Some(step @ 1..), nth @ 1..) => Ok(OldMessage { from, to, step, nth }),
             _ => Err("\"step\" and \"nth\" count from 1".into()),
@@ -116,26 +147,31 @@ impl Table {
     pub(super) fn set_large(&mut self, mut large: Large) {
         self.node = large.target();
         if let Some(talk) = large.talk() {
-            (self.among, self.rounds, self.rest) = (names(talk.among), talk.rounds, talk.holds.then(|| HOLD.into()));
+            self.among = to_names(talk.among);
+            self.rounds = talk.rounds;
+            self.rest = if talk.holds { Some(HOLD.into()) } else { None };
         }
         match large {
             Large::Ask(_, request, _) => {
-                self.what = (request != Request::Write).then(|| request.word().into());
+                self.what = if request == Request::Write { None } else { Some(request.word().into()) };
                 match request {
                     Request::Transfer(to) => self.other = Some(Target::Node(to)),
-                    Request::Members(changed) => [self.voters, self.learners, self.gone] = changed.map(names),
+                    Request::Members(changed) => [self.voters, self.learners, self.gone] = changed.map(to_names),
                     _ => {}
                 }
             }
-            Large::Reboot(_, Kept::Named(survive)) => self.survive = Some(survive).filter(|it| *it != Survive::None),
+            Large::Reboot(_, Kept::Named(survive)) => {
+                self.survive = Some(survive).filter(|survive| *survive != Survive::None);
+            }
             Large::Reboot(_, Kept::Listed(bits)) => self.keep = Some(Kept::numbers(bits).collect()),
             Large::Redeliver(OldMessage { from, to, step, nth }, _) => {
                 self.node = None;
-                self.from = names(NodeSet::only(from)).map(LinkEnd::list);
-                self.to = names(NodeSet::only(to)).map(LinkEnd::list);
-                (self.step, self.nth) = (Some(step), Some(nth).filter(|nth| *nth > 1));
+                self.from = to_names(NodeSet::only(from)).map(LinkEnd::list);
+                self.to = to_names(NodeSet::only(to)).map(LinkEnd::list);
+                self.step = Some(step);
+                self.nth = Some(nth).filter(|nth| *nth > 1);
             }
-            Large::Calm(among) => self.among = names(among),
+            Large::Calm(among) => self.among = to_names(among),
             Large::Lead(..) | Large::Talk(..) | Large::Replace(_) => {}
         }
     }

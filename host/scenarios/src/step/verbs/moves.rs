@@ -1,4 +1,11 @@
-//! The verb `move`.
+//! Converts the step `do = "move"` between its keys in a file ([`Table`]) and an [`Act`].
+//!
+//! A *move* is a prepared sequence of faults for real servers. `what` names it, `node` is its follower, and `by` is the
+//! longest wait for one state. `ask` adds a request to its reads, and `also` a second fault:
+//!
+//! ```text
+//! { do = "move", what = "late-replies", by = "1s", ask = "put", also = "clock", jump = "-2s" }
+//! ```
 
 use super::Table;
 use crate::FaultKind;
@@ -10,7 +17,7 @@ use raftbox_event::units::Span;
 
 impl Table {
     /// Returns the act of the verb `move`.
-    pub(super) fn sequence(&self) -> Result<Act, String> {
+    pub(super) fn move_act(&self) -> Result<Act, String> {
         let what = Move::named(self.what.as_deref().unwrap_or_default())?;
         Ok(Act::Move {
             what,

@@ -1,6 +1,12 @@
-//! The keys for requests of clients.
+//! Converts the steps in which a client sends a request between their keys in a file ([`Table`]) and an [`Act`].
+//!
+//! ```text
+//! { do = "request", client = "C1", ask = "put", key = "x", value = "3" }
+//! ```
+//!
+//! The verbs `members`, `compact` and `transfer` are requests too, but have no key.
 
-use super::{Table, misfit};
+use super::{Table, check_keys};
 use crate::mistake::describe_unknown;
 use crate::names::{Name, Target};
 use crate::step::act::{Act, Ask, Question, READ_MODES};
@@ -26,15 +32,16 @@ impl Table {
     }
 
     /// The request for a key.
-    fn asked(&self) -> Result<Ask, String> {
+    fn key_request(&self) -> Result<Ask, String> {
         let ask = self.ask.as_deref().unwrap_or_default();
-        let Some((_, must, may)) = ASKS.iter().find(|(known, ..)| *known == ask) else {
+        let Some((_, required, optional)) = ASKS.iter().find(|(known, ..)| *known == ask) else {
             let known: Vec<_> = ASKS.iter().map(|(known, ..)| *known).collect();
             return Err(describe_unknown("request", ask, &known));
         };
         let given: Vec<_> =
-            self.given().into_iter().filter(|key| ["value", "expect", "amount", "mode"].contains(key)).collect();
-        misfit(&format!("the request {ask:?}"), &given, must, may)?;
+            self.given_keys().into_iter().filter(|key| ["value", "expect", "amount", "mode"].contains(key)).collect();
+        check_keys(&format!("the request {ask:?}"), &given, required, optional)?;
+
         let value = self.value.clone().unwrap_or_default();
         let what = match ask {
             "get" => Question::Get(self.read_mode()?),
@@ -50,7 +57,7 @@ impl Table {
     /// A client reads or changes a key.
     pub(super) fn request(&self) -> Result<Act, String> {
         match self.client {
-            Some(Name(Endpoint::Client(client))) => Ok(Act::Request(client, self.asked()?, self.node)),
+            Some(Name(Endpoint::Client(client))) => Ok(Act::Request(client, self.key_request()?, self.node)),
             _ => Err("expected a client, for example client = \"C1\"".into()),
         }
     }
@@ -62,7 +69,9 @@ impl Table {
             Endpoint::Client(_) => Err(format!("{endpoint} is not a node")),
         };
         let nodes = |names: &Option<Vec<Name>>| names.iter().flatten().map(node).collect::<Result<Vec<NodeId>, _>>();
-        let [voters, learners, gone] = [nodes(&self.voters)?, nodes(&self.learners)?, nodes(&self.gone)?];
+        let voters = nodes(&self.voters)?;
+        let learners = nodes(&self.learners)?;
+        let gone = nodes(&self.gone)?;
         if voters.is_empty() && learners.is_empty() && gone.is_empty() {
             return Err("the step \"members\" needs \"voters\", \"learners\" or \"gone\"".into());
         }
@@ -95,12 +104,14 @@ impl Table {
     /// Sets the keys of a request.
     pub(super) fn set_request(&mut self, Ask { key, what, answer }: Ask) {
         let names = |nodes: Vec<NodeId>| {
-            (!nodes.is_empty()).then(|| nodes.into_iter().map(|id| Name(Endpoint::Node(id))).collect())
+            if nodes.is_empty() { None } else { Some(nodes.into_iter().map(|id| Name(Endpoint::Node(id))).collect()) }
         };
         self.answer = answer;
         let (ask, value) = match what {
             Question::Members { voters, learners, gone } => {
-                (self.voters, self.learners, self.gone) = (names(voters), names(learners), names(gone));
+                self.voters = names(voters);
+                self.learners = names(learners);
+                self.gone = names(gone);
                 return;
             }
             Question::Transfer(to) => {
@@ -109,7 +120,7 @@ impl Table {
             }
             Question::Compact => return,
             Question::Get(mode) => {
-                self.mode = (mode != ReadMode::Log).then(|| mode.word().into());
+                self.mode = if mode == ReadMode::Log { None } else { Some(mode.word().into()) };
                 ("get", None)
             }
             Question::Put(value) => ("put", Some(value)),
@@ -124,6 +135,8 @@ impl Table {
                 ("increment", None)
             }
         };
-        (self.ask, self.key, self.value) = (Some(ask.into()), Some(key), value);
+        self.ask = Some(ask.into());
+        self.key = Some(key);
+        self.value = value;
     }
 }
