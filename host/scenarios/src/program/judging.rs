@@ -173,8 +173,8 @@ impl Scenario {
         }
     }
 
-    /// The built-in client counts its values from 1, so old data of an earlier run has the same ones. Such data can come
-    /// from `files` or from `[setup]`. A user's own client may write a server's default.
+    /// The built-in client counts its values from 1, so old data of an earlier run has the same ones. Such data can
+    /// come from `files` or from `[setup]`. A user's own client may write a server's default.
     fn clients_write_only_new_values(&self) -> bool {
         self.programs().all(|(key, program)| match key {
             ProgramKey::Server | ProgramKey::OtherServer(_) => program.files.is_empty(),

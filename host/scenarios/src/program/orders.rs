@@ -1,4 +1,8 @@
-//! Turns the step `request` of a cluster of programs into an operation of the built-in client.
+//! Turns the scripted step `request` into an operation of the *built-in client*, which raftbox runs against real
+//! servers.
+//!
+//! That client has registers named `k0`, `k1` and so on, and writes only numbers. So `ask = "put"` with `key = "k2"`
+//! and `value = "900"` becomes a write of 900 to register 2.
 
 use crate::step::{Ask, Question, ReadMode};
 use crate::{Program, Scenario, Workload};
@@ -8,7 +12,8 @@ use raftbox_event::{Access, ClientId, Endpoint};
 pub const DEFAULT_KEYS: u32 = 3;
 
 impl Scenario {
-    /// Returns the number of registers of a client, if it is the built-in one and has registers. Only it takes orders.
+    /// Returns the number of registers of a client, if it is the built-in one and has registers. Only it performs the
+    /// step `request`.
     #[must_use]
     pub fn registers_of(&self, client: ClientId) -> Option<u32> {
         let has_registers = self.client.as_ref()?.workload.unwrap_or_default() == Workload::Register;

@@ -1,4 +1,8 @@
-//! Fits the profile `chaos` to the elections of real servers.
+//! Scales the times of the profile `chaos`, the default random faults, to the speed at which real servers elect a
+//! leader.
+//!
+//! The profile assumes elections of 300 ms. For servers that need 600 ms, faults come half as often and last twice as
+//! long. They begin when the first leader is due. Times that the user's own file sets stay as they are.
 //!
 //! Each time of that profile follows the [`Pace`], so another pace moves all faults of all seeds. A measured pace is
 //! therefore [rounded](Pace::rounded) coarsely, and the key `faults.pace` fixes it.
@@ -14,11 +18,13 @@ use std::str::FromStr;
 use toml::{Table, Value};
 
 const CHAOS: &str = "chaos";
-const CHANGES: &str = include_str!("../../profiles/chaos-of-programs.toml");
+const CHANGES_FOR_PROGRAMS: &str = include_str!("../../profiles/chaos-of-programs.toml");
 /// More changes to the profile, for a cluster with an operator.
-const OF_OPERATOR: &str = "faults.members.every = '1s'\nfaults.replace = { every = '4s', lasts = ['0s', '300ms'] }";
-/// The election time that `CHANGES` and `OF_OPERATOR` assume. Their times are scaled to that of the real servers.
-const ELECTION: Micros = 300_000;
+const CHANGES_FOR_OPERATOR: &str =
+    "faults.members.every = '1s'\nfaults.replace = { every = '4s', lasts = ['0s', '300ms'] }";
+/// The election time that `CHANGES_FOR_PROGRAMS` and `CHANGES_FOR_OPERATOR` assume. Their times are scaled to that of
+/// the real servers.
+const ASSUMED_ELECTION: Micros = 300_000;
 /// The share of packets that are lost. It is not scaled: TCP waits 200 ms for each, however quick the servers are.
 const LOSS: &str = "1/200";
 
@@ -42,7 +48,8 @@ impl Pace {
     /// The key that fixes the pace.
     pub const KEY: &str = "faults.pace";
 
-    /// Returns the nearest pace whose election is 100 ms, 200 ms, 400 ms and so on, and whose start is a multiple of that.
+    /// Returns the nearest pace whose election is 100 ms, 200 ms, 400 ms and so on, and whose start is a multiple of
+    /// that.
     #[must_use]
     pub fn rounded(self) -> Self {
         // The border between two steps is their geometric mean, so each step has the same share above and below it.
@@ -97,16 +104,29 @@ impl<'de> Deserialize<'de> for Pace {
     }
 }
 
-fn rounded(time: Micros) -> String {
+/// Returns a time as text, rounded up to a millisecond.
+fn format_rounded_up(time: Micros) -> String {
     Span(time.div_ceil(1_000) * 1_000).to_string()
 }
 
-/// Changes each time in a value.
-fn change(value: &mut Value, new: &dyn Fn(Micros) -> Micros) {
+/// Replaces each time in a value, also within its lists and tables.
+fn map_times(value: &mut Value, new_time: &dyn Fn(Micros) -> Micros) {
     match value {
-        Value::String(text) => *text = text.parse().map_or_else(|_| text.clone(), |Span(time)| rounded(new(time))),
-        Value::Array(all) => all.iter_mut().for_each(|value| change(value, new)),
-        Value::Table(all) => all.iter_mut().for_each(|(_, value)| change(value, new)),
+        Value::String(text) => {
+            if let Ok(Span(time)) = text.parse() {
+                *text = format_rounded_up(new_time(time));
+            }
+        }
+        Value::Array(items) => {
+            for item in items {
+                map_times(item, new_time);
+            }
+        }
+        Value::Table(table) => {
+            for (_, item) in table.iter_mut() {
+                map_times(item, new_time);
+            }
+        }
         _ => {}
     }
 }
@@ -118,10 +138,11 @@ impl Scenario {
         self.has_programs() && self.profile == CHAOS
     }
 
-    /// Whether the key `faults.pace` can have an effect. A file with `chaos` may have it while a flag selects another profile.
+    /// Whether the key `faults.pace` can have an effect. A file with `chaos` may have it while a flag selects another
+    /// profile.
     pub(crate) fn accepts_pace(&self, file: OwnFile<'_>) -> bool {
         let own_profile = file.text.parse::<Table>().ok().and_then(|mut table| table.remove("profile"));
-        self.wants_pace() || self.has_programs() && own_profile == Some(CHAOS.into())
+        self.wants_pace() || (self.has_programs() && own_profile == Some(CHAOS.into()))
     }
 
     /// Reads a cluster with the profile `chaos`, whose times follow the pace of its servers.
@@ -137,18 +158,26 @@ impl Scenario {
         variant: Option<&str>,
         Pace { start, election }: Pace,
     ) -> Result<Self, Mistake> {
-        let usual = PROFILES.iter().find(|(name, _)| *name == CHAOS).map_or("", |(_, text)| text);
-        let [mut profile, mut changes] = [usual, CHANGES].map(|text| text.parse::<Table>().expect("a profile is TOML"));
-        if Self::read_variant(file, text, variant, Some(CHAOS)).is_ok_and(|usual| usual.operator.is_some()) {
-            merge_tables(&mut changes, &OF_OPERATOR.parse().expect("this is TOML"));
+        let parse = |text: &str| text.parse::<Table>().expect("a profile is TOML");
+        let mut changes = parse(CHANGES_FOR_PROGRAMS);
+        if Self::read_variant(file, text, variant, Some(CHAOS)).is_ok_and(|unpaced| unpaced.operator.is_some()) {
+            merge_tables(&mut changes, &parse(CHANGES_FOR_OPERATOR));
         }
-        changes.iter_mut().for_each(|(_, value)| change(value, &|time| time * election / ELECTION));
-        change(&mut changes["for"], &|time| time + start);
-        let fixed = format!("network.loss = '{LOSS}'\nfaults.from = '{}'\nfaults.until = '0s'", rounded(start));
+
+        // Scale the times, and let the faults begin with the first leader.
+        for (_, value) in &mut changes {
+            map_times(value, &|time| time * election / ASSUMED_ELECTION);
+        }
+        map_times(&mut changes["for"], &|time| time + start);
+        let faults_from = format_rounded_up(start);
+        let unscaled = format!("network.loss = '{LOSS}'\nfaults.from = '{faults_from}'\nfaults.until = '0s'");
+
+        // Read the file over the changed profile.
+        let mut profile = parse(PROFILES.iter().find(|(name, _)| *name == CHAOS).map_or("", |(_, text)| text));
         merge_tables(&mut profile, &changes);
-        merge_tables(&mut profile, &fixed.parse().expect("this is TOML"));
-        Self::read_over(&[(CHAOS, &profile.to_string())], file, text, variant, Some(CHAOS))
-            .map(|(scenario, _)| scenario)
+        merge_tables(&mut profile, &parse(&unscaled));
+        let (scenario, _seed) = Self::read_over(&[(CHAOS, &profile.to_string())], file, text, variant, Some(CHAOS))?;
+        Ok(scenario)
     }
 }
 
@@ -202,7 +231,8 @@ mod tests {
     fn the_times_of_the_profile_follow_the_elections_and_those_of_the_file_stay() {
         let text =
             "program.go = '.'\nprofile = 'chaos'\nfaults.pause = { every = '7s', lasts = '1s' }\nfaults.kill = false";
-        let paced = Scenario::read_paced("a", text, None, Pace { start: 1_000_000, election: 2 * ELECTION }).unwrap();
+        let paced =
+            Scenario::read_paced("a", text, None, Pace { start: 1_000_000, election: 2 * ASSUMED_ELECTION }).unwrap();
         let faults = &paced.faults;
         let times =
             [paced.duration, faults.from, faults.leader.as_ref().unwrap().every, faults.pause.as_ref().unwrap().every];

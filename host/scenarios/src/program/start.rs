@@ -1,4 +1,10 @@
-//! The keys that say when a program runs: `start` and `restart`.
+//! The keys that say when a real server or client runs:
+//!
+//! ```toml
+//! [program]
+//! start = "S1 has printed ready"   # the first start waits for a fact, or for a time such as "2s"
+//! restart = "1s"                   # after an exit, it starts again this much later
+//! ```
 
 use super::Program;
 use crate::Scenario;
@@ -8,6 +14,9 @@ use crate::spelled::{Spelled, Value};
 use crate::step::When;
 use raftbox_event::NodeId;
 use raftbox_event::units::Span;
+
+/// The shortest `restart`: 1 ms.
+const RESTART_MIN: Span = Span(1_000);
 
 /// The pause between the exit of a server and its next start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,9 +65,10 @@ impl Program {
             }
             _ => {}
         }
+
         match self.restart.as_ref().map(Spelled::value) {
             Some(_) if !is_server => wrong_key("restart", "only a server has `restart`"),
-            Some(Restart(pause)) if pause.0 < 1_000 => {
+            Some(Restart(pause)) if *pause < RESTART_MIN => {
                 wrong_key("restart", format!("restart is {pause}; expected at least 1ms"))
             }
             _ => Ok(()),
@@ -70,7 +80,8 @@ impl Scenario {
     /// Returns the time or the fact for which a machine waits before its first start.
     #[must_use]
     pub fn start_of(&self, node: NodeId) -> Option<When> {
-        Some(self.possible_programs(node).next()?.start.as_ref()?.value().clone())
+        let first_program = self.possible_programs(node).next()?;
+        Some(first_program.start.as_ref()?.value().clone())
     }
 
     /// Returns the time after which a server starts again if it exits.

@@ -1,4 +1,8 @@
-//! Finds the mistakes in `[operator]`, and in the keys and steps that need it.
+//! Finds the mistakes in the table `[operator]`, and in the keys and steps that need it.
+//!
+//! The *operator* plays the administrator of real servers. The file gives it a request for each change of members, such
+//! as `add = "POST /members/{node}"`. Each check returns its first mistake, with the path of the wrong key. The methods
+//! of [`Operator`] give that path within their table.
 
 use super::{Operator, Replacement};
 use crate::mistake::{Checked, describe_unknown, wrong_key};
@@ -6,70 +10,98 @@ use crate::program::client::has_path;
 use crate::program::placeholder::{self, JOINS, MEMBERS, NODES, PEER};
 use crate::step::Task;
 use crate::{Program, Protocol, Scenario};
+use raftbox_event::units::Span;
 use raftbox_event::{Change, NodeId, Standing};
 use raftbox_observe::roster::change_to;
+
+/// The shortest `timeout`: 1 ms.
+const TIMEOUT_MIN: Span = Span(1_000);
 
 const NO_UPGRADE: &str = "an upgrade needs the new program: a table [[program.other]] with upgrade = true";
 
 impl Scenario {
     /// Checks the first members, the upgrade and the operator.
     pub(in crate::program) fn check_operator(&self) -> Checked {
-        let machines = self.main_group().len();
-        if let Some(learners) = self.learners.filter(|count| self.voters.unwrap_or(1).saturating_add(*count) > machines)
-        {
-            let most = machines.saturating_sub(self.voters.unwrap_or(1));
-            return wrong_key(
-                "learners",
-                format!("learners is {learners}; expected at most {most}, the machines that do not vote"),
-            );
-        }
-        match self.programs().filter(|(_, program)| program.upgrade).collect::<Vec<_>>()[..] {
-            [] if self.faults.upgrade.is_some() => return wrong_key("faults.upgrade", NO_UPGRADE),
-            [_, (second, _), ..] => {
-                return wrong_key(format!("{second}.upgrade"), "only one program can have upgrade = true");
-            }
-            _ => {}
-        }
+        self.check_learner_count()?;
+        self.check_upgrade()?;
         let Some(operator) = &self.operator else { return Ok(()) };
-        if operator.program.is_none() && self.client.as_ref().is_none_or(|client| client.protocol.is_none()) {
-            let what =
-                "without a built-in client, the operator needs `program`, such as { protocol = \"http\", port = 7000 }";
-            return wrong_key("operator", what);
+
+        // Without a program of its own, the operator sends its requests through the built-in client.
+        if operator.program.is_none() {
+            if self.client.as_ref().is_none_or(|client| client.protocol.is_none()) {
+                let what = "without a built-in client, the operator needs `program`, such as \
+                            { protocol = \"http\", port = 7000 }";
+                return wrong_key("operator", what);
+            }
+            if self.built_in_clients().all(Program::is_adapter) {
+                let what = "beside an adapter, the operator needs `program`, such as { go = \"./ctl\" }";
+                return wrong_key("operator", what);
+            }
         }
-        if operator.program.is_none() && self.built_in_clients().all(Program::is_adapter) {
-            return wrong_key(
-                "operator",
-                "beside an adapter, the operator needs `program`, such as { go = \"./ctl\" }",
-            );
+
+        operator
+            .check_texts(self)
+            .and_then(|()| operator.check_change_keys(self))
+            .and_then(|()| operator.check_list_keys(self))
+            .and_then(|()| operator.check_replacements(self))
+            .and_then(|()| operator.check_limits(self))
+            .map_err(|mistake| mistake.in_table("operator"))
+    }
+
+    /// Checks that the first learners leave enough machines for the voters.
+    fn check_learner_count(&self) -> Checked {
+        let Some(learners) = self.learners else { return Ok(()) };
+        let machines = self.main_group().len();
+        let voters = self.voters.unwrap_or(1);
+        if voters.saturating_add(learners) > machines {
+            let most = machines.saturating_sub(voters);
+            let what = format!("learners is {learners}; expected at most {most}, the machines that do not vote");
+            return wrong_key("learners", what);
         }
-        let checked = operator.check_texts(self).and_then(|()| operator.check_keys(self));
-        checked.map_err(|wrong| wrong.in_table("operator"))
+        Ok(())
+    }
+
+    /// Checks that at most one program is the target of upgrades, and that the fault `upgrade` has one.
+    fn check_upgrade(&self) -> Checked {
+        let mut targets = self.programs().filter(|(_, program)| program.upgrade);
+        if targets.next().is_none() && self.faults.upgrade.is_some() {
+            return wrong_key("faults.upgrade", NO_UPGRADE);
+        }
+        match targets.next() {
+            Some((table, _)) => wrong_key(format!("{table}.upgrade"), "only one program can have upgrade = true"),
+            None => Ok(()),
+        }
     }
 
     /// Checks that the operator has the request that makes these servers voters or learners, or removes them.
     pub(crate) fn check_change(&self, nodes: &[NodeId], standing: Standing) -> Result<(), String> {
-        let can = |operator: &Operator| match standing {
+        if let Some(node) = nodes.iter().find(|node| !self.main_group().has(**node)) {
+            return Err(format!("S{node} is not in the Raft group of [program]"));
+        }
+
+        let has_request = |operator: &Operator| match standing {
             Standing::Voter if operator.adds_voters() => true,
             Standing::Learner if operator.can(Change::AddLearner) => true,
             _ => operator.can(change_to(standing)),
         };
+        if nodes.is_empty() || self.operator.as_ref().is_some_and(has_request) {
+            return Ok(());
+        }
+
         let keys = match standing {
             Standing::Voter => "`add` or `promote`",
             Standing::Learner => "`add_learner` or `demote`",
             Standing::Spare | Standing::Removed => "`remove`",
         };
-        match nodes.iter().find(|node| !self.main_group().has(**node)) {
-            Some(node) => Err(format!("S{node} is not in the Raft group of [program]")),
-            None if nodes.is_empty() || self.operator.as_ref().is_some_and(can) => Ok(()),
-            None => Err(format!("this change of members needs {keys} in a table [operator]")),
-        }
+        Err(format!("this change of members needs {keys} in a table [operator]"))
     }
 
     /// Checks that the operator can perform a task.
     pub(crate) fn check_task(&self, task: &Task) -> Result<(), String> {
         let operator = self.operator.as_ref();
         match task {
-            Task::Upgrade(..) => self.upgrade_program().map(drop).ok_or_else(|| NO_UPGRADE.into()),
+            Task::Upgrade(..) if self.upgrade_program().is_some() => Ok(()),
+            Task::Upgrade(..) => Err(NO_UPGRADE.into()),
             Task::Retire(_) if operator.is_some_and(|operator| operator.can(Change::Remove)) => Ok(()),
             Task::Retire(_) => Err("this step needs `remove` in a table [operator]".into()),
             Task::Replace(_, how, _) if operator.is_some_and(|operator| operator.replacements().contains(how)) => {
@@ -87,10 +119,11 @@ impl Scenario {
 }
 
 impl Operator {
+    /// Checks the form of the request in `key`, which may have only the `known` placeholders.
     fn check_request(&self, key: &str, request: &str, known: &[&str]) -> Checked {
-        let is_http =
-            self.program.as_ref().is_some_and(|one| matches!(one.protocol, Some(Protocol::Http | Protocol::Etcd)));
-        if request.trim().is_empty() || is_http && !has_path(request) {
+        let protocol = self.program.as_ref().and_then(|program| program.protocol);
+        let is_http = matches!(protocol, Some(Protocol::Http | Protocol::Etcd));
+        if request.trim().is_empty() || (is_http && !has_path(request)) {
             return wrong_key(
                 key,
                 format!("{request:?} is no request; expected for example \"PUT /members/{{node}}\""),
@@ -99,102 +132,136 @@ impl Operator {
         placeholder::check(key, request, known, "")
     }
 
+    /// Checks the requests, and the placeholders in all texts.
     fn check_texts(&self, scenario: &Scenario) -> Checked {
-        let names_a_server = |key: &str, text: &str| match NODES.iter().any(|name| text.contains(name)) {
-            true => Ok(()),
-            false => wrong_key(key, format!("{key} lacks {{node}}, the number of the server")),
-        };
         for change in Change::ALL {
             let Some(request) = self.request(change) else { continue };
             self.check_request(change.key(), request, &[NODES[0], NODES[1], PEER, MEMBERS])?;
+            // A request can list all new voters instead of naming the server.
             if change == Change::AddLearner || !request.contains(MEMBERS) {
-                names_a_server(change.key(), request)?;
+                check_names_server(change.key(), request)?;
             }
         }
-        self.list.iter().try_for_each(|list| self.check_request("list", list, &[PEER]))?;
+        if let Some(list) = &self.list {
+            self.check_request("list", list, &[PEER])?;
+        }
+
         for (key, text) in [("member", &self.member), ("voter", &self.voter), ("learner", &self.learner)] {
-            text.iter()
-                .try_for_each(|text| placeholder::check(key, text, &NODES, "").and(names_a_server(key, text)))?;
+            let Some(text) = text else { continue };
+            placeholder::check(key, text, &NODES, "")?;
+            check_names_server(key, text)?;
         }
-        let known = [&NODES[..], &JOINS].concat();
-        for (place, text) in self.join.iter().enumerate() {
-            let check =
-                |text: &String| placeholder::check(&format!("join.{place}"), text, &known, ", and each name in [draw]");
-            scenario.expand_settings(text).iter().try_for_each(check)?;
-        }
-        let keys = Vec::from_iter(Change::ALL.into_iter().filter(|change| self.can(*change)).map(Change::key));
-        match self.already.iter().find(|(key, text)| !keys.contains(&key.as_str()) || text.trim().is_empty()) {
-            Some((key, _)) if keys.contains(&key.as_str()) => {
-                wrong_key(format!("already.{key}"), "this would match every reply")
+
+        let known_in_join = [&NODES[..], &JOINS].concat();
+        for (index, argument) in self.join.iter().enumerate() {
+            for text in scenario.expand_settings(argument) {
+                placeholder::check(&format!("join.{index}"), &text, &known_in_join, ", and each name in [draw]")?;
             }
-            Some((key, _)) => wrong_key(format!("already.{key}"), describe_unknown("request", key, &keys)),
-            None => Ok(()),
         }
+
+        let request_keys = Vec::from_iter(Change::ALL.into_iter().filter(|change| self.can(*change)).map(Change::key));
+        for (key, text) in &self.already {
+            if !request_keys.contains(&key.as_str()) {
+                return wrong_key(format!("already.{key}"), describe_unknown("request", key, &request_keys));
+            }
+            if text.trim().is_empty() {
+                return wrong_key(format!("already.{key}"), "this would match every reply");
+            }
+        }
+        Ok(())
     }
 
-    /// Refuses the first key that lacks another one, or contradicts it.
-    fn check_keys(&self, scenario: &Scenario) -> Checked {
-        let has_learners = self.can(Change::AddLearner) || self.can(Change::Demote) || scenario.learners > Some(0);
-        let renews = self.adds_servers() && self.can(Change::Remove);
-        let has_new_names = renews
-            && (self.reuses_machines() && self.replacement_after_removal() == Replacement::NewName
-                || self.replacements().contains(&Replacement::NewName));
-        let mut texts = self
-            .join
-            .iter()
-            .map(String::as_str)
-            .chain(Change::ALL.into_iter().filter_map(|change| self.request(change)));
-        let files = || scenario.program.iter().flat_map(|program| program.files.values());
-        let needs_requests = self.replacements().iter().any(|how| *how != Replacement::NewAddress);
-        let mistakes = [
-            (
-                "join",
-                self.joins_by_itself() && scenario.programs().all(|(_, program)| !program.log.contains_key("voter")),
-                "a new server needs the request `add` or `add_learner`. If it joins by itself, name the line for that in `log.voter`",
-            ),
-            (
-                "add_first",
-                self.add_first && !self.can(Change::Add) && !self.can(Change::AddLearner),
-                "add_first needs `add` or `add_learner`",
-            ),
-            ("promote", self.can(Change::Promote) && !has_learners, "no server is ever a learner; add `add_learner`"),
-            (
-                "member",
-                self.member.is_some() && !texts.any(|text| text.contains(MEMBERS)),
-                "neither `join` nor a request has {members}",
-            ),
-            ("new_numbers", has_new_names && self.new_numbers == Some(false), "`replace` has \"new-name\""),
-            (
-                "list",
-                self.list.is_some() && self.voter.is_none(),
-                "list needs `voter`: the text for a voter in its reply, such as \"voter {node}\"",
-            ),
-            (
-                "list",
-                self.list.is_some() && has_learners && self.learner.is_none(),
-                "list needs `learner`: the text for a learner in its reply",
-            ),
-            ("voter", self.voter.is_some() && self.list.is_none(), "voter needs the request `list`"),
-            ("learner", self.learner.is_some() && self.list.is_none(), "learner needs the request `list`"),
-            (
-                "replace",
-                needs_requests && !(renews && self.adds_voters()),
-                "this replacement needs `remove`, and a way to add a voter",
-            ),
-            (
-                "remove",
-                has_new_names && files().any(|source| NODES.iter().any(|name| source.contains(name))),
-                "a new server gets a new number, for which `files` has no source; use `args`, new_numbers = false, or replace = [\"old-name\"] if the server allows it",
-            ),
-            (
-                "min_voters",
-                self.min_voters.is_some_and(|least| least == 0 || least > scenario.nodes),
-                "expected 1 to the number of nodes",
-            ),
-            ("timeout", self.timeout.is_some_and(|timeout| timeout.0 < 1_000), "expected at least 1ms"),
-        ];
-        mistakes.into_iter().find(|(_, is_wrong, _)| *is_wrong).map_or(Ok(()), |(key, _, what)| wrong_key(key, what))
+    /// Whether any server can ever be a learner.
+    fn has_learners(&self, scenario: &Scenario) -> bool {
+        self.can(Change::AddLearner) || self.can(Change::Demote) || scenario.learners > Some(0)
     }
+
+    /// Whether a removed server can be followed by one with a new number.
+    fn gives_new_numbers(&self) -> bool {
+        let after_removal = self.reuses_machines() && self.replacement_after_removal() == Replacement::NewName;
+        let in_replacement = self.replacements().contains(&Replacement::NewName);
+        self.adds_servers() && self.can(Change::Remove) && (after_removal || in_replacement)
+    }
+
+    /// Checks that the keys for changes of members have the other keys that they need.
+    fn check_change_keys(&self, scenario: &Scenario) -> Checked {
+        let has_voter_rule = scenario.programs().any(|(_, program)| program.log.contains_key("voter"));
+        if self.joins_by_itself() && !has_voter_rule {
+            let what = "a new server needs the request `add` or `add_learner`. If it joins by itself, name the line \
+                        for that in `log.voter`";
+            return wrong_key("join", what);
+        }
+        if self.add_first && !self.can(Change::Add) && !self.can(Change::AddLearner) {
+            return wrong_key("add_first", "add_first needs `add` or `add_learner`");
+        }
+        if self.can(Change::Promote) && !self.has_learners(scenario) {
+            return wrong_key("promote", "no server is ever a learner; add `add_learner`");
+        }
+
+        let requests = Change::ALL.into_iter().filter_map(|change| self.request(change));
+        let lists_members = self.join.iter().map(String::as_str).chain(requests).any(|text| text.contains(MEMBERS));
+        if self.member.is_some() && !lists_members {
+            return wrong_key("member", "neither `join` nor a request has {members}");
+        }
+        if self.gives_new_numbers() && self.new_numbers == Some(false) {
+            return wrong_key("new_numbers", "`replace` has \"new-name\"");
+        }
+        Ok(())
+    }
+
+    /// Checks that the request `list` and the texts in its reply come together.
+    fn check_list_keys(&self, scenario: &Scenario) -> Checked {
+        if self.list.is_some() {
+            if self.voter.is_none() {
+                let what = "list needs `voter`: the text for a voter in its reply, such as \"voter {node}\"";
+                return wrong_key("list", what);
+            }
+            if self.has_learners(scenario) && self.learner.is_none() {
+                return wrong_key("list", "list needs `learner`: the text for a learner in its reply");
+            }
+        } else if self.voter.is_some() {
+            return wrong_key("voter", "voter needs the request `list`");
+        } else if self.learner.is_some() {
+            return wrong_key("learner", "learner needs the request `list`");
+        }
+        Ok(())
+    }
+
+    /// Checks that the operator can replace a server, and that the new one has its files.
+    fn check_replacements(&self, scenario: &Scenario) -> Checked {
+        let needs_requests = self.replacements().iter().any(|how| *how != Replacement::NewAddress);
+        let has_requests = self.adds_servers() && self.can(Change::Remove) && self.adds_voters();
+        if needs_requests && !has_requests {
+            return wrong_key("replace", "this replacement needs `remove`, and a way to add a voter");
+        }
+
+        let mut file_sources = scenario.program.iter().flat_map(|program| program.files.values());
+        if self.gives_new_numbers() && file_sources.any(|source| names_server(source)) {
+            let what = "a new server gets a new number, for which `files` has no source; use `args`, \
+                        new_numbers = false, or replace = [\"old-name\"] if the server allows it";
+            return wrong_key("remove", what);
+        }
+        Ok(())
+    }
+
+    fn check_limits(&self, scenario: &Scenario) -> Checked {
+        if self.min_voters.is_some_and(|count| !(1..=scenario.nodes).contains(&count)) {
+            return wrong_key("min_voters", "expected 1 to the number of nodes");
+        }
+        if self.timeout.is_some_and(|timeout| timeout < TIMEOUT_MIN) {
+            return wrong_key("timeout", "expected at least 1ms");
+        }
+        Ok(())
+    }
+}
+
+/// Whether a text has `{node}` or `{node0}`.
+fn names_server(text: &str) -> bool {
+    NODES.iter().any(|placeholder| text.contains(placeholder))
+}
+
+fn check_names_server(key: &str, text: &str) -> Checked {
+    if names_server(text) { Ok(()) } else { wrong_key(key, format!("{key} lacks {{node}}, the number of the server")) }
 }
 
 #[cfg(test)]
