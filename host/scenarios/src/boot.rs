@@ -1,6 +1,7 @@
-//! The part of a scenario that the machine of a program gets at each boot.
+//! The part of a scenario that the simulated machine of a program, such as a real server, gets at each boot.
 //!
-//! The world passes the argument of a boot to its engine as bytes. They are in no event, so their form can change.
+//! `Header::setup` encodes a [`ProgramBoot`] as JSON, the simulator passes those bytes on unread, and the machine
+//! decodes them. They are in no event of the run, so their form can change between releases.
 
 use crate::schedule::Overrides;
 use crate::{Hosts, NameRule, Scenario};
@@ -9,14 +10,14 @@ use raftbox_event::{Micros, NodeId};
 use serde::{Deserialize, Serialize};
 
 /// The size of a disk, unless the scenario has one.
-const DISK: Size = Size(4 << 30);
+const DEFAULT_DISK_SIZE: Size = Size(4 << 30);
 
 /// The settings of a program's machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProgramBoot {
     /// The seed of the run.
     pub seed: u64,
-    /// The parts of the schedule that the seed does not draw.
+    /// The parts of the threads' schedule that the seed does not draw.
     pub schedule: Overrides,
     /// The behaviour of the disk.
     pub disk: DiskRules,
@@ -34,7 +35,7 @@ pub struct ProgramBoot {
     pub admin: Vec<String>,
     /// The factor of the built-in client's pauses during the faults.
     pub client_slowdown: u32,
-    /// The operator's machine.
+    /// The machine of the operator, which sends the requests that change the members.
     pub operator: Option<NodeId>,
     /// The arguments of a joining server, and the form of a member in them.
     pub join: (Vec<String>, Option<String>),
@@ -56,12 +57,16 @@ pub struct Window {
 }
 
 impl Window {
-    /// Returns that of a scenario.
+    /// Returns the window of a scenario.
     #[must_use]
     pub fn of(Scenario { faults, setup, .. }: &Scenario) -> Self {
-        let (from, until) = (faults.from.0, faults.until.0);
-        // A client starts only after the setup. So with the default window, where both times are 0, it has nothing to wait for.
-        Self { from, until, waits: faults.once.is_some() || setup.is_some() && (from, until) != (0, 0) }
+        let from = faults.from.0;
+        let until = faults.until.0;
+
+        // A client starts only after the setup. So with the default window, it has nothing to wait for.
+        let is_default = from == 0 && until == 0;
+        let waits_for_setup = setup.is_some() && !is_default;
+        Self { from, until, waits: faults.once.is_some() || waits_for_setup }
     }
 }
 
@@ -80,25 +85,34 @@ impl ProgramBoot {
     /// Returns the settings of a scenario that its seed has already [mixed](crate::swarm::mix).
     pub(crate) fn of(scenario: &Scenario, seed: u64) -> Self {
         let Scenario { disk, clock, duration, settle, node, operator, .. } = scenario;
-        let names = disk.names.unwrap_or(if seed.is_multiple_of(2) { NameRule::Ext4 } else { NameRule::Posix });
-        let own = node.iter().filter(|(name, _)| scenario.has_placeholder_for(name));
+
+        // Unless the file chooses, the seeds alternate between both rules.
+        let default_names = if seed.is_multiple_of(2) { NameRule::Ext4 } else { NameRule::Posix };
+        let names = disk.names.unwrap_or(default_names);
+
+        let used_settings = node.iter().filter(|(name, _)| scenario.has_placeholder_for(name));
+        let placeholders = used_settings.map(|(name, value)| (format!("{{{name}}}"), value.to_string())).collect();
+        let mut join = (Vec::new(), None);
+        let mut operated = Vec::new();
+        if let Some(operator) = operator {
+            join = (operator.join.clone(), operator.member.clone());
+            operated.extend(scenario.main_group().iter());
+        }
+
         Self {
             seed,
             schedule: scenario.schedule(),
-            disk: DiskRules { names, size: disk.size.unwrap_or(DISK).0, stale_cache: disk.stale_cache },
+            disk: DiskRules { names, size: disk.size.unwrap_or(DEFAULT_DISK_SIZE).0, stale_cache: disk.stale_cache },
             date_offset: clock.offset_seconds(),
             healed: duration.0,
             settle: settle.0,
-            placeholders: own.map(|(name, value)| (format!("{{{name}}}"), value.to_string())).collect(),
+            placeholders,
             window: Window::of(scenario),
             admin: scenario.client.iter().flat_map(|client| &client.admin).map(|admin| admin.request.clone()).collect(),
             client_slowdown: scenario.faults.client_slowdown.first().copied().unwrap_or(1),
             operator: scenario.operator_machine(),
-            join: operator
-                .as_ref()
-                .map(|operator| (operator.join.clone(), operator.member.clone()))
-                .unwrap_or_default(),
-            operated: scenario.main_group().iter().filter(|_| operator.is_some()).collect(),
+            join,
+            operated,
             hosts: scenario.hosts.clone(),
         }
     }

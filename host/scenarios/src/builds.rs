@@ -1,13 +1,14 @@
 //! Builds: the modules that the nodes of one cluster run, for example an old and a new one during a rolling upgrade.
 //!
-//! A scenario names a guest by a word or by the path of a module:
+//! A *guest* is a Raft node written for raftbox, as a WebAssembly module. A *boot* is a start of a node, counted from
+//! one. A scenario names a guest by a word or by the path of a module:
 //!
 //! | name | guest |
 //! |---|---|
 //! | `usual` | the built-in node, or the module of `--guest` |
 //! | `old` | the module of `--old`, or the usual guest without one |
 //! | `./old.wasm` | a module. A path ends with `.wasm` or has a slash |
-//! | any other | a broken node |
+//! | any other | a broken node: the built-in one with a planted bug |
 
 use super::step::Name;
 use super::{NODES_MAX, Scenario, Version};
@@ -28,12 +29,17 @@ pub fn is_module(name: &str) -> bool {
     name.contains(['/', '\\']) || [".wasm", ".js"].iter().any(|end| name.to_ascii_lowercase().ends_with(end))
 }
 
-/// Returns the path of a module as the name of a guest. It keeps a mark of a path, so that it is not the name of a broken
-/// node.
-fn named(path: &Path) -> String {
+/// Returns the name of the guest at a path. A bare `node` becomes `./node`, so that it does not name a broken node.
+fn name_of_path(path: &Path) -> String {
     let parts: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
     let name = parts.to_string_lossy().into_owned();
     if is_module(&name) { name } else { format!("./{name}") }
+}
+
+/// Returns the last part of a path, or the whole path if that part is no name.
+fn file_name(path: &str) -> &str {
+    let last = path.trim_end_matches(['/', '\\']).rsplit(['/', '\\']).next().unwrap_or(path);
+    if last.is_empty() || last == "." { path } else { last }
 }
 
 impl Scenario {
@@ -43,35 +49,40 @@ impl Scenario {
     }
 
     /// Changes the names of modules.
-    pub fn rename_modules(&mut self, new: impl Fn(&str) -> String) {
-        self.guest_names().filter(|name| is_module(name)).for_each(|name| *name = new(name));
+    pub fn rename_modules(&mut self, new_name: impl Fn(&str) -> String) {
+        for name in self.guest_names().filter(|name| is_module(name)) {
+            *name = new_name(name);
+        }
     }
 
     /// Makes the paths of modules relative to the current folder. `folder` is that of the scenario file.
     pub fn locate_modules(&mut self, folder: &Path) {
-        self.rename_modules(|name| named(&folder.join(name)));
+        self.rename_modules(|name| name_of_path(&folder.join(name)));
     }
 
-    /// Sets the modules of the command line: the usual one, and an older one. If the scenario does not say which nodes run
-    /// the older one, every second node does.
+    /// Sets the modules of the command line: the usual one, and an older one. If the scenario does not say which nodes
+    /// run the older one, every second node does.
     pub fn set_builds(&mut self, usual: Option<&Path>, old: Option<&Path>) {
-        if let Some(old) = old.map(named) {
-            let mut is_placed = false;
+        if let Some(old) = old.map(name_of_path) {
+            let mut scenario_uses_old = false;
             for name in self.guest_names().filter(|name| *name == OLD) {
                 name.clone_from(&old);
-                is_placed = true;
+                scenario_uses_old = true;
             }
-            if !is_placed {
+            if !scenario_uses_old {
                 let every_second = (2..=self.nodes).step_by(2).map(|node| Name(Endpoint::Node(node))).collect();
                 self.version.push(Version { nodes: every_second, boot: 1, set: Default::default(), guest: Some(old) });
             }
         }
+
         // With several modules, each has its name, also the usual one.
-        if let Some(usual) = usual.map(named).filter(|_| self.modules().next().is_some()) {
+        if let Some(usual) = usual.map(name_of_path)
+            && self.modules().next().is_some()
+        {
             self.guest.get_or_insert_with(|| USUAL.into());
-            self.guest_names()
-                .filter(|name| [USUAL, OLD].contains(&name.as_str()))
-                .for_each(|name| name.clone_from(&usual));
+            for name in self.guest_names().filter(|name| [USUAL, OLD].contains(&name.as_str())) {
+                name.clone_from(&usual);
+            }
         }
     }
 
@@ -99,24 +110,24 @@ impl Scenario {
     /// The name of the guest with which a node starts; `None` for the usual one.
     #[must_use]
     pub fn guest_of(&self, node: NodeId) -> Option<&str> {
-        self.guest_at(node, 1)
+        self.guest_in_boot(node, 1)
     }
 
     /// The name of a node's guest in a boot, from 1. If several versions apply, the last one in the file wins.
-    fn guest_at(&self, node: NodeId, boot: u32) -> Option<&str> {
-        let own = self.version.iter().filter(|version| version.is_of(node) && version.boot <= boot);
-        let own = own.filter_map(|version| version.guest.as_deref()).next_back();
-        own.or(self.guest.as_deref()).filter(|name| ![USUAL, OLD].contains(name))
+    fn guest_in_boot(&self, node: NodeId, boot: u32) -> Option<&str> {
+        let versions = self.version.iter().filter(|version| version.applies_to(node) && version.boot <= boot);
+        let version_guest = versions.filter_map(|version| version.guest.as_deref()).next_back();
+        version_guest.or(self.guest.as_deref()).filter(|name| ![USUAL, OLD].contains(name))
     }
 
     /// The names of a node's guests, each with the first boot that it runs, in order.
     #[must_use]
     pub fn guests_of(&self, node: NodeId) -> Vec<(u32, Option<&str>)> {
         let mut boots: Vec<u32> =
-            self.version.iter().filter(|version| version.is_of(node)).map(|own| own.boot).collect();
+            self.version.iter().filter(|version| version.applies_to(node)).map(|version| version.boot).collect();
         boots.push(1);
         boots.shared_sort();
-        let mut guests: Vec<_> = boots.into_iter().map(|boot| (boot, self.guest_at(node, boot))).collect();
+        let mut guests: Vec<_> = boots.into_iter().map(|boot| (boot, self.guest_in_boot(node, boot))).collect();
         guests.dedup_by_key(|(_, guest)| *guest);
         guests
     }
@@ -128,18 +139,17 @@ impl Scenario {
         if guests.len() < 2 {
             return Builds::default();
         }
+
         // The name of its file is enough for a module, unless another module has the same.
-        let file = |name: &str| {
-            let last = name.trim_end_matches(['/', '\\']).rsplit(['/', '\\']).next().unwrap_or(name);
-            if last.is_empty() || last == "." { name.to_owned() } else { last.to_owned() }
-        };
-        let word = |name: Option<&str>| match name {
+        let is_ambiguous =
+            |name: &str| guests.iter().flatten().filter(|other| file_name(other) == file_name(name)).count() > 1;
+        let label = |name: Option<&str>| match name {
             None => BUILT_IN.into(),
-            Some(name) if guests.iter().flatten().filter(|other| file(other) == file(name)).count() > 1 => name.into(),
-            Some(name) => file(name),
+            Some(name) if is_ambiguous(name) => name.into(),
+            Some(name) => file_name(name).to_owned(),
         };
-        let words = |node| self.guests_of(node).into_iter().map(|(boot, name)| (boot, word(name))).collect();
-        Builds::new((1..=self.nodes).map(words).collect())
+        let labels_by_boot = |node| self.guests_of(node).into_iter().map(|(boot, name)| (boot, label(name))).collect();
+        Builds::new((1..=self.nodes).map(labels_by_boot).collect())
     }
 }
 
@@ -194,7 +204,7 @@ mod tests {
         let mut scenario = read("guest = \"vote_forgotten\"\n[[version]]\nnodes = [\"S2\"]\nguest = \"./old.wasm\"");
         scenario.locate_modules(Path::new("./tests/"));
         assert_eq!(scenario.guests(), [Some("vote_forgotten"), Some("tests/old.wasm")]);
-        assert_eq!(named(Path::new("./node")), "./node");
+        assert_eq!(name_of_path(Path::new("./node")), "./node");
         assert!(is_module("OLD.WASM") && is_module(r"..\node") && !is_module("vote_forgotten"));
     }
 

@@ -1,6 +1,6 @@
-//! The settings of the built-in node: which of them are times, sizes, numbers and switches.
+//! Checks the settings of raftbox's built-in Raft node, and knows which of them are times, sizes, numbers and switches.
 //!
-//! A guest gets its settings as lines of text, in which a time is a number of microseconds. So the number 50 in a file
+//! A node gets its settings as lines of text, in which a time is a number of microseconds. So the number 50 in a file
 //! would silently mean 50 microseconds. The built-in node cannot notice that, and a user's own node can have a setting
 //! of the same name, in any unit. So the command checks what people write for the built-in node, and passes on the
 //! rest. Run files and links keep the numbers that they have.
@@ -11,68 +11,75 @@
 use super::mistake::nearest;
 use super::{Scenario, Setting};
 use crate::mistake::{Checked, wrong_key};
+use raftbox_event::NodeId;
 use raftbox_event::units::{Size, Span};
 
 /// The kind of a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum SettingKind {
     Time,
     Size,
     Number,
     Switch,
 }
 
-/// The settings of the built-in node. The node itself refuses unknown ones, so a setting that is missing here still works.
-const SETTINGS: &[(&str, Kind)] = &[
+/// The settings of the built-in node. The node itself refuses unknown ones, so a setting that is missing here still
+/// works.
+const SETTINGS: &[(&str, SettingKind)] = &[
     // The interval of the leader's heartbeats. Default: `"50ms"`.
-    ("heartbeat", Kind::Time),
-    // The shortest election timeout. It should exceed `heartbeat`, and the time that the largest command takes to arrive. Default: `"150ms"`.
-    ("election_min", Kind::Time),
-    // The upper limit of the random election timeouts. If it equals `election_min`, they are not random. Default: `"300ms"`.
-    ("election_max", Kind::Time),
+    ("heartbeat", SettingKind::Time),
+    // The shortest election timeout. It should exceed `heartbeat`, and the time that the largest command takes to
+    // arrive. Default: `"150ms"`.
+    ("election_min", SettingKind::Time),
+    // The upper limit of the random election timeouts. If it equals `election_min`, they are not random.
+    // Default: `"300ms"`.
+    ("election_max", SettingKind::Time),
     // A node asks whether it could win before it raises its term (thesis, 9.6). Default: `true`.
-    ("pre_vote", Kind::Switch),
+    ("pre_vote", SettingKind::Switch),
     // A new leader appends an empty entry (paper, 8). Default: `true`.
-    ("no_op", Kind::Switch),
+    ("no_op", SettingKind::Switch),
     // A leader steps down if it has not heard from a quorum for `election_min` (thesis, 6.2). Default: `true`.
-    ("check_quorum", Kind::Switch),
+    ("check_quorum", SettingKind::Switch),
     // A node ignores vote requests while it hears from a leader (thesis, 4.2.3). Default: `true`.
-    ("sticky_leader", Kind::Switch),
+    ("sticky_leader", SettingKind::Switch),
     // A leader steps down if its disk has not answered for this time. 0: never. Default: `"2s"`.
-    ("disk_stall", Kind::Time),
-    // A leader answers lease reads at once while no other node can be elected (thesis, 6.4.1). It needs `sticky_leader`. Default: `false`.
-    ("lease", Kind::Switch),
+    ("disk_stall", SettingKind::Time),
+    // A leader answers lease reads at once while no other node can be elected (thesis, 6.4.1). It needs
+    // `sticky_leader`. Default: `false`.
+    ("lease", SettingKind::Switch),
     // The clock drift that a lease allows for, in parts per million. Nodes cannot check it. Default: `10000`.
-    ("lease_drift", Kind::Number),
+    ("lease_drift", SettingKind::Number),
     // The most unanswered appends with entries to one follower. Default: `16`.
-    ("inflight_max", Kind::Number),
+    ("inflight_max", SettingKind::Number),
     // The most entries in one append. Default: `64`.
-    ("batch_entries", Kind::Number),
-    // The most bytes of entries or of a snapshot in one message, up to 1/16 of `arena` and 1 MiB. A larger entry is sent alone. Default:
-    // `"64KiB"`.
-    ("batch_bytes", Kind::Size),
-    // A leader refuses commands while its log is larger. An entry counts as its bytes plus 64. Default: 1/4 of `arena`, the maximum.
-    ("log_bytes", Kind::Size),
+    ("batch_entries", SettingKind::Number),
+    // The most bytes of entries or of a snapshot in one message, up to 1/16 of `arena` and 1 MiB. A larger entry is
+    // sent alone. Default: `"64KiB"`.
+    ("batch_bytes", SettingKind::Size),
+    // A leader refuses commands while its log is larger. An entry counts as its bytes plus 64. Default: 1/4 of `arena`,
+    // the maximum.
+    ("log_bytes", SettingKind::Size),
     // A leader refuses commands while its uncommitted entries are larger. Default: 1/2 of `log_bytes`.
-    ("uncommitted_bytes", Kind::Size),
-    // A node takes a snapshot after it has applied entries of this size, up to 1/2 of `log_bytes`. 0: on request. Default: 1/4 of
-    // `log_bytes`.
-    ("snapshot_bytes", Kind::Size),
-    // The most entries that stay behind a snapshot, for slow followers. They fill at most 1/2 of `snapshot_bytes`. Default: `256`.
-    ("snapshot_keep", Kind::Number),
+    ("uncommitted_bytes", SettingKind::Size),
+    // A node takes a snapshot after it has applied entries of this size, up to 1/2 of `log_bytes`. 0: on request.
+    // Default: 1/4 of `log_bytes`.
+    ("snapshot_bytes", SettingKind::Size),
+    // The most entries that stay behind a snapshot, for slow followers. They fill at most 1/2 of `snapshot_bytes`.
+    // Default: `256`.
+    ("snapshot_keep", SettingKind::Number),
     // The most open client sessions. A new one replaces the least recently used. Default: `1024`.
-    ("sessions_max", Kind::Number),
+    ("sessions_max", SettingKind::Number),
     // A session expires if it is unused for this time, by the times in the log. 0: never. Default: `"1h"`.
-    ("session_expiry", Kind::Time),
+    ("session_expiry", SettingKind::Time),
 ];
 
 /// The least number of microseconds that a time without a unit can mean.
 const BARE_TIME_MIN: u64 = 1_000;
 
-/// The times of a node that sets none.
-const HEARTBEAT: u64 = 50_000;
-const ELECTION_MIN: u64 = 150_000;
-const ELECTION_MAX: u64 = 300_000;
+// The defaults of the built-in node, in microseconds.
+const DEFAULT_HEARTBEAT: u64 = 50_000;
+const DEFAULT_ELECTION_MIN: u64 = 150_000;
+const DEFAULT_ELECTION_MAX: u64 = 300_000;
 
 /// The settings of the built-in node that decide when it starts an election.
 #[doc(hidden)]
@@ -94,14 +101,14 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     SETTINGS.iter().map(|(name, _)| *name)
 }
 
-fn kind(key: &str) -> Option<Kind> {
+fn kind_of(key: &str) -> Option<SettingKind> {
     SETTINGS.iter().find(|(known, _)| *known == key).map(|(_, kind)| *kind)
 }
 
 /// Returns the time of a setting that has no unit, if it can be written with one.
 fn time_without_unit(key: &str, setting: &Setting) -> Option<Span> {
-    match (kind(key), setting) {
-        (Some(Kind::Time), Setting::Number(micros)) if (1..=Span::MAX.0).contains(micros) => Some(Span(*micros)),
+    match (kind_of(key), setting) {
+        (Some(SettingKind::Time), Setting::Number(micros)) if (1..=Span::MAX.0).contains(micros) => Some(Span(*micros)),
         _ => None,
     }
 }
@@ -112,28 +119,29 @@ fn time_without_unit(key: &str, setting: &Setting) -> Option<Span> {
 /// If the value has no unit or the wrong one, or if the name is misspelt.
 #[doc(hidden)]
 pub fn check(key: &str, setting: &Setting) -> Result<(), String> {
-    let Some(kind) = kind(key) else {
+    let Some(kind) = kind_of(key) else {
         return match nearest(key, SETTINGS.iter().map(|(known, _)| *known)) {
             Some(near) => Err(format!("there is no setting {key:?}; did you mean {near}?")),
             None => Ok(()),
         };
     };
-    let quantity = |text: &str| match kind {
-        Kind::Time => text.parse::<Span>().map(drop),
-        Kind::Size => text.parse::<Size>().map(drop),
-        Kind::Number => Err(format!("is {text:?}; expected a whole number without a unit")),
-        Kind::Switch => Err(format!("is {text:?}; expected true or false")),
+
+    let check_text = |text: &str| match kind {
+        SettingKind::Time => text.parse::<Span>().map(drop),
+        SettingKind::Size => text.parse::<Size>().map(drop),
+        SettingKind::Number => Err(format!("is {text:?}; expected a whole number without a unit")),
+        SettingKind::Switch => Err(format!("is {text:?}; expected true or false")),
     };
-    let wrong = match (kind, setting) {
-        (Kind::Time, Setting::Number(number)) if (1..BARE_TIME_MIN).contains(number) => {
+    let checked = match (kind, setting) {
+        (SettingKind::Time, Setting::Number(number)) if (1..BARE_TIME_MIN).contains(number) => {
             Err(format!("is {number} without a unit; write \"{number}ms\", or \"{number}us\" for microseconds"))
         }
-        (Kind::Switch, Setting::Number(number)) => Err(format!("is {number}; expected true or false")),
-        (_, Setting::Number(_)) | (Kind::Switch, Setting::Switch(_)) => Ok(()),
-        (_, Setting::Switch(switch)) => quantity(&switch.to_string()),
-        (_, Setting::Text(text)) => quantity(text),
+        (SettingKind::Switch, Setting::Number(number)) => Err(format!("is {number}; expected true or false")),
+        (_, Setting::Number(_)) | (SettingKind::Switch, Setting::Switch(_)) => Ok(()),
+        (_, Setting::Switch(switch)) => check_text(&switch.to_string()),
+        (_, Setting::Text(text)) => check_text(text),
     };
-    wrong.map_err(|wrong| format!("{key} {wrong}"))
+    checked.map_err(|what| format!("{key} {what}"))
 }
 
 impl Scenario {
@@ -148,16 +156,7 @@ impl Scenario {
     /// The first setting whose value has no unit or the wrong one, or whose name is misspelt; or values of clients that
     /// no node would ever accept.
     pub fn check_node_settings(&self) -> Checked {
-        let (value, most) = (self.clients.value, Size(self.arena.0 / COMMANDS_IN_ARENA));
-        let is_written = self.clients.mix[3] > 0 || self.clients.mix[5] > 0;
-        if value.0 + COMMAND_HEAD_BYTES > most.0 && is_written {
-            let enough = Size(((value.0 + COMMAND_HEAD_BYTES) * COMMANDS_IN_ARENA).next_multiple_of(1 << 20));
-            let what = format!(
-                "value is {value}, and nodes refuse each command above 1/{COMMANDS_IN_ARENA} of their memory, {most} with its \
-                 key; use a smaller value, or arena = \"{enough}\""
-            );
-            return wrong_key("clients.value", what);
-        }
+        self.check_value_size()?;
         for (key, setting) in &self.node {
             check(key, setting).or_else(|what| wrong_key(format!("node.{key}"), what))?;
         }
@@ -172,6 +171,25 @@ impl Scenario {
         Ok(())
     }
 
+    /// Checks that the built-in node accepts the values that clients write.
+    fn check_value_size(&self) -> Checked {
+        let [_, _, _, put_weight, _, swap_weight] = self.clients.mix;
+        let writes_values = put_weight > 0 || swap_weight > 0;
+        let value = self.clients.value;
+        let command_bytes = value.0 + COMMAND_HEAD_BYTES;
+        let limit = Size(self.arena.0 / COMMANDS_IN_ARENA);
+        if !writes_values || command_bytes <= limit.0 {
+            return Ok(());
+        }
+
+        let enough = Size((command_bytes * COMMANDS_IN_ARENA).next_multiple_of(1 << 20));
+        let what = format!(
+            "value is {value}, and nodes refuse each command above 1/{COMMANDS_IN_ARENA} of their memory, {limit} with \
+             its key; use a smaller value, or arena = \"{enough}\""
+        );
+        wrong_key("clients.value", what)
+    }
+
     /// The settings that seeds can draw, each with every value.
     fn draws(&self) -> impl Iterator<Item = (&String, &Setting)> {
         self.draw.iter().flat_map(|(key, values)| values.iter().map(move |setting| (key, setting)))
@@ -180,11 +198,13 @@ impl Scenario {
     /// The times of the built-in node that are written without a unit, each with the text to replace it.
     pub fn times_without_unit(&self) -> Vec<String> {
         let settings = self.version.iter().flat_map(|version| &version.set).chain(&self.node).chain(self.draws());
-        let told = settings.filter_map(|(key, setting)| {
-            let time = time_without_unit(key, setting)?;
-            Some(format!("{key} = {} has no unit and means microseconds; write \"{time}\"", time.0))
-        });
-        told.collect()
+        let mut remarks = Vec::new();
+        for (key, setting) in settings {
+            if let Some(time) = time_without_unit(key, setting) {
+                remarks.push(format!("{key} = {} has no unit and means microseconds; write \"{time}\"", time.0));
+            }
+        }
+        remarks
     }
 
     /// The same scenario, with a unit for each time of the built-in node. It makes the same run.
@@ -208,13 +228,14 @@ impl Scenario {
             Span(micros.unwrap_or(default))
         };
         Timeouts {
-            heartbeat: time("heartbeat", HEARTBEAT),
-            election_min: time("election_min", ELECTION_MIN),
-            election_max: time("election_max", ELECTION_MAX),
+            heartbeat: time("heartbeat", DEFAULT_HEARTBEAT),
+            election_min: time("election_min", DEFAULT_ELECTION_MIN),
+            election_max: time("election_max", DEFAULT_ELECTION_MAX),
         }
     }
 
-    /// Returns a remark about each value that the built-in node accepts, but that is probably a mistake or an experiment.
+    /// Returns a remark about each value that the built-in node accepts, but that is probably a mistake or an
+    /// experiment.
     #[doc(hidden)]
     #[must_use]
     pub fn remarks_on_settings(&self) -> Vec<String> {
@@ -245,29 +266,34 @@ impl Scenario {
     /// The reason why no built-in node can ever win an election, if there is one: its election timeouts end before an
     /// answer can arrive.
     pub fn no_leader_possible(&self) -> Option<String> {
-        if self.draw.get("election_max").is_some_and(|values| !values.is_empty()) {
+        let is_timeout_drawn = self.draw.get("election_max").is_some_and(|values| !values.is_empty());
+        let has_single_voter = self.voters.unwrap_or(self.nodes) == 1;
+        if is_timeout_drawn || has_single_voter {
             return None;
         }
-        let timeout = |node| {
-            let settings = self.settings(node);
-            let set = settings.iter().map(|(_, settings)| match settings.get("election_max").map(Setting::value) {
-                Some(Ok(micros)) => micros.parse().unwrap_or(ELECTION_MAX),
-                _ => ELECTION_MAX,
-            });
-            set.max().unwrap_or(ELECTION_MAX)
-        };
-        let longest = (1..=self.nodes).map(timeout).max()?;
+
+        let longest_timeout = (1..=self.nodes).map(|node| self.longest_election_timeout(node)).max()?;
         let latencies = self.network.link.iter().map(|link| link.latency).chain([self.network.latency]);
         let round_trip = 2 * latencies.map(|latency| latency.low.0).min()?;
-        let is_alone = self.voters.unwrap_or(self.nodes) == 1;
-        (longest <= round_trip && !is_alone).then(|| {
-            format!(
-                "no node can win an election: the longest election timeout is {}, and a round trip of the network takes \
-                 at least {}; see election_max in [node] and latency in [network]",
-                Span(longest),
-                Span(round_trip)
-            )
-        })
+        if longest_timeout > round_trip {
+            return None;
+        }
+        Some(format!(
+            "no node can win an election: the longest election timeout is {}, and a round trip of the network takes \
+             at least {}; see election_max in [node] and latency in [network]",
+            Span(longest_timeout),
+            Span(round_trip)
+        ))
+    }
+
+    /// Returns the highest `election_max` that a node has in any of its boots, in microseconds.
+    fn longest_election_timeout(&self, node: NodeId) -> u64 {
+        let mut longest = 0;
+        for (_boot, settings) in self.settings(node) {
+            let timeout = settings.get("election_max").and_then(|setting| setting.value().ok()?.parse().ok());
+            longest = longest.max(timeout.unwrap_or(DEFAULT_ELECTION_MAX));
+        }
+        longest
     }
 }
 

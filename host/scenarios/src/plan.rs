@@ -1,7 +1,10 @@
 //! The inputs of a run: a scenario, a seed, and interventions.
 //!
-//! Shrinking, sharing and branching change the [`Plan`] and run it again. The [`Header`] adds the guests and the
-//! version of the ABI between guest and host. A run's digest starts with the [identity](Header::bytes) of its header.
+//! Shrinking, sharing and branching change the [`Plan`] and run it again. The [`Header`] adds the *guests*, which are
+//! the WebAssembly modules of the nodes, and the version of the ABI between guest and host.
+//!
+//! The *digest* of a run is a hash of all its events. It starts with the [identity](Header::bytes) of the header, so
+//! two runs with the same digest had the same inputs.
 
 mod identity;
 
@@ -39,10 +42,11 @@ pub(crate) const RULES: &[u8] = b"{\"rules\":6,";
 /// The SHA-256 of a guest, in hex.
 #[must_use]
 pub fn sha256(guest: &[u8]) -> String {
-    Sha256::digest(guest).iter().fold(String::new(), |mut hex, byte| {
+    let mut hex = String::new();
+    for byte in Sha256::digest(guest) {
         write!(hex, "{byte:02x}").expect("a string takes everything");
-        hex
-    })
+    }
+    hex
 }
 
 impl Header {
@@ -87,7 +91,7 @@ impl Header {
 
     /// Returns a JSON object with the parts of the header that determine the run.
     pub(crate) fn identity_without_rules(&self) -> Vec<u8> {
-        serde_json::to_vec(&identity::of(self).store()).expect("every field has a JSON form")
+        serde_json::to_vec(&identity::without_descriptions(self).store()).expect("every field has a JSON form")
     }
 
     /// The number of clients, including the auditor.

@@ -1,4 +1,4 @@
-//! A setting of a node, as a file has it and as the guest reads it.
+//! A setting of a node, such as `heartbeat = "50ms"`: as a scenario file has it, and as the node reads it (`50000`).
 
 use raftbox_event::units::{Size, Span};
 use serde::de::{self, Visitor};
@@ -19,9 +19,9 @@ pub enum Setting {
 
 impl<'de> Deserialize<'de> for Setting {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Settings;
+        struct SettingVisitor;
 
-        impl Visitor<'_> for Settings {
+        impl Visitor<'_> for SettingVisitor {
             type Value = Setting;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -47,7 +47,7 @@ impl<'de> Deserialize<'de> for Setting {
             }
         }
 
-        deserializer.deserialize_any(Settings)
+        deserializer.deserialize_any(SettingVisitor)
     }
 }
 
@@ -80,9 +80,13 @@ impl Setting {
             // A text of digits alone is no quantity, and keeps its zeros.
             Self::Text(text) if text.bytes().all(|byte| byte.is_ascii_digit()) => Ok(text.clone()),
             Self::Text(text) => {
-                let span = text.parse::<Span>().map(|span| span.0);
-                let quantity = span.or_else(|_| text.parse::<Size>().map(|size| size.0));
-                Ok(quantity.map_or_else(|_| text.clone(), |value| value.to_string()))
+                if let Ok(Span(micros)) = text.parse() {
+                    Ok(micros.to_string())
+                } else if let Ok(Size(bytes)) = text.parse() {
+                    Ok(bytes.to_string())
+                } else {
+                    Ok(text.clone())
+                }
             }
         }
     }

@@ -1,4 +1,16 @@
-//! The input from which the simulator builds its world: the nodes with their guests and boot arguments, and the clients.
+//! Turns the inputs of a run into a [`Setup`], from which the simulator builds its nodes and clients.
+//!
+//! A node runs a WebAssembly module, its *guest*, and gets an encoded [`Boot`] as its argument at each start. Both can
+//! change at a restart. The starts of a node, its *boots*, count from 1.
+//!
+//! In a cluster of *programs*, which are real servers, the clients are nodes too. Their IDs follow the highest possible
+//! one of a server, so an ID is not always the index plus one. With three servers and two clients:
+//!
+//! ```text
+//! name    S1  S2  S3  C1  C2
+//! ID      1   2   3   10  11
+//! index   0   1   2   3   4
+//! ```
 
 use crate::plan::Header;
 use crate::swarm::mix;
@@ -8,7 +20,8 @@ use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, is_client};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-/// The encoded boot arguments of a node, each with the first boot that gets it. They are in order, and begin with boot 1.
+/// The encoded boot arguments of a node, each with the first boot that gets it. They are in order, and begin with boot
+/// 1.
 pub type Boots = Vec<(u32, Vec<u8>)>;
 
 /// The parameters of a world.
@@ -27,15 +40,15 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// The place of a node in `nodes`. It may not exist.
+    /// Returns the index of a node in `nodes`. It can be beyond the end.
     #[inline]
     #[doc(hidden)]
     pub fn node_index(&self, node: NodeId) -> Option<usize> {
-        let place = (node as usize).checked_sub(1)?;
+        let index = (node as usize).checked_sub(1)?;
         match self.servers {
-            Some(servers) if is_client(node) => Some(place - SERVERS_MAX as usize + servers as usize),
+            Some(servers) if is_client(node) => Some(index - SERVERS_MAX as usize + servers as usize),
             Some(servers) if node > servers => None,
-            _ => Some(place),
+            _ => Some(index),
         }
     }
 
@@ -43,9 +56,8 @@ impl Setup {
     #[doc(hidden)]
     pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         let servers = self.servers.unwrap_or(NodeId::MAX);
-        (1..)
-            .take(self.nodes.len())
-            .map(move |place| if place > servers { place - servers + SERVERS_MAX } else { place })
+        let positions = (1..).take(self.nodes.len());
+        positions.map(move |position| if position > servers { position - servers + SERVERS_MAX } else { position })
     }
 
     /// Returns the node that receives the messages to an endpoint. A client has such a node only if it is a program.
@@ -61,10 +73,27 @@ impl Setup {
     /// The engine's guest that a node runs in a boot.
     #[doc(hidden)]
     pub fn guest_in_boot(&self, node: NodeId, boot: u32) -> usize {
-        let change = self.changes.iter().rfind(|(of, from, _)| *of == node && *from <= boot);
-        let first = self.node_index(node).and_then(|place| self.nodes.get(place)).map_or(0, |(guest, _)| *guest);
-        change.map_or(first, |(.., guest)| *guest)
+        let last_change = self.changes.iter().rfind(|(changed, first_boot, _)| *changed == node && *first_boot <= boot);
+        if let Some((_, _, guest)) = last_change {
+            return *guest;
+        }
+        let first = self.node_index(node).and_then(|index| self.nodes.get(index));
+        first.map_or(0, |(guest, _)| *guest)
     }
+}
+
+fn encode_boot(node: NodeId, voters: &[NodeId], settings: &str) -> Vec<u8> {
+    Boot { version: raftbox_abi::VERSION, node, voters: voters.to_vec(), learners: Vec::new(), settings }.encode()
+}
+
+/// Returns settings as a guest reads them: one line such as `heartbeat=50000` for each.
+fn setting_lines(settings: &BTreeMap<String, Setting>) -> String {
+    let mut lines = String::new();
+    for (key, setting) in settings {
+        let value = setting.value().expect("the scenario was checked");
+        writeln!(lines, "{key}={value}").expect("a string takes everything");
+    }
+    lines
 }
 
 impl Header {
@@ -74,59 +103,57 @@ impl Header {
     /// If a setting of the scenario has no value, which its check excludes.
     #[must_use]
     pub fn setup(&self) -> Setup {
-        let scenario = &mix(&self.plan.scenario, self.plan.seed);
-        let lines = |settings: &BTreeMap<String, Setting>| {
-            settings.iter().fold(String::new(), |mut lines, (key, setting)| {
-                let value = setting.value().expect("the scenario was checked");
-                writeln!(lines, "{key}={value}").expect("a string takes everything");
-                lines
-            })
-        };
+        let scenario = mix(&self.plan.scenario, self.plan.seed);
         // A browser runs no programs.
         if scenario.has_programs() && !cfg!(target_family = "wasm") {
-            return self.setup_of_programs(scenario);
+            self.setup_of_programs(&scenario)
+        } else {
+            self.setup_of_guests(&scenario)
         }
-        let voters: Vec<u32> = (1..=scenario.voters.unwrap_or(scenario.nodes)).collect();
-        let boot = |node, settings: &str| {
-            let (version, voters, learners) = (raftbox_abi::VERSION, voters.clone(), Vec::new());
-            Boot { version, node, voters, learners, settings }.encode()
+    }
+
+    /// The world of Raft nodes that are written for raftbox. Each boots with the first voters, and its settings.
+    fn setup_of_guests(&self, scenario: &Scenario) -> Setup {
+        let voters: Vec<NodeId> = (1..=scenario.voters.unwrap_or(scenario.nodes)).collect();
+        let guest_names = scenario.guests();
+        let guest_index = |name| {
+            // A header with a single guest runs it on all nodes.
+            if self.guests.len() == 1 { 0 } else { guest_names.iter().position(|known| *known == name).unwrap_or(0) }
         };
-        let guests = scenario.guests();
-        let place = |name| {
-            let own = guests.iter().position(|guest| *guest == name).unwrap_or(0);
-            if self.guests.len() == 1 { 0 } else { own }
-        };
-        let boots = |node| {
-            let settings = scenario.settings(node);
-            let boots = settings.iter().map(|(from, settings)| (*from, boot(node, &lines(settings)))).collect();
-            (place(scenario.guest_of(node)), boots)
-        };
-        let changes = |node| {
-            let later = scenario.guests_of(node).into_iter().skip(1);
-            later.map(move |(boot, guest)| (node, boot, place(guest)))
-        };
-        Setup {
-            seed: self.plan.seed,
-            nodes: (1..=scenario.nodes).map(boots).collect(),
-            changes: (1..=scenario.nodes).flat_map(changes).collect(),
-            clients: self.clients(),
-            servers: None,
+
+        let mut nodes = Vec::new();
+        let mut changes = Vec::new();
+        for node in 1..=scenario.nodes {
+            let mut boots = Vec::new();
+            for (first_boot, settings) in scenario.settings(node) {
+                boots.push((first_boot, encode_boot(node, &voters, &setting_lines(&settings))));
+            }
+            nodes.push((guest_index(scenario.guest_of(node)), boots));
+
+            for (first_boot, guest) in scenario.guests_of(node).into_iter().skip(1) {
+                changes.push((node, first_boot, guest_index(guest)));
+            }
         }
+        Setup { seed: self.plan.seed, nodes, changes, clients: self.clients(), servers: None }
     }
 
     /// The world of programs. Each boots with the numbers of all machines, and a [`ProgramBoot`].
     fn setup_of_programs(&self, scenario: &Scenario) -> Setup {
-        let (clients, seed) = (scenario.client_machines(), self.plan.seed);
-        let all = |node| scenario.programs_of(node).into_iter().map(move |(boot, program)| (node, boot, program));
-        let (first, changes): (Vec<_>, Vec<_>) = scenario.machines().flat_map(all).partition(|(_, boot, _)| *boot == 1);
-        let machines: Vec<(u32, usize)> = first.into_iter().map(|(node, _, program)| (node, program)).collect();
-        let ids: Vec<u32> = machines.iter().map(|(node, _)| *node).collect();
+        let seed = self.plan.seed;
+        let machines: Vec<NodeId> = scenario.machines().collect();
         let settings = ProgramBoot::of(scenario, seed).encode();
-        let boots = |(node, program): &(u32, usize)| {
-            let (version, voters, learners) = (raftbox_abi::VERSION, ids.clone(), Vec::new());
-            let boot = Boot { version, node: *node, voters, learners, settings: &settings };
-            (*program, vec![(1, boot.encode())])
-        };
-        Setup { seed, nodes: machines.iter().map(boots).collect(), changes, clients, servers: Some(scenario.nodes) }
+
+        let mut nodes = Vec::new();
+        let mut changes = Vec::new();
+        for &node in &machines {
+            for (first_boot, program) in scenario.programs_of(node) {
+                if first_boot == 1 {
+                    nodes.push((program, vec![(1, encode_boot(node, &machines, &settings))]));
+                } else {
+                    changes.push((node, first_boot, program));
+                }
+            }
+        }
+        Setup { seed, nodes, changes, clients: scenario.client_machines(), servers: Some(scenario.nodes) }
     }
 }

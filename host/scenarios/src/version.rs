@@ -1,4 +1,13 @@
-//! Versions: nodes with different settings or another guest from some boot on, for example during a rolling upgrade.
+//! The tables `[[version]]`: some nodes get other settings or another build from some boot on, as in a rolling upgrade.
+//!
+//! A *boot* is a start of a node, counted from 1. Here S1 changes its heartbeat at its first restart:
+//!
+//! ```toml
+//! [[version]]
+//! nodes = ["S1"]
+//! boot = 2
+//! set.heartbeat = "40ms"
+//! ```
 
 use super::mistake::{Checked, wrong_key};
 use super::step::Name;
@@ -17,7 +26,7 @@ pub struct Version {
     /// The nodes, such as `["S1", "S2"]`.
     pub nodes: Vec<Name>,
     /// The first boot that has this version. Default: `1`.
-    #[serde(default = "first")]
+    #[serde(default = "first_boot")]
     pub boot: u32,
     /// Their settings, such as `set.heartbeat = "40ms"`.
     #[serde(default)]
@@ -29,16 +38,16 @@ pub struct Version {
 
 impl Version {
     /// Whether a node has it.
-    pub(super) fn is_of(&self, node: NodeId) -> bool {
+    pub(super) fn applies_to(&self, node: NodeId) -> bool {
         self.nodes.contains(&Name(Endpoint::Node(node)))
     }
 }
 
-fn first() -> u32 {
+fn first_boot() -> u32 {
     1
 }
 
-/// Checks a setting of a node.
+/// Checks the name and the value of a setting. `table` is where the file has it, such as `node`.
 pub(super) fn check_setting(table: &str, key: &str, setting: &Setting) -> Checked {
     if key.is_empty() || !key.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_') {
         let what = format!("{key:?} is not a setting name: use only lowercase letters, digits and _");
@@ -56,8 +65,12 @@ pub(super) fn check_setting(table: &str, key: &str, setting: &Setting) -> Checke
 
 /// Checks the settings that seeds draw.
 pub(super) fn check_draws(draw: &BTreeMap<String, Vec<Setting>>) -> Checked {
-    let mut settings = draw.iter().flat_map(|(key, values)| values.iter().map(move |setting| (key, setting)));
-    settings.try_for_each(|(key, setting)| check_setting("draw", key, setting))
+    for (key, values) in draw {
+        for setting in values {
+            check_setting("draw", key, setting)?;
+        }
+    }
+    Ok(())
 }
 
 impl Scenario {
@@ -82,19 +95,21 @@ impl Scenario {
     /// The settings of a node, each set with its first boot, in order.
     #[must_use]
     pub fn settings(&self, node: NodeId) -> Vec<(u32, BTreeMap<String, Setting>)> {
-        let own = |version: &&Version| version.is_of(node);
-        let mut boots: Vec<u32> = self.version.iter().filter(own).map(|version| version.boot).chain([1]).collect();
+        let versions = || self.version.iter().filter(|version| version.applies_to(node));
+        let mut boots: Vec<u32> = versions().map(|version| version.boot).chain([1]).collect();
         boots.shared_sort();
         boots.dedup();
-        let at = |boot: u32| {
-            let mut settings = self.node.clone();
+
+        let mut by_boot = Vec::new();
+        for boot in boots {
             // If several versions apply, the last one in the file wins.
-            for version in self.version.iter().filter(own).filter(|version| version.boot <= boot) {
+            let mut settings = self.node.clone();
+            for version in versions().filter(|version| version.boot <= boot) {
                 settings.extend(version.set.clone());
             }
             settings.insert("arena".into(), Setting::Number(self.arena.0));
-            (boot, settings)
-        };
-        boots.into_iter().map(at).collect()
+            by_boot.push((boot, settings));
+        }
+        by_boot
     }
 }

@@ -1,37 +1,49 @@
-//! The part of a header that determines its run.
+//! Reduces the inputs of a run, its [`Header`], to their *identity*: the part that determines the events.
 //!
-//! Two headers with the same identity make the same run, event for event. People may rename a scenario, rewrite its
-//! description or change what they expect of it: its digest stays.
+//! The run's *digest*, a hash of all events, starts with the identity. So people may rename a scenario, rewrite its
+//! description or change what they expect of it, and its digest stays.
 
 use super::{Header, Plan};
 use crate::fact::Fact;
 use crate::step::{Act, Step};
-use crate::{Program, Scenario, Setting};
+use crate::{Scenario, Setting};
 
 /// The header without everything that only describes its run.
-pub(super) fn of(header: &Header) -> Header {
+pub(super) fn without_descriptions(header: &Header) -> Header {
     let mut header = header.clone();
     let Plan { scenario, interventions, .. } = &mut header.plan;
+
+    // Remove the names and the paths.
     number_guests(scenario);
     for text in [&mut scenario.name, &mut scenario.about, &mut scenario.profile] {
         text.clear();
     }
+    for program in scenario.top_level_programs_mut() {
+        program.remove_sources();
+    }
+
+    // Give each setting one spelling.
+    let version_settings = scenario.version.iter_mut().flat_map(|version| version.set.values_mut());
+    let drawn_settings = scenario.draw.values_mut().flatten();
+    for setting in scenario.node.values_mut().chain(version_settings).chain(drawn_settings) {
+        normalize(setting);
+    }
+
+    // Remove the expectations.
     scenario.expect = None;
-    scenario.top_level_programs_mut().for_each(Program::remove_sources);
-    let versions = scenario.version.iter_mut().map(|version| &mut version.set);
-    versions.chain([&mut scenario.node]).flat_map(|settings| settings.values_mut()).for_each(normalize);
-    scenario.draw.values_mut().flatten().for_each(normalize);
-    scenario.step.iter_mut().chain(interventions).for_each(expect_nothing);
+    for step in scenario.step.iter_mut().chain(interventions) {
+        expect_nothing(step);
+    }
     header
 }
 
-/// Replaces the names of guests by their places in the header's list of hashes.
+/// Replaces the names of guests by their indexes in the header's list of hashes.
 fn number_guests(scenario: &mut Scenario) {
     let names: Vec<Option<String>> = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
     let versions = scenario.version.iter_mut().map(|version| &mut version.guest);
     for guest in versions.chain([&mut scenario.guest]).filter(|guest| guest.is_some()) {
-        if let Some(place) = names.iter().position(|name| name == guest) {
-            *guest = Some(place.to_string());
+        if let Some(index) = names.iter().position(|name| name == guest) {
+            *guest = Some(index.to_string());
         }
     }
 }
