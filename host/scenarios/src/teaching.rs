@@ -1,9 +1,21 @@
-//! Lessons with beats. A beat is one sentence about one moment of a run, with facts that must be true in that moment.
+//! Lessons: each explains the run of a scenario to a student, as a list of beats.
+//!
+//! A *beat* is one sentence about one moment of the run, with a figure of the cluster. It finds its moment by *facts*,
+//! such as `commit of S1 >= 3`. So a lesson whose run has changed fails a check, instead of telling a wrong story.
+//!
+//! ```toml
+//! [[beat]]
+//! say = "S1 wins the election."
+//! until = "role of S1 = leader"
+//! shows = "votes"
+//! ```
+//!
+//! Release 0.1.3 had *steps* in place of beats. `compat::lesson` converts those.
 //!
 //! | file | concept |
 //! |---|---|
 //! | `file` | reads the beats of a file |
-//! | `challenge` | tasks with a broken node and few moves |
+//! | `challenge` | tasks with a broken node and few actions |
 //! | `subject` | the parts of the figure that a beat shows |
 //! | `library` | the built-in lessons |
 
@@ -18,7 +30,7 @@ pub use subject::{Decision, Detail, FigureParts};
 use crate::expectation::Expect;
 use crate::fact::Fact;
 use crate::keyword::keywords;
-use crate::mistake::find;
+use crate::mistake::{Checked, WrongKey, find, wrong_key};
 use crate::step::Step;
 use crate::{Mistake, Scenario};
 use raftbox_event::Micros;
@@ -104,14 +116,15 @@ pub struct Rule {
     pub variant: String,
 }
 
-/// A sentence about a moment. From the previous beat, the run goes on to `at`, then until `until` is true, and then for `then`.
+/// A sentence about a moment. From the previous beat, the run goes on to `at`, then until `until` is true, and then for
+/// `then`.
 #[derive(Clone, Debug, Default)]
 pub struct Beat {
     /// Its table in the file, such as `beat.2`.
     pub key: String,
     /// The sentence.
     pub say: String,
-    /// The further text of a released step.
+    /// The further text of a step of release 0.1.3.
     pub more: String,
     /// A word before the sentence, such as "Rewind".
     pub tag: Option<String>,
@@ -140,7 +153,7 @@ pub struct Question {
     pub key: String,
     /// Each option, with the fact that makes it correct.
     pub options: Vec<(String, Fact)>,
-    /// The place of the beat that shows the answer.
+    /// The index of the beat that shows the answer.
     pub answered_by: usize,
     /// Whether the end of the run decides, and not the moment of that beat.
     pub is_about_end: bool,
@@ -186,9 +199,53 @@ impl Source {
 impl Beat {
     /// Returns its facts, each with its key in the file.
     pub fn facts(&self) -> impl Iterator<Item = (String, &Fact)> {
-        let holds = if self.key.starts_with("step") { "says" } else { "holds" };
-        let all = self.until.iter().map(|fact| ("until", fact)).chain(self.holds.iter().map(move |fact| (holds, fact)));
-        all.map(|(name, fact)| (format!("{}.{name}", self.key), fact))
+        let holds_key = if self.is_from_step() { "says" } else { "holds" };
+        let awaited = self.until.iter().map(|fact| ("until", fact));
+        let checked = self.holds.iter().map(move |fact| (holds_key, fact));
+        awaited.chain(checked).map(|(name, fact)| (format!("{}.{name}", self.key), fact))
+    }
+
+    /// Checks that its time, its servers and its clients exist in the scenario.
+    fn check(&self, scenario: &Scenario) -> Checked {
+        if let Some(at) = self.at.filter(|at| *at > scenario.duration.0) {
+            let name = if self.is_from_step() { "until" } else { "at" };
+            let what = format!("{name} is {}, but the scenario lasts for {}", Span(at), scenario.duration);
+            return wrong_key(format!("{}.{name}", self.key), what);
+        }
+        if let Err(what) = self.shows.check(scenario.nodes, scenario.clients.count) {
+            return wrong_key(format!("{}.shows", self.key), what);
+        }
+
+        for (key, fact) in self.facts() {
+            check_fact(&key, fact, scenario)?;
+        }
+        if let Some(Question { key, options, .. }) = &self.question {
+            for (_, fact) in options {
+                check_fact(key, fact, scenario)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether it comes from a step of release 0.1.3, whose keys have other names.
+    fn is_from_step(&self) -> bool {
+        self.key.starts_with("step")
+    }
+}
+
+/// Checks that the fact at a key names only nodes and clients of the scenario.
+fn check_fact(key: &str, fact: &Fact, scenario: &Scenario) -> Checked {
+    fact.check(scenario.nodes, scenario.clients.count).or_else(|what| wrong_key(key, what))
+}
+
+impl Task {
+    fn check(&self, scenario: &Scenario) -> Checked {
+        if let Some(fact) = &self.fact {
+            check_fact("goal.fact", fact, scenario)?;
+        }
+        let expect = Expect { violates: self.violates.iter().cloned().collect(), ..Expect::default() };
+        expect.check(scenario.nodes, scenario.clients.count).or_else(|what| wrong_key("goal.violates", what))?;
+        scenario.check_steps("goal.by", &self.by)
     }
 }
 
@@ -201,9 +258,11 @@ impl Lesson {
     /// Returns the scenarios that it needs, each with the first key that names it.
     #[must_use]
     pub fn runs(&self) -> Vec<(&str, String)> {
+        let beat_runs = self.beats().map(|beat| (beat.run.as_str(), format!("{}.variant", beat.key)));
+        let task_run = self.task.iter().map(|task| (task.run.as_str(), "goal.variant".into()));
+
         let mut all = vec![(self.scenario.as_str(), "scenario".to_owned())];
-        let beats = self.beats().map(|beat| (beat.run.as_str(), format!("{}.variant", beat.key)));
-        for (run, key) in beats.chain(self.task.iter().map(|task| (task.run.as_str(), "goal.variant".into()))) {
+        for (run, key) in beat_runs.chain(task_run) {
             if all.iter().all(|(known, _)| *known != run) {
                 all.push((run, key));
             }
@@ -216,28 +275,19 @@ impl Lesson {
     /// # Errors
     /// The first mistake, with its place.
     pub fn check_against(&self, run: &str, scenario: &Scenario) -> Result<(), Mistake> {
-        let (nodes, clients, source) = (scenario.nodes, scenario.clients.count, &self.source);
-        let check = |key: &str, fact: &Fact| fact.check(nodes, clients).map_err(|what| source.mistake(key, what));
+        self.check_run(run, scenario).map_err(|WrongKey { key, what }| self.source.mistake(&key, what))
+    }
+
+    fn check_run(&self, run: &str, scenario: &Scenario) -> Checked {
         if scenario.has_programs() {
-            let what = "a lesson needs a scenario of Raft nodes, and this is a cluster of programs";
-            return Err(source.mistake("scenario", what.into()));
+            return wrong_key("scenario", "a lesson needs a scenario of Raft nodes, and this is a cluster of programs");
         }
         for beat in self.beats().filter(|beat| beat.run == run) {
-            if let Some(at) = beat.at.filter(|at| *at > scenario.duration.0) {
-                let name = if beat.key.starts_with("step") { "until" } else { "at" };
-                let what = format!("{name} is {}, but the scenario lasts for {}", Span(at), scenario.duration);
-                return Err(source.mistake(&format!("{}.{name}", beat.key), what));
-            }
-            beat.shows.check(nodes, clients).map_err(|what| source.mistake(&format!("{}.shows", beat.key), what))?;
-            beat.facts().try_for_each(|(key, fact)| check(&key, fact))?;
-            if let Some(Question { key, options, .. }) = &beat.question {
-                options.iter().try_for_each(|(_, fact)| check(key, fact))?;
-            }
+            beat.check(scenario)?;
         }
-        let Some(task) = self.task.as_ref().filter(|task| task.run == run) else { return Ok(()) };
-        task.fact.iter().try_for_each(|fact| check("goal.fact", fact))?;
-        let violates = Expect { violates: task.violates.iter().cloned().collect(), ..Expect::default() };
-        violates.check(nodes, clients).map_err(|what| source.mistake("goal.violates", what))?;
-        scenario.check_steps("goal.by", &task.by).map_err(|wrong| source.mistake(&wrong.key, wrong.what))
+        match &self.task {
+            Some(task) if task.run == run => task.check(scenario),
+            _ => Ok(()),
+        }
     }
 }

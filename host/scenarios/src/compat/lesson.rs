@@ -2,8 +2,8 @@
 //!
 //! Each step covers a part of the run of a scenario. Some steps first ask a question, which the
 //! run answers: each option is a [fact](crate::fact) about the run of the scenario or a variant, and exactly
-//! one of them is true. A goal is a task for the student; facts and checkers notice when it is reached. A challenge is a goal with a
-//! broken node and a limited number of moves.
+//! one of them is true. A goal is a task for the student; facts and checkers notice when it is reached. A challenge is
+//! a goal with a broken node and a limited number of moves.
 //!
 //! ```
 //! # mod raftbox { pub use raftbox_scenario::compat as scenario; }
@@ -120,7 +120,8 @@ pub struct Shown {
     pub until: Span,
     /// The number of the question of this step, from 1. The run continues after an answer.
     pub asks: Option<usize>,
-    /// The time at which it is asked: what the text says has been shown then, and the answer has not. By default, the start.
+    /// The time at which it is asked: what the text says has been shown then, and the answer has not. By default, the
+    /// start.
     pub asked: Option<Span>,
 }
 
@@ -179,7 +180,7 @@ impl Lesson {
 }
 
 /// The name of a scenario, or of its variant.
-fn of(lesson: &str, variant: Option<&String>) -> String {
+fn run_name(lesson: &str, variant: Option<&String>) -> String {
     variant.map_or_else(|| lesson.to_owned(), |variant| full_name(lesson, variant))
 }
 
@@ -194,7 +195,7 @@ impl Goal {
     /// The name of the scenario or variant of the task, for the lesson with this name.
     #[must_use]
     pub fn scenario(&self, lesson: &str) -> String {
-        of(lesson, self.variant.as_ref())
+        run_name(lesson, self.variant.as_ref())
     }
 
     /// Whether a completed run reaches the goal; see [`is_reached`].
@@ -221,7 +222,7 @@ impl Question {
     /// The name of the scenario or variant whose run answers the question, for the lesson with this name.
     #[must_use]
     pub fn scenario(&self, lesson: &str) -> String {
-        of(lesson, self.variant.as_ref())
+        run_name(lesson, self.variant.as_ref())
     }
 
     /// The number of the correct option, from 0, for a run with these facts; `None` if there is not exactly one.
@@ -229,7 +230,7 @@ impl Question {
     pub fn answer(&self, facts: &Facts) -> Option<usize> {
         let mut right = self.options.iter().enumerate().filter(|(_, (_, fact))| fact.ask(facts).1);
         match (right.next(), right.next()) {
-            (Some((place, _)), None) => Some(place),
+            (Some((index, _)), None) => Some(index),
             _ => None,
         }
     }

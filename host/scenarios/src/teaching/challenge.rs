@@ -1,5 +1,6 @@
-//! Challenges: use a broken node to violate a property in few moves. The checkers judge, and the link to the run proves
-//! it.
+//! Challenges: puzzles in which a student makes a buggy Raft violate a property, with few manual actions (*moves*).
+//!
+//! raftbox's checkers decide whether the student has succeeded, and a link to the run proves it.
 
 use crate::Mistake;
 use crate::compat::lesson::Goal;

@@ -1,4 +1,10 @@
-//! The file of a lesson with beats.
+//! Reads the TOML file of a lesson, and resolves it into a [`Lesson`].
+//!
+//! A lesson is a list of *beats*. Each is one sentence about one moment of a scenario's run. The file says only what
+//! changes from beat to beat. Resolving gives each beat its run, its figure and the beat that answers its question.
+//!
+//! A lesson with a `[rule]` is resolved twice: for a run whose servers lack that rule of Raft, and for one with it.
+//! The manual is generated from the comments of the fields.
 
 use super::{About, Beat, FigureParts, Lesson, Level, OPTIONS_MAX, Question, Rule, Source, Switch, Task};
 use crate::compat::lesson::LessonFile;
@@ -11,13 +17,16 @@ use serde::Deserialize;
 use serde::de::{self, Deserializer, SeqAccess, Visitor};
 use std::fmt;
 
-/// The most words of a beat's sentence, and of one in an exercise.
-const WORDS_MAX: (usize, usize) = (25, 70);
+/// The most words of a beat's sentence.
+const BEAT_WORDS_MAX: usize = 25;
+/// The same in a printable exercise.
+const EXERCISE_WORDS_MAX: usize = 70;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
-    /// A built-in scenario such as `"figure-8"`, or a file beside the lesson. It must have Raft nodes, not programs. It runs with seed 1.
+    /// A built-in scenario such as `"figure-8"`, or a file beside the lesson. It must have Raft nodes, not programs. It
+    /// runs with seed 1.
     scenario: Option<String>,
     /// The title.
     title: String,
@@ -69,8 +78,8 @@ struct BeatInFile {
     variant: Option<String>,
     /// A time. The moment includes all events of that time.
     at: Option<Span>,
-    /// A fact or a list of facts. The moment is the first one between two turns at which all are true. Without `at`, one must be false at
-    /// the previous beat.
+    /// A fact or a list of facts. The moment is the first one between two turns at which all are true. Without `at`,
+    /// one must be false at the previous beat.
     #[serde(default)]
     until: Facts,
     /// How long the run continues after `at` and `until`. `"0s"` adds only the remaining events with the same
@@ -82,7 +91,8 @@ struct BeatInFile {
     /// More parts of the figure.
     #[serde(default)]
     shows: String,
-    /// Makes the sentence a question: two to four pairs of a text and a fact. Exactly one fact must be true at the beat that answers.
+    /// Makes the sentence a question: two to four pairs of a text and a fact. Exactly one fact must be true at the beat
+    /// that answers.
     options: Option<Vec<(String, Fact)>>,
     /// Whether this beat answers the last question. If none says so, the next beat answers.
     #[serde(default)]
@@ -135,15 +145,21 @@ impl<'de> Visitor<'de> for Facts {
     }
 }
 
-fn wrong<T>(key: impl Into<String>, what: impl Into<String>) -> Result<T, WrongKey> {
+fn refuse<T>(key: impl Into<String>, what: impl Into<String>) -> Result<T, WrongKey> {
     Err(WrongKey { key: key.into(), what: what.into() })
 }
 
-/// Returns the run that the keys `scenario` and `variant` name, after another run.
-fn run_after(before: &str, scenario: Option<&String>, variant: Option<&String>) -> String {
+/// Returns the full name of the run that the keys `scenario` and `variant` select. Without them, it is the previous
+/// one.
+fn select_run(previous: &str, scenario: Option<&String>, variant: Option<&String>) -> String {
     match (scenario, variant) {
-        (scenario, None) => scenario.map_or(before, String::as_str).to_owned(),
-        (scenario, Some(variant)) => full_name(scenario.map_or_else(|| parted(before).0, String::as_str), variant),
+        (None, None) => previous.to_owned(),
+        (Some(scenario), None) => scenario.clone(),
+        (Some(scenario), Some(variant)) => full_name(scenario, variant),
+        (None, Some(variant)) => {
+            let (previous_scenario, _) = parted(previous);
+            full_name(previous_scenario, variant)
+        }
     }
 }
 
@@ -154,7 +170,9 @@ impl Lesson {
     /// The first mistake that needs no run to be found, with its place.
     pub fn read(path: &str, text: &str, scenario: Option<&str>) -> Result<Self, Mistake> {
         let table = parse(path, text)?;
-        if !table.contains_key("title") || table.contains_key("step") && !table.contains_key("beat") {
+        // The reader of the old format also reports a missing title.
+        let has_old_format = table.contains_key("step") && !table.contains_key("beat");
+        if has_old_format || !table.contains_key("title") {
             return LessonFile::with_scenario(path, text, scenario).map(Self::from);
         }
         let source = Source::new(path, text);
@@ -168,27 +186,31 @@ impl File {
         let Some(scenario) = self.scenario.as_deref().or(scenario).map(str::to_owned) else {
             let what =
                 "the lesson needs `scenario`: a built-in one such as \"figure-8\", or a file such as \"mine.toml\"";
-            return wrong("", what);
+            return refuse("", what);
         };
-        let shows = FigureParts::default().with(&self.shows).or_else(|what| wrong("shows", what))?;
-        let list = |table, beats, run: &str, switch| List { table, shows: &shows, switch }.resolve(beats, run);
+
+        let shows = FigureParts::default().with(&self.shows).or_else(|what| refuse("shows", what))?;
+        let resolve_beats =
+            |table, beats, run: &str, switch| BeatResolver { table, shows: &shows, switch }.resolve(beats, run);
         let sides = match &self.rule {
-            None => vec![list("beat", &self.beat, &scenario, None)?],
+            None => vec![resolve_beats("beat", &self.beat, &scenario, None)?],
             Some(rule) => vec![
-                list("beat", &self.beat, &full_name(&scenario, &rule.variant), Some(Switch::Off))?,
-                list("beat", &self.beat, &scenario, Some(Switch::On))?,
+                resolve_beats("beat", &self.beat, &full_name(&scenario, &rule.variant), Some(Switch::Off))?,
+                resolve_beats("beat", &self.beat, &scenario, Some(Switch::On))?,
             ],
         };
+
         if sides.iter().any(Vec::is_empty) {
-            return wrong("", "the lesson needs at least one [[beat]]");
+            return refuse("", "the lesson needs at least one [[beat]]");
         }
         if ![0, 2].contains(&self.exercise.len()) {
-            return wrong("exercise.0", "expected two tables [[exercise]]: the question and the answer");
+            return refuse("exercise.0", "expected two tables [[exercise]]: the question and the answer");
         }
         if self.word.as_ref().is_some_and(|word| word.is_empty() || !word.chars().all(|c| c.is_ascii_lowercase())) {
-            return wrong("word", "expected one word of the letters a to z, for example \"plum\"");
+            return refuse("word", "expected one word of the letters a to z, for example \"plum\"");
         }
-        let exercise = list("exercise", &self.exercise, &scenario, None)?;
+
+        let exercise = resolve_beats("exercise", &self.exercise, &scenario, None)?;
         let task = self.goal.map(|goal| goal.resolve(&scenario)).transpose()?;
         let Self { title, topic, level, minutes, about: keywords, why, learnt, read, word, rule, .. } = self;
         let level = level.unwrap_or(Level::Beginner);
@@ -200,9 +222,9 @@ impl File {
 impl Goal {
     fn resolve(self, scenario: &str) -> Result<Task, WrongKey> {
         if self.violates.is_some() == self.fact.is_some() {
-            return wrong("goal", "a goal needs either `violates` or `fact`");
+            return refuse("goal", "a goal needs either `violates` or `fact`");
         }
-        let run = run_after(scenario, self.scenario.as_ref(), self.variant.as_ref());
+        let run = select_run(scenario, self.scenario.as_ref(), self.variant.as_ref());
         Ok(Task {
             what: self.what,
             run,
@@ -214,72 +236,89 @@ impl Goal {
     }
 }
 
-/// A list of beats, for one position of the switch.
-struct List<'a> {
+/// Resolves one list of beats.
+struct BeatResolver<'a> {
+    /// The name of its tables: `beat` or `exercise`.
     table: &'a str,
     /// The parts that each figure has.
     shows: &'a FigureParts,
+    /// Whether the servers follow the lesson's rule in this list; `None` without a rule.
     switch: Option<Switch>,
 }
 
-impl List<'_> {
+impl BeatResolver<'_> {
     fn resolve(&self, tables: &[BeatInFile], first_run: &str) -> Result<Vec<Beat>, WrongKey> {
-        let (mut beats, mut asked) = (Vec::<Beat>::new(), None::<usize>);
-        for (place, table) in tables.iter().enumerate() {
-            let key = format!("{}.{place}", self.table);
+        let mut beats: Vec<Beat> = Vec::new();
+        // The index of the last question that no beat with `answers` has followed.
+        let mut open_question: Option<usize> = None;
+        for (index_in_file, table) in tables.iter().enumerate() {
+            let key = format!("{}.{index_in_file}", self.table);
             match (table.rule, self.switch) {
-                (Some(_), None) => return wrong(key + ".rule", "only the beats of a lesson with a [rule] have `rule`"),
-                (Some(own), Some(switch)) if own != switch => continue,
+                (Some(_), None) => {
+                    return refuse(key + ".rule", "only the beats of a lesson with a [rule] have `rule`");
+                }
+                (Some(wanted), Some(switch)) if wanted != switch => continue,
                 _ => {}
             }
-            let now = beats.len();
+
+            let index = beats.len();
             if table.answers {
-                let Some(question) = asked.take().and_then(|asked| beats[asked].question.as_mut()) else {
-                    return wrong(key + ".answers", "no question before this beat is open");
+                let Some(question) = open_question.take().and_then(|asked| beats[asked].question.as_mut()) else {
+                    return refuse(key + ".answers", "no question before this beat is open");
                 };
-                question.answered_by = now;
+                question.answered_by = index;
             }
-            asked = table.options.as_ref().map(|_| now).or(asked);
-            let before = beats.last().map_or(first_run, |beat| &beat.run);
-            beats.push(self.beat(table, &key, before, now).map_err(|wrong| wrong.in_table(&key))?);
+            if table.options.is_some() {
+                open_question = Some(index);
+            }
+
+            let previous_run = beats.last().map_or(first_run, |beat| &beat.run);
+            beats.push(self.beat(table, &key, previous_run, index).map_err(|wrong| wrong.in_table(&key))?);
         }
-        for (place, beat) in beats.iter().enumerate() {
+
+        for (index, beat) in beats.iter().enumerate() {
             let Some(question) = &beat.question else { continue };
-            let until = beats.get(place + 1..=question.answered_by);
-            if until.is_none_or(|until| until.iter().any(|beat| beat.restarts)) {
-                return wrong(&question.key, "a later beat of the same run must answer this question");
+            let up_to_answer = beats.get(index + 1..=question.answered_by);
+            if up_to_answer.is_none_or(|later| later.iter().any(|beat| beat.restarts)) {
+                return refuse(&question.key, "a later beat of the same run must answer this question");
             }
         }
         Ok(beats)
     }
 
-    fn beat(&self, table: &BeatInFile, key: &str, before: &str, place: usize) -> Result<Beat, WrongKey> {
-        let (words, most) =
-            (table.say.split_whitespace().count(), if self.table == "beat" { WORDS_MAX.0 } else { WORDS_MAX.1 });
+    /// Resolves the beat with this index. The path in an error begins within its table.
+    fn beat(&self, table: &BeatInFile, key: &str, previous_run: &str, index: usize) -> Result<Beat, WrongKey> {
+        let words = table.say.split_whitespace().count();
+        let most = if self.table == "beat" { BEAT_WORDS_MAX } else { EXERCISE_WORDS_MAX };
         if !(1..=most).contains(&words) {
-            return wrong("say", format!("the sentence has {words} words; expected 1 to {most}"));
+            return refuse("say", format!("the sentence has {words} words; expected 1 to {most}"));
         }
         if table.until.0.is_empty() && table.holds.0.is_empty() {
-            return wrong("", "a beat needs a fact: `until` to wait for it, or `holds` to check it");
+            return refuse("", "a beat needs a fact: `until` to wait for it, or `holds` to check it");
         }
         if table.options.as_ref().is_some_and(|options| !(2..=OPTIONS_MAX).contains(&options.len())) {
-            return wrong("options", format!("expected 2 to {OPTIONS_MAX} options"));
+            return refuse("options", format!("expected 2 to {OPTIONS_MAX} options"));
         }
-        let is_other = table.scenario.is_some() || table.variant.is_some();
+
+        let changes_run = table.scenario.is_some() || table.variant.is_some();
+        let mut tag = table.tag.clone();
+        if tag.is_none() && changes_run && index > 0 {
+            tag = Some("Another run".into());
+        }
         let question =
-            |options| Question { key: format!("{key}.options"), options, answered_by: place + 1, is_about_end: false };
+            |options| Question { key: format!("{key}.options"), options, answered_by: index + 1, is_about_end: false };
         Ok(Beat {
             key: key.into(),
             say: table.say.clone(),
             more: String::new(),
-            tag: table.tag.clone().or_else(|| (is_other && place > 0).then(|| "Another run".into())),
-            run: run_after(before, table.scenario.as_ref(), table.variant.as_ref()),
-            restarts: is_other || place == 0,
+            tag,
+            run: select_run(previous_run, table.scenario.as_ref(), table.variant.as_ref()),
+            restarts: changes_run || index == 0,
             at: table.at.map(|at| at.0),
             until: table.until.0.clone(),
             then: table.then.map(|then| then.0),
             holds: table.holds.0.clone(),
-            shows: self.shows.clone().with(&table.shows).or_else(|what| wrong("shows", what))?,
+            shows: self.shows.clone().with(&table.shows).or_else(|what| refuse("shows", what))?,
             question: table.options.clone().map(question),
         })
     }

@@ -1,4 +1,4 @@
-//! The built-in lessons.
+//! The built-in lessons. A lesson explains the run of a scenario, one sentence (a *beat*) at a time.
 
 use super::Lesson;
 use crate::{Mistake, parted};
@@ -32,7 +32,8 @@ impl Lesson {
         })
     }
 
-    /// Returns the built-in lesson with this name, or else the one that shows the scenario with this name. The result has its own name.
+    /// Returns the built-in lesson with this name, or else the one that shows the scenario with this name. The result
+    /// has its own name.
     ///
     /// # Errors
     /// If there is none.

@@ -1,10 +1,13 @@
-//! The parts of the figure that a beat shows.
+//! Parses the key `shows` of a lesson: the parts of the cluster that the figure beside one sentence has.
+//!
+//! For example, `shows = "votes, timers, S1, S2"` draws only S1 and S2, with their election timeouts and with the
+//! answers in the last election.
 
 use crate::mistake::describe_unknown;
 use crate::step::Name;
 use raftbox_event::{ClientId, Endpoint, NodeId};
 
-/// The decision whose evidence a figure shows.
+/// The decision of Raft that a figure explains, such as a vote or a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// None.
@@ -67,6 +70,7 @@ const DETAILS: [(&str, Detail); 9] = [
     ("conflict", Detail::Conflict),
 ];
 
+/// The parts that are not in these lists, for the message about an unknown one.
 const EXAMPLES: [&str; 7] = ["copies of S1", "S1 to S2", "entry 4", "from 4", "S1", "C1", "clients"];
 
 /// The parts of a figure. It always has the role, the term, the vote and the log of each server.
@@ -100,34 +104,41 @@ impl FigureParts {
     /// # Errors
     /// If a part is unknown.
     pub fn with(mut self, list: &str) -> Result<Self, String> {
-        let server = |text: &str| text.strip_prefix('S')?.parse().ok().filter(|id| *id > 0);
         for part in list.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-            let number = |word: &str| part.strip_prefix(word)?.parse::<u64>().ok().filter(|number| *number > 0);
-            match part {
-                "clients" => self.all_clients = true,
-                _ if let Some((_, one)) = DECISIONS.iter().find(|(word, _)| *word == part) => {
-                    self.decision = Some(*one);
-                }
-                _ if let Some((_, one)) = DETAILS.iter().find(|(word, _)| *word == part) => self.details.push(*one),
-                _ if let Some(index) = number("entry ") => self.entry = Some(index),
-                _ if let Some(index) = number("from ") => self.from = Some(index),
-                _ if let Some(Ok(client)) = number("C").map(ClientId::try_from) => self.clients.push(client),
-                _ if let Some(id) = server(part) => self.servers.push(id),
-                _ if let Some(id) = part.strip_prefix("copies of ").and_then(server) => {
-                    self.decision = Some(Decision::Copies(Some(id)));
-                }
-                _ if let Some((Some(from), Some(to))) =
-                    part.split_once(" to ").map(|(a, b)| (server(a), server(b))) =>
-                {
-                    self.decision = Some(Decision::Message(from, to));
-                }
-                _ => {
-                    let words = DECISIONS.iter().map(|(word, _)| *word).chain(DETAILS.iter().map(|(word, _)| *word));
-                    return Err(describe_unknown("subject", part, &Vec::from_iter(words.chain(EXAMPLES))));
-                }
-            }
+            self.add(part)?;
         }
         Ok(self)
+    }
+
+    fn add(&mut self, part: &str) -> Result<(), String> {
+        let server = |text: &str| text.strip_prefix('S')?.parse().ok().filter(|id| *id > 0);
+        let number_after = |word: &str| part.strip_prefix(word)?.parse::<u64>().ok().filter(|number| *number > 0);
+
+        if part == "clients" {
+            self.all_clients = true;
+        } else if let Some((_, decision)) = DECISIONS.iter().find(|(word, _)| *word == part) {
+            self.decision = Some(*decision);
+        } else if let Some((_, detail)) = DETAILS.iter().find(|(word, _)| *word == part) {
+            self.details.push(*detail);
+        } else if let Some(index) = number_after("entry ") {
+            self.entry = Some(index);
+        } else if let Some(index) = number_after("from ") {
+            self.from = Some(index);
+        } else if let Some(Ok(client)) = number_after("C").map(ClientId::try_from) {
+            self.clients.push(client);
+        } else if let Some(id) = server(part) {
+            self.servers.push(id);
+        } else if let Some(id) = part.strip_prefix("copies of ").and_then(server) {
+            self.decision = Some(Decision::Copies(Some(id)));
+        } else if let Some((from, to)) = part.split_once(" to ")
+            && let (Some(from), Some(to)) = (server(from), server(to))
+        {
+            self.decision = Some(Decision::Message(from, to));
+        } else {
+            let words = DECISIONS.iter().map(|(word, _)| *word).chain(DETAILS.iter().map(|(word, _)| *word));
+            return Err(describe_unknown("subject", part, &Vec::from_iter(words.chain(EXAMPLES))));
+        }
+        Ok(())
     }
 
     /// Checks that its servers and clients exist.

@@ -1,23 +1,30 @@
-//! Makes beats of the steps of a released lesson. A step is a beat, and its question is one more beat before it.
+//! Converts a lesson in the format of release 0.1.3 to today's [`Lesson`].
+//!
+//! An old lesson is a list of *steps*, each about a span of a run. Today's has *beats*, each about one moment. A step
+//! becomes a beat at its end. If it asks a question, that becomes one more beat before it:
+//!
+//! ```text
+//! step from 1 s until 3 s, with a question asked at 2 s   ──▶   beat at 2 s: the question
+//!                                                               beat at 3 s: the answer
+//! ```
 
 use super::{Focus, Goal, LessonFile};
 use crate::teaching::{About, Beat, Detail, FigureParts, Lesson, Level, Question, Task};
 
 impl From<LessonFile> for Lesson {
     fn from(file: LessonFile) -> Self {
-        let beats = beats(&file);
+        let beats = convert_steps(&file);
         let LessonFile { lesson, scenario, source, .. } = file;
-        let task = |goal: Goal| Task {
-            run: goal.scenario(&scenario),
-            from: 0,
-            by: goal.steps(),
-            what: goal.what,
-            violates: goal.violates,
-            fact: goal.fact,
-        };
-        // By default, `watch` repeats the steps.
-        let is_own = |text: &&String| !lesson.step.iter().any(|step| text.ends_with(&step.text));
-        let why = lesson.watch.iter().filter(is_own).fold(lesson.why, |why, text| format!("{why} {text}"));
+        let task = lesson.goal.map(|goal| convert_goal(goal, &scenario));
+
+        // Beats have no `watch`, so its texts join `why`. But by default, it only repeats the steps.
+        let mut why = lesson.why;
+        for text in &lesson.watch {
+            let repeats_step = lesson.step.iter().any(|step| text.ends_with(&step.text));
+            if !repeats_step {
+                why = format!("{why} {text}");
+            }
+        }
         let about = About {
             title: lesson.title,
             topic: lesson.topic,
@@ -30,7 +37,6 @@ impl From<LessonFile> for Lesson {
             word: None,
             rule: None,
         };
-        let task = lesson.goal.map(task);
         Self { about, scenario, sides: vec![beats], exercise: Vec::new(), task, source }
     }
 }
@@ -49,40 +55,60 @@ impl From<&Focus> for FigureParts {
     }
 }
 
-fn beats(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Vec<Beat> {
+fn convert_goal(goal: Goal, scenario: &str) -> Task {
+    let run = goal.scenario(scenario);
+    let by = goal.steps();
+    Task { run, from: 0, by, what: goal.what, violates: goal.violates, fact: goal.fact }
+}
+
+fn convert_steps(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Vec<Beat> {
     let mut beats: Vec<Beat> = Vec::new();
-    for (place, (step, scene)) in lesson.step.iter().zip(scenes).enumerate() {
+    for (index, (step, scene)) in lesson.step.iter().zip(scenes).enumerate() {
         let run = lesson.scenario(step, scenario);
-        let first = step.asks.map_or(step.until.0, |_| step.asked.map_or(scene.from, |asked| asked.0));
+        let first_beat_at = match (step.asks, step.asked) {
+            (Some(_), Some(asked)) => asked.0,
+            (Some(_), None) => scene.from,
+            (None, _) => step.until.0,
+        };
+
+        // The fields that both beats of a step share.
         let mut beat = Beat {
-            key: format!("step.{place}"),
+            key: format!("step.{index}"),
             more: format!("{}. {}", step.title, step.text),
-            restarts: beats.last().is_none_or(|last| last.run != run || last.at > Some(first)),
+            restarts: beats.last().is_none_or(|last| last.run != run || last.at > Some(first_beat_at)),
             run,
             shows: FigureParts::from(&scene.focus),
             ..Beat::default()
         };
+
         if let Some(number) = step.asks {
-            let asked = &lesson.question[number - 1];
+            let old_question = &lesson.question[number - 1];
             let question = Question {
                 key: format!("question.{}.options", number - 1),
-                options: asked.options.clone(),
+                options: old_question.options.clone(),
                 answered_by: beats.len() + 1,
                 is_about_end: true,
             };
-            let shows = FigureParts { entry: None, ..beat.shows.clone() };
             beats.push(Beat {
-                say: asked.ask.clone(),
-                at: Some(first),
+                say: old_question.ask.clone(),
+                at: Some(first_beat_at),
                 question: Some(question),
-                shows,
+                shows: FigureParts { entry: None, ..beat.shows.clone() },
                 ..beat.clone()
             });
-            (beat.more, beat.restarts) = (asked.told.clone(), false);
+            beat.more.clone_from(&old_question.told);
+            beat.restarts = false;
         }
-        let say = scene.says.as_ref().map_or_else(|| std::mem::take(&mut beat.more), |(sentence, _)| sentence.clone());
-        let holds = scene.says.iter().map(|(_, fact)| fact.clone()).collect();
-        beats.push(Beat { say, at: Some(step.until.0), holds, ..beat });
+
+        // A step without a closing sentence says its whole text.
+        if let Some((sentence, fact)) = &scene.says {
+            beat.say.clone_from(sentence);
+            beat.holds = vec![fact.clone()];
+        } else {
+            beat.say = std::mem::take(&mut beat.more);
+        }
+        beat.at = Some(step.until.0);
+        beats.push(beat);
     }
     beats
 }

@@ -1,8 +1,12 @@
-//! The file of a lesson: its text, the scenario that it explains, and the subject and the closing sentence of each step.
+//! Reads and checks the TOML file of a lesson in the format of release 0.1.3, which explains a run in *steps*.
+//!
+//! [`Lesson`] and its steps, [`Shown`], are released with public fields, so they cannot get more. The file has three
+//! further keys: `scenario`, and in each step `shows` and `says`. So it is read twice, and [`LessonFile`] has both
+//! parts.
 
 use super::{Focus, LESSONS, Lesson, Shown};
-use crate::Mistake;
 use crate::fact::Fact;
+use crate::mistake::{Checked, Mistake, WrongKey, wrong_key};
 use crate::reader::{parse, read_table};
 use crate::teaching::{OPTIONS_MAX, Source};
 use raftbox_event::Micros;
@@ -109,30 +113,33 @@ impl LessonFile {
             let what = "a lesson needs a `title`. If this file is a scenario, `raftbox run` runs it";
             return Err(Mistake::at(path, text, None, what.into()));
         }
+
         let added: Added = read_table(path, text, table.clone())?;
         table.remove("scenario");
         let mut lesson: Lesson = read_table(path, text, table)?;
         if lesson.watch.is_empty() {
-            let own = lesson.step.iter().filter(|step| lesson.variant(step).is_none());
-            lesson.watch = own.map(|step| format!("{}. {}", step.title, step.text)).collect();
+            let base_steps = lesson.step.iter().filter(|step| lesson.variant(step).is_none());
+            lesson.watch = base_steps.map(|step| format!("{}. {}", step.title, step.text)).collect();
         }
+
         let missing =
             "the lesson needs `scenario`: a built-in one such as \"figure-8\", or a file such as \"mine.toml\"";
         let scenario = added.scenario.or(scenario.map(str::to_owned));
         let scenario = scenario.ok_or_else(|| Mistake::at(path, text, None, missing.into()))?;
         let mut file = Self { lesson, scenario, scenes: Vec::new(), source: Source::new(path, text) };
-        let mut ended = 0;
-        for (place, (step, AddedToStep { shows, says })) in file.lesson.step.iter().zip(added.step).enumerate() {
+
+        let mut previous_end = 0;
+        for (index, (step, AddedToStep { shows, says })) in file.lesson.step.iter().zip(added.step).enumerate() {
             let focus = shows.as_deref().unwrap_or("logs").parse();
-            let focus = focus.map_err(|what| file.mistake(&format!("step.{place}.shows"), what))?;
+            let focus = focus.map_err(|what| file.mistake(&format!("step.{index}.shows"), what))?;
             file.scenes.push(Scene {
-                from: step.from.map_or(ended, |from| from.0),
+                from: step.from.map_or(previous_end, |from| from.0),
                 focus,
                 says: says.map(|Says(sentence, fact)| (sentence, fact)),
             });
-            ended = step.until.0;
+            previous_end = step.until.0;
         }
-        file.check().map_err(|(key, what)| file.mistake(&key, what))?;
+        file.check().map_err(|WrongKey { key, what }| file.mistake(&key, what))?;
         Ok(file)
     }
 
@@ -143,78 +150,91 @@ impl LessonFile {
     }
 
     /// Checks the order of the steps, and their questions.
-    fn check(&self) -> Result<(), (String, String)> {
+    fn check(&self) -> Checked {
         let Lesson { step: steps, question: questions, goal, .. } = &self.lesson;
         if steps.is_empty() {
-            return Err((String::new(), "the lesson needs at least one [[step]]".into()));
+            return wrong_key("", "the lesson needs at least one [[step]]");
         }
-        for (place, (step, Scene { from, .. })) in steps.iter().zip(&self.scenes).enumerate() {
-            let wrong = |key: &str, what: String| Err((format!("step.{place}.{key}"), what));
-            if let Some(number) = step.asks.filter(|number| !(1..=questions.len()).contains(number)) {
-                return wrong(
-                    "asks",
-                    format!("there is no question {number}; they count from 1, and the file has {}", questions.len()),
-                );
-            }
-            if step.from.is_none() && place > 0 && self.lesson.variant(step) != self.lesson.variant(&steps[place - 1]) {
-                return wrong(
-                    "from",
-                    "its variant, or that of its question, differs from the previous step, so it needs `from`".into(),
-                );
-            }
-            if step.until.0 <= *from {
-                return wrong("until", format!("until is {}, but the step begins at {}", step.until, Span(*from)));
-            }
-            match step.asked {
-                Some(_) if step.asks.is_none() => return wrong("asked", "only a step with `asks` has `asked`".into()),
-                Some(asked) if !(*from..step.until.0).contains(&asked.0) => {
-                    return wrong(
-                        "asked",
-                        format!("asked is {asked}; expected a time from {} to before {}", Span(*from), step.until),
-                    );
-                }
-                _ => {}
-            }
+        for index in 0..steps.len() {
+            self.check_step(index).map_err(|mistake| mistake.in_table(format!("step.{index}")))?;
         }
-        for (place, question) in questions.iter().enumerate() {
-            if !(2..=OPTIONS_MAX).contains(&question.options.len()) {
-                return Err((format!("question.{place}.options"), format!("expected 2 to {OPTIONS_MAX} options")));
-            }
-            let mut asking = steps.iter().filter(|step| step.asks == Some(place + 1));
-            let (Some(step), None) = (asking.next(), asking.next()) else {
-                return Err((format!("question.{place}"), format!("exactly one step must have asks = {}", place + 1)));
-            };
-            if self.lesson.variant(step) != question.variant.as_deref() {
-                return Err((
-                    format!("question.{place}"),
-                    "this question is about another variant than its step".into(),
-                ));
-            }
+        for index in 0..questions.len() {
+            self.check_question(index).map_err(|mistake| mistake.in_table(format!("question.{index}")))?;
         }
         match goal {
             Some(goal) if goal.violates.is_some() == goal.fact.is_some() => {
-                Err(("goal".into(), "a goal needs either `violates` or `fact`".into()))
+                wrong_key("goal", "a goal needs either `violates` or `fact`")
             }
             _ => Ok(()),
         }
     }
 
-    /// Returns the variants that the lesson shows, each with the first key that needs it. `None` is the scenario itself.
+    fn check_step(&self, index: usize) -> Checked {
+        let lesson = &self.lesson;
+        let step = &lesson.step[index];
+        let from = Span(self.scenes[index].from);
+        let until = step.until;
+
+        let questions = lesson.question.len();
+        if let Some(number) = step.asks.filter(|number| !(1..=questions).contains(number)) {
+            let what = format!("there is no question {number}; they count from 1, and the file has {questions}");
+            return wrong_key("asks", what);
+        }
+
+        let changes_variant = index > 0 && lesson.variant(step) != lesson.variant(&lesson.step[index - 1]);
+        if changes_variant && step.from.is_none() {
+            let what = "its variant, or that of its question, differs from the previous step, so it needs `from`";
+            return wrong_key("from", what);
+        }
+        if until <= from {
+            return wrong_key("until", format!("until is {until}, but the step begins at {from}"));
+        }
+
+        match step.asked {
+            Some(_) if step.asks.is_none() => wrong_key("asked", "only a step with `asks` has `asked`"),
+            Some(asked) if !(from..until).contains(&asked) => {
+                wrong_key("asked", format!("asked is {asked}; expected a time from {from} to before {until}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_question(&self, index: usize) -> Checked {
+        let question = &self.lesson.question[index];
+        if !(2..=OPTIONS_MAX).contains(&question.options.len()) {
+            return wrong_key("options", format!("expected 2 to {OPTIONS_MAX} options"));
+        }
+
+        let number = index + 1;
+        let mut asking_steps = self.lesson.step.iter().filter(|step| step.asks == Some(number));
+        let (Some(step), None) = (asking_steps.next(), asking_steps.next()) else {
+            return wrong_key("", format!("exactly one step must have asks = {number}"));
+        };
+        if self.lesson.variant(step) != question.variant.as_deref() {
+            return wrong_key("", "this question is about another variant than its step");
+        }
+        Ok(())
+    }
+
+    /// Returns the variants that the lesson shows, each with the first key that needs it. `None` is the scenario
+    /// itself.
     #[must_use]
     pub fn variants(&self) -> Vec<(Option<&str>, String)> {
-        let Lesson { step, question, goal, .. } = &self.lesson;
-        let steps =
-            step.iter().enumerate().map(|(place, step)| (step.variant.as_deref(), format!("step.{place}.variant")));
-        let questions = question
-            .iter()
-            .enumerate()
-            .map(|(place, one)| (one.variant.as_deref(), format!("question.{place}.variant")));
-        let goals = goal.iter().map(|goal| (goal.variant.as_deref(), "goal.variant".to_owned()));
         let mut all = vec![(None, "scenario".to_owned())];
-        for (variant, key) in steps.chain(questions).chain(goals) {
+        let mut add = |variant, key: String| {
             if all.iter().all(|(known, _)| *known != variant) {
                 all.push((variant, key));
             }
+        };
+
+        for (index, step) in self.lesson.step.iter().enumerate() {
+            add(step.variant.as_deref(), format!("step.{index}.variant"));
+        }
+        for (index, question) in self.lesson.question.iter().enumerate() {
+            add(question.variant.as_deref(), format!("question.{index}.variant"));
+        }
+        if let Some(goal) = &self.lesson.goal {
+            add(goal.variant.as_deref(), "goal.variant".to_owned());
         }
         all
     }

@@ -1,4 +1,4 @@
-//! The subject of a step: the parts of the cluster that the student should look at.
+//! The key `shows` in a lesson of release 0.1.3: the parts of the cluster that the student should look at in one step.
 
 use crate::mistake::describe_unknown;
 use raftbox_event::ClientId;
@@ -82,8 +82,15 @@ impl fmt::Display for Focus {
         let flags = [self.logs, self.conflict, self.votes, self.data, self.members, self.all_clients];
         let words = ["logs", "conflict", "votes", "data", "members", "clients"].into_iter().zip(flags);
         f.write_str("roles")?;
-        words.filter(|(_, is_on)| *is_on).try_for_each(|(word, _)| write!(f, ", {word}"))?;
-        self.entry.iter().try_for_each(|index| write!(f, ", entry {index}"))?;
-        self.clients.iter().try_for_each(|client| write!(f, ", C{client}"))
+        for (word, _) in words.filter(|(_, is_on)| *is_on) {
+            write!(f, ", {word}")?;
+        }
+        if let Some(index) = self.entry {
+            write!(f, ", entry {index}")?;
+        }
+        for client in &self.clients {
+            write!(f, ", C{client}")?;
+        }
+        Ok(())
     }
 }
