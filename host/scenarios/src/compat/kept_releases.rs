@@ -1,8 +1,8 @@
 //! Scenarios and guests of earlier releases, so that their links and run files always work.
 //!
-//! A link names a built-in scenario, and a run file names its guests by their hashes. Both change between releases. So
-//! `host/scenarios/releases` keeps the compressed scenarios and guests of each release, and an old run unpacks them.
-//! `cargo web keep VERSION` writes that folder.
+//! A *guest* is a compiled Raft node. A link to a run names a built-in scenario, and a run file names its guests by
+//! their hashes. Both change between releases. So `host/scenarios/releases` keeps the compressed scenarios and guests
+//! of each release, and an old run unpacks them. `cargo web keep VERSION` writes that folder.
 
 #[cfg(feature = "archive")]
 use crate::archive;
@@ -105,13 +105,17 @@ impl Release {
     pub fn version_from(&self, today: Library<'_>, scenario: &Scenario) -> Option<Scenario> {
         let profile = Some(&*scenario.profile);
         let texts = self.texts();
-        let both =
+
+        // Find the scenario's origin in both versions: a built-in scenario, or else an empty file with its profile.
+        let read_in_both =
             |read: &dyn Fn(Library<'_>) -> Result<Scenario, Mistake>| Some([read(today).ok()?, texts.with(read).ok()?]);
-        let [today, then] = both(&|library| library.built_in(&scenario.name, profile))
-            .or_else(|| both(&|library| library.read("", "", None, profile)))?;
-        let [changed, today, mut then] = [scenario, &today, &then].map(toml::Table::try_from);
-        rebase(&today.ok()?, &changed.ok()?, then.as_mut().ok()?);
-        crate::reader::read(&then.ok()?.into()).ok()
+        let [origin_today, origin_then] = read_in_both(&|library| library.built_in(&scenario.name, profile))
+            .or_else(|| read_in_both(&|library| library.read("", "", None, profile)))?;
+
+        let to_table = |scenario: &Scenario| toml::Table::try_from(scenario).ok();
+        let mut result = to_table(&origin_then)?;
+        rebase(&to_table(&origin_today)?, &to_table(scenario)?, &mut result);
+        crate::reader::read(&result.into()).ok()
     }
 
     /// The SHA-256 of its guests for a scenario, in the order of [`Scenario::guests`]. `None` if it lacks one of them.
@@ -142,22 +146,22 @@ impl Release {
     }
 }
 
-/// Makes the changes between two tables, `old` and `new`, in a third one.
-fn rebase(old: &toml::Table, new: &toml::Table, third: &mut toml::Table) {
+/// Applies the differences between the tables `old` and `new` to `target`.
+fn rebase(old: &toml::Table, new: &toml::Table, target: &mut toml::Table) {
     for key in old.keys().chain(new.keys()) {
-        match (old.get(key), new.get(key), third.get_mut(key)) {
+        match (old.get(key), new.get(key), target.get_mut(key)) {
             (old, new, _) if old == new => {}
-            (Some(toml::Value::Table(old)), Some(toml::Value::Table(new)), Some(toml::Value::Table(third))) => {
-                rebase(old, new, third);
+            (Some(toml::Value::Table(old)), Some(toml::Value::Table(new)), Some(toml::Value::Table(target))) => {
+                rebase(old, new, target);
             }
-            (_, Some(new), _) => drop(third.insert(key.clone(), new.clone())),
-            (_, None, _) => drop(third.remove(key)),
+            (_, Some(new), _) => drop(target.insert(key.clone(), new.clone())),
+            (_, None, _) => drop(target.remove(key)),
         }
     }
 }
 
 /// The releases before this version.
-fn earlier() -> impl Iterator<Item = &'static Release> {
+fn earlier_releases() -> impl Iterator<Item = &'static Release> {
     RELEASES.iter().filter(|release| release.version != env!("CARGO_PKG_VERSION"))
 }
 
@@ -166,14 +170,14 @@ fn earlier() -> impl Iterator<Item = &'static Release> {
 pub fn with_guest(first: [u8; 4]) -> Option<&'static Release> {
     let first = format!("{:08x}", u32::from_be_bytes(first));
     let has = |release: &&Release| release.texts().guests.iter().any(|(_, sha256)| sha256.starts_with(&first));
-    earlier().find(has)
+    earlier_releases().find(has)
 }
 
 /// The earlier release whose guests made a run, if there is one.
 #[must_use]
 pub fn release_of_run(header: &Header) -> Option<&'static Release> {
     let guest = header.guests.first()?;
-    earlier().find(|release| release.texts().guests.iter().any(|(_, sha256)| sha256 == guest))
+    earlier_releases().find(|release| release.texts().guests.iter().any(|(_, sha256)| sha256 == guest))
 }
 
 /// The guest with this SHA-256, in hex, and the first release that has it.

@@ -1,4 +1,5 @@
-//! The released signatures that raftbox itself does not use. Each converts its arguments, and calls the open function.
+//! Functions and types that earlier releases exported, and that users' code may still call. raftbox itself does not.
+//! Each converts its arguments, and calls the function that has replaced it.
 
 pub mod failures;
 pub mod plans;

@@ -1,4 +1,7 @@
 //! The variations that earlier versions of the schedule lack.
+//!
+//! A seed draws the *schedule* of a simulated program: the order of its threads, and its *variations*, which are
+//! unusual but legal choices of the system. The schedule has a version, so that an old seed can still give its old run.
 
 use crate::schedule::{Variation, Variations};
 

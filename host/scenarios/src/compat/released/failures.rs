@@ -1,4 +1,6 @@
-//! Failures and expectations in the form of earlier releases, which is text.
+//! Failures and expectations in the form that earlier releases exported, so that users' code still compiles.
+//!
+//! That form has only texts. `store` converts today's types to it, and `load` converts back.
 
 use crate::compat::stored::Scenario;
 use crate::expectation::{Expect, Expectation, Expectations, NOT_APPLICABLE};
@@ -13,7 +15,8 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Broken {
-    /// The name of the property, such as `linearizability` or `programs-end-well`. In a Go or Rust test, the name of the test.
+    /// The name of the property, such as `linearizability` or `programs-end-well`. In a Go or Rust test, the name of
+    /// the test.
     pub property: String,
     /// The event that violated it, from 0; `None` if it is undecided.
     #[serde(default, skip_serializing_if = "Option::is_none")]

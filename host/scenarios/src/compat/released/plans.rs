@@ -1,4 +1,5 @@
-//! The released functions that take [stored](crate::compat::stored) scenarios and plans.
+//! Functions that earlier releases exported. They take the [stored](crate::compat::stored) types, which never change.
+//! Each converts its arguments with `load`, and calls the function that has replaced it.
 
 use crate::Mistake;
 use crate::compat::kept_releases::{self, Release};
@@ -6,7 +7,8 @@ use crate::compat::lesson::LessonFile;
 use crate::compat::stored::{Header, Scenario};
 use crate::{full_name, swarm, teaching};
 
-/// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it draws.
+/// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it
+/// draws.
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     swarm::mix(&scenario.load(), seed).store()

@@ -1,4 +1,7 @@
-//! The released methods of the stored types. Each converts, and calls the method of the open type.
+//! The methods that earlier releases exported on `Scenario`, `Plan` and others, so that users' code still compiles.
+//!
+//! The types here are the *stored* ones, which never change. raftbox itself works on their *open* twins, such as
+//! [`crate::Scenario`]. Each method converts with `load`, calls the open method, and converts back with `store`.
 
 use super::{Clocks, Disk, Faults, Header, Plan, Program, Scenario, Step, load_steps};
 use crate::compat::kept_releases::Release;
@@ -89,19 +92,19 @@ impl Scenario {
     /// The names of all guests in the scenario, each once; `None` for the usual one. The first is that of S1.
     #[must_use]
     pub fn guests(&self) -> Vec<Option<&str>> {
-        self.load().guests().into_iter().map(|name| self.borrowed(name)).collect()
+        self.load().guests().into_iter().map(|name| self.own_guest_name(name)).collect()
     }
 
     /// The name of the guest with which a node starts; `None` for the usual one.
     #[must_use]
     pub fn guest_of(&self, node: NodeId) -> Option<&str> {
-        self.borrowed(self.load().guest_of(node))
+        self.own_guest_name(self.load().guest_of(node))
     }
 
     /// The names of a node's guests, each with the first boot that it runs, in order.
     #[must_use]
     pub fn guests_of(&self, node: NodeId) -> Vec<(u32, Option<&str>)> {
-        self.load().guests_of(node).into_iter().map(|(boot, name)| (boot, self.borrowed(name))).collect()
+        self.load().guests_of(node).into_iter().map(|(boot, name)| (boot, self.own_guest_name(name))).collect()
     }
 
     /// The names of the nodes' builds, if they run different ones.
@@ -110,16 +113,16 @@ impl Scenario {
         self.load().builds()
     }
 
-    /// Fits a built-in scenario to a guest with this declaration: seeds draw the settings of this guest, and only faults happen
-    /// that it survives.
+    /// Fits a built-in scenario to a guest with this declaration: seeds draw the settings of this guest, and only
+    /// faults happen that it survives.
     pub fn fit_guest(&mut self, declaration: &Declaration) {
-        self.change(|scenario| scenario.fit_guest(declaration));
+        self.edit_open_form(|scenario| scenario.fit_guest(declaration));
     }
 
     /// Gives nodes the memory that a script needs.
     #[doc(hidden)]
     pub fn fit_script(&mut self) {
-        self.change(crate::Scenario::fit_script);
+        self.edit_open_form(crate::Scenario::fit_script);
     }
 
     /// Whether the nodes run programs instead of Raft guests.
@@ -134,7 +137,8 @@ impl Scenario {
         self.load().client_machines()
     }
 
-    /// The programs, each with its key: that of the servers, that of the clients, and those that some of them run instead.
+    /// The programs, each with its key: that of the servers, that of the clients, and those that some of them run
+    /// instead.
     pub fn programs(&self) -> impl Iterator<Item = (String, &Program)> {
         let keys = Vec::from_iter(self.load().programs().map(|(key, _)| key.to_string()));
         let tables = self.program.iter().chain(&self.client);
@@ -155,7 +159,7 @@ impl Scenario {
 
     /// Makes the paths of programs relative to the current folder. `folder` is that of the scenario file.
     pub fn locate_programs(&mut self, folder: &Path) {
-        self.change(|scenario| scenario.locate_programs(folder));
+        self.edit_open_form(|scenario| scenario.locate_programs(folder));
     }
 
     /// Makes the paths of programs relative to the folder of a new file, or absolute if they are elsewhere.
@@ -163,7 +167,7 @@ impl Scenario {
     /// # Errors
     /// If the current folder is not known.
     pub fn place_programs(&mut self, folder: &Path) -> std::io::Result<()> {
-        self.change(|scenario| scenario.place_programs(folder))
+        self.edit_open_form(|scenario| scenario.place_programs(folder))
     }
 
     /// Sets a part of the schedule of programs.
@@ -172,7 +176,7 @@ impl Scenario {
     }
 
     /// Changes the open form, and stores it again.
-    fn change<T>(&mut self, change: impl FnOnce(&mut crate::Scenario) -> T) -> T {
+    fn edit_open_form<T>(&mut self, change: impl FnOnce(&mut crate::Scenario) -> T) -> T {
         let mut open = self.load();
         let result = change(&mut open);
         *self = open.store();
@@ -180,7 +184,7 @@ impl Scenario {
     }
 
     /// Returns this scenario's own copy of the name of a guest.
-    fn borrowed(&self, name: Option<&str>) -> Option<&str> {
+    fn own_guest_name(&self, name: Option<&str>) -> Option<&str> {
         let all = self.version.iter().map(|version| &version.guest).chain([&self.guest]);
         all.map(Option::as_deref).find(|own| *own == name).flatten()
     }
@@ -195,8 +199,8 @@ impl Program {
 }
 
 impl Disk {
-    /// The time of a node's syncs, and the share of its unsynced writes that survives a crash. If several tables apply, the
-    /// last one in the file wins.
+    /// The time of a node's syncs, and the share of its unsynced writes that survives a crash. If several tables apply,
+    /// the last one in the file wins.
     #[must_use]
     pub fn of(&self, node: NodeId) -> (Spans, Ratio) {
         self.load_common().of(node)
@@ -286,8 +290,8 @@ impl Header {
 
 impl Release {
     /// Returns a scenario as this release has it: the built-in scenario of the same name in this release, with the
-    /// changes that `scenario` makes to today's. A user's own scenario gets the profile of this release instead. Returns
-    /// `None` if this release cannot read the result.
+    /// changes that `scenario` makes to today's. A user's own scenario gets the profile of this release instead.
+    /// Returns `None` if this release cannot read the result.
     #[must_use]
     pub fn version_of(&self, scenario: &Scenario) -> Option<Scenario> {
         self.version_from(Library::CURRENT, &scenario.load()).map(|then| then.store())

@@ -1,4 +1,7 @@
-//! Tests that the stored form loses nothing.
+//! Tests that a scenario loses nothing in its *stored* form, the frozen types that run files contain.
+//!
+//! Those types have no fields for newer keys, which `convert.rs` must pack into other fields. So the examples here have
+//! each such key, and one test fails if a new key is missing from them.
 
 use crate::compat::stored;
 use crate::{GUIDE, LIBRARY, Scenario, Setting, variants};
