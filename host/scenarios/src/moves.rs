@@ -4,7 +4,7 @@
 //! follower off, wait until the leader has a snapshot, heal, wait until the follower has installed it". Correct servers
 //! survive each move. So a move can miss a bug, but it cannot cause one.
 //!
-//! A move is a list of [`Instruction`]s about the servers of its *cast*, which [`Who`] names. The scheduler of
+//! A move is a list of [`Instruction`]s about some servers, which [`Who`] names by their roles. The scheduler of
 //! `raftbox-sim` interprets it. The recipes of `--harm` are such lists too.
 //!
 //! | file | content |

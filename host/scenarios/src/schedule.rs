@@ -1,4 +1,6 @@
-//! The parts of a program's schedule that a user fixes, with flags or in `[node]`. Each seed draws the other parts.
+//! The *schedule* of a simulated program decides in which order its goroutines or threads run, and where they are
+//! interrupted. Each seed draws its own. This file has the parts that a user can fix instead, with flags or in
+//! `[node]`.
 
 mod strategy;
 mod variations;
@@ -50,17 +52,14 @@ impl Overrides {
     /// Returns the name and the value of each fixed part.
     #[must_use]
     pub fn settings(&self) -> Vec<(&'static str, String)> {
-        let [look, oversleep, late, pause] =
-            [self.look, self.oversleep, self.late, self.loop_pause].map(|span| span.map(|span| span.to_string()));
-        let order = self.order.as_ref().map(Order::to_string);
-        let interrupt = self.interrupt.as_ref().map(Choice::to_string);
+        let time = |span: Option<Span>| span.map(|span| span.to_string());
         let all = [
-            ("look", look),
-            ("oversleep", oversleep),
-            ("late", late),
-            ("loop_pause", pause),
-            ("order", order),
-            ("interrupt", interrupt),
+            ("look", time(self.look)),
+            ("oversleep", time(self.oversleep)),
+            ("late", time(self.late)),
+            ("loop_pause", time(self.loop_pause)),
+            ("order", self.order.as_ref().map(Order::to_string)),
+            ("interrupt", self.interrupt.as_ref().map(Choice::to_string)),
             ("vary", self.vary.as_ref().map(Variations::to_string)),
         ];
         all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
@@ -99,7 +98,8 @@ impl Scenario {
     pub fn schedule(&self) -> Overrides {
         let mut overrides = Overrides::default();
         for (key, setting) in &self.node {
-            // `check_schedule` has refused wrong values, except in stored runs and in a program's own settings. There the seed draws the part.
+            // `check_schedule` has refused wrong values, except in stored runs and in a program's own settings. There
+            // the seed draws the part.
             drop(overrides.set(key, setting));
         }
         overrides
@@ -109,12 +109,14 @@ impl Scenario {
     pub(crate) fn check_schedule(&self) -> Checked {
         let fixed = self.node.iter().map(|(key, setting)| ("node", key, setting));
         let drawn = self.draw.iter().flat_map(|(key, all)| all.iter().map(move |setting| ("draw", key, setting)));
-        fixed.chain(drawn).try_for_each(|(table, key, setting)| {
-            self.check_schedule_setting(key, setting).or_else(|what| wrong_key(format!("{table}.{key}"), what))
-        })
+        for (table, key, setting) in fixed.chain(drawn) {
+            self.check_schedule_setting(key, setting).or_else(|what| wrong_key(format!("{table}.{key}"), what))?;
+        }
+        Ok(())
     }
 
-    /// Checks a setting, if it is a part of the schedule. A program can also have a setting of its own with such a name.
+    /// Checks a setting, if it is a part of the schedule. A program can also have a setting of its own with such a
+    /// name.
     ///
     /// # Errors
     /// The mistake, with the valid values.

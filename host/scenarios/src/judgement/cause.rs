@@ -1,6 +1,14 @@
-//! The key that all failures with one cause share.
+//! Groups the failures of many seeds by their probable cause, so that a search reports each bug once.
 //!
-//! Ledgers store it. So a change of a key splits its cause when `raftbox merge` joins ledgers of two versions.
+//! Two failures have the same [`CauseKey`] if their messages differ only in numbers and nodes:
+//!
+//! ```text
+//! S2 and S4 lost 3 of 9 entries.    ──▶   # lost # of # entries.
+//! S1 lost 1 of 20 entries.          ──▶   # lost # of # entries.
+//! ```
+//!
+//! The result files of searches store the key. So a change of a key splits its cause when `raftbox merge` joins the
+//! files of two versions.
 
 use raftbox_check::{Breach, BreachKind, Caveat};
 use serde::{Deserialize, Serialize};
@@ -46,50 +54,54 @@ impl CauseKey {
     }
 }
 
-/// Returns a description without its numbers and nodes. `S1, S2 and S4` and `S3` have the same shape. A place in a source
-/// file, such as `queue_test.go:51:`, stays, and so does an exit code.
+/// Returns a description without its numbers and nodes. `S1, S2 and S4` and `S3` have the same shape. A position in a
+/// source file, such as `queue_test.go:51:`, stays, and so does an exit code.
 fn shape(what: &str) -> String {
-    let mut shape: Vec<String> = Vec::new();
+    let mut words: Vec<String> = Vec::new();
     for word in what.split_whitespace() {
-        let is_code = matches!(shape.as_slice(), [.., exit, code] if exit == "exit" && code == "code");
-        let word = if is_place(word) || is_code { word.to_owned() } else { without_numbers(word) };
-        // An item of a list takes the place of the item before it.
-        let is_item = word.starts_with('#');
-        match shape.as_slice() {
-            [.., before, and] if is_item && and == "and" && before.starts_with('#') => {
-                shape.truncate(shape.len() - 2);
+        let is_exit_code = matches!(words.as_slice(), [.., exit, code] if exit == "exit" && code == "code");
+        let word = if is_source_position(word) || is_exit_code { word.to_owned() } else { without_numbers(word) };
+
+        // An item of a list replaces the item before it, so `#, # and #` becomes `#`.
+        if word.starts_with('#') {
+            match words.as_slice() {
+                [.., item, and] if and == "and" && item.starts_with('#') => words.truncate(words.len() - 2),
+                [.., item] if item == "#," => words.truncate(words.len() - 1),
+                _ => {}
             }
-            [.., before] if is_item && before == "#," => drop(shape.pop()),
-            _ => {}
         }
-        shape.push(word);
+        words.push(word);
     }
-    shape.join(" ")
+    words.join(" ")
 }
 
-/// Whether a word is a place in a source file.
-fn is_place(word: &str) -> bool {
+/// Whether a word is a position in a source file.
+fn is_source_position(word: &str) -> bool {
     let mut parts = word.split(':');
-    let is_file = parts.next().is_some_and(|file| {
-        file.rsplit_once('.').is_some_and(|(_, kind)| kind.starts_with(|c: char| c.is_ascii_alphabetic()))
-    });
-    is_file && parts.next().is_some_and(|line| !line.is_empty() && line.bytes().all(|byte| byte.is_ascii_digit()))
+    let (Some(file), Some(line)) = (parts.next(), parts.next()) else { return false };
+    let Some((_, extension)) = file.rsplit_once('.') else { return false };
+    let is_line_number = !line.is_empty() && line.bytes().all(|byte| byte.is_ascii_digit());
+    extension.starts_with(|c: char| c.is_ascii_alphabetic()) && is_line_number
 }
 
 /// Replaces each name or number that contains a digit, such as `S3`, `91@1` or `20.000`.
 fn without_numbers(word: &str) -> String {
-    let is_part = |c: char| c.is_alphanumeric() || "@._-".contains(c);
-    let (mut short, mut rest) = (String::new(), word);
-    while let Some(start) = rest.find(is_part) {
-        let (before, from) = rest.split_at(start);
-        let (part, after) = from.split_at(from.find(|c| !is_part(c)).unwrap_or(from.len()));
-        let end = part.trim_end_matches('.');
-        short += before;
-        short += if end.contains(|c: char| c.is_ascii_digit()) { "#" } else { end };
-        short += &part[end.len()..];
-        rest = after;
+    let is_in_token = |c: char| c.is_alphanumeric() || "@._-".contains(c);
+    let mut result = String::new();
+    let mut rest = word;
+    while let Some(start) = rest.find(is_in_token) {
+        let (punctuation, from_token) = rest.split_at(start);
+        let (token, after_token) =
+            from_token.split_at(from_token.find(|c| !is_in_token(c)).unwrap_or(from_token.len()));
+
+        // A full stop at the end belongs to the sentence, and stays.
+        let name = token.trim_end_matches('.');
+        result += punctuation;
+        result += if name.contains(|c: char| c.is_ascii_digit()) { "#" } else { name };
+        result += &token[name.len()..];
+        rest = after_token;
     }
-    short + rest
+    result + rest
 }
 
 #[cfg(test)]

@@ -1,4 +1,11 @@
-//! The failures that a file accepts, so that a search fails only on new ones.
+//! The failures that a scenario file accepts, so that a search over many seeds fails only on new ones.
+//!
+//! ```toml
+//! [[known]]
+//! property = "liveness"
+//! cause = "S2 never catches up"   # a part of the message; its numbers and machines are wildcards
+//! reason = "fixed in the next release"
+//! ```
 
 use super::{Failure, pasted};
 use crate::mistake::{Checked, wrong_key};
@@ -48,17 +55,17 @@ impl Known {
     }
 
     pub(crate) fn check(all: &[Self]) -> Checked {
-        for (place, Self { property, cause, reason }) in all.iter().enumerate() {
+        for (index, Self { property, cause, reason }) in all.iter().enumerate() {
             let what = if raftbox_check::known(property).is_none() {
                 "is no property; docs/checkers.md lists them"
             } else if reason.trim().is_empty() {
                 "needs a reason"
-            } else if all[..place].iter().any(|other| (&other.property, &other.cause) == (property, cause)) {
+            } else if all[..index].iter().any(|other| (&other.property, &other.cause) == (property, cause)) {
                 "is listed twice"
             } else {
                 continue;
             };
-            return wrong_key(format!("known.{place}"), format!("{property:?} {what}"));
+            return wrong_key(format!("known.{index}"), format!("{property:?} {what}"));
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Matches a text that a user has pasted from one failure against the message of another.
 //!
-//! Only the values that differ from seed to seed are wildcards: numbers and machines. So `S2 lost 17@3` matches `S1 lost 9@2`. But `crc32`
-//! and `main.go:5` match only themselves.
+//! Only the values that differ from seed to seed are wildcards: numbers and machines. So `S2 lost 17@3` matches
+//! `S1 lost 9@2`. But `crc32` and `main.go:5` match only themselves.
 
 /// These stand for a number and for a list of machines. A printed message has no control characters.
 const NUMBER: &str = "\u{1}";

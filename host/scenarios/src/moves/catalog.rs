@@ -1,4 +1,11 @@
-//! The moves of the profile `chaos`. The comment on each names the mistake that it exposes.
+//! The moves of the profile `chaos`. A *move* is a scripted sequence of faults that leads real servers into one
+//! dangerous situation. It alternates between actions (`Do`) and waits for a state of the cluster (`Await`).
+//!
+//! `Leader` is the server that leads when the move begins, `Chosen` is one follower, and `Rest` are the others. `Pull`
+//! makes a server's Raft library do something, such as take a snapshot. `Test` reads each key at a server, and
+//! `Disturb` is the moment for an optional second fault. `instruction.rs` describes each instruction.
+//!
+//! The comment on each move names the mistake that it exposes.
 
 use super::Action::{
     CompleteSyncs, Crash, CutOff, DeliverReplies, Disturb, FillDisk, FreeDisk, Heal, HoldClients, HoldReplies, Pull,
@@ -33,9 +40,10 @@ pub const MOVES: [&Move; 11] = [
 ];
 
 /// The second faults of a server whose role changes, of one that saves a snapshot, and of one that starts.
-const CLOCK: &[FaultKind] = &[FaultKind::Clock];
-const DISK: &[FaultKind] = &[FaultKind::WriteFails, FaultKind::SyncFails, FaultKind::ReadFails, FaultKind::OpenFails];
-const START: &[FaultKind] = &[FaultKind::ReadFails, FaultKind::OpenFails];
+const CLOCK_FAULTS: &[FaultKind] = &[FaultKind::Clock];
+const DISK_FAULTS: &[FaultKind] =
+    &[FaultKind::WriteFails, FaultKind::SyncFails, FaultKind::ReadFails, FaultKind::OpenFails];
+const STARTUP_FAULTS: &[FaultKind] = &[FaultKind::ReadFails, FaultKind::OpenFails];
 
 /// Each key gets a value, and nothing else changes it.
 const FILL_KEYS: &[Instruction] =
@@ -46,9 +54,10 @@ const LATE_REPLIES: Move = Move {
     name: "late-replies",
     sentence: "A leader's disk stalls, it is cut off, and old replies reach it after its successor has committed.",
     affects_follower: false,
-    second_faults: CLOCK,
+    second_faults: CLOCK_FAULTS,
     parts: &[&[
-        // A leader that waits for a sync does not step down. A slow clock would do that too, but also break a sound lease.
+        // A leader that waits for a sync does not step down. A slow clock would do that too, but also break a sound
+        // lease.
         Do(HoldClients),
         Do(StallDisk(Leader)),
         Do(Send(Leader, WriteNext)),
@@ -78,7 +87,7 @@ const SHORT_REIGN: Move = Move {
     name: "short-reign",
     sentence: "A new leader gets requests, and is deposed before its first commit.",
     affects_follower: false,
-    second_faults: CLOCK,
+    second_faults: CLOCK_FAULTS,
     parts: &[&[
         // The followers do not know yet that the last of these writes is committed.
         Do(Send(Leader, WriteAll)),
@@ -100,7 +109,7 @@ const LAGGING_LEADER: Move = Move {
     name: "lagging-leader",
     sentence: "A follower becomes the leader, and gets reads before it has applied the last writes.",
     affects_follower: false,
-    second_faults: CLOCK,
+    second_faults: CLOCK_FAULTS,
     parts: &[
         FILL_KEYS,
         &[
@@ -122,7 +131,7 @@ const LATE_FORWARD: Move = Move {
     name: "late-forward",
     sentence: "A follower forwards a write, and the leader's reply is late while another client changes that key.",
     affects_follower: false,
-    second_faults: CLOCK,
+    second_faults: CLOCK_FAULTS,
     parts: &[
         FILL_KEYS,
         &[
@@ -146,7 +155,7 @@ const CATCH_UP: Move = Move {
     name: "catch-up",
     sentence: "A follower misses writes and a delete, and catches up by a snapshot.",
     affects_follower: true,
-    second_faults: DISK,
+    second_faults: DISK_FAULTS,
     parts: &[
         FILL_KEYS,
         &[
@@ -179,7 +188,7 @@ const SLOW_SNAPSHOT: Move = Move {
     name: "slow-snapshot",
     sentence: "A follower applies writes while it saves a snapshot, and then restarts from that snapshot.",
     affects_follower: true,
-    second_faults: DISK,
+    second_faults: DISK_FAULTS,
     parts: &[
         FILL_KEYS,
         &[
@@ -206,7 +215,7 @@ const SLOW_SNAPSHOT: Move = Move {
 
 const BEGIN_APPLYING: &[Instruction] = &[Do(Send(Leader, WriteNext)), Await(Applies(Chosen))];
 /// The writes so far survive, and the later ones never happen.
-const INTERRUPT: &[Instruction] =
+const CRASH_AND_RECOVER: &[Instruction] =
     &[Do(Crash(Chosen)), Do(Restart(Chosen, Some(Survive::All))), Await(RequestsEnd), Await(CaughtUp(Chosen))];
 
 /// A state machine on disk that saves its index and its data apart.
@@ -214,17 +223,17 @@ const CRASH_IN_APPLY: Move = Move {
     name: "crash-in-apply",
     sentence: "A follower loses power while it applies an entry: at its first, its second and its third sync.",
     affects_follower: true,
-    second_faults: START,
+    second_faults: STARTUP_FAULTS,
     parts: &[
         FILL_KEYS,
         BEGIN_APPLYING,
-        INTERRUPT,
+        CRASH_AND_RECOVER,
         BEGIN_APPLYING,
         &[Await(Syncs(Chosen, 1))],
-        INTERRUPT,
+        CRASH_AND_RECOVER,
         BEGIN_APPLYING,
         &[Await(Syncs(Chosen, 2)), Do(Disturb(Chosen))],
-        INTERRUPT,
+        CRASH_AND_RECOVER,
     ],
 };
 
@@ -257,7 +266,7 @@ const LONELY_START: Move = Move {
     name: "lonely-start",
     sentence: "A follower restarts, finds no other server for a long time, and then gets requests.",
     affects_follower: false,
-    second_faults: START,
+    second_faults: STARTUP_FAULTS,
     parts: &[&[
         Do(Crash(Chosen)),
         Do(CutOff(Chosen)),

@@ -1,4 +1,9 @@
 //! The instructions of a move: actions, and states to wait for.
+//!
+//! A *move* is a scripted sequence of faults that leads real servers into one dangerous situation, such as "cut a
+//! follower off, wait until the leader has a snapshot, heal". `catalog.rs` has the moves, and the scheduler runs them.
+//!
+//! A [`Lever`] is a command to a hook in a server's Raft library: take a snapshot, hand over, or stall some work.
 
 use crate::FaultKind;
 use crate::step::Survive;
@@ -13,7 +18,7 @@ pub enum Instruction {
     Await(State),
 }
 
-/// Some servers of a move's cast. A name keeps its servers when their roles change.
+/// Some of the servers in a move. A name keeps its servers when their roles change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Who {
     /// The server that leads when the move begins.
@@ -128,8 +133,8 @@ pub enum Request {
     WriteNext,
     /// Deletes each key.
     DeleteAll,
-    /// A compare-and-set on each key. That on the current key expects the last value which the move has sent. The others
-    /// expect the value before that, so they must fail if the last write has succeeded.
+    /// A compare-and-set on each key. That on the current key expects the last value which the move has sent. The
+    /// others expect the value before that, so they must fail if the last write has succeeded.
     SwapAll,
     /// Deletes the current key.
     Delete,
@@ -143,7 +148,7 @@ pub enum Request {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     // Elections.
-    /// A server leads a later term than the last leader of the cast. It becomes the successor.
+    /// A server leads a later term than the move's last leader. It becomes the successor.
     Elected,
     /// This server leads.
     Leads(Who),

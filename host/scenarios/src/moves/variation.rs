@@ -1,7 +1,8 @@
-//! The parts of a move that differ from one time to the next.
+//! The random parts of a *move*, a scripted sequence of faults for real servers.
 //!
 //! A move reaches a dangerous state, and one request tests little there. A new leader can guard its reads, and still
-//! check a compare-and-set against old data. Other bugs need a second fault at that moment, such as a jump of the clock.
+//! check a compare-and-set against old data. Other bugs need a second fault at that moment, such as a jump of the
+//! clock.
 
 use crate::FaultKind;
 use crate::step::Jump;
@@ -32,7 +33,11 @@ impl TestRequest {
     /// Returns its value of the key `ask`.
     #[must_use]
     pub fn word(self) -> &'static str {
-        ["put", "delete", "compare-and-set"][self as usize]
+        match self {
+            Self::Put => "put",
+            Self::Delete => "delete",
+            Self::CompareAndSet => "compare-and-set",
+        }
     }
 }
 

@@ -1,4 +1,6 @@
-//! The ways to choose where goroutines are interrupted, and their names. A *point* is a moment at which raftbox can interrupt one.
+//! The ways to choose where the goroutines of a simulated program are interrupted, and their names in `--interrupt`.
+//!
+//! A *point* is a moment at which raftbox can interrupt a goroutine, and let another one run.
 
 use std::fmt;
 use std::str::FromStr;
@@ -58,15 +60,24 @@ impl FromStr for Choice {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let named = NAMES.iter().find(|(name, _)| *name == text).map(|(_, strategy)| *strategy);
-        let rate = || text.strip_prefix("1/")?.parse().ok().filter(|count| *count > 0).map(Strategy::OneIn);
-        let point =
-            |text: &str| text.split_once(':').and_then(|(task, number)| task.parse().ok().zip(number.parse().ok()));
-        let list = || text.split(',').map(point).collect::<Option<_>>().map(Self::At);
+        if let Some((_, strategy)) = NAMES.iter().find(|(name, _)| *name == text) {
+            return Ok(Self::Drawn(*strategy));
+        }
+        if let Some(Ok(count @ 1..)) = text.strip_prefix("1/").map(str::parse) {
+            return Ok(Self::Drawn(Strategy::OneIn(count)));
+        }
+
         let expected =
             "expected none, priorities, sites, pairs, a rate such as 1/5, or a list from --shrink such as 7:3,8:1";
-        named.or_else(rate).map(Self::Drawn).or_else(list).ok_or_else(|| expected.into())
+        let points: Option<Vec<PointId>> = text.split(',').map(parse_point).collect();
+        points.map(Self::At).ok_or_else(|| expected.into())
     }
+}
+
+/// Parses `7:3`, the third point of goroutine 7.
+fn parse_point(text: &str) -> Option<PointId> {
+    let (goroutine, number) = text.split_once(':')?;
+    Some((goroutine.parse().ok()?, number.parse().ok()?))
 }
 
 impl fmt::Display for Choice {
@@ -74,12 +85,14 @@ impl fmt::Display for Choice {
         match self {
             Self::Drawn(Strategy::OneIn(count)) => write!(f, "1/{count}"),
             Self::Drawn(strategy) => {
-                NAMES.iter().filter(|(_, one)| one == strategy).try_for_each(|(name, _)| f.write_str(name))
+                let (name, _) = NAMES.iter().find(|(_, named)| named == strategy).expect("the others have names");
+                f.write_str(name)
             }
             Self::At(points) if points.is_empty() => Self::Drawn(Strategy::None).fmt(f),
-            Self::At(points) => f.write_str(
-                &points.iter().map(|(task, number)| format!("{task}:{number}")).collect::<Vec<_>>().join(","),
-            ),
+            Self::At(points) => {
+                let texts = Vec::from_iter(points.iter().map(|(goroutine, number)| format!("{goroutine}:{number}")));
+                f.write_str(&texts.join(","))
+            }
         }
     }
 }

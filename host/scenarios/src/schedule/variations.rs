@@ -50,7 +50,7 @@ impl Variation {
     }
 }
 
-/// A set of variations.
+/// A set of variations, with one bit for each.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Variations(u8);
 
@@ -61,7 +61,7 @@ impl Variations {
     /// Whether it has a kind.
     #[must_use]
     pub fn has(self, kind: Variation) -> bool {
-        self.0 & 1 << kind as u8 != 0
+        self.0 & (1 << kind as u8) != 0
     }
 
     /// Returns its kinds.
@@ -78,7 +78,7 @@ impl Variations {
 
 impl FromIterator<Variation> for Variations {
     fn from_iter<I: IntoIterator<Item = Variation>>(kinds: I) -> Self {
-        Self(kinds.into_iter().fold(0, |bits, kind| bits | 1 << kind as u8))
+        Self(kinds.into_iter().fold(0, |bits, kind| bits | (1 << kind as u8)))
     }
 }
 
