@@ -1,4 +1,4 @@
-//! The table `[clients]`: the clients of Raft guests.
+//! The table `[clients]` of a scenario: the simulated clients of *guests*, the Raft nodes written for raftbox.
 
 use crate::mistake::{Checked, wrong_key};
 use raftbox_event::units::{Size, Span, Spans};
@@ -20,11 +20,13 @@ pub struct Clients {
     pub operations: u64,
     /// The number of keys of each kind, 1 to 1000: `a0`… for appends, `c0`… for counters, and `r0`… for the rest.
     pub keys: u32,
-    /// The size of values in put and compare-and-set, at most 64 KiB. The built-in node needs an `arena` of 64 times this, plus 4 KiB.
+    /// The size of values in put and compare-and-set, at most 64 KiB. The built-in node needs an `arena` of 64 times
+    /// this, plus 4 KiB.
     pub value: Size,
     /// The weights of append, increment, get, put, delete and compare-and-set.
     pub mix: [u32; 6],
-    /// The weights of reads through the log, by read index, by lease, and from a node's own data. Default: `[1, 0, 0, 0]`.
+    /// The weights of reads through the log, by read index, by lease, and from a node's own data.
+    /// Default: `[1, 0, 0, 0]`.
     #[serde(skip_serializing_if = "is_through_the_log")]
     pub reads: [u32; 4],
     /// Whether clients only read and write single digits under the keys `x`, `y` and `z`, which is easier to watch.

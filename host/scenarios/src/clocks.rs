@@ -1,4 +1,4 @@
-//! The table `[clock]`.
+//! The table `[clock]` of a scenario: the errors of the nodes' clocks, and the date on which a run starts.
 
 use crate::faults::DRIFT_MAX;
 use crate::mistake::{Checked, refuse_keys_of_programs, wrong_key};
@@ -18,7 +18,8 @@ pub struct Clocks {
     pub ahead: Spans,
     /// The most that each clock runs fast or slow, in parts per million, up to 900000.
     pub drift: u32,
-    /// For programs: The day on which the run starts. Set it if your certificates need another one. Default: `"2026-01-01"`.
+    /// For programs: The day on which the run starts. Set it if your certificates need another one.
+    /// Default: `"2026-01-01"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub date: Option<Spelled<Date>>,
 }
@@ -59,15 +60,16 @@ impl Value for Date {
     const EXPECTED: &str = "a day in quotation marks, such as \"2027-03-01\"";
 
     fn parse(text: &str) -> Result<Self, String> {
-        let parts: Option<Vec<i16>> = text.split('-').map(|part| part.parse().ok()).collect();
-        let date = || match parts.as_deref() {
-            Some(&[year @ 1970..2200, month, day]) => {
-                Self::new(year, month.try_into().ok()?, day.try_into().ok()?).ok()
-            }
-            _ => None,
-        };
-        date().ok_or_else(|| format!("date is {text:?}; expected a day from 1970 to 2199, such as \"2027-03-01\""))
+        parse_date(text)
+            .ok_or_else(|| format!("date is {text:?}; expected a day from 1970 to 2199, such as \"2027-03-01\""))
     }
+}
+
+/// Parses a day such as `2027-03-01` or `2027-3-1`.
+fn parse_date(text: &str) -> Option<Date> {
+    let parts: Vec<i16> = text.split('-').map(|part| part.parse().ok()).collect::<Option<_>>()?;
+    let [year @ 1970..2200, month, day] = parts[..] else { return None };
+    Date::new(year, month.try_into().ok()?, day.try_into().ok()?).ok()
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
-//! The table `[disk]`.
+//! The table `[disk]` of a scenario: how long syncs take, and which unsynced writes survive a crash.
+//!
+//! Some keys are only for *programs*, ordinary servers that have files. The manual is generated from the comments of
+//! the fields.
 
 use crate::keyword::keywords;
 use crate::mistake::{Checked, refuse_keys_of_programs, wrong_key};
@@ -13,21 +16,23 @@ use serde::{Deserialize, Serialize};
 pub struct Disk {
     /// How long a sync takes.
     pub sync: Spans,
-    /// The chance that an unsynced sector survives a crash. With `"0"`, a crash loses all unsynced data. With any other value, every second
-    /// crash on average imitates a disk that writes in order: it keeps the writes up to a random point, and loses the rest. Default: `"0"`;
-    /// for programs `"1/2"`.
+    /// The chance that an unsynced sector survives a crash. With `"0"`, a crash loses all unsynced data. With any other
+    /// value, every second crash on average imitates a disk that writes in order: it keeps the writes up to a random
+    /// point, and loses the rest. Default: `"0"`; for programs `"1/2"`.
     pub survive: Ratio,
     /// Each `[[disk.node]]` gives one node another disk.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub node: Vec<NodeDisk>,
-    /// For programs: When a new, renamed or removed file is durable. With `"posix"`, that needs a sync of its folder. With `"ext4"`, a sync
-    /// of any folder or changed file is enough. Default: `"ext4"` in even seeds, `"posix"` in odd seeds.
+    /// For programs: When a new, renamed or removed file is durable. With `"posix"`, that needs a sync of its folder.
+    /// With `"ext4"`, a sync of any folder or changed file is enough. Default: `"ext4"` in even seeds, `"posix"` in odd
+    /// seeds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub names: Option<NameRule>,
     /// For programs: The room for the files that a machine writes to, from 1 MiB to 16 GiB. Default: `"4GiB"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<Size>,
-    /// For programs: Whether the data of a failed sync stays unsaved after a restart of the program, as on ext4. Few programs survive that.
+    /// For programs: Whether the data of a failed sync stays unsaved after a restart of the program, as on ext4. Few
+    /// programs survive that.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_cache: bool,
     /// For programs: Files in which the fault `rot` may change any durable byte. A pattern matches the end of a path:
@@ -62,19 +67,20 @@ pub struct NodeDisk {
 }
 
 impl Disk {
-    /// The time of a node's syncs, and the share of its unsynced writes that survives a crash. If several tables apply, the
-    /// last one in the file wins.
+    /// The time of a node's syncs, and the share of its unsynced writes that survives a crash. If several tables apply,
+    /// the last one in the file wins.
     #[must_use]
     pub fn of(&self, node: NodeId) -> (Spans, Ratio) {
-        let own = || self.node.iter().rev().filter(|own| own.node.0 == Endpoint::Node(node));
-        let (sync, survive) = (own().find_map(|own| own.sync), own().find_map(|own| own.survive));
-        (sync.unwrap_or(self.sync), survive.unwrap_or(self.survive))
+        let overrides = || self.node.iter().rev().filter(|disk| disk.node.0 == Endpoint::Node(node));
+        let sync = overrides().find_map(|disk| disk.sync).unwrap_or(self.sync);
+        let survive = overrides().find_map(|disk| disk.survive).unwrap_or(self.survive);
+        (sync, survive)
     }
 
     /// The longest time of a sync on any disk, in microseconds.
     pub fn slowest(&self) -> Micros {
-        let own = self.node.iter().filter_map(|own| own.sync);
-        own.chain([self.sync]).map(|sync| sync.high.0).max().unwrap_or_default()
+        let overrides = self.node.iter().filter_map(|disk| disk.sync);
+        overrides.chain([self.sync]).map(|sync| sync.high.0).max().unwrap_or_default()
     }
 
     pub(crate) fn check(&self, nodes: u32, has_programs: bool) -> Checked {
@@ -85,13 +91,17 @@ impl Disk {
             ("rot", !self.rot.is_empty()),
         ];
         refuse_keys_of_programs(has_programs, "disk", &keys)?;
+
         if let Some(size) = self.size.filter(|size| !(1 << 20..=16 << 30).contains(&size.0)) {
             return wrong_key("disk.size", format!("size is {size}; expected at least 1MiB and at most 16GiB"));
         }
-        for (number, NodeDisk { node, .. }) in self.node.iter().enumerate() {
-            let is_node = matches!(node.0, Endpoint::Node(_));
-            let exists = if is_node { node.check(nodes, 0) } else { Err(format!("{node} is not a node")) };
-            exists.or_else(|what| wrong_key(format!("disk.node.{number}"), what))?;
+
+        for (index, NodeDisk { node, .. }) in self.node.iter().enumerate() {
+            let exists = match node.0 {
+                Endpoint::Node(_) => node.check(nodes, 0),
+                Endpoint::Client(_) => Err(format!("{node} is not a node")),
+            };
+            exists.or_else(|what| wrong_key(format!("disk.node.{index}"), what))?;
         }
         Ok(())
     }

@@ -55,7 +55,8 @@ pub enum FaultTrait {
     Delay,
     /// Its damage stays, so it hits only the nodes within `budget`.
     Lasting,
-    /// It is a request to a Raft guest. Programs have such a kind only if their operator has the request, or by a lever.
+    /// It is a request to a Raft guest. Programs have such a kind only if their operator has the request, or by a
+    /// lever.
     Request,
     /// In a cluster of programs, the tap of their Raft library performs it.
     Lever,
@@ -103,14 +104,14 @@ macro_rules! faults {
             /// `disk.survive` to 0 or 1.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
-            /// With `swarm`, each seed draws one of these factors, and its faults come that many times as often. A dense
-            /// seed has two lulls, in which clients can succeed. A seed with moves keeps the factor 1. A single factor
-            /// also applies without `swarm`. Default: `[1]`.
+            /// With `swarm`, each seed draws one of these factors, and its faults come that many times as often. A
+            /// dense seed has two lulls, in which clients can succeed. A seed with moves keeps the factor 1. A single
+            /// factor also applies without `swarm`. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub density: Vec<u32>,
             /// Each seed draws one of these factors. The built-in client then pauses that many times as long between
-            /// its operations, until the faults end. A seed with moves takes the largest factor, and any other seed with
-            /// an operator the smallest. Default: `[1]`.
+            /// its operations, until the faults end. A seed with moves takes the largest factor, and any other seed
+            /// with an operator the smallest. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub client_slowdown: Vec<u32>,
             /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their
@@ -430,7 +431,8 @@ kinds! {
         #[serde(default = "all_moves")]
         only: Vec<String>,
         /// Whether each move draws a further request, and sometimes a second fault. With `swarm`, the messages and
-        /// syncs of such seeds are quick, and they are three in eight unless the cluster has an operator. Default: `false`.
+        /// syncs of such seeds are quick, and they are three in eight unless the cluster has an operator.
+        /// Default: `false`.
         #[serde(default, skip_serializing_if = "Not::not")]
         vary: bool,
     }

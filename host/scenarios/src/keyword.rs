@@ -1,8 +1,16 @@
 //! Values that a file writes as one word of a list.
 
-/// Defines enums with a word for each variant. The text after the name says what they are, in the answer to an unknown word.
+/// Defines enums with a word for each variant, and implements parsing, printing and serde through those words.
+///
+/// ```text
+/// Order, "order" { Queue = "queue", Shuffled = "shuffled", }
+/// ```
+///
+/// The text after the name is for errors: `there is no order "random"; available: queue, shuffled`.
 macro_rules! keywords {
-    ($($(#[$about:meta])* $name:ident, $what:literal { $($(#[$meaning:meta])* $variant:ident = $word:literal,)* })*) => {$(
+    ($(
+        $(#[$about:meta])* $name:ident, $what:literal { $($(#[$meaning:meta])* $variant:ident = $word:literal,)* }
+    )*) => {$(
         $(#[$about])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum $name {

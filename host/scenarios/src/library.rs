@@ -1,4 +1,4 @@
-//! The built-in scenarios, and the profiles with the defaults for scenarios.
+//! The built-in scenarios, and the *profiles*: files with the defaults for the keys that a scenario leaves out.
 
 use super::mistake::{describe_unknown, nearest};
 use super::{Mistake, Scenario, parted};
@@ -157,8 +157,8 @@ impl Library<'_> {
 
     /// A built-in scenario, or a variant of one.
     #[doc(hidden)]
-    pub fn built_in(&self, whole: &str, profile: Option<&str>) -> Result<Scenario, Mistake> {
-        let (name, variant) = parted(whole);
+    pub fn built_in(&self, full_name: &str, profile: Option<&str>) -> Result<Scenario, Mistake> {
+        let (name, variant) = parted(full_name);
         let Some((_, text)) = self.scenarios.iter().find(|(known, _)| *known == name) else {
             let hint = match nearest(name, self.scenarios.iter().map(|(known, _)| *known)) {
                 Some(known) => format!("did you mean {known}?"),
@@ -178,7 +178,7 @@ impl Scenario {
     ///
     /// # Errors
     /// If the scenario, variant or profile does not exist.
-    pub fn built_in(whole: &str, profile: Option<&str>) -> Result<Self, Mistake> {
-        Library::CURRENT.built_in(whole, profile)
+    pub fn built_in(full_name: &str, profile: Option<&str>) -> Result<Self, Mistake> {
+        Library::CURRENT.built_in(full_name, profile)
     }
 }

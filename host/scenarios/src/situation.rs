@@ -1,7 +1,8 @@
 //! A *situation*: the few faults under which a bug shows, in a form that an edit of the code does not disturb.
 //!
-//! A failing seed depends on exact times, which each edit shifts. A situation has no times. It names moves, which wait
-//! for states and roles, and kinds of random faults. Each seed then draws its own times, victims and schedule.
+//! A failing seed depends on exact times, which each edit shifts. A situation has no times. It names moves, which are
+//! sequences of faults that wait for states and roles, and kinds of random faults. Each seed then draws its own times,
+//! victims and schedule.
 //!
 //! With `swarm`, each seed of a scenario draws a [mix](crate::swarm). A situation takes the place of that draw, so all
 //! its seeds have the same mix. The manual is generated from the comments of the fields.
@@ -131,7 +132,8 @@ impl Situation {
         }
     }
 
-    /// Returns the moves of which a seed must complete one. `each-leads` follows the others, and only shows their damage.
+    /// Returns the moves of which a seed must complete one. `each-leads` follows the others, and only shows their
+    /// damage.
     #[must_use]
     pub fn main_moves(&self) -> Vec<&str> {
         let mut moves = Vec::from_iter(self.moves.iter().map(String::as_str));

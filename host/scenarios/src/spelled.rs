@@ -1,4 +1,4 @@
-//! Values that keep the text of their file.
+//! A value that keeps the text from which it was parsed, so that it is written back in the same spelling.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
@@ -6,8 +6,8 @@ use std::str::FromStr;
 
 /// A value with the text that it was read from.
 ///
-/// The [identity](crate::plan::Header::bytes) of a run has this text, so `start = "500ms"` and `start = "0.5s"` give different
-/// digests. Stored runs depend on that. A new key does not need this type.
+/// The [identity](crate::plan::Header::bytes) of a run has this text, so `start = "500ms"` and `start = "0.5s"` give
+/// different digests. Stored runs depend on that. A new key does not need this type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Spelled<T> {
     value: T,

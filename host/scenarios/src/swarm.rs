@@ -51,7 +51,8 @@ const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
 /// because a move needs a steady cluster. They are not drawn, so that each small search has its share. One is even and
 /// one is odd, because the rules of a disk alternate.
 const MOVE_SEEDS: [u64; 2] = [2, 5];
-/// The same for moves that vary, which have more to try. A cluster with an operator needs the third seed for its changes.
+/// The same for moves that vary, which have more to try. A cluster with an operator needs the third seed for its
+/// changes.
 const VARIED_MOVE_SEEDS: [u64; 3] = [2, 5, 7];
 const MOVE_SEED_PERIOD: u64 = 8;
 /// A *quick* seed takes its latencies and the times of its syncs from this part of their ranges, at the short end.
@@ -158,8 +159,8 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
 /// Removes the moves that the scenario rules out, and the kind `moves` if none remains.
 fn remove_impossible_moves(scenario: &mut Scenario) {
     let Some(mut moves) = scenario.faults.moves.take() else { return };
-    let has_cast = scenario.main_group().len() >= MOVE_SERVERS_MIN && scenario.client_programs() > 0;
-    if !has_cast || scenario.faults.is_off(FaultKind::Moves) {
+    let has_enough_machines = scenario.main_group().len() >= MOVE_SERVERS_MIN && scenario.client_programs() > 0;
+    if !has_enough_machines || scenario.faults.is_off(FaultKind::Moves) {
         return;
     }
 
