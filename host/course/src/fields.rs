@@ -1,7 +1,16 @@
-//! Recognises the fields of RPCs and of the messages on `applyCh`.
+//! Recognises the fields in the RPCs of a student's Raft (a *lab*), and in its messages on `applyCh`.
 //!
-//! Each student names the fields differently: `PrevLogIndex`, `prev_idx`, `PreIndex`. So a few words in a name decide, and the user
-//! can name a field in `raftbox.toml`. The lab sends each type once, as a [`LabShape`], and then only the values of a [`LabMessage`].
+//! Each student names the fields differently: `PrevLogIndex`, `prev_idx`, `PreIndex`. So a few words in a name decide
+//! its [`Meaning`], and the user can name a field in `raftbox.toml`.
+//!
+//! The lab sends each Go type once, which becomes a [`LabShape`]. It has a word for each field: a letter for the kind,
+//! and the name. After that, the lab sends only numbers, which become a [`LabMessage`]:
+//!
+//! ```text
+//! type      iTerm  iPrevIdx  [Log  iTerm aCommand ]
+//! meaning   Term   PrevLogIndex, Entries with EntryTerm and EntryCommand
+//! values    3      7         1     3     (hash)       term 3, after index 7, one entry of term 3
+//! ```
 
 use crate::record::RecordReader;
 use std::collections::BTreeMap;
@@ -36,13 +45,17 @@ const BYTES: char = 'y';
 const INTERFACE: char = 'a';
 const LIST: char = '[';
 
+/// The multiplier of the FNV hash, with which the lab turns a string into a number.
+const FNV_PRIME: i64 = 0x100_0000_01b3;
+
 /// How to find the field with a meaning.
 struct FieldPattern {
     meaning: Meaning,
     /// Its key in the file of names.
     key: &'static str,
     kind: char,
-    /// The usual names, the best first. "last index" fits a name with both words, "=ok" only that whole name, and "" any name.
+    /// The usual names, the best first. "last index" fits a name with both words, "=ok" only that whole name, and ""
+    /// any name.
     names: NameList,
     /// A name with one of these words does not fit.
     never: NameList,
@@ -120,8 +133,7 @@ impl GivenName {
             return Self { name: text.trim().to_owned(), true_value: None };
         };
         // `raftboxValue` hashes a string in this way.
-        let hash =
-            |text: &str| text.bytes().fold(0, |sum: i64, byte| (sum ^ i64::from(byte)).wrapping_mul(0x100_0000_01b3));
+        let hash = |text: &str| text.bytes().fold(0, |sum: i64, byte| (sum ^ i64::from(byte)).wrapping_mul(FNV_PRIME));
         let value = match value.trim() {
             "false" => 0,
             "true" => 1,
@@ -155,7 +167,7 @@ struct GoField {
     kind: char,
     name: String,
     /// Its name in small letters, without underscores.
-    plain: String,
+    normalized: String,
     /// For a list, the fields of an element.
     elements: Vec<GoField>,
 }
@@ -170,23 +182,28 @@ impl GoField {
         {
             let kind = letter.chars().next().unwrap_or('?');
             let elements = if kind == LIST { Self::read_all(words) } else { Vec::new() };
-            fields.push(Self { kind, name: name.to_owned(), plain: name.to_lowercase().replace('_', ""), elements });
+            fields.push(Self {
+                kind,
+                name: name.to_owned(),
+                normalized: name.to_lowercase().replace('_', ""),
+                elements,
+            });
         }
         fields
     }
 
     fn fits(&self, pattern: &FieldPattern, name: &str) -> bool {
         let has = |word: &str| match word.strip_prefix('=') {
-            Some(whole) => self.plain.rsplit('.').next() == Some(whole),
-            None => self.plain.contains(word),
+            Some(whole) => self.normalized.rsplit('.').next() == Some(whole),
+            None => self.normalized.contains(word),
         };
         self.kind == pattern.kind
             && name.split(' ').all(has)
-            && !pattern.never.iter().any(|word| self.plain.contains(word))
+            && !pattern.never.iter().any(|word| self.normalized.contains(word))
     }
 
     fn may_be_index(&self) -> bool {
-        self.kind == INTEGER && ["index", "idx", "len", "match"].iter().any(|word| self.plain.contains(word))
+        self.kind == INTEGER && ["index", "idx", "len", "match"].iter().any(|word| self.normalized.contains(word))
     }
 }
 
@@ -198,7 +215,7 @@ struct FoundField {
 }
 
 /// Finds the field of a pattern. A name that the user has given comes before the usual ones.
-fn find(fields: &[GoField], pattern: &FieldPattern, names: &Names) -> Option<FoundField> {
+fn find_field(fields: &[GoField], pattern: &FieldPattern, names: &Names) -> Option<FoundField> {
     for given in names.0.get(&pattern.meaning).into_iter().flatten() {
         if let Some(position) = fields.iter().position(|field| field.name == given.name) {
             return Some(FoundField { position, true_value: given.true_value });
@@ -256,10 +273,11 @@ impl LabShape {
     /// Reads the words of `raftboxFields`: for each field a letter for its kind, and its name.
     pub(crate) fn new(name: &str, words: &str, names: &Names) -> Self {
         let fields = GoField::read_all(&mut words.split_whitespace());
-        let mut found = PATTERNS.map(|pattern| find(&fields, &pattern, names));
-        let of_entry = found[Meaning::Entries as usize].map_or(&[][..], |entries| &fields[entries.position].elements);
+        let mut found = PATTERNS.map(|pattern| find_field(&fields, &pattern, names));
+        let entry_fields =
+            found[Meaning::Entries as usize].map_or(&[][..], |entries| &fields[entries.position].elements);
         for meaning in [Meaning::EntryTerm, Meaning::EntryCommand] {
-            found[meaning as usize] = find(of_entry, &PATTERNS[meaning as usize], names);
+            found[meaning as usize] = find_field(entry_fields, &PATTERNS[meaning as usize], names);
         }
         Self { name: name.to_owned(), fields, found, hash: xxh3_64_with_seed(words.as_bytes(), 0) }
     }
@@ -282,6 +300,7 @@ impl LabShape {
             if value > 0 && field.may_be_index() {
                 message.lowest_index = Some(message.lowest_index.map_or(value, |lowest| lowest.min(value)));
             }
+
             for (found, slot) in self.found.iter().zip(&mut message.values) {
                 if let Some(found) = found
                     && found.position == position
@@ -289,6 +308,7 @@ impl LabShape {
                     *slot = Some(found.true_value.map_or(value, |true_value| (value == true_value).into()));
                 }
             }
+
             if field.kind == LIST {
                 let elements = (0..value).map(|_| self.read_entry(field, record)).collect::<Option<_>>()?;
                 if self.is_at(Meaning::Entries, position) {

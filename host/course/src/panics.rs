@@ -13,7 +13,7 @@ use crate::record::{SourcePlace, source_place};
 /// The most bytes of a report that are kept.
 const BYTES_MAX: usize = 16 << 10;
 /// The names of functions that are not the student's begin like this.
-const OF_RUNTIME: [&str; 5] = ["panic", "runtime.", "sync.", "internal/", "reflect."];
+const RUNTIME_PREFIXES: [&str; 5] = ["panic", "runtime.", "sync.", "internal/", "reflect."];
 
 /// A call in the stack of a panic.
 pub(crate) struct StackFrame {
@@ -27,7 +27,7 @@ impl StackFrame {
     /// Reads the two lines of a call. Returns `None` for a call of the runtime.
     fn read([call, position]: &[&str; 2]) -> Option<Self> {
         let (function, arguments) = call.rsplit_once('(')?;
-        if OF_RUNTIME.iter().any(|start| function.starts_with(start)) {
+        if RUNTIME_PREFIXES.iter().any(|start| function.starts_with(start)) {
             return None;
         }
         let (file, rest) = position.trim().rsplit_once(':')?;
@@ -46,7 +46,8 @@ pub(crate) struct PanicReport {
 }
 
 impl PanicReport {
-    /// Takes the bytes of one write. Go's runtime writes the first words on their own, which tells them from a test's output.
+    /// Takes the bytes of one write. Go's runtime writes the first words on their own, which tells them from a test's
+    /// output.
     pub(crate) fn add(&mut self, process: u32, bytes: &[u8]) {
         if self.text.is_empty() {
             if bytes == b"panic: " || bytes == b"fatal error: " {
@@ -62,9 +63,12 @@ impl PanicReport {
         let text = String::from_utf8_lossy(&self.text);
         let (message, stacks) = text.split_once("\ngoroutine ")?;
         // The calls from `raftboxHandle` on belong to the lab's network.
-        let ends = |line: &str| line.is_empty() || line.starts_with("created by") || line.contains(".raftboxHandle(");
-        let lines = Vec::from_iter(stacks.lines().skip(1).take_while(|line| !ends(line)));
-        let (pairs, _) = lines.as_chunks();
-        Some((message.lines().next()?.into(), pairs.iter().filter_map(StackFrame::read).collect()))
+        let ends_stack =
+            |line: &str| line.is_empty() || line.starts_with("created by") || line.contains(".raftboxHandle(");
+        let lines = Vec::from_iter(stacks.lines().skip(1).take_while(|line| !ends_stack(line)));
+
+        // Each call has two lines.
+        let (calls, _) = lines.as_chunks();
+        Some((message.lines().next()?.into(), calls.iter().filter_map(StackFrame::read).collect()))
     }
 }

@@ -1,7 +1,14 @@
-//! Reads the records that `host/toolchain/go/course/record.go` writes.
+//! Reads the *records* with which a student's Raft reports its RPCs, commands and faults to raftbox.
 //!
-//! A record is a row of numbers, with 8 bytes each, and of texts, each with its length before it. The first number is its kind.
-//! `watcher.rs` knows the fields of each kind.
+//! `host/toolchain/go/course/record.go` writes them, and `watcher.rs` knows the fields of each kind. A field is a
+//! number of 8 bytes in little endian, or a text with its length before it. The first number is the kind:
+//!
+//! ```text
+//! 3          1       2 "e7"
+//! Enable     true    the name of a connection
+//! ```
+//!
+//! The *tester* is the course's test code. The *service* reads a Raft's `applyCh`, and a *clerk* is its client.
 
 use raftbox_event::NodeId;
 use std::borrow::Cow;
@@ -13,7 +20,7 @@ pub(crate) type RecordKey = (u32, u64);
 /// A line in the student's sources, such as `raft.go:120 in AppendEntries`.
 pub(crate) type SourcePlace = Arc<str>;
 
-/// Returns the short name of a Go function such as `6.5840/raft.(*Raft).ticker`, and the place of a line in it.
+/// Returns the short name of a Go function such as `6.5840/raft.(*Raft).ticker`, and the description of a line in it.
 pub(crate) fn source_place(function: &str, path: &str, line: u64) -> (String, SourcePlace) {
     let mut after_package = function.rsplit('/').next().unwrap_or_default().split('.').skip(1);
     let name = after_package.find(|name| !name.starts_with('(')).unwrap_or_default();

@@ -1,7 +1,13 @@
-//! Reads the records of a test, and passes each to its cluster. A test can have several clusters, and several processes.
+//! Reads the *records* with which a student's Raft (a *lab*) reports its steps, and passes each to its [`LabCluster`].
 //!
-//! The lab's network has *ends*: a server calls a peer through an end that the tester has connected to that peer. So the ends that a
-//! server gets in `Make` show its cluster, and a disabled end is a cut link.
+//! That cluster checks the rules of Raft. This file only decodes, and finds out which server a record is about. A test
+//! can have several clusters, and several processes. A *boot* is one start of a server, by a call of `Make`.
+//!
+//! The lab's network has *ends*: a server calls a peer through an end that the course's *tester* has connected to that
+//! peer. So the ends that a server gets in `Make` show its cluster, and a disabled end is a cut link.
+//!
+//! Each record begins with its kind and a number. The code reads the other fields in the order in which they follow. To
+//! keep records short, the lab defines a number for each message type (*shape*) and each source line (*place*) first.
 
 use crate::clerks::{ClerkFields, Clerks};
 use crate::cluster::{LabCluster, PersistedState, ReportedCall, ReportedHandler};
@@ -47,12 +53,38 @@ struct ClientEnd {
     link: Option<(ServerBoot, NodeId)>,
 }
 
+/// A line in the student's code, and the name of its function.
+struct FunctionPlace {
+    function: String,
+    place: SourcePlace,
+}
+
 /// The types and places that later records name by a number.
 #[derive(Default)]
 struct Definitions {
     shapes: BTreeMap<RecordKey, LabShape>,
-    /// Each place has the name of its function before it.
-    places: BTreeMap<RecordKey, (String, SourcePlace)>,
+    places: BTreeMap<RecordKey, FunctionPlace>,
+}
+
+impl Definitions {
+    /// Reads the number of a place, and returns its definition. The number 0 stands for no place.
+    fn read_function(&self, process: u32, record: &mut RecordReader<'_>) -> Option<&FunctionPlace> {
+        match record.number()? {
+            0 => None,
+            number => self.places.get(&(process, number)),
+        }
+    }
+
+    /// Does the same, without the name of the function.
+    fn read_place(&self, process: u32, record: &mut RecordReader<'_>) -> Option<SourcePlace> {
+        Some(self.read_function(process, record)?.place.clone())
+    }
+
+    /// Reads the number of a type, and then the values of a message of that type.
+    fn read_message(&self, process: u32, record: &mut RecordReader<'_>) -> Option<(&LabShape, LabMessage)> {
+        let shape = self.shapes.get(&(process, record.number()?))?;
+        Some((shape, shape.read(record)?))
+    }
 }
 
 /// Judges the clusters of one test.
@@ -96,14 +128,15 @@ impl Watcher {
         self.read(now, process, &mut RecordReader(record), saved).is_some()
     }
 
-    /// Takes output, from a goroutine of a server or from the tester. The tester's output belongs to the newest cluster.
+    /// Takes output, from a goroutine of a server or from the tester. The tester's output belongs to the newest
+    /// cluster.
     pub fn printed(&mut self, now: Micros, server: Option<RecordKey>, bytes: &[u8]) {
         if !self.options.records || self.clusters.is_empty() {
             return;
         }
         let server = server.and_then(|key| self.boots.get(&key));
-        let place = server.map_or(self.clusters.len() - 1, |server| server.cluster);
-        let cluster = &mut self.clusters[place];
+        let index = server.map_or(self.clusters.len() - 1, |server| server.cluster);
+        let cluster = &mut self.clusters[index];
         cluster.advance_to(now);
         if server.is_some_and(|server| !cluster.is_alive(server.id, server.boot)) {
             return;
@@ -124,6 +157,7 @@ impl Watcher {
         if has_failed && !self.has_found {
             self.has_found = self.explain_panic(now) || self.explain_wrong_answer();
         }
+
         let mut sum = Report::default();
         sum.off.extend(self.unwatched.iter().map(|why| RulesOff::several("all rules for some servers", why)));
         for (cluster, first) in std::mem::take(&mut self.clusters).into_iter().zip(&self.first_servers) {
@@ -168,15 +202,17 @@ impl Watcher {
         let key = (process, number);
         match kind {
             RecordKind::Shape => {
-                self.definitions
-                    .shapes
-                    .insert(key, LabShape::new(&record.text()?, &record.text()?, &self.options.names));
+                let name = record.text()?;
+                let fields = record.text()?;
+                self.definitions.shapes.insert(key, LabShape::new(&name, &fields, &self.options.names));
             }
             RecordKind::Place => {
-                let (line, function, file) = (record.number()?, record.text()?, record.text()?);
-                let (name, place) = source_place(&function, &file, line);
-                let place = if function == "sync.(*Cond).Wait" { "the end of a Cond.Wait".into() } else { place };
-                self.definitions.places.insert(key, (name, place));
+                let line = record.number()?;
+                let full_name = record.text()?;
+                let file = record.text()?;
+                let (function, place) = source_place(&full_name, &file, line);
+                let place = if full_name == "sync.(*Cond).Wait" { "the end of a Cond.Wait".into() } else { place };
+                self.definitions.places.insert(key, FunctionPlace { function, place });
             }
             RecordKind::Connect => {
                 let end = self.ends.entry(record.text()?.into()).or_default();
@@ -203,19 +239,29 @@ impl Watcher {
                     self.unwatched.insert("a Raft has more than 9 peers, or its ends did not pass Network.Connect");
                 }
             }
-            RecordKind::Stray => _ = self.unwatched.insert("another function than Make has created a Raft"),
+            RecordKind::Stray => {
+                self.unwatched.insert("another function than Make has created a Raft");
+            }
             RecordKind::Kill => {
                 let ServerBoot { cluster, id, boot } = *self.boots.get(&key)?;
                 self.clusters[cluster].on_kill(now, id, boot);
             }
-            RecordKind::Made => _ = self.boots_by_address.insert((process, record.number()?), *self.boots.get(&key)?),
-            RecordKind::Serve => self.service_methods.extend(self.definitions.places.get(&key).cloned()),
+            RecordKind::Made => {
+                let address = record.number()?;
+                self.boots_by_address.insert((process, address), *self.boots.get(&key)?);
+            }
+            RecordKind::Serve => {
+                if let Some(FunctionPlace { function, place }) = self.definitions.places.get(&key) {
+                    self.service_methods.insert(function.clone(), place.clone());
+                }
+            }
             RecordKind::ClerkCall | RecordKind::ClerkReturn => self.read_clerk(now, kind, key, record)?,
             _ => self.read_server(now, kind, key, record, saved)?,
         }
         Some(())
     }
 
+    /// The tester enables or disables an end.
     fn enable(&mut self, now: Micros, end: &str, is_enabled: bool) -> Option<()> {
         let end = self.ends.get_mut(end)?;
         end.is_enabled = is_enabled;
@@ -230,6 +276,7 @@ impl Watcher {
         Some(())
     }
 
+    /// Processes a call or a return of a *clerk*, a client of the lab's key/value service.
     fn read_clerk(
         &mut self,
         now: Micros,
@@ -242,11 +289,13 @@ impl Watcher {
         let server = self.clusters[cluster].status(now, cluster, id);
         let clerks = self.clerks.entry(target.network).or_default();
         if kind == RecordKind::ClerkCall {
-            let (goroutine, method) = (record.number()?, record.text()?);
+            let goroutine = record.number()?;
+            let method = record.text()?;
             clerks.call(key, goroutine, &method, ClerkFields::read(record), &server);
         } else {
             let has_reply = record.number()? != 0;
-            clerks.returned(key, has_reply.then(|| ClerkFields::read(record)), server);
+            let reply = if has_reply { Some(ClerkFields::read(record)) } else { None };
+            clerks.returned(key, reply, server);
         }
         Some(())
     }
@@ -267,7 +316,9 @@ impl Watcher {
         let ends: Vec<_> = (0..count).map(|_| record.text()).collect::<Option<_>>()?;
         let peers: Vec<_> =
             ends.iter().map(|end| Some(self.ends.get(&**end)?.target.clone())).collect::<Option<_>>()?;
-        let place = match self.servers.get(&peers[0]) {
+
+        // The first peer identifies the cluster. A test can also begin a new cluster under the same names.
+        let index = match self.servers.get(&peers[0]) {
             Some(&(known, _)) if self.clusters[known].is_continued_by(id, count, saved) => known,
             Some(&(known, _)) => {
                 self.clusters[known].on_end();
@@ -275,9 +326,10 @@ impl Watcher {
             }
             None => self.add_cluster(count, peers),
         };
-        let cluster = &mut self.clusters[place];
+
+        let cluster = &mut self.clusters[index];
         cluster.advance_to(now);
-        let server = ServerBoot { cluster: place, id, boot: cluster.on_boot(id, saved) };
+        let server = ServerBoot { cluster: index, id, boot: cluster.on_boot(id, saved) };
         for (to, name) in (1..).zip(ends) {
             let end = self.ends.get_mut(&*name)?;
             end.link = Some((server, to));
@@ -288,12 +340,13 @@ impl Watcher {
         Some(())
     }
 
+    /// Adds a cluster, and returns its index.
     fn add_cluster(&mut self, count: NodeId, servers: Vec<ServerName>) -> usize {
-        let place = self.clusters.len();
+        let index = self.clusters.len();
         self.clusters.push(LabCluster::new(count, self.options.records));
         self.first_servers.push(servers[0].clone());
-        self.servers.extend(servers.into_iter().zip(1..).map(|(name, id)| (name, (place, id))));
-        place
+        self.servers.extend(servers.into_iter().zip(1..).map(|(name, id)| (name, (index, id))));
+        index
     }
 
     /// Processes a step of the server whose boot has this key.
@@ -317,55 +370,94 @@ impl Watcher {
             cluster.finish_network_change();
         }
         cluster.advance_to(now);
+
         let (process, _) = key;
-        let function = |record: &mut RecordReader<'_>| match record.number()? {
-            0 => None,
-            number => self.definitions.places.get(&(process, number)),
-        };
-        let place = |record: &mut RecordReader<'_>| function(record).map(|(_, place)| place.clone());
-        let message = |record: &mut RecordReader<'_>| -> Option<(&LabShape, LabMessage)> {
-            let shape = self.definitions.shapes.get(&(process, record.number()?))?;
-            Some((shape, shape.read(record)?))
-        };
+        let definitions = &self.definitions;
         match kind {
             RecordKind::Shared => cluster.on_shared_channel(),
-            RecordKind::Snapshot => cluster.on_compaction(id, record.number()?, &place(record)?),
+            RecordKind::Snapshot => {
+                cluster.on_compaction(id, record.number()?, &definitions.read_place(process, record)?);
+            }
             RecordKind::Refusal => cluster.on_service_refusal(id, &record.text()?),
             RecordKind::Stuck => cluster.stuck = Some((id, record.number()?)),
             RecordKind::Start => {
-                let (index, term, hash) = (record.number()?, record.number()?, record.number()?);
-                cluster.on_start_command(id, Tip { term, index }, hash, &record.text()?);
+                let index = record.number()?;
+                let term = record.number()?;
+                let command_hash = record.number()?;
+                cluster.on_start_command(id, Tip { term, index }, command_hash, &record.text()?);
             }
-            RecordKind::Call => {
-                let (key, to) = ((process, record.number()?), record.server()?);
-                let (caller, outer, lock, method) = (function(record), function(record), place(record), record.text()?);
-                let (shape, message) = message(record)?;
-                if !cluster.has_server(to) {
-                    return None;
-                }
-                let place = place_of_call(&method, caller, outer);
-                cluster.on_call(id, ReportedCall { key, to, boot, method: &method, place, lock }, shape, &message);
+            RecordKind::Send => {
+                let goroutine = record.number()?;
+                let place = definitions.read_place(process, record);
+                let lock = definitions.read_place(process, record);
+                cluster.on_channel_send(id, goroutine, place, lock);
             }
-            RecordKind::Return => cluster.on_return((process, record.number()?), record.number()? != 0),
-            RecordKind::Handle => {
-                let (number, function, lock) = (record.number()?, function(record), place(record));
-                let (method, place) = function.map(|(name, place)| (name.as_str(), place.clone())).unwrap_or_default();
-                let (_, message) = message(record)?;
-                let handler = ReportedHandler { number, method, place, lock };
-                cluster.on_handler_start(id, handler, &message, PersistedState::of(saved));
-            }
-            RecordKind::Reply => {
-                let (number, (shape, message)) = (record.number()?, message(record)?);
-                cluster.on_reply(id, number, shape, &message, PersistedState::of(saved));
-            }
-            RecordKind::Send => cluster.on_channel_send(id, record.number()?, place(record), place(record)),
             RecordKind::Apply => {
-                let (shape, message) = message(record)?;
+                let (shape, message) = definitions.read_message(process, record)?;
                 cluster.on_apply(id, shape, &message);
+            }
+            RecordKind::Call | RecordKind::Return | RecordKind::Handle | RecordKind::Reply => {
+                RpcRecord { kind, process, id, boot, saved }.read(record, definitions, cluster)?;
             }
             _ => {}
         }
         self.has_found |= cluster.finding.is_some();
+        Some(())
+    }
+}
+
+/// The known part of a record about one of the four steps of an RPC.
+struct RpcRecord<'a> {
+    kind: RecordKind,
+    process: u32,
+    /// The server that takes the step, its boot, and the bytes in its persister.
+    id: NodeId,
+    boot: u32,
+    saved: &'a [u8],
+}
+
+impl RpcRecord<'_> {
+    /// Reads the remaining fields, and passes the step to the cluster.
+    fn read(self, record: &mut RecordReader<'_>, definitions: &Definitions, cluster: &mut LabCluster) -> Option<()> {
+        let Self { kind, process, id, boot, saved } = self;
+        // The number of the call, or of the handler.
+        let number = record.number()?;
+        match kind {
+            RecordKind::Call => {
+                let to = record.server()?;
+                let caller = definitions.read_function(process, record);
+                let outer = definitions.read_function(process, record);
+                let lock = definitions.read_place(process, record);
+                let method = record.text()?;
+                let (shape, message) = definitions.read_message(process, record)?;
+                if !cluster.has_server(to) {
+                    return None;
+                }
+
+                let place = place_of_call(&method, caller, outer);
+                let call = ReportedCall { key: (process, number), to, boot, method: &method, place, lock };
+                cluster.on_call(id, call, shape, &message);
+            }
+            RecordKind::Return => {
+                let has_reply = record.number()? != 0;
+                cluster.on_return((process, number), has_reply);
+            }
+            RecordKind::Handle => {
+                let (method, place) = match definitions.read_function(process, record) {
+                    Some(FunctionPlace { function, place }) => (function.as_str(), place.clone()),
+                    None => ("", SourcePlace::default()),
+                };
+                let lock = definitions.read_place(process, record);
+                let (_, message) = definitions.read_message(process, record)?;
+                let handler = ReportedHandler { number, method, place, lock };
+                cluster.on_handler_start(id, handler, &message, PersistedState::of(saved));
+            }
+            RecordKind::Reply => {
+                let (shape, message) = definitions.read_message(process, record)?;
+                cluster.on_reply(id, number, shape, &message, PersistedState::of(saved));
+            }
+            _ => {}
+        }
         Some(())
     }
 }
@@ -381,19 +473,15 @@ fn step_counts(cluster: &LabCluster, kind: RecordKind, id: NodeId, boot: u32) ->
     }
 }
 
-/// Returns the place that the student would look at for an RPC. The lab's skeleton has wrappers such as `sendRequestVote` that only
-/// make the call. So the `outer` function that calls a wrapper counts, unless the wrapper is a goroutine of its own.
-fn place_of_call(
-    method: &str,
-    caller: Option<&(String, SourcePlace)>,
-    outer: Option<&(String, SourcePlace)>,
-) -> SourcePlace {
-    let Some((name, place)) = caller else { return SourcePlace::default() };
+/// Returns the place that the student would look at for an RPC. The lab's skeleton has wrappers such as
+/// `sendRequestVote` that only make the call. So the `outer` function that calls a wrapper counts, unless the wrapper
+/// is a goroutine of its own.
+fn place_of_call(method: &str, caller: Option<&FunctionPlace>, outer: Option<&FunctionPlace>) -> SourcePlace {
+    let Some(caller) = caller else { return SourcePlace::default() };
     let wrapper = format!("send{}", method.rsplit('.').next().unwrap_or_default().to_lowercase());
     match outer {
-        Some((outer_name, outer_place)) if name.to_lowercase() == wrapper && outer_name != "goexit" => {
-            outer_place.clone()
-        }
-        _ => place.clone(),
+        // In Go's stacks, `goexit` calls the first function of each goroutine.
+        Some(outer) if caller.function.to_lowercase() == wrapper && outer.function != "goexit" => outer.place.clone(),
+        _ => caller.place.clone(),
     }
 }
