@@ -395,7 +395,7 @@ impl LabCluster {
             leaders: self.logs.leaders.len() as u64,
             committed: self.committed.index,
             off: self.rules_off,
-            recording: self.journal.recorded_turns.map(|steps| LabRecording { servers, steps, checked, end }),
+            recording: self.journal.recorded_turns.map(|turns| LabRecording { servers, turns, checked, end }),
         }
     }
 }

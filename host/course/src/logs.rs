@@ -1,7 +1,13 @@
-//! All logs of a cluster, as one tree.
+//! All logs of a student's Raft cluster, as one tree. raftbox infers them from the RPCs.
 //!
-//! The leader of a term continues one log with entries of that term. So the index and the term of a last entry identify a whole log
-//! (Log Matching, section 5.3), and a [`Tip`] can stand for it. Only the leaders' logs are stored. Each other log is a prefix of one.
+//! The leader of a term continues one log, its *base*, with entries of that term. So the index and the term of a last
+//! entry identify a whole log (Log Matching, section 5.3), and a [`Tip`] can stand for it. Only the leaders' logs are
+//! stored. Each other log is a prefix of one. In figure 8 of the paper, with entries as `index@term`:
+//!
+//! ```text
+//! 1@1 ─┬─ 2@2 ─── 3@4     the tip 3@4 stands for the log 1@1 2@2 3@4; the base of term 4 is 2@2
+//!      └─ 2@3             the common prefix of 3@4 and 2@3 is 1@1
+//! ```
 
 use raftbox_event::NodeId;
 use std::collections::BTreeMap;
@@ -38,10 +44,11 @@ impl fmt::Display for Tip {
     }
 }
 
-/// The command of an entry. The watcher sees only hashes.
+/// The command of an entry. raftbox sees only hashes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CommandHashes {
-    /// The hash in the notes, which must never change. It is invented if the entry was noted before its command was seen.
+    /// The hash that raftbox's checks of Raft get in their *notes*, which must never change. It is invented if they got
+    /// the entry before its command was seen.
     pub(crate) in_notes: u64,
     /// The hash in the first RPC that had it.
     pub(crate) in_rpcs: Option<u64>,
@@ -97,7 +104,7 @@ impl LabLogs {
         self.leaders.get(&term).map_or(Tip::default(), |log| log.base)
     }
 
-    /// Returns a log up to an index at most.
+    /// Returns the prefix of a log that ends at `index`, or the whole log if it is shorter.
     pub(crate) fn up_to(&self, mut log: Tip, index: u64) -> Tip {
         while log.index > 0 && index <= self.log_at_election(log.term).index {
             log = self.log_at_election(log.term);
@@ -148,7 +155,8 @@ impl LabLogs {
         self.command(entry)?.in_rpcs
     }
 
-    /// Whether an entry can be one that the leader has added for itself: it has no command, or did not come from `Start`.
+    /// Whether an entry can be one that the leader has added for itself: it has no command, or did not come from
+    /// `Start`.
     pub(crate) fn may_be_empty_entry(&self, entry: Tip) -> bool {
         self.command(entry).is_some_and(|command| !command.is_started || command.in_notes == 0)
     }
@@ -164,7 +172,8 @@ impl LabLogs {
         for index in before + 1..=last {
             let in_notes = match hash {
                 Some(hash) if index == last => hash,
-                _ => !(term << 32 ^ index),
+                // Invent a hash that differs for each entry.
+                _ => !((term << 32) ^ index),
             };
             log.commands.push(CommandHashes { in_notes, in_rpcs: None, is_started: false });
         }
@@ -181,7 +190,9 @@ impl LabLogs {
         let mut lengths = Vec::from_iter(acks.values().copied().chain([log.index]));
         lengths.sort_unstable_by_key(|index| std::cmp::Reverse(*index));
         let stored_on = |count: usize| self.up_to(log, lengths.get(count - 1).copied().unwrap_or(0));
-        // A majority commits only an entry of the leader's own term. An earlier one is safe if all servers have it (section 5.4.2).
+
+        // A majority commits only an entry of the leader's own term. An earlier one is safe if all servers have it
+        // (section 5.4.2).
         let on_majority = stored_on(servers / 2 + 1);
         if on_majority.term == term { on_majority } else { stored_on(servers) }
     }

@@ -1,4 +1,4 @@
-//! The result of watching a lab, for the command that prints it.
+//! The result of checking a student's Raft (a *lab*). The *watcher* makes it from the RPCs, and the command prints it.
 
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::Span;
@@ -72,8 +72,8 @@ impl fmt::Display for RulesOff {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LabRecording {
     pub(crate) servers: u32,
-    /// Each cause with its effects, in their binary form.
-    pub(crate) steps: Vec<(Micros, Encoder)>,
+    /// The time and the encoded events of each *turn*: an input of one server, with its responses.
+    pub(crate) turns: Vec<(Micros, Encoder)>,
     /// The properties that were checked.
     pub(crate) checked: Vec<&'static str>,
     /// The last event before the tester ended the cluster.
@@ -84,13 +84,17 @@ impl LabRecording {
     /// Returns the content of a run file with this name and seed. Its last event is a note with the result.
     #[must_use]
     pub fn run(&self, name: &str, seed: u64, finding: Option<&FailureAccount>) -> (Header, Trace) {
-        let end = self.steps.last().map_or(0, |(at, _)| *at);
+        let end = self.turns.last().map_or(0, |(at, _)| *at);
+        // The events need the header of a run, so make up a scenario that fits them.
         let duration = Span(end.max(1_000));
         let mut scenario = Scenario { name: name.to_owned(), nodes: self.servers, duration, ..Scenario::default() };
         scenario.clients.count = 1;
         let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, watched_run::GUEST.to_owned());
+
         let mut trace = Trace::new(&header.bytes(), Keep::All);
-        self.steps.iter().for_each(|(at, step)| trace.append(*at, step));
+        for (at, turn) in &self.turns {
+            trace.append(*at, turn);
+        }
         let result = watched_run::result_note(&self.checked, finding);
         let mut last = Encoder::default();
         last.effect(&Effect::Note { node: 1, kind: watched_run::RESULT, body: result.as_bytes() });

@@ -1,4 +1,7 @@
-//! The rules that the watcher checks, with their place in figure 2 of the paper.
+//! The rules that raftbox checks in a student's Raft (a *lab*), each with its source in figure 2 of the paper.
+//!
+//! The *watcher* reads the lab's RPCs, and checks some rules itself. For the others, it writes *notes* about the state
+//! of each server, which raftbox's general *judge* of Raft checks. An *account* explains a violation to the student.
 
 use raftbox_check::Sight;
 
@@ -46,6 +49,8 @@ pub(crate) struct LabRule {
     pub(crate) text: &'static str,
 }
 
+/// Defines a constant for each rule, and the list `ALL`. A row has the constant, the rule's name, the [`Level`] that it
+/// needs, its lesson, and its text. The manual is generated from the rows.
 macro_rules! rules {
     ($($constant:ident $name:literal $needs:ident $lesson:literal $text:literal)+) => {
         $(pub(crate) const $constant: LabRule = LabRule { name: $name, needs: Level::$needs, lesson: $lesson, text: $text };)+
@@ -97,7 +102,7 @@ pub(crate) const PANIC: LabRule = LabRule {
 };
 
 /// The rules that the judge applies to the notes, in the order in which one step reports them.
-pub(crate) const OF_JUDGE: [LabRule; 10] = [
+pub(crate) const CHECKED_BY_JUDGE: [LabRule; 10] = [
     ELECTION_SAFETY,
     ONE_VOTE,
     HAS_VOTES,
@@ -111,5 +116,5 @@ pub(crate) const OF_JUDGE: [LabRule; 10] = [
 ];
 
 /// The rules that a server breaks in the step that shows it. The others see only the result of an earlier step.
-pub(crate) const OF_STEPS: [LabRule; 8] =
+pub(crate) const BROKEN_BY_VISIBLE_STEP: [LabRule; 8] =
     [STALE_TERM, ONE_VOTE, HAS_VOTES, SAVES, RESTRICTION, PREVIOUS, MAJORITY, COMMIT_RULE];

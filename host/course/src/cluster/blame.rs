@@ -1,4 +1,15 @@
-//! Turns a violation into an account for the student: the lines that lead to it, the code to look at, and a lesson to read.
+//! Turns a violation in a student's Raft into an *account*: the explanation that the student reads.
+//!
+//! The other files of `cluster` check each step of a server, and call a method `fail…` here if it breaks a rule. The
+//! *journal* has a *line* of text for each earlier step, and the checker passes the lines that prove the violation as
+//! *evidence*. An account has:
+//!
+//! - the rule, and the `place` in the student's code at which it shows,
+//! - a few lines that lead to it,
+//! - a *suspect*, if an earlier step is the probable cause,
+//! - a built-in lesson to read.
+//!
+//! Some rules are checked by raftbox's general *judge* of Raft, which reads the *notes* about state in the journal.
 
 use super::LabCluster;
 use super::server::SnapshotStep;
@@ -10,41 +21,46 @@ use raftbox_check::Breach;
 use raftbox_event::NodeId;
 use raftbox_explain::failure::{FailureAccount, LabHints};
 
+/// The most calls of a panic's stack that an account names.
+const PANIC_FRAMES_MAX: usize = 3;
+
 impl LabCluster {
-    /// Reports that the server's present step, at `place`, breaks a rule. `evidence` has the earlier lines that prove it.
+    /// Reports that the server's present step, at `place`, breaks a rule. `evidence` has the earlier lines that prove
+    /// it.
     pub(super) fn fail(
         &mut self,
         rule: LabRule,
         id: NodeId,
         place: &SourcePlace,
-        broken: String,
+        violation: String,
         evidence: &[JournalLine],
     ) {
-        self.report_breach(rule, id, place, Breach::new(rule.name, self.journal.last_event(), broken), evidence);
+        self.report_breach(rule, id, place, Breach::new(rule.name, self.journal.last_event(), violation), evidence);
     }
 
-    /// Does the same for a step that is wrong only if the watcher reads the lab's indexes rightly. Until that is confirmed, it
-    /// switches the rules on logs off instead.
+    /// Does the same for a step that is wrong only if raftbox has rightly guessed whether the lab counts from 0 or 1.
+    /// Until that is confirmed, it switches the rules on logs off instead.
     pub(super) fn fail_on_indexes(
         &mut self,
         rule: LabRule,
         id: NodeId,
         place: &SourcePlace,
-        broken: String,
+        violation: String,
         evidence: &[JournalLine],
     ) {
         if self.numbering.is_confirmed {
-            self.fail(rule, id, place, broken, evidence);
+            self.fail(rule, id, place, violation, evidence);
         } else {
-            self.lower_level(Level::Votes, &format!("the first entries do not fit figure 2: {broken}"));
+            self.lower_level(Level::Votes, &format!("the first entries do not fit figure 2: {violation}"));
         }
     }
 
     /// Reports a violation that the judge has found in the notes of the server's present step.
     pub(super) fn fail_if_judge_objects(&mut self, id: NodeId, place: &SourcePlace, evidence: &[JournalLine]) {
-        for rule in rules::OF_JUDGE {
+        for rule in rules::CHECKED_BY_JUDGE {
             if let Some(breach) = self.journal.judge.breach_of(rule.name).cloned() {
-                // A step has several notes, and the account ends with the last one. The rule names the section of the paper.
+                // A step has several notes, and the account ends with the last one. The rule names the section of the
+                // paper.
                 let last = self.journal.last_event();
                 let breach = Breach { event: last.number(), at: last.at, section: None, ..breach };
                 self.report_breach(rule, id, place, breach, evidence);
@@ -61,11 +77,13 @@ impl LabCluster {
             }
             None => format!("S{id} panics"),
         };
+
         // Go takes time to print the stack, so the line has the time of the last event.
         self.journal.add_line_at(self.journal.last_event(), LineKind::Step, Some(id), &text);
+
         // A snapshot shifts the indexes of a log, which is a common cause of a panic.
         let evidence = Vec::from_iter(self.server(id).snapshots().map(|snapshot| snapshot.line.clone()));
-        let place = Vec::from_iter(calls.iter().take(3).map(|call| &*call.place)).join(" ← ");
+        let place = Vec::from_iter(calls.iter().take(PANIC_FRAMES_MAX).map(|call| &*call.place)).join(" ← ");
         self.fail(PANIC, id, &place.into(), format!("S{id} ends with {message}"), &evidence);
     }
 
@@ -92,7 +110,8 @@ impl LabCluster {
         breach: Breach,
         evidence: &[JournalLine],
     ) -> FailureAccount {
-        // A lost entry or a wrong command shows long after its cause, so an earlier suspicious step belongs to the account.
+        // A lost entry or a wrong command shows long after its cause, so an earlier suspicious step belongs to the
+        // account.
         let suspicious = match rule {
             KEEPS | APPLYING => self.journal.suspicious_step(id, evidence),
             _ => None,
@@ -109,7 +128,8 @@ impl LabCluster {
         let mut lines = Vec::new();
         if let Some(mut last) = self.journal.last_line(id).cloned() {
             // A server that has lost its vote in a restart votes again by the rules, so that step is only the harm.
-            last.line = last.line.marked_as_violation(rules::OF_STEPS.contains(&rule) && restart.is_none());
+            last.line =
+                last.line.marked_as_violation(rules::BROKEN_BY_VISIBLE_STEP.contains(&rule) && restart.is_none());
             lines.push(last);
         }
         lines.extend(restart.into_iter().chain(suspicious).chain(evidence).cloned());

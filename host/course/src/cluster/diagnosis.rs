@@ -1,8 +1,16 @@
-//! Explains a test that has failed without a wrong step, such as with `failed to reach agreement`.
+//! Explains why a student's Raft has made no progress, in a test that has failed without a wrong step.
 //!
-//! A diagnosis is no verdict: the lab's tester has failed the test already. It states a fact from the time before, such as "S1, the
-//! leader, has sent nothing to S3 for 4.2 s". The counts come from `progress`. Guests can miss the same [duties](Duty), so
-//! `raftbox_check` has the sentences about those.
+//! A diagnosis is no verdict: the course's tester has failed the test already, for example with `failed to reach
+//! agreement`. It states a fact from the time before, such as "S1, the leader, has sent nothing to S3 for 4.2 s". The
+//! search has this order:
+//!
+//! 1. a server holds its lock while it waits, which explains all other symptoms,
+//! 2. a leader needs too many requests to repair a log,
+//! 3. a connected majority has no stable leader, or else an entry is not applied, not committed or not sent,
+//! 4. otherwise, the last state of each server.
+//!
+//! The counts come from `progress`. A [`Duty`] is a step that any Raft should take, such as a heartbeat, and
+//! `raftbox_check` has the sentence about a missed one. The result is an *account*, the explanation for the student.
 
 use super::LabCluster;
 use super::progress::{
@@ -22,10 +30,11 @@ const RULE: &str = "A connected majority elects a leader and commits new entries
 /// The least number of rejections in a row that is a diagnosis.
 const MANY_REJECTIONS: u64 = 12;
 
-/// A reason for a standstill.
+/// A reason why a cluster makes no progress.
 struct StallReason {
     /// The built-in lesson about it, or the empty text.
     lesson: &'static str,
+    /// The server to blame.
     id: NodeId,
     /// The code to look at. Without it, the account names the server's last call.
     place: Option<SourcePlace>,
@@ -60,12 +69,16 @@ impl LabCluster {
     fn diagnose(&self, now: Micros) -> Option<FailureAccount> {
         let mut reasons = self.stall_reasons(now).into_iter();
         let StallReason { lesson, id, place, text } = reasons.next()?;
-        let broken = reasons.fold(text, |text, more| format!("{text}. Also, {}", more.text));
-        let breach = Breach::new(LIVENESS, self.journal.last_event(), broken).by(id).kind(BreachKind::Standstill);
+        let mut violation = text;
+        for further in reasons {
+            violation += &format!(". Also, {}", further.text);
+        }
+        let breach = Breach::new(LIVENESS, self.journal.last_event(), violation).by(id).kind(BreachKind::Standstill);
         let mut evidence = Vec::from_iter(self.journal.suspicious_step(id, &[]).cloned());
         if self.stuck.is_some() {
             evidence.extend(self.ids().filter_map(|id| self.journal.last_line(id)).cloned());
         }
+
         let place = place.or_else(|| self.server(id).last_call_place.clone()).unwrap_or_default();
         let hints = LabHints::new(&place, "", lesson);
         Some(FailureAccount::of_lines(breach, RULE, self.journal.choose_lines(id, &evidence), Some(hints)))
@@ -78,6 +91,7 @@ impl LabCluster {
         if let Some(reason) = running().find_map(|id| self.lock_reason(now, id)) {
             return vec![reason];
         }
+
         let mut reasons = Vec::from_iter(self.backtracking_reason(now));
         let running_peers = |id| self.reachable_from(id).filter(|peer| self.server(*peer).is_up).count();
         let majority = Vec::from_iter(running().filter(|id| running_peers(*id) > self.servers.len() / 2));
@@ -89,6 +103,7 @@ impl LabCluster {
                 None => reasons.extend(self.entry_reason(now, &majority)),
             }
         }
+
         if reasons.is_empty() {
             reasons.extend(self.last_states());
         }
@@ -126,6 +141,7 @@ impl LabCluster {
         let reason = |place: &SourcePlace, text: String| {
             Some(StallReason { lesson: "", id, place: Some(place.clone()), text: format!("S{id} {text}") })
         };
+
         if let Some(LockedCalls { time, place, lock }) = self.locked_calls(now, id)
             && time >= LONG_WAIT / 2
         {
@@ -134,6 +150,7 @@ impl LabCluster {
                 format!("holds its lock during calls, for {} in all; it takes the lock at {lock}", seconds(time)),
             );
         }
+
         for send in server.service.sends.values() {
             if let Some(lock) = &send.lock
                 && now >= send.at + LONG_WAIT
@@ -145,6 +162,7 @@ impl LabCluster {
                 );
             }
         }
+
         let longest = server.handlers.values().map(|handler| now - handler.at).max()?;
         if longest < LONG_WAIT {
             return None;
@@ -156,12 +174,13 @@ impl LabCluster {
         }
     }
 
-    /// Returns the time for which a server has held its lock in calls: in those that have returned, and in the oldest open one.
+    /// Returns the time for which a server has held its lock in calls: in those that have returned, and in the oldest
+    /// open one.
     fn locked_calls(&self, now: Micros, id: NodeId) -> Option<LockedCalls> {
         let returned = self.progress.locked_calls.get(&id);
-        let own =
+        let sent =
             self.calls.pending.values().filter(|call| call.request.from == id && call.boot == self.server(id).boots);
-        let open = own.filter(|call| !call.has_returned && call.lock.is_some());
+        let open = sent.filter(|call| !call.has_returned && call.lock.is_some());
         let Some(oldest) = open.min_by_key(|call| call.at) else { return returned.cloned() };
         let time = now - oldest.at + returned.map_or(0, |calls| calls.time);
         Some(LockedCalls { time, place: oldest.request.place.clone(), lock: oldest.lock.clone()? })
@@ -172,6 +191,7 @@ impl LabCluster {
         if self.level < Level::Logs {
             return None;
         }
+
         let is_slow = |search: &Backtracking| {
             search.rejections.count >= MANY_REJECTIONS && search.latest >= search.began + LONG_WAIT
         };
@@ -179,13 +199,18 @@ impl LabCluster {
         let slow = self.progress.backtracking.iter().filter(|(_, search)| is_slow(search) && is_recent(search));
         let (&(id, term, follower), search) =
             slow.max_by_key(|(_, search)| (search.rejections.count, search.rejections.steps()))?;
+
         let Backtracking { rejections, snapshots, .. } = *search;
         let waited = search.latest - search.began;
         let missed = MissedDuty { peer: follower, term, waited, rejections, ..MissedDuty::new(Duty::Retry, id) };
+
+        // Many snapshots between the rejections point to the snapshots, and not to a slow search.
         if let Some(last) = &search.last_snapshot
             && snapshots >= rejections.count / 4
         {
-            let how = format!("they alternate with {snapshots} snapshots, and the last one was {}", last.text(true));
+            let knows_logs = true;
+            let how =
+                format!("they alternate with {snapshots} snapshots, and the last one was {}", last.text(knows_logs));
             let text = missed.describe_rejections(&how);
             return Some(StallReason { lesson: "snapshot-sent", id, place: Some(last.place.clone()), text });
         }
@@ -198,6 +223,7 @@ impl LabCluster {
         let reason = |lesson, id, text| Some(StallReason { lesson, id, place: None, text });
         let newest = *majority.iter().max_by_key(|id| (self.server(**id).term, self.server(**id).role))?;
         let leader = self.newest_leader(majority.iter().copied());
+
         // Only a leader of the newest term must send heartbeats.
         if let Some(leader) = leader
             && self.server(newest).role == Role::Leader
@@ -212,17 +238,19 @@ impl LabCluster {
                 );
             }
         }
+
         let waited = now - since;
-        let time = seconds(waited);
-        let many = format!("{elections} elections began in {time} without a fault");
-        // While a server is cut off or down, that fault explains one new leader.
+        let many_elections = format!("{elections} elections began in {} without a fault", seconds(waited));
+        // A leader has paused for too long. While a server is cut off or down, that fault explains one new leader.
         let has_needless_leader = leaders > 1 || (leaders == 1 && majority.len() == self.servers.len());
         if silences > 0 && has_needless_leader && early_elections <= 1 {
             let LeaderSilence { time, leader } = self.progress.longest_silence;
             let text =
                 format!("S{leader}, a leader, stopped sending for {}, so a follower began an election", seconds(time));
-            return reason("election-timeout", leader, format!("{text}; {many}"));
+            return reason("election-timeout", leader, format!("{text}; {many_elections}"));
         }
+
+        // The election timeouts are too short.
         if let Some(timeout) = self.progress.shortest_timeout
             && early_elections > 1
         {
@@ -230,14 +258,16 @@ impl LabCluster {
                 "{early_elections} of them began right after a request of the leader, one after {}",
                 seconds(timeout)
             );
-            return reason("election-timeout", newest, format!("{many}; {text}"));
+            return reason("election-timeout", newest, format!("{many_elections}; {text}"));
         }
+
+        // Elections have no winner, have too many winners, or never begin.
         if leader.is_none() && leaders == 0 && elections >= MANY_ELECTIONS {
             let missed = MissedDuty::new(Duty::EndSplitVotes, newest);
             return Some(MissedDuty { waited, attempts: elections, denied_votes: Some(denied_votes), ..missed }.into());
         }
         if leaders >= MANY_ELECTIONS {
-            return reason("split-vote", newest, format!("{many}, and the leader changed {leaders} times"));
+            return reason("split-vote", newest, format!("{many_elections}, and the leader changed {leaders} times"));
         }
         if leader.is_none() && elections == 0 {
             return Some(MissedDuty { waited, ..MissedDuty::new(Duty::StartElection, newest) }.into());
@@ -248,7 +278,8 @@ impl LabCluster {
     /// Returns a server's commit index, if that has not changed for a long time.
     fn old_commit(&self, now: Micros, id: NodeId) -> Option<KnownCommit> {
         let commit = *self.progress.commits.get(&id)?;
-        (self.level == Level::Logs && now >= commit.since + LONG_WAIT).then_some(commit)
+        let is_old = now >= commit.since + LONG_WAIT;
+        if self.level == Level::Logs && is_old { Some(commit) } else { None }
     }
 
     /// Finds the step at which an entry is stuck: it is not applied, not committed, or not sent.
@@ -263,6 +294,7 @@ impl LabCluster {
                 return Some(StallReason { place: service.last_send_place.clone(), ..missed.into() });
             }
         }
+
         let id = self.newest_leader(majority.iter().copied())?;
         let term = self.server(id).term;
         // A leader must commit only an entry of its own term (section 5.4.2).
@@ -275,6 +307,7 @@ impl LabCluster {
             let missed = MissedDuty::new(Duty::Commit, id);
             return Some(MissedDuty { index: committed.index, term, reached: index, ..missed }.into());
         }
+
         if let Some((at, entry)) = self.progress.first_unsent
             && entry.term == term
             && now >= at + LONG_WAIT

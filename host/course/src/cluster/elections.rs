@@ -1,10 +1,16 @@
-//! Follows and checks elections (section 5.2): a candidate asks for votes, a handler grants one, and a server acts as a leader.
+//! Follows and checks the elections (section 5.2) of a student's Raft, from its RPCs alone.
 //!
-//! No RPC announces a winner. A server counts as the leader from its first step that only a leader may take.
+//! There are three steps: a candidate asks for votes, a handler grants one, and a server acts as a leader. No RPC
+//! announces a winner. So a server counts as the leader from its first step that only a leader may take.
+//!
+//! Each step adds a *line* of text to the journal. It also adds *notes* about the server's state, which raftbox's
+//! general *judge* of Raft checks. If a step *fails* a rule, earlier lines are the *evidence*, and `place` is in the
+//! student's code. A [`Tip`] is the last entry of a log, and stands for that log. Below [`Level::Logs`], raftbox has
+//! given up on following the logs. `saved` is the size and the hash of the state in a server's persister.
 
-use super::LabCluster;
 use super::rpcs::{PersistedState, RpcRequest, RunningHandler};
 use super::votes::{GrantedVote, LabCandidacy};
+use super::{LabCluster, NO_SERVER};
 use crate::fields::LabMessage;
 use crate::journal::{JournalLine, LineKind, Proven};
 use crate::logs::{LeaderLog, Tip};
@@ -17,29 +23,33 @@ use raftbox_event::NodeId;
 impl LabCluster {
     /// A server sends a vote request. Sets the `tip` of that request.
     pub(super) fn on_vote_request_sent(&mut self, request: &mut RpcRequest, message: &LabMessage) {
-        let (id, term) = (request.from, request.term);
+        let RpcRequest { from: id, term, .. } = *request;
         request.tip = self.numbering.candidate_log(message, self.server(id).log);
         let boot = self.server(id).boots;
         // Only the first request of an election is a new step.
         if self.votes.candidates.get(&(term, id)).is_some_and(|candidacy| candidacy.boot == boot) {
             return;
         }
+
+        // After a restart, a server must not campaign for a term that it had saved.
         let Proven { value: saved_term, proof } = self.server(id).boot_term.clone();
         let has_lost_term = boot > 1 && term <= saved_term;
         let is_new_term = term > self.server(id).least_term.value;
         if term > self.server(id).term || has_lost_term {
-            self.note_role(id, Role::Candidate, term, 0);
+            self.note_role(id, Role::Candidate, term, NO_SERVER);
             let terms = Vec::from_iter(self.servers.iter().map(|server| server.term));
             self.progress.election_began(self.journal.now, id, &terms);
         }
+
         let log = if self.level == Level::Logs { format!(", {}", request.tip.as_last()) } else { String::new() };
         let line = self.journal.add_line(LineKind::Step, id, &format!("S{id} asks for votes in term {term}{log}"));
         if has_lost_term {
-            let broken =
+            let violation =
                 format!("S{id} starts an election for term {term}, but has accepted a request of term {saved_term}");
-            self.fail(DURABLE_TERM, id, &request.place, broken, proof.as_slice());
+            self.fail(DURABLE_TERM, id, &request.place, violation, proof.as_slice());
         }
         self.server_mut(id).was_in_term(term, &line);
+
         let is_possible = self.level == Level::Logs && self.check_candidate_log(request, is_new_term);
         let log = if is_possible { request.tip } else { Tip::default() };
         self.votes.candidates.insert((term, id), LabCandidacy { log, boot });
@@ -55,18 +65,20 @@ impl LabCluster {
         if self.logs.leader(tip.term) == Some(id) {
             self.logs.extend(tip.term, tip.index, None);
         }
+
         let Proven { value: acknowledged, proof } = self.server(id).acknowledged.clone();
         let snapshot = self.snapshot_to_blame(id, proof.as_ref(), tip.index);
         let evidence = Vec::from_iter(proof.into_iter().chain(snapshot));
         if !self.can_have(id, tip) {
-            let mut broken = format!("S{id} says that its log ends with {tip}, but it has never had that entry");
-            let own = self.logs.up_to(self.server(id).log.max(self.server(id).snapshot_log), tip.index);
-            if own.index == tip.index && own != tip {
-                broken += &format!("; it has {own}");
+            let mut violation = format!("S{id} says that its log ends with {tip}, but it has never had that entry");
+            let local = self.logs.up_to(self.server(id).log.max(self.server(id).snapshot_log), tip.index);
+            if local.index == tip.index && local != tip {
+                violation += &format!("; it has {local}");
             }
-            self.fail_on_indexes(LAST_ENTRY, id, place, broken, &evidence);
+            self.fail_on_indexes(LAST_ENTRY, id, place, violation, &evidence);
             return false;
         }
+
         // A leader of this term or a later one may have changed the log after the candidate read it.
         if self.server(id).newest_leader_term >= term {
             return true;
@@ -76,8 +88,8 @@ impl LabCluster {
             self.set_log(id, tip);
         }
         if !self.logs.starts_with(tip, acknowledged) {
-            let broken = format!("S{id} says that its log {}, but it has acknowledged {acknowledged}", tip.as_log());
-            self.fail_on_indexes(KEEPS, id, place, broken, &evidence);
+            let violation = format!("S{id} says that its log {}, but it has acknowledged {acknowledged}", tip.as_log());
+            self.fail_on_indexes(KEEPS, id, place, violation, &evidence);
         }
         true
     }
@@ -85,7 +97,7 @@ impl LabCluster {
     /// Notes a vote as durable. If the notes have a later term already, they return to that term afterwards.
     fn note_vote(&mut self, id: NodeId, term: u64, candidate: NodeId) {
         if term > self.server(id).term {
-            self.note_role(id, Role::Follower, term, 0);
+            self.note_role(id, Role::Follower, term, NO_SERVER);
         }
         self.journal.note(id, Body::HardState { term, vote: candidate });
         if term == self.server(id).term {
@@ -102,21 +114,24 @@ impl LabCluster {
         if candidate == id || earlier.as_ref().is_some_and(|vote| vote.candidate == candidate) {
             return;
         }
+
         let has_won = self.logs.leader(term) == Some(candidate);
         let server = self.server(id);
-        // Only a first vote in the present term must change the saved bytes, and only if they cannot name the candidate already.
+        // Only a first vote in the present term must change the saved bytes, and only if they cannot name the candidate
+        // already.
         let must_save =
             !has_won && earlier.is_none() && term >= server.term && !server.possible_saved_votes.contains(&candidate);
         if !must_save || !self.is_unsaved(server.saved_before_vote.get(&(term, candidate)).copied(), saved) {
             self.note_vote(id, term, candidate);
         } else if term > server.term {
             // The notes get the term without the vote, so the judge finds an unsaved vote when the reply leaves.
-            self.note_role(id, Role::Follower, term, 0);
+            self.note_role(id, Role::Follower, term, NO_SERVER);
         }
         self.server_mut(id).possible_saved_votes = [candidate].into();
         self.fail_if_judge_objects(id, &handler.place, earlier.map(|vote| vote.line).as_slice());
 
-        // The voter probably has a committed entry that the candidate lacks. That proves nothing, but makes the vote a suspect.
+        // The voter probably has a committed entry that the candidate lacks. That proves nothing, but makes the vote a
+        // suspect.
         let log = self.server(id).log;
         let is_behind = self.level == Level::Logs && tip < self.committed && self.logs.starts_with(log, self.committed);
         if is_behind && let Some(snapshot) = self.snapshot_to_blame(id, Some(&line), log.index) {
@@ -124,18 +139,24 @@ impl LabCluster {
         }
         self.votes.granted.entry((term, id)).or_insert(GrantedVote { candidate, line: line.suspected_if(is_behind) });
 
-        // The election restriction (section 5.4.1). The handler can have decided at its start or at its end, so the lower bound counts.
+        // The election restriction (section 5.4.1). The handler can have decided at its start or at its end, so the
+        // lower bound counts.
         if !has_won && self.level == Level::Logs && self.numbering.is_confirmed {
-            let Proven { value: own, proof } =
+            let Proven { value: local, proof } =
                 std::cmp::min_by_key(&handler.acknowledged, &self.server(id).acknowledged, |log| log.value).clone();
-            let ballot =
-                Ballot { term, candidate, candidate_last: (tip.index, tip.term), voter_last: (own.index, own.term) };
+            let ballot = Ballot {
+                term,
+                candidate,
+                candidate_last: (tip.index, tip.term),
+                voter_last: (local.index, local.term),
+            };
             self.journal.judge.observe_sighting(self.journal.last_event(), id, Sighting::Votes(ballot));
             self.fail_if_judge_objects(id, &handler.place, proof.as_slice());
         }
     }
 
-    /// Whether a saved state is the same as before. That is no mistake in the early parts of the lab, where no server saves anything.
+    /// Whether a saved state is the same as before. That is no mistake in the early parts of the lab, where no server
+    /// saves anything.
     pub(super) fn is_unsaved(&self, before: Option<PersistedState>, saved: PersistedState) -> bool {
         before == Some(saved) && self.servers.iter().any(|server| server.has_saved)
     }
@@ -154,8 +175,9 @@ impl LabCluster {
         if known_leader == Some(id) && self.votes.wins.contains_key(&term) {
             return;
         }
+
         let has_peers = self.servers.len() > 1;
-        // If the only candidate wins without any answer, its votes travel in a way that the watcher does not see.
+        // If the only candidate wins without any answer, its votes travel in a way that raftbox does not see.
         if has_peers
             && self.votes.candidates.len() == 1
             && self.votes.granted.is_empty()
@@ -163,16 +185,18 @@ impl LabCluster {
         {
             self.lower_level(Level::Terms, "the first leader got no reply with a vote");
         }
+
         let line = self.journal.add_line(LineKind::Step, id, &format!("S{id} acts as the leader of term {term}"));
         let evidence = self.votes.evidence(id, term, known_leader);
         if has_peers && !self.votes.candidates.contains_key(&(term, id)) {
-            let mut broken = format!("S{id} acts as the leader of term {term}, in which it was no candidate");
+            let mut violation = format!("S{id} acts as the leader of term {term}, in which it was no candidate");
             if let Some((led, _)) = self.logs.leaders.range(..term).rfind(|(_, log)| log.leader == id) {
-                broken += &format!("; it led term {led}");
+                violation += &format!("; it led term {led}");
             }
             let rule = if known_leader.is_some() { ELECTION_SAFETY } else { HAS_VOTES };
-            self.fail(rule, id, place, broken, &evidence);
+            self.fail(rule, id, place, violation, &evidence);
         }
+
         self.add_leader(id, term);
         // The notes cannot go back to a term in which its first request was late.
         if term >= self.server(id).term {
@@ -188,6 +212,7 @@ impl LabCluster {
         {
             self.fail(ELECTION_SAFETY, id, place, format!("S{rival} and S{id} both led term {term}"), &evidence);
         }
+
         self.server_mut(id).was_in_term(term, &line);
         self.votes.granted.entry((term, id)).or_insert(GrantedVote { candidate: id, line: line.clone() });
         self.votes.wins.insert(term, line);

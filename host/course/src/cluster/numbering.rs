@@ -1,11 +1,20 @@
-//! Converts a lab's indexes to those of the paper, where the first entry has index 1.
+//! Converts the log indexes in a student's RPCs to those of the paper, where the first entry has index 1.
 //!
-//! Some students count from 0, and some only in some fields. The first messages show which. For example, a first `AppendEntries` with
-//! `prevLogIndex = -1` and a real entry means that 1 must be added to each `prevLogIndex`.
+//! Some students count from 0, and some do so only in some fields. The first `AppendEntries` with an entry shows which:
+//!
+//! ```text
+//! prevLogIndex   its first entry   conclusion
+//!  0             term 1            counts from 1, as the paper does
+//! -1             term 1            counts from 0: add 1 to each prevLogIndex
+//! -1             term 0            counts from 1, and sends its dummy entry 0 too
+//! ```
+//!
+//! A *shift* is the number to add to a field. A [`Tip`] is the last entry of a log, and stands for that log.
 
 use crate::fields::{LabMessage, Meaning, SentEntry};
 use crate::logs::Tip;
 
+/// The guess at how one cluster counts its entries.
 #[derive(Default)]
 pub(super) struct Numbering {
     /// The numbers to add to `prevLogIndex`, `leaderCommit` and `lastLogIndex`. `None` is not known yet.
@@ -43,12 +52,15 @@ impl Numbering {
         }
     }
 
-    /// Returns the previous entry that an `AppendEntries` names, and its entries. A dummy before the first entry is left out.
+    /// Returns the previous entry that an `AppendEntries` names, and its entries. A dummy before the first entry is
+    /// left out.
     pub(super) fn entries<'a>(&self, message: &'a LabMessage) -> (Tip, &'a [SentEntry]) {
         let shift = self.prev_shift.unwrap_or(0);
         let prev = message.get(Meaning::PrevLogIndex).map_or(0, |index| index.saturating_add(shift));
+        let prev_term = message.get(Meaning::PrevLogTerm).unwrap_or(0);
+        // A negative index means that the entries begin before index 1.
         let dummies = usize::try_from(prev.saturating_neg()).unwrap_or(0);
-        (tip(prev, message.get(Meaning::PrevLogTerm).unwrap_or(0)), message.entries.get(dummies..).unwrap_or_default())
+        (tip(prev, prev_term), message.entries.get(dummies..).unwrap_or_default())
     }
 
     /// Returns the commit index of an `AppendEntries`.
@@ -73,9 +85,12 @@ impl Numbering {
         if index == empty && (term <= 0 || log.index == 0) {
             return Tip::default();
         }
+
         let shifted = |shift: i64| tip(index.saturating_add(shift), term);
-        // The index of the empty log gives the shift. But some Rafts send 0 for it and still count from 0, as in `prevLogIndex`.
-        let (by_empty, by_prev) = (empty.saturating_neg(), self.prev_shift.unwrap_or(0));
+        // The index of the empty log gives the shift. But some Rafts send 0 for it and still count from 0, as in
+        // `prevLogIndex`.
+        let by_empty = empty.saturating_neg();
+        let by_prev = self.prev_shift.unwrap_or(0);
         let shift = if shifted(by_empty) != log && shifted(by_prev) == log { by_prev } else { by_empty };
         shifted(*self.last_shift.get_or_insert(shift))
     }

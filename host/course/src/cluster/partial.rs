@@ -1,7 +1,12 @@
-//! Switches off the rules for which the watcher sees too little, so that an unusual but correct Raft never fails.
+//! Switches off the rules that raftbox cannot check in a student's Raft, so that an unusual but correct one never
+//! fails.
 //!
-//! For example, if no field of a reply looks like `success`, the watcher cannot follow the logs. The report names each rule that is
+//! The *watcher* sees only RPCs, and guesses the [`Meaning`] of their fields from the names. If no field of a reply
+//! looks like `success`, for example, it cannot follow the logs. It then lowers its [`Level`], from logs to votes,
+//! terms or nothing. [`ApplyChecks`] does the same for the messages on `applyCh`. The report names each rule that is
 //! off, with the reason.
+//!
+//! A [`LabShape`] says which fields a message type has, and a [`LabMessage`] has their values.
 
 use super::LabCluster;
 use super::progress::LONG_WAIT;
@@ -63,13 +68,16 @@ impl LabCluster {
         if !is_new {
             return;
         }
+
         let key = meaning.key();
         let form = if matches!(meaning, Meaning::Success | Meaning::VoteGranted) { "FIELD == VALUE" } else { "FIELD" };
         let why =
             format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE);
+
         let reported = self.rules_off.len();
         switch_off(self, &why);
-        // If its rules were off already, the report still names the field. So one run shows all fields that need a name.
+        // If its rules were off already, the report still names the field. So one run shows all fields that need a
+        // name.
         if self.rules_off.len() == reported {
             self.rules_off.insert(RulesOff::one(&format!("the check of {key} in {}", shape.name), &why));
         }
@@ -98,14 +106,16 @@ impl LabCluster {
                 self.lower_level(Level::Nothing, "the first election is not for a term above 0");
             }
         }
+
         // Some Rafts have a separate RPC for heartbeats, without the fields of the log.
         let has_log = shape.has(Meaning::PrevLogIndex) || shape.has(Meaning::Entries);
         if kind == RpcKind::Append && (has_log || !shape.name.to_lowercase().contains("beat")) {
-            let of_log = [Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm];
-            self.require_fields(shape, Level::Votes, &of_log);
+            let log_fields = [Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm];
+            self.require_fields(shape, Level::Votes, &log_fields);
             self.require_for_check(shape, Meaning::LeaderCommit, "the check of commit indexes in requests");
             self.require_for_check(shape, Meaning::EntryCommand, "the comparison of commands");
         }
+
         if kind != RpcKind::Append && !message.entries.is_empty() {
             self.lower_level(Level::Votes, &format!("{method} has entries, but no known field for prev_log_index"));
         }
@@ -130,8 +140,8 @@ impl LabCluster {
         self.lower_apply_checks(ApplyChecks::Nothing, "two calls of Make got the same applyCh");
     }
 
-    /// A server calls another one after the end of the cluster. A cleanup kills all servers at once. So if this one lives on, the
-    /// `Kill` that ended the cluster was no cleanup, and the watcher has missed the rest of the test.
+    /// A server calls another one after the end of the cluster. A cleanup kills all servers at once. So if this one
+    /// lives on, the `Kill` that ended the cluster was no cleanup, and the watcher has missed the rest of the test.
     pub(crate) fn on_call_after_end(&mut self, now: Micros, id: NodeId) {
         let Some((killed, at)) = self.ended_by else { return };
         if self.server(id).is_up && !self.server(id).is_killed && now > at + LONG_WAIT {

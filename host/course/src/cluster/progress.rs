@@ -1,6 +1,8 @@
-//! Counts elections, rejections and waits, so that `diagnosis` can explain a standstill.
+//! Counts the elections, rejections and waits in a student's Raft, so that `diagnosis` can explain a lack of progress.
 //!
-//! A fault excuses a cluster that makes no progress. So most counts begin anew at each fault.
+//! `LabCluster` calls [`ProgressStats`] for each request, reply and election. A fault excuses a cluster that makes no
+//! progress, so most counts begin anew at each fault. The *tester* is the course's own test code. Its *cleanup* after a
+//! test stops all servers, which looks like faults too. A `place` is a line in the student's code.
 
 use super::rpcs::{RpcKind, RpcRequest};
 use crate::logs::Tip;
@@ -16,13 +18,13 @@ use std::sync::Arc;
 /// The tester waits this long for an agreement.
 pub(super) const TESTER_TIMEOUT: Micros = 10_000_000;
 /// The tester ends a cluster within this time after a failure.
-const CLEANUP: Micros = 300_000;
+const CLEANUP_TIME: Micros = 300_000;
 /// An election is early if its server has heard from the leader within this time.
-const EARLY: Micros = 120_000;
+const EARLY_ELECTION: Micros = 120_000;
 /// A pause of the leader from this length on can cause an election.
-const SILENCE: Micros = 150_000;
+const LONG_SILENCE: Micros = 150_000;
 
-/// A row of rejected requests, with which a leader searches for the last entry that a follower shares (section 5.3).
+/// A series of rejected requests, with which a leader searches for the last entry that a follower shares (section 5.3).
 #[derive(Clone, Debug, Default)]
 pub(super) struct Backtracking {
     /// The times of the first and of the last rejection.
@@ -66,12 +68,14 @@ pub(super) struct KnownCommit {
     pub(super) since: Micros,
 }
 
-/// The last event and the diagnosis before the latest faults. The tester's cleanup looks like faults, and must not hide a standstill.
+/// The last event and the diagnosis before the latest faults. The tester's cleanup looks like faults, and must not hide
+/// a lack of progress.
 pub(super) struct BeforeFaults {
     pub(super) event: EventRef,
     pub(super) diagnosis: Option<FailureAccount>,
 }
 
+/// The counts of one cluster since its last fault.
 #[derive(Default)]
 pub(super) struct ProgressStats {
     /// The time of the last fault.
@@ -79,10 +83,10 @@ pub(super) struct ProgressStats {
     pub(super) elections: u64,
     pub(super) leaders: u64,
     pub(super) denied_votes: u64,
-    /// The number of [early](EARLY) elections, and the shortest time from a leader's request to one of them.
+    /// The number of [early](EARLY_ELECTION) elections, and the shortest time from a leader's request to one of them.
     pub(super) early_elections: u64,
     pub(super) shortest_timeout: Option<Micros>,
-    /// The number of elections after a [silence](SILENCE), and the longest silence.
+    /// The number of elections after a [silence](LONG_SILENCE), and the longest silence.
     pub(super) silences: u64,
     pub(super) longest_silence: LeaderSilence,
     /// By follower: the last request of a leader, and the time of the last one that it has accepted.
@@ -112,7 +116,7 @@ impl ProgressStats {
 
     /// Whether the last fault is so recent that it can be a part of the tester's cleanup.
     pub(super) fn may_be_in_cleanup(&self, now: Micros) -> bool {
-        now <= self.since + CLEANUP
+        now <= self.since + CLEANUP_TIME
     }
 
     /// Returns the state before the tester's cleanup, if the test has ended with one.
@@ -174,17 +178,18 @@ impl ProgressStats {
     pub(super) fn election_began(&mut self, now: Micros, id: NodeId, terms: &[u64]) {
         self.elections += 1;
         if let Some(timeout) = self.accepted_at.remove(&id).map(|at| now - at)
-            && timeout < EARLY
+            && timeout < EARLY_ELECTION
         {
             self.early_elections += 1;
             self.shortest_timeout = Some(self.shortest_timeout.map_or(timeout, |shortest| shortest.min(timeout)));
             return;
         }
+
         let Some(LeaderContact { at, leader, term }) = self.contacts.remove(&id) else { return };
         // A leader that has learned of a newer term is silent rightly.
         if terms[node_index(leader)] == term && terms[node_index(id)] == term + 1 {
             let silence = LeaderSilence { time: now - at, leader };
-            self.silences += u64::from(silence.time >= SILENCE);
+            self.silences += u64::from(silence.time >= LONG_SILENCE);
             self.longest_silence = self.longest_silence.max(silence);
         }
     }

@@ -1,7 +1,10 @@
-//! The requests of a lab, their descriptions, and the calls that are on their way.
+//! The RPCs of a student's Raft (a *lab*): what a request says, how to describe it, and which calls are on their way.
 //!
-//! A handler can run in another process than its call, and a request can arrive twice. So a handler finds its call by the receiver and
-//! by a hash of the content.
+//! `calls.rs` fills these types as the test runs. A handler can run in another process than its call, and a request can
+//! arrive twice. So a handler finds its call by the receiver and by a hash of the content.
+//!
+//! A [`Tip`] is the index and the term of an entry. A `place` is a line in the student's code. A [`LabShape`] says
+//! which fields of figure 2 a message type has, and a [`LabMessage`] has their values.
 
 use crate::fields::{LabMessage, LabShape, Meaning};
 use crate::journal::{JournalLine, Proven};
@@ -13,7 +16,7 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The time for which a request can still reach a handler.
-const LIFETIME: Micros = 15_000_000;
+const REQUEST_LIFETIME: Micros = 15_000_000;
 
 /// The size and the hash of the bytes in a server's persister.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -111,7 +114,8 @@ pub(super) struct RpcRequest {
 }
 
 impl RpcRequest {
-    /// Describes it for an account, as in "S1 → S2 `AppendEntries` in term 3, ...". Without `has_logs`, its indexes are unknown.
+    /// Describes it for the student, as in "S1 → S2 `AppendEntries` in term 3, ...". Without `has_logs`, its indexes
+    /// are unknown.
     pub(super) fn text(&self, has_logs: bool) -> String {
         let Self { method, term, prev, tip, commit, .. } = self;
         let after = if prev.index == 0 { "from the start".into() } else { format!("after {prev}") };
@@ -126,7 +130,7 @@ impl RpcRequest {
         format!("{method} in term {term}{details}")
     }
 
-    /// Describes it as the built-in node describes its messages, which the page can draw.
+    /// Describes it as raftbox's own Raft node describes its messages, so that the web page can draw it.
     pub(super) fn page_text(&self) -> String {
         let Self { term, prev, tip, commit, .. } = self;
         match self.kind {
@@ -177,12 +181,14 @@ pub(super) struct RunningHandler {
     pub(super) request: Arc<RpcRequest>,
     pub(super) at: Micros,
     pub(super) place: SourcePlace,
-    /// These three are its server's when it began. It can take the lock at any time after that.
+    /// The server's lowest possible term, acknowledged log and saved state when the handler began. It can take the lock
+    /// at any time after that.
     pub(super) least_term: Proven<u64>,
     pub(super) acknowledged: Proven<Tip>,
     pub(super) saved: PersistedState,
 }
 
+/// The calls of one cluster.
 #[derive(Default)]
 pub(super) struct RpcCalls {
     /// The number of all calls so far.
@@ -214,7 +220,7 @@ impl RpcCalls {
 
     /// Forgets the calls that are too old to reach a handler.
     fn expire(&mut self, now: Micros) {
-        while let Some(key) = self.by_age.pop_front_if(|key| self.pending[key].at + LIFETIME < now) {
+        while let Some(key) = self.by_age.pop_front_if(|key| self.pending[key].at + REQUEST_LIFETIME < now) {
             let call = &self.pending[&key];
             let content = (call.request.to, call.content_hash);
             if let Some(same) = self.by_content.get_mut(&content) {
@@ -243,7 +249,8 @@ impl RpcCalls {
 
     /// Whether no handler has begun for a call, or for any with the same content.
     pub(super) fn is_unhandled(&self, key: RecordKey) -> bool {
-        let same = self.pending.get(&key).and_then(|call| self.by_content.get(&(call.request.to, call.content_hash)));
-        same.is_some_and(|all| all.contains(&key) && all.iter().all(|key| self.pending[key].deliveries == 0))
+        let Some(call) = self.pending.get(&key) else { return false };
+        let Some(same) = self.by_content.get(&(call.request.to, call.content_hash)) else { return false };
+        same.contains(&key) && same.iter().all(|key| self.pending[key].deliveries == 0)
     }
 }

@@ -1,7 +1,11 @@
-//! The watcher's knowledge about one server of a lab, and about the service that reads its `applyCh`.
+//! What raftbox has inferred about one server of a student's Raft, and about the *service* that reads its `applyCh`.
 //!
-//! RPCs do not show a server's state exactly. So there are three logs: the server must have `acknowledged`, probably has `log`, and
-//! can have any log that `received` or `snapshot_log` allows. Rules use the bounds, and the notes show the probable state.
+//! raftbox sees only RPCs, which do not show a server's state exactly. So there are three logs: the server must have
+//! `acknowledged`, probably has `log`, and can have any log that `received` or `snapshot_log` allows. Rules use the
+//! bounds. The probable state goes into *notes*, the reports of state that raftbox's general checks of Raft read.
+//!
+//! A [`Tip`] is the last entry of a log, and stands for that log. A [`JournalLine`] describes one step to the student,
+//! and a [`Proven`] value comes with the line that proves it. A *place* is a line in the student's code.
 
 use super::rpcs::{PersistedState, RunningHandler};
 use crate::journal::{JournalLine, Proven};
@@ -17,7 +21,7 @@ pub(super) struct LabServer {
     pub(super) is_up: bool,
     pub(super) is_killed: bool,
 
-    // The state in its notes.
+    // Its probable state.
     pub(super) role: Role,
     pub(super) term: u64,
     pub(super) vote: NodeId,
@@ -44,7 +48,8 @@ pub(super) struct LabServer {
     pub(super) saved_before_entry: BTreeMap<(u64, u64), PersistedState>,
     /// Its saved state before a candidate first asked it, by term and candidate.
     pub(super) saved_before_vote: BTreeMap<(u64, NodeId), PersistedState>,
-    /// The servers that its saved vote can name. Some Rafts keep an old vote in a new term, or save the leader as their vote.
+    /// The servers that its saved vote can name. Some Rafts keep an old vote in a new term, or save the leader as their
+    /// vote.
     pub(super) possible_saved_votes: BTreeSet<NodeId>,
 
     /// The handlers that run, by their numbers.

@@ -1,6 +1,8 @@
-//! Follows each snapshot from the service that takes it to the servers that install it.
+//! Follows each snapshot in a student's Raft, from the *service* that takes it to the servers that install it.
 //!
-//! No rule judges these steps. But if a server later lacks an entry, its account names the snapshot as a suspect.
+//! No rule judges these steps. But if a server later lacks an entry, the explanation for the student names the snapshot
+//! as a *suspect*: the probable cause. So each server keeps the [`JournalLine`], the line of text, of its last
+//! snapshots. The *origin* of a snapshot is the step in which it was first taken, or first sent wrongly.
 
 use super::LabCluster;
 use super::rpcs::{PersistedState, RpcRequest, RunningHandler};
@@ -20,13 +22,16 @@ impl LabCluster {
 
     /// A server sends a request. If that has a snapshot, returns the step from which the snapshot comes.
     pub(super) fn send_snapshot(&mut self, request: &RpcRequest) -> Option<JournalLine> {
-        let (id, claimed) = (request.from, request.snapshot?);
-        // A snapshot ends with a committed entry (section 7). If it has another term, this step is the origin of the mistake.
+        let id = request.from;
+        let claimed = request.snapshot?;
+        // A snapshot ends with a committed entry (section 7). If it has another term, this step is the origin of the
+        // mistake.
         let real = self.logs.up_to(self.committed, claimed.index);
         if self.level == Level::Logs && self.numbering.is_confirmed && real.index == claimed.index && real != claimed {
             let text = format!("S{id} sends a snapshot up to {claimed}, but {real} is committed");
             return Some(self.journal.add_suspicious(id, &text, &request.place));
         }
+
         self.server(id).newest_snapshot()?.lines().next().cloned()
     }
 
@@ -37,9 +42,11 @@ impl LabCluster {
         if request.term < handler.least_term.value {
             return;
         }
+
         let index = request.snapshot.map_or(0, |last| last.index);
         let server = self.server_mut(request.to);
-        // In the lab of 2021 the service decides later whether the Raft installs it. So a new snapshot counts although nothing is saved.
+        // In the lab of 2021 the service decides later whether the Raft installs it. So a new snapshot counts although
+        // nothing is saved.
         let is_new = index > server.log.index.max(server.service.highest_index);
         if saved != handler.saved || is_new {
             let origin = request.snapshot_origin.clone();
@@ -47,8 +54,8 @@ impl LabCluster {
         }
     }
 
-    /// Returns the suspect for a wrong or missing entry at `index`. That is the server's newest snapshot that ends at this index, or
-    /// that it has installed after the line `since`.
+    /// Returns the suspect for a wrong or missing entry at `index`. That is the server's newest snapshot that ends at
+    /// this index, or that it has installed after the line `since`.
     pub(super) fn snapshot_to_blame(&self, id: NodeId, since: Option<&JournalLine>, index: u64) -> Option<JournalLine> {
         let server = self.server(id);
         let is_recent = |snapshot: &SnapshotStep| since.is_none_or(|since| snapshot.line.is_after(since));

@@ -1,4 +1,7 @@
-//! The candidates, votes and winners of each term, with the lines that an account shows for them.
+//! The candidates, votes and winners of each term in a student's Raft. `elections.rs` fills these in from the RPCs.
+//!
+//! Each comes with the [`JournalLine`] that describes its step to the student. If an election breaks a rule, those
+//! lines are the *evidence*. A line is *suspected* if its step is the probable cause.
 
 use crate::journal::JournalLine;
 use crate::logs::Tip;
@@ -26,7 +29,8 @@ pub(super) struct LabVotes {
     pub(super) candidates: BTreeMap<(u64, NodeId), LabCandidacy>,
     /// The line in which each term got its leader.
     pub(super) wins: BTreeMap<u64, JournalLine>,
-    /// By term and candidate: the snapshot with which the log of a voter ended, if the candidate lacked a committed entry.
+    /// By term and candidate: the snapshot with which the log of a voter ended, if the candidate lacked a committed
+    /// entry.
     pub(super) snapshots: BTreeMap<(u64, NodeId), JournalLine>,
 }
 
@@ -41,13 +45,15 @@ impl LabVotes {
         of_term.filter(move |vote| vote.candidate == candidate).map(|vote| &vote.line)
     }
 
-    /// Returns the line of a leader's own vote. A candidate may give up and vote for its rival, but then it must not lead too.
+    /// Returns the line of a leader's own vote. A candidate may give up and vote for its rival, but then it must not
+    /// lead too.
     fn own_vote(&self, leader: NodeId, term: u64) -> Option<JournalLine> {
         let vote = self.vote_of(leader, term)?;
         Some(vote.line.clone().suspected_if(vote.candidate != leader))
     }
 
-    /// Returns the lines that explain how a server came to lead a term, the most important first. `rival` has led that term before.
+    /// Returns the lines that explain how a server came to lead a term, the most important first. `rival` has led that
+    /// term before.
     pub(super) fn evidence(&self, leader: NodeId, term: u64, rival: Option<NodeId>) -> Vec<JournalLine> {
         let mut lines = Vec::from_iter(self.snapshots.get(&(term, leader)).cloned());
         lines.extend(self.own_vote(leader, term));
