@@ -1,7 +1,18 @@
-//! Explains a wrong answer of a key/value service from the RPCs of its clerks. The lab's tester decides whether a test fails.
+//! Explains a wrong answer of a student's key/value service, which runs on top of the student's Raft.
 //!
-//! A clerk, the lab's client, retries an operation until it succeeds. So the calls with the same arguments are one operation, if the
-//! arguments identify it. It lasts from the first call to the first success. The checker of linearizability finds the wrong answer.
+//! The course's own tester decides whether a test fails. This file then builds a history from the RPCs of the *clerks*,
+//! the service's clients, and lets the checker of linearizability find the wrong answer. The result is an *account*: an
+//! explanation for the student, with the operations that prove it.
+//!
+//! A clerk retries an operation until it succeeds. So calls with the same arguments are one operation, if the arguments
+//! identify it, for example by a sequence number. It lasts from the first call to the first success:
+//!
+//! ```text
+//! Append(k, x, seq 1) to S1    no reply          ┐
+//! Append(k, x, seq 1) to S2    ErrWrongLeader    │ one operation with 3 calls
+//! Append(k, x, seq 1) to S1    OK                ┘
+//! Get(k, seq 2) to S1          OK, "xx"          wrong: the Append has taken effect twice
+//! ```
 
 use crate::record::{RecordKey, RecordReader, SourcePlace};
 use raftbox_check::history::linearizability::{Counterexample, Options, Verdict, check};
@@ -17,6 +28,16 @@ const RULE: &str =
     "A Get sees each write that was acknowledged before it began, and each write takes effect once (paper, section 8)";
 /// The most other operations in an account.
 const OTHERS_MAX: usize = 6;
+
+/// Two calls or replies are this many bits apart in the history.
+const POSITION_GAP_BITS: u32 = 24;
+
+/// The part of a key's state that a check of the history compares.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Compared {
+    ValuesAndVersions,
+    OnlyVersions,
+}
 
 /// The numbers, texts and flags of a message, by their names in lower case.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,7 +57,7 @@ impl ClerkFields {
     }
 
     /// Whether a request has more than its key, value and kind, such as a version or a number.
-    fn identifies(&self) -> bool {
+    fn identifies_operation(&self) -> bool {
         self.0.keys().any(|name| !["key", "value", "op"].contains(&name.as_str()))
     }
 
@@ -49,7 +70,7 @@ impl ClerkFields {
     }
 }
 
-/// The server of a call, as the watcher sees it at one moment.
+/// The server of a call at one moment, as far as its RPCs show.
 #[derive(Clone, Debug)]
 pub(crate) struct ServerStatus {
     pub(crate) cluster: usize,
@@ -94,7 +115,7 @@ struct ClerkSuccess {
     server: ServerStatus,
     reply: ClerkFields,
     /// Whether the server's Raft has accepted a command during the call.
-    has_started: bool,
+    raft_got_command: bool,
 }
 
 /// A call that has not returned.
@@ -113,11 +134,11 @@ pub(crate) struct Clerks {
     by_arguments: BTreeMap<(ClerkVerb, ClerkFields), usize>,
     pending: BTreeMap<RecordKey, ClerkCall>,
     /// The number of each clerk, by its ID or else by its goroutine.
-    numbers: BTreeMap<String, usize>,
+    clerk_numbers: BTreeMap<String, usize>,
     /// The number of calls and replies so far.
     events: u64,
     /// Whether a call is of an unknown kind, so that a write may be missing.
-    is_partial: bool,
+    has_unknown_calls: bool,
 }
 
 impl Clerks {
@@ -135,12 +156,16 @@ impl Clerks {
             "get" => ClerkVerb::Get,
             "put" => ClerkVerb::Put,
             "append" => ClerkVerb::Append,
-            _ => return self.is_partial = true,
+            _ => {
+                self.has_unknown_calls = true;
+                return;
+            }
         };
+
         let (process, _) = key;
         let name = arguments.clerk().map_or_else(|| format!("{process} {goroutine}"), str::to_owned);
-        let next_number = self.numbers.len() + 1;
-        let clerk = *self.numbers.entry(name).or_insert(next_number);
+        let next_number = self.clerk_numbers.len() + 1;
+        let clerk = *self.clerk_numbers.entry(name).or_insert(next_number);
         let position = self.next_position();
         let operation = self.operation_of(ClerkRequest {
             kind,
@@ -157,7 +182,7 @@ impl Clerks {
     /// Returns the operation that a request retries, or else adds one.
     fn operation_of(&mut self, mut request: ClerkRequest) -> usize {
         let arguments = (request.kind, request.arguments.clone());
-        if request.arguments.identifies()
+        if request.arguments.identifies_operation()
             && let Some(&number) = self.by_arguments.get(&arguments)
         {
             let earlier = &self.operations[number];
@@ -176,12 +201,13 @@ impl Clerks {
     /// Returns a new position. It leaves a gap for repeated reads, which need positions right after their first call.
     fn next_position(&mut self) -> u64 {
         self.events += 1;
-        self.events << 24
+        self.events << POSITION_GAP_BITS
     }
 
     /// A call returns, with its reply if it has one.
     pub(crate) fn returned(&mut self, key: RecordKey, reply: Option<ClerkFields>, server: ServerStatus) {
-        let (Some(call), Some(reply)) = (self.pending.remove(&key), reply) else { return };
+        let Some(call) = self.pending.remove(&key) else { return };
+        let Some(reply) = reply else { return };
         let position = self.next_position();
         let operation = &mut self.operations[call.operation];
         let is_success = match reply.get("err") {
@@ -190,29 +216,32 @@ impl Clerks {
             _ => false,
         };
         if is_success && reply.get("wrongleader") != Some("true") && operation.success.is_none() {
-            let has_started = server.commands_started > call.commands_started;
-            operation.success = Some(ClerkSuccess { position, server, reply, has_started });
+            let raft_got_command = server.commands_started > call.commands_started;
+            operation.success = Some(ClerkSuccess { position, server, reply, raft_got_command });
         }
     }
 
-    /// Returns the account of a wrong answer and its cluster, if the RPCs show one. `methods` has the place of each method.
+    /// Returns the account of a wrong answer and its cluster, if the RPCs show one. `methods` has the source line of
+    /// each method.
     pub(crate) fn explain(&mut self, methods: &BTreeMap<String, SourcePlace>) -> Option<(usize, FailureAccount)> {
-        if self.is_partial {
+        if self.has_unknown_calls {
             return None;
         }
         // A read without an answer has no effect.
         self.operations.retain(|operation| operation.request.kind != ClerkVerb::Get || operation.success.is_some());
         self.operations.sort_by_key(|operation| operation.request.position);
-        let mut found = self.counterexample(false);
-        // In the lab of 2025 a Put names the version that it replaces. Two successes for one version show only in this second check.
+
+        let mut found = self.counterexample(Compared::ValuesAndVersions);
+        // In the lab of 2025 a Put names the version that it replaces. Two successes for one version show only in this
+        // second check.
         if found.is_none() && self.operations.iter().any(|operation| operation.request.arguments.version().is_some()) {
-            found = self.counterexample(true);
+            found = self.counterexample(Compared::OnlyVersions);
         }
         self.account(&found?, methods)
     }
 
-    fn counterexample(&self, only_versions: bool) -> Option<Counterexample> {
-        let operations = self.operations.iter().map(|operation| operation.for_checker(only_versions)).collect();
+    fn counterexample(&self, compared: Compared) -> Option<Counterexample> {
+        let operations = self.operations.iter().map(|operation| operation.for_checker(compared)).collect();
         match check(&History { operations, empty_is_absent: true }, Options::default()).verdict {
             Verdict::Not(found) => Some(found),
             _ => None,
@@ -225,7 +254,7 @@ impl Clerks {
         methods: &BTreeMap<String, SourcePlace>,
     ) -> Option<(usize, FailureAccount)> {
         let culprit = &self.operations[found.culprit];
-        let ClerkSuccess { server, reply, has_started, .. } = culprit.success.as_ref()?;
+        let ClerkSuccess { server, reply, raft_got_command, .. } = culprit.success.as_ref()?;
         let value = reply.get("value").unwrap_or_default();
         let mut others =
             Vec::from_iter(found.conflict.iter().chain(&found.seen).map(|number| &self.operations[*number]));
@@ -246,7 +275,7 @@ impl Clerks {
         let shown = others.into_iter().rev().take(OTHERS_MAX).chain(duplicate);
         let mut lines = Vec::from_iter(shown.map(ClerkOperation::line));
         let mut answer = culprit.line().marked_as_violation(false);
-        if !has_started {
+        if !raft_got_command {
             answer.text += "; its Raft accepted no command during the call";
         }
         lines.push(answer);
@@ -287,14 +316,16 @@ impl ClerkOperation {
         }
     }
 
-    /// Converts it for the checker. There, the state of a key is its version and its value, or only its version. It is empty if the key
-    /// is absent.
-    fn for_checker(&self, only_versions: bool) -> Operation {
+    /// Converts it for the checker. There, the state of a key is its version and its value, or only its version. It is
+    /// empty if the key is absent.
+    fn for_checker(&self, compared: Compared) -> Operation {
+        let only_versions = compared == Compared::OnlyVersions;
         let state = |value: &str, version: Option<u64>| match version {
             Some(version @ 1..) => format!("{version} {}", if only_versions { "" } else { value }).into_bytes(),
             _ => value.as_bytes().to_vec(),
         };
         let if_present = |state: Vec<u8>| if state.is_empty() { None } else { Some(state) };
+
         let version = self.request.arguments.version();
         let new = state(self.value(), version.map(|version| version.saturating_add(1)));
         let (call, answer) = match self.request.kind {
@@ -309,6 +340,7 @@ impl ClerkOperation {
             ClerkVerb::Put => (Call::Put(new), Answer::Done),
             ClerkVerb::Append => (Call::Append(new), Answer::Done),
         };
+
         let asked = self.request.position;
         let answered = self.success.as_ref().map(|success| (success.position, answer));
         // A clerk's operations can overlap here, so each is a process of its own.
@@ -336,7 +368,8 @@ impl ClerkOperation {
     }
 
     fn line(&self) -> Line {
-        let (name, began) = (self.name(), self.request.began);
+        let name = self.name();
+        let began = self.request.began;
         let calls = if self.calls > 1 { format!(", {} calls", self.calls) } else { String::new() };
         let (moment, lane, text) = match &self.success {
             Some(ClerkSuccess { server: ServerStatus { id, moment, role, .. }, .. }) => {

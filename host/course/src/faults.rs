@@ -1,34 +1,46 @@
-//! raftbox's own faults for the Raft of a course. A seed draws a list of steps, and `host/toolchain/go/course/faults.go` runs them.
+//! Draws raftbox's own faults for the Raft of a course's lab, in place of the course's tests.
 //!
-//! Each seed has only some kinds of faults, so that each of them happens often. After the last step the cluster must agree on a new command.
+//! A seed gives a [`FaultSchedule`]: the size of a cluster, and a list of [`LabStep`]s, which are faults and writes.
+//! Each seed has only some kinds of faults, so that each of them happens often. After the last step, the cluster must
+//! agree on a new command.
+//!
+//! `host/toolchain/go/course/faults.go` runs the schedule, which it gets as one line of words:
+//!
+//! ```text
+//! 3 0 crash 120000000 500000000 -1 1 77 ...
+//! │ │ └─ the first step: its kind, time and duration in nanoseconds, server, amount and seed
+//! │ └─ no snapshots
+//! └─ three servers
+//! ```
 
 use raftbox_event::Micros;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::seconds;
 use std::fmt::{self, Write as _};
 
-/// The environment variable that passes the steps to the lab.
+/// The environment variable that passes the schedule to the lab.
 pub const VARIABLE: &str = "RAFTBOX_STEPS";
 /// Steps begin within this time.
-const LENGTH_MS: u64 = 10_000;
+const SCHEDULE_LENGTH_MS: u64 = 10_000;
 
 /// A kind of step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct StepKind {
+struct LabStepKind {
     /// Its name in Go.
     name: &'static str,
+    /// The upper limits of a step's duration and of its `amount`.
     longest_ms: u64,
     highest_amount: u64,
     /// Its sentence, with placeholders.
     template: &'static str,
 }
 
-const fn kind(name: &'static str, longest_ms: u64, highest_amount: u64, template: &'static str) -> StepKind {
-    StepKind { name, longest_ms, highest_amount, template }
+const fn kind(name: &'static str, longest_ms: u64, highest_amount: u64, template: &'static str) -> LabStepKind {
+    LabStepKind { name, longest_ms, highest_amount, template }
 }
 
-const WRITE: StepKind = kind("write", 0, 4, "{amount} {commands go} to each server that accepts");
-const FAULTS: [StepKind; 10] = [
+const WRITE: LabStepKind = kind("write", 0, 4, "{amount} {commands go} to each server that accepts");
+const FAULTS: [LabStepKind; 10] = [
     kind("isolate", 1_500, 1, "{server} is cut off for {time}"),
     kind("split", 1_500, 1, "{server} and the next server are cut off from the others for {time}"),
     kind("crash", 1_000, 1, "{server} crashes for {time}"),
@@ -45,20 +57,25 @@ const FAULTS: [StepKind; 10] = [
     kind("lose", 2_000, 1, "for {time}, a third of the requests to {server} and of its replies are lost"),
     kind("stall", 2_000, 200, "for {time}, goroutines of {server} stand still for up to {amount} ms"),
 ];
+/// The first kinds in [`FAULTS`] can depose a leader. This is their number.
+const DEPOSING_FAULTS: usize = 3;
+/// The longest time between two writes.
+const LONGEST_WRITE_PAUSE_MS: u64 = 500;
 /// The values of `server` for the present leader, and for all servers. Other values count the servers from 0.
 const LEADER: i64 = -1;
-const ALL: i64 = -2;
+const ALL_SERVERS: i64 = -2;
 
 /// A fault or a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LabStep {
-    /// Its place among all steps of its seed, from 1.
+    /// Its position in its schedule, from 1.
     pub number: usize,
     /// Its time.
     pub at: Micros,
-    kind: StepKind,
+    kind: LabStepKind,
     lasts: Micros,
     server: i64,
+    /// A number of commands, or a delay in milliseconds.
     amount: u64,
     /// The seed for its choices in Go.
     random: u64,
@@ -68,7 +85,7 @@ impl fmt::Display for LabStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let server = match self.server {
             LEADER => "the leader".to_owned(),
-            ALL => "each server".to_owned(),
+            ALL_SERVERS => "each server".to_owned(),
             number => format!("S{}", number + 1),
         };
         let go = if self.amount == 1 { "command goes" } else { "commands go" };
@@ -78,7 +95,11 @@ impl fmt::Display for LabStep {
             ("{amount}", self.amount.to_string()),
             ("{commands go}", go.into()),
         ];
-        f.write_str(&values.iter().fold(self.kind.template.to_owned(), |text, (name, value)| text.replace(name, value)))
+        let mut text = self.kind.template.to_owned();
+        for (placeholder, value) in values {
+            text = text.replace(placeholder, &value);
+        }
+        f.write_str(&text)
     }
 }
 
@@ -95,20 +116,24 @@ pub struct FaultSchedule {
 }
 
 impl FaultSchedule {
-    /// Draws the plan of a seed.
+    /// Draws the schedule of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
         let mut draw = Draw::new(seed, Concern::Fault, [u64::MAX; 3]);
         let servers = one_of(&mut draw, &[3, 3, 5]);
         let snapshots = one_of(&mut draw, &[0, 0, 2, 5]);
         let longest_pause_ms = one_of(&mut draw, &[300, 600]);
+
+        // Keep about half of the kinds, and at least one that can depose a leader.
         let mut faults = Vec::from_iter(FAULTS.into_iter().filter(|_| draw.below(2) == 0));
-        // Each seed has a fault that can depose a leader.
-        faults.push(one_of(&mut draw, &FAULTS[..3]));
-        let mut steps = draw_steps(&mut draw, &[WRITE], 500, servers);
+        faults.push(one_of(&mut draw, &FAULTS[..DEPOSING_FAULTS]));
+
+        let mut steps = draw_steps(&mut draw, &[WRITE], LONGEST_WRITE_PAUSE_MS, servers);
         steps.extend(draw_steps(&mut draw, &faults, longest_pause_ms, servers));
         steps.sort_by_key(|step| step.at);
-        (1..).zip(&mut steps).for_each(|(number, step)| step.number = number);
+        for (number, step) in (1..).zip(&mut steps) {
+            step.number = number;
+        }
         Self { servers, snapshots, steps }
     }
 
@@ -128,18 +153,18 @@ fn one_of<T: Copy>(draw: &mut Draw, all: &[T]) -> T {
     all[usize::try_from(draw.below(all.len() as u64)).unwrap_or_default()]
 }
 
-/// Draws a row of steps of some kinds, with pauses between them. They have no numbers yet.
-fn draw_steps(draw: &mut Draw, kinds: &[StepKind], longest_pause_ms: u64, servers: u64) -> Vec<LabStep> {
+/// Draws a series of steps of some kinds, with pauses between them. They have no numbers yet.
+fn draw_steps(draw: &mut Draw, kinds: &[LabStepKind], longest_pause_ms: u64, servers: u64) -> Vec<LabStep> {
     let mut steps = Vec::new();
     let mut at_ms = draw.below(longest_pause_ms);
-    while at_ms < LENGTH_MS {
+    while at_ms < SCHEDULE_LENGTH_MS {
         let kind = one_of(draw, kinds);
         // Crashes and cuts mostly hit the leader. The other faults mostly hit all servers.
         let server = match (kind.name, draw.below(6)) {
-            ("write", _) | ("crash", 0) => ALL,
+            ("write", _) | ("crash", 0) => ALL_SERVERS,
             ("isolate" | "split" | "crash", 0..4) => LEADER,
             ("isolate" | "split" | "crash", _) | (_, 0..2) => draw.below(servers).cast_signed(),
-            _ => ALL,
+            _ => ALL_SERVERS,
         };
         let shortest_ms = kind.longest_ms / 8;
         let lasts_ms = shortest_ms + draw.below(kind.longest_ms - shortest_ms + 1);
