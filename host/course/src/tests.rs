@@ -1,4 +1,8 @@
-//! A scripted lab, which writes the records of `host/toolchain/go/course` for a watcher.
+//! The helpers of the unit tests: [`Lab`] plays a student's Raft, one step at a time, in front of a [`Watcher`].
+//!
+//! It writes the same *records* as `host/toolchain/go/course`, and decides nothing itself. So a test can script any
+//! order of RPCs, right or wrong, and then assert what the watcher reports. A [`Message`] has a word for each field of
+//! its Go type, with a letter for the kind: `i` integer, `b` bool, `y` bytes, `a` any, and `[ … ]` a list.
 //!
 //! | file | contents |
 //! |---|---|
@@ -69,7 +73,7 @@ struct Call {
 struct Lab {
     watcher: Watcher,
     now: Micros,
-    count: i64,
+    last_number: i64,
     /// The number of each server's last boot, and its saved state.
     boots: BTreeMap<i64, i64>,
     saved: BTreeMap<i64, Vec<u8>>,
@@ -83,7 +87,7 @@ fn text(text: &str) -> Vec<u8> {
     [&numbers(&[text.len() as i64]), text.as_bytes()].concat()
 }
 
-/// Returns the place of a server in its group.
+/// Returns the index of a server in its group, which the lab calls `me`.
 const fn me(id: i64) -> i64 {
     (id - 1) % 3
 }
@@ -91,9 +95,11 @@ const fn me(id: i64) -> i64 {
 impl Lab {
     /// Starts one group.
     fn new() -> Self {
-        let (watcher, (boots, saved)) = (Watcher::new(Options::default()), Default::default());
-        let mut lab = Self { watcher, now: 0, count: 0, boots, saved };
-        (1..=3).for_each(|id| lab.boot(id));
+        let watcher = Watcher::new(Options::default());
+        let mut lab = Self { watcher, now: 0, last_number: 0, boots: BTreeMap::new(), saved: BTreeMap::new() };
+        for id in 1..=3 {
+            lab.boot(id);
+        }
         lab
     }
 
@@ -106,28 +112,32 @@ impl Lab {
         lab
     }
 
-    fn next(&mut self) -> i64 {
-        self.count += 1;
-        self.count
+    fn new_number(&mut self) -> i64 {
+        self.last_number += 1;
+        self.last_number
     }
 
+    /// Sends a record to the watcher, 10 µs after the last one.
     fn record(&mut self, kind: RecordKind, key: i64, parts: &[Vec<u8>], saved: &[u8]) {
         self.now += 10;
         self.watcher.record(self.now, 1, &[numbers(&[kind as i64, key]), parts.concat()].concat(), saved);
     }
 
+    /// Sends a record about a server, with its saved state.
     fn report(&mut self, kind: RecordKind, id: i64, parts: &[Vec<u8>]) {
         self.record(kind, self.boots[&id], parts, &self.saved.get(&id).cloned().unwrap_or_default());
     }
 
+    /// Defines the type of a message, and returns the bytes of its values.
     fn encode(&mut self, Message(words, values): &Message) -> Vec<u8> {
-        let shape = self.next();
+        let shape = self.new_number();
         self.record(RecordKind::Shape, shape, &[text("Message"), text(words)], &[]);
         [numbers(&[shape]), numbers(values)].concat()
     }
 
     fn boot(&mut self, id: i64) {
-        let (boot, mut parts) = (self.next(), vec![numbers(&[me(id), 3])]);
+        let boot = self.new_number();
+        let mut parts = vec![numbers(&[me(id), 3])];
         for to in (id - me(id)..).take(3) {
             let end = text(&format!("{boot}-{to}"));
             self.record(RecordKind::Connect, 0, &[end.clone(), text(&to.to_string())], &[]);
@@ -148,13 +158,15 @@ impl Lab {
     }
 
     fn call(&mut self, from: i64, to: i64, method: &'static str, message: Message) -> Call {
-        let (number, encoded) = (self.next(), self.encode(&message));
+        let number = self.new_number();
+        let encoded = self.encode(&message);
         self.report(RecordKind::Call, from, &[numbers(&[number, me(to), 0, 0, 0]), text(method), encoded]);
         Call { number, from, to, method, message }
     }
 
     fn handle(&mut self, call: &Call) {
-        let (place, encoded) = (self.next(), self.encode(&call.message));
+        let place = self.new_number();
+        let encoded = self.encode(&call.message);
         let function = call.method.replace("Raft.", "raft.(*Raft).");
         self.record(RecordKind::Place, place, &[numbers(&[1]), text(&function), text("raft.go")], &[]);
         self.report(RecordKind::Handle, call.to, &[numbers(&[call.number, place, 0]), encoded]);
@@ -185,6 +197,7 @@ impl Lab {
         self.reply(&call, reply);
     }
 
+    /// A whole `AppendEntries` that succeeds.
     fn accept(&mut self, from: i64, to: i64, request: Message) {
         let reply = success(request.1[0], true);
         self.rpc(from, to, "Raft.AppendEntries", request, &reply);
@@ -195,6 +208,7 @@ impl Lab {
         self.call(id, to, "Raft.RequestVote", vote(term, id, last))
     }
 
+    /// A candidate whose log ends with `last` gets one vote, which is a majority.
     fn elect(&mut self, id: i64, voter: i64, term: i64, last: Entry) {
         self.save(id);
         self.rpc(id, voter, "Raft.RequestVote", vote(term, id, last), &granted(term));
@@ -225,14 +239,9 @@ impl Lab {
     /// Returns the finding and the rules that are off, one on each line. A test that `has_failed` gets a diagnosis.
     fn result(mut self, has_failed: bool) -> String {
         let report = self.watcher.finish(self.now, has_failed);
-        Vec::from_iter(
-            report
-                .finding
-                .map(|finding| finding.summary())
-                .into_iter()
-                .chain(report.off.iter().map(ToString::to_string)),
-        )
-        .join("\n")
+        let mut lines = Vec::from_iter(report.finding.map(|finding| finding.summary()));
+        lines.extend(report.off.iter().map(ToString::to_string));
+        lines.join("\n")
     }
 
     #[track_caller]
@@ -242,14 +251,14 @@ impl Lab {
 
     /// Asserts that the only line of the result begins with a text.
     #[track_caller]
-    fn says(self, start: &str) {
+    fn assert_reports(self, start: &str) {
         let result = self.result(false);
         assert!(result.starts_with(start) && result.lines().count() == 1, "{result}");
     }
 
     /// Asserts that it reports a wrong step with a text, or nothing at all.
     #[track_caller]
-    fn finds_if(self, is_wrong: bool, start: &str) {
-        if is_wrong { self.says(start) } else { self.assert_silent() }
+    fn assert_reports_if(self, is_wrong: bool, start: &str) {
+        if is_wrong { self.assert_reports(start) } else { self.assert_silent() }
     }
 }

@@ -1,4 +1,5 @@
-//! The accounts of elections, standstills and key/value services.
+//! Tests the *accounts*, the explanations that a student gets: of wrong elections, of a lack of progress, and of wrong
+//! answers of a key/value service. Each test scripts the RPCs of a Raft with [`Lab`].
 
 use super::{APPLY, Lab, Message, SECOND, append, granted, numbers, snapshot, success, text, vote};
 use crate::record::RecordKind;
@@ -12,7 +13,8 @@ impl Lab {
     /// A clerk calls a server with these fields, and gets those.
     fn ask(&mut self, server: i64, method: &str, request: &str, reply: &str) {
         let fields = |fields: &str| Vec::from_iter(fields.split([' ', '=']).flat_map(text));
-        let (number, end) = (self.next(), text("clerk"));
+        let number = self.new_number();
+        let end = text("clerk");
         self.record(RecordKind::Connect, 0, &[end.clone(), text(&server.to_string())], &[]);
         self.record(RecordKind::ClerkCall, number, &[end.clone(), numbers(&[7]), text(method), fields(request)], &[]);
         self.record(
@@ -88,7 +90,11 @@ fn a_wrong_order_on_the_channel_has_its_own_lesson() {
 fn an_account_names_its_group_if_there_are_several() {
     for has_two in [false, true] {
         let mut lab = Lab::running();
-        (4..=6).filter(|_| has_two).for_each(|id| lab.boot(id));
+        if has_two {
+            for id in 4..=6 {
+                lab.boot(id);
+            }
+        }
         lab.apply(2, 3);
         assert_eq!(lab.account().contains("after index 1 (in the group whose S1 is 1)"), has_two);
     }
@@ -97,7 +103,8 @@ fn an_account_names_its_group_if_there_are_several() {
 #[test]
 fn a_repeated_append_is_reported_and_a_retried_one_is_not() {
     for (value, is_wrong) in [("x", false), ("xx", true)] {
-        let (mut lab, request) = (Lab::running(), "Key=k Value=x Op=Append ClerkId=9 Seq=1");
+        let mut lab = Lab::running();
+        let request = "Key=k Value=x Op=Append ClerkId=9 Seq=1";
         lab.ask(1, "KVServer.PutAppend", request, "");
         lab.ask(2, "KVServer.PutAppend", request, "Err=ErrWrongLeader");
         lab.ask(1, "KVServer.PutAppend", request, "Err=OK");

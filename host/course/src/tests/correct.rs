@@ -1,4 +1,8 @@
-//! Correct Rafts that look wrong. Most tests also have the nearest wrong Raft, which shows that the rule is on.
+//! Tests that raftbox accepts correct Rafts that look wrong. Most tests also script the nearest wrong Raft, which shows
+//! that the rule is on.
+//!
+//! [`Lab`] plays the Raft. `Lab::running()` has three servers with entry 1, and S1 leads term 1. An entry is written
+//! `[index, term]`, but `[term, command]` in the list of an `append`.
 
 use super::{Lab, Message, SECOND, append, command, granted, snapshot, success, vote};
 
@@ -28,7 +32,7 @@ fn a_handler_can_save_an_entry_after_the_tester_has_deleted_its_server() {
         }
         lab.boot(2);
         lab.campaign(2, 3, 2, [2, 1]);
-        lab.finds_if(is_wrong, "last-log-entry");
+        lab.assert_reports_if(is_wrong, "last-log-entry");
     }
 }
 
@@ -42,7 +46,7 @@ fn a_handler_that_began_earlier_can_run_later() {
         }
         lab.accept(1, 2, entry(2));
         lab.accept(1, 2, entry(4));
-        lab.finds_if(is_wrong, "previous-entry");
+        lab.assert_reports_if(is_wrong, "previous-entry");
     }
 }
 
@@ -53,7 +57,7 @@ fn a_leader_can_have_entries_that_it_has_never_sent() {
         lab.crash(id);
         lab.boot(id);
         lab.campaign(id, 3, 2, [5, 1]);
-        lab.finds_if(id == 2, "last-log-entry");
+        lab.assert_reports_if(id == 2, "last-log-entry");
     }
 }
 
@@ -86,7 +90,7 @@ fn a_late_pre_vote_is_no_vote() {
         lab.campaign(2, 3, 2, [1, 1]);
         lab.handle(&late);
         lab.reply(&late, &granted(1));
-        lab.finds_if(method == VOTE, "saved-before-reply");
+        lab.assert_reports_if(method == VOTE, "saved-before-reply");
     }
 }
 
@@ -98,7 +102,7 @@ fn a_vote_for_the_last_leader_can_be_saved_already() {
         let call = lab.campaign(candidate, 3, 3, [1, 1]);
         lab.handle(&call);
         lab.reply(&call, &granted(3));
-        lab.finds_if(candidate == 1, "saved-before-reply");
+        lab.assert_reports_if(candidate == 1, "saved-before-reply");
     }
 }
 
@@ -137,7 +141,7 @@ fn a_candidate_can_give_up_and_vote_for_its_rival() {
         if is_wrong {
             lab.call(2, 1, APPEND, append(2, [1, 1], &[], 1));
         }
-        lab.finds_if(is_wrong, "election-safety");
+        lab.assert_reports_if(is_wrong, "election-safety");
     }
 }
 
@@ -150,7 +154,7 @@ fn a_server_need_not_save_the_term_of_a_refusal() {
         lab.crash(3);
         lab.boot(3);
         lab.campaign(3, 1, 2, [1, 1]);
-        lab.finds_if(is_accepted, "durable-state-monotonic");
+        lab.assert_reports_if(is_accepted, "durable-state-monotonic");
     }
 }
 
@@ -162,7 +166,7 @@ fn a_leader_can_send_an_entry_before_it_saves_it() {
         lab.crash(id);
         lab.boot(id);
         lab.campaign(id, 3, 2, [1, 1]);
-        lab.finds_if(id == 2, "keeps-acknowledged");
+        lab.assert_reports_if(id == 2, "keeps-acknowledged");
     }
 }
 
@@ -184,11 +188,12 @@ fn an_entry_of_an_earlier_term_is_committed_when_all_servers_have_it() {
         lab.elect(1, 2, 2, [4, 1]);
         followers.iter().for_each(|to| lab.accept(1, *to, append(2, [1, 1], &[[1, command(2)]], 1)));
         lab.apply(1, 2);
-        lab.finds_if(followers.len() == 1, "commit-rule");
+        lab.assert_reports_if(followers.len() == 1, "commit-rule");
     }
 }
 
-/// A follower of three servers can commit the entry itself, and a leader can learn of it from the reply to another request.
+/// A follower of three servers can commit the entry itself, and a leader can learn of it from the reply to another
+/// request.
 #[test]
 fn an_entry_can_be_committed_before_its_handler_returns() {
     for (id, is_wrong) in [(1, false), (2, false), (1, true)] {
@@ -198,7 +203,7 @@ fn an_entry_can_be_committed_before_its_handler_returns() {
             lab.handle(&call);
         }
         lab.apply(id, 2);
-        lab.finds_if(is_wrong, "commit-is-durable");
+        lab.assert_reports_if(is_wrong, "commit-is-durable");
     }
 }
 
@@ -212,7 +217,7 @@ fn a_snapshot_can_replace_an_entry_before_its_handler_returns() {
             lab.deliver(3, &Message(super::APPLY, vec![1, command(2), 2, 0, 0, 0]));
         }
         lab.reply(&call, &success(1, true));
-        lab.finds_if(is_wrong, "saved-before-reply");
+        lab.assert_reports_if(is_wrong, "saved-before-reply");
     }
 }
 
@@ -221,7 +226,7 @@ fn a_follower_can_send_its_snapshot() {
     for (method, request) in [("Raft.InstallSnapshot", snapshot(1, 1)), (APPEND, append(1, [1, 1], &[], 1))] {
         let mut lab = Lab::running();
         lab.rpc(2, 3, method, request, &success(1, true));
-        lab.finds_if(method == APPEND, "election-safety");
+        lab.assert_reports_if(method == APPEND, "election-safety");
     }
 }
 
@@ -251,7 +256,7 @@ fn each_group_has_its_own_leaders_and_entries() {
         lab.accept(5, 6, append(1, [0, 0], &[[1, 7]], 0));
         (1..=3).for_each(|id| lab.crash(id));
         lab.deliver(6, &Message(super::APPLY, vec![1, if is_wrong { command(1) } else { 7 }, 1, 0, 0, 0]));
-        lab.finds_if(is_wrong, "state-machine-safety");
+        lab.assert_reports_if(is_wrong, "state-machine-safety");
     }
 }
 
@@ -264,7 +269,7 @@ fn idle(lab: &mut Lab, commit: i64) {
 }
 
 #[track_caller]
-fn diagnoses_if(lab: Lab, is_wrong: bool, words: &str) {
+fn assert_diagnosis_if(lab: Lab, is_wrong: bool, words: &str) {
     let result = lab.result(true);
     assert!(if is_wrong { result.contains(words) } else { result.is_empty() }, "{result}");
 }
@@ -283,7 +288,7 @@ fn a_handler_of_an_earlier_boot_is_not_stuck() {
             lab.boot(2);
         }
         idle(&mut lab, 1);
-        diagnoses_if(lab, is_wrong, "has not answered a request");
+        assert_diagnosis_if(lab, is_wrong, "has not answered a request");
     }
 }
 
@@ -298,7 +303,7 @@ fn a_leader_that_knows_a_newer_term_is_rightly_silent() {
         lab.now += SECOND / 2;
         lab.elect(2, 3, 2, [1, 1]);
         [1, 3].into_iter().for_each(|to| lab.accept(2, to, append(2, [1, 1], &[], 1)));
-        diagnoses_if(lab, is_wrong, "stopped sending");
+        assert_diagnosis_if(lab, is_wrong, "stopped sending");
     }
 }
 
@@ -314,7 +319,7 @@ fn a_leader_has_time_to_commit_and_need_not_send_its_commit_index_at_once() {
         if waits {
             idle(&mut lab, 1);
         }
-        diagnoses_if(lab, waits && !applies, "its commit index stays at 1");
+        assert_diagnosis_if(lab, waits && !applies, "its commit index stays at 1");
     }
 }
 
@@ -327,7 +332,7 @@ fn many_quick_rejections_are_no_standstill() {
             lab.accept(1, 3, entry(2));
             lab.rpc(1, 2, APPEND, entry(4), &success(1, false));
         }
-        diagnoses_if(lab, pause == SECOND / 10, "has rejected 15 requests");
+        assert_diagnosis_if(lab, pause == SECOND / 10, "has rejected 15 requests");
     }
 }
 
@@ -342,6 +347,6 @@ fn a_service_need_not_get_an_empty_entry_at_the_end_of_the_log() {
                 lab.accept(1, to, append(1, [1, 1], &[[1, own]], if lab.now > SECOND / 5 { 2 } else { 1 }));
             });
         }
-        diagnoses_if(lab, own != 0, "has applied nothing after index 1");
+        assert_diagnosis_if(lab, own != 0, "has applied nothing after index 1");
     }
 }

@@ -1,4 +1,8 @@
-//! Labs of which the watcher sees too little. It reports no wrong step, and names the rules that are off.
+//! Tests Rafts that raftbox cannot follow, for example because of unknown fields. It must report no wrong step, and
+//! name the rules that it has switched off.
+//!
+//! [`Lab`] plays the Raft. `Lab::running()` has three servers with entry 1, and S1 leads term 1. A [`Message`] has a
+//! word for each field, with a letter for its kind, and then the values.
 
 use super::{Lab, Message, SECOND, append, command, granted, snapshot, success, vote};
 use crate::record::RecordKind;
@@ -9,7 +13,7 @@ fn a_leader_goes_on_after_its_crash() {
     lab.crash(1);
     lab.accept(1, 2, append(1, [1, 1], &[[1, command(2)]], 1));
     lab.campaign(2, 3, 2, [2, 1]);
-    lab.says("all rules are off: a server went on as a leader after its crash");
+    lab.assert_reports("all rules are off: a server went on as a leader after its crash");
 }
 
 #[test]
@@ -18,7 +22,7 @@ fn entries_travel_without_a_previous_index() {
     let request = Message("iTerm [Log iTerm aCommand ]", vec![1, 2, 1, command(1), 1, command(2)]);
     lab.rpc(1, 2, "Raft.Synchronize", request, &success(1, true));
     lab.campaign(2, 3, 2, [2, 1]);
-    lab.says("the rules on logs are off: Synchronize has entries");
+    lab.assert_reports("the rules on logs are off: Synchronize has entries");
 }
 
 #[test]
@@ -28,7 +32,7 @@ fn entries_follow_a_snapshot_in_the_same_request() {
         lab.commit(2, &[2]);
         let words = "iTerm iPrevLogIndex iPrevLogTerm iLeaderCommit ySnapshot [Entries iTerm aCommand ]";
         lab.accept(1, 3, Message(words, vec![1, 0, 0, 1, bytes, 1, 1, command(2)]));
-        lab.says(result);
+        lab.assert_reports(result);
     }
 }
 
@@ -39,7 +43,7 @@ fn acknowledgements_travel_in_requests_of_their_own() {
     lab.accept(1, 2, append(1, [0, 0], &[], 0));
     lab.rpc(1, 2, "Raft.AppendEntries", append(1, [0, 0], &[[1, command(1)]], 0), &success(1, false));
     lab.call(1, 2, "Raft.AppendEntries", append(1, [1, 1], &[], 1));
-    lab.says("the rules on logs are off: the first entry is committed without");
+    lab.assert_reports("the rules on logs are off: the first entry is committed without");
 }
 
 #[test]
@@ -48,7 +52,7 @@ fn a_reply_comes_from_an_unseen_handler() {
     let call = lab.campaign(2, 3, 2, [1, 1]);
     lab.returns(&call);
     lab.call(2, 3, "Raft.AppendEntries", append(2, [1, 1], &[], 1));
-    lab.says("all rules are off: the handler of RequestVote is no method");
+    lab.assert_reports("all rules are off: the handler of RequestVote is no method");
 }
 
 #[test]
@@ -71,7 +75,7 @@ fn a_service_calls_another_one_through_the_ends_of_its_raft() {
     (2..=3).for_each(|index| lab.commit(index, &[2]));
     lab.call(1, 3, "KVServer.InstallSnapshot", snapshot(1, 2));
     lab.accept(1, 3, append(1, [2, 1], &[[1, command(3)]], 2));
-    lab.says("all rules are off: the handler of KVServer.InstallSnapshot is no method");
+    lab.assert_reports("all rules are off: the handler of KVServer.InstallSnapshot is no method");
 }
 
 #[test]
@@ -82,7 +86,7 @@ fn a_group_starts_from_an_unseen_state() {
         lab.boot(id);
     }
     lab.elect(4, 5, 8, [20, 7]);
-    lab.says("all rules are off: a server starts with a saved state");
+    lab.assert_reports("all rules are off: a server starts with a saved state");
 }
 
 #[test]
@@ -92,7 +96,7 @@ fn a_test_kills_a_server_and_goes_on() {
         (1..=killed).for_each(|id| lab.report(RecordKind::Kill, id, &[]));
         lab.now += 2 * SECOND;
         lab.call(2, 3, "Raft.RequestVote", vote(2, 2, [1, 1]));
-        lab.finds_if(killed == 1, "all rules are off: S1 got Kill without");
+        lab.assert_reports_if(killed == 1, "all rules are off: S1 got Kill without");
     }
 }
 
@@ -101,7 +105,7 @@ fn servers_share_a_channel() {
     let mut lab = Lab::running();
     lab.report(RecordKind::Shared, 3, &[]);
     lab.apply(3, 1);
-    lab.says("state-machine-safety is off: two calls of Make got the same applyCh");
+    lab.assert_reports("state-machine-safety is off: two calls of Make got the same applyCh");
 }
 
 #[test]
@@ -117,7 +121,7 @@ fn a_field_has_an_unknown_name() {
         let mut lab = Lab::running();
         lab.commit(2, &[2]);
         lab.deliver(2, &Message(words, vec![1, command(2), 2]));
-        lab.says(result);
+        lab.assert_reports(result);
     }
     let requests = [
         ("iTerm iPrevLogIndex iPrevLogTerm iSafe [Entries iTerm aCommand ]", "the check of commit indexes in requests"),
@@ -126,7 +130,7 @@ fn a_field_has_an_unknown_name() {
     for (words, result) in requests {
         let mut lab = Lab::running();
         lab.accept(1, 2, Message(words, vec![1, 1, 1, 1, 0]));
-        lab.says(result);
+        lab.assert_reports(result);
     }
 }
 

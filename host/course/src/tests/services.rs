@@ -1,4 +1,8 @@
-//! The messages on `applyCh`: snapshots, restarts, and entries without a command.
+//! Tests the checks of the messages that a Raft passes to its *service* on `applyCh`: with snapshots, restarts, and
+//! entries without a command.
+//!
+//! [`Lab`] plays the Raft. `Lab::running()` has three servers that have applied entry 1, and S1 leads term 1. A
+//! [`Message`] has a word for each field, and then the values.
 
 use super::{APPLY, Lab, Message, append, command, snapshot, success};
 
@@ -24,7 +28,7 @@ fn a_snapshot_excuses_repeated_commands_but_no_gap() {
         let mut lab = with_snapshot();
         lab.deliver(3, &Message(APPLY, vec![0, 0, 0, 1, 9, 3]));
         indexes.iter().for_each(|index| lab.apply(3, *index));
-        lab.finds_if(is_wrong, SKIPS);
+        lab.assert_reports_if(is_wrong, SKIPS);
     }
 }
 
@@ -41,7 +45,7 @@ fn a_snapshot_without_an_index_switches_the_order_off() {
         let mut lab = with_snapshot();
         lab.deliver(3, &message);
         lab.apply(3, 4);
-        lab.says(&format!("{NO_ORDER}{why}"));
+        lab.assert_reports(&format!("{NO_ORDER}{why}"));
     }
 }
 
@@ -49,13 +53,13 @@ fn a_snapshot_without_an_index_switches_the_order_off() {
 fn before_2021_a_snapshot_can_bypass_the_channel() {
     let mut lab = with_snapshot();
     apply_of_2020(&mut lab, 3, 4);
-    lab.says(&format!("{NO_ORDER}a snapshot may have reached"));
+    lab.assert_reports(&format!("{NO_ORDER}a snapshot may have reached"));
     let mut lab = with_snapshot();
     apply_of_2020(&mut lab, 2, 4);
-    lab.says(SKIPS);
+    lab.assert_reports(SKIPS);
     let mut lab = with_snapshot();
     lab.apply(3, 4);
-    lab.says(SKIPS);
+    lab.assert_reports(SKIPS);
 }
 
 #[test]
@@ -65,35 +69,37 @@ fn only_the_first_command_after_a_restart_can_have_any_index() {
         lab.crash(2);
         lab.boot(2);
         [3, next].into_iter().for_each(|index| lab.apply(2, index));
-        lab.finds_if(next == 5, SKIPS);
+        lab.assert_reports_if(next == 5, SKIPS);
     }
 }
 
 /// Returns a lab in which entry 2 has a command, which may come from `Start`. Entry 3 is a usual one.
-fn with_second_entry(own: i64, is_started: bool) -> Lab {
+fn with_second_entry(second_command: i64, is_started: bool) -> Lab {
     let mut lab = Lab::running();
     if is_started {
-        lab.start(1, [2, 1], own);
+        lab.start(1, [2, 1], second_command);
     }
-    lab.accept(1, 2, append(1, [1, 1], &[[1, own]], 1));
+    lab.accept(1, 2, append(1, [1, 1], &[[1, second_command]], 1));
     lab.commit(3, &[2]);
     lab
 }
 
 #[test]
 fn a_raft_can_keep_its_own_entries_from_the_service() {
-    for (own, is_started) in [(0, false), (0, true), (7, false), (7, true)] {
-        let mut lab = with_second_entry(own, is_started);
+    for (second_command, is_started) in [(0, false), (0, true), (7, false), (7, true)] {
+        let mut lab = with_second_entry(second_command, is_started);
         lab.apply(2, 3);
-        lab.finds_if(own != 0 && is_started, SKIPS);
+        lab.assert_reports_if(second_command != 0 && is_started, SKIPS);
     }
 }
 
 #[test]
 fn the_indexes_on_the_channel_can_leave_out_an_empty_entry() {
-    for (own, result) in [(0, "state-machine-safety is off: the indexes on applyCh do not count"), (7, SKIPS)] {
-        let mut lab = with_second_entry(own, false);
+    for (second_command, result) in
+        [(0, "state-machine-safety is off: the indexes on applyCh do not count"), (7, SKIPS)]
+    {
+        let mut lab = with_second_entry(second_command, false);
         lab.deliver(2, &Message(APPLY, vec![1, command(3), 2, 0, 0, 0]));
-        lab.says(result);
+        lab.assert_reports(result);
     }
 }
