@@ -447,6 +447,22 @@ fn a_link_whose_digest_is_another_says_so() {
 }
 
 #[test]
+fn a_link_to_a_late_moment_checks_its_digest_too() {
+    with_browser(|page| {
+        // The page simulates 5,000 steps at a time, so this moment needs several rounds.
+        let header = raftbox_test_support::header("lossy", 1, |_| ());
+        let (record, _) = run(raftbox_test_support::wasmtime(), &header, Keep::Nothing).unwrap();
+        let last_event = record.trace.events() - 1;
+        assert!(last_event > 50_000, "the run has only {last_event} events");
+
+        let mut link = ShareLink::new(header.plan, &header.guests[0]).with_digest(Digest(7));
+        link.cursor = Some(last_event);
+        page.open(&link.encode());
+        page.wait_for("#problem", "the digests differ");
+    });
+}
+
+#[test]
 fn a_step_without_an_effect_is_counted_beside_the_verdict() {
     with_browser(|page| {
         let open = |step: &str| {

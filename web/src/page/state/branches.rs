@@ -227,9 +227,8 @@ fn open_with_loaded_guests(page: Page, file: &RunFile, goal: Goal, then: Box<dyn
             then(true);
         }
     });
-    if let Some(then) = then.take()
-        && !has_started
-    {
+    // A run that has started can still be loading, and then needs `then` later.
+    if !has_started && let Some(then) = then.take() {
         then(false);
     }
 }
