@@ -1,4 +1,7 @@
 //! The answers of the debugger. Their fields are those of its JSON.
+//!
+//! The user's code and its Raft library get a *probe*, a call of the debugger, before each statement. Each such call is
+//! a [`Moment`] of the run. A *turn* is the work of a server between one input, its *cause*, and its next wait.
 
 use crate::code::Language;
 use crate::moment::Moment;
