@@ -5,8 +5,8 @@
 //! the first event after which all samples fail, and the last one before it after which few do:
 //!
 //! ```text
-//! events shared with the run    0    250   500   625   687   688   750   1000
-//! samples that fail, of 12      0    1     2     3     3     12    12    12
+//! events shared with the run    0    ...   500   625   687   688   750   1000
+//! samples that fail, of 12      0    ...   2     3     3     12    12    12
 //!                                                      rare  certain     the violation
 //! ```
 

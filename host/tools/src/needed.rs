@@ -132,7 +132,7 @@ impl Needed {
     }
 }
 
-/// Runs a failing plan once without each of its faults. Returns `None` if `ends` became true.
+/// Runs a failing plan once without each of its faults. Returns `None` if `interrupted` became true.
 ///
 /// # Errors
 /// If an engine failed.
@@ -140,14 +140,16 @@ pub fn find<E: Engine<Turn> + 'static>(
     threads: usize,
     engine: Start<'_, E>,
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Needed>, Abort> {
     let has_any_failure = |engine, header: &Header| {
-        let outcome = judge_until(engine, header, ends)?;
+        let outcome = judge_until(engine, header, interrupted)?;
         Ok(outcome.is_some_and(|outcome| !outcome.is_well()))
     };
     let candidates = candidates::all(&header.plan);
-    let Some(tried) = try_faults(threads, engine, header, candidates, &has_any_failure, ends)? else { return Ok(None) };
+    let Some(tried) = try_faults(threads, engine, header, candidates, &has_any_failure, interrupted)? else {
+        return Ok(None);
+    };
 
     let runs = tried.len();
     let needed = tried.into_iter().filter(|fault| fault.relevance == Relevance::Needed);

@@ -24,16 +24,16 @@ pub fn judge<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Outcome,
     hunt::judge(engine, &header.load()).map(hunt::Outcome::store)
 }
 
-/// Does the same as [`judge`], but ends the run without a result as soon as `ends` is true.
+/// Does the same as [`judge`], but ends the run without a result as soon as `interrupted` is true.
 ///
 /// # Errors
 /// If the engine failed.
 pub fn judge_until<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Outcome>, Abort> {
-    Ok(hunt::judge_until(engine, &header.load(), ends)?.map(hunt::Outcome::store))
+    Ok(hunt::judge_until(engine, &header.load(), interrupted)?.map(hunt::Outcome::store))
 }
 
 /// Does the same as [`judge_until`], and passes each event to `observe`.
@@ -43,10 +43,10 @@ pub fn judge_until<E: Engine<Turn>>(
 pub fn judge_and_observe<E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
     observe: impl FnMut(&Observed<'_>),
 ) -> Result<Option<Outcome>, Abort> {
-    Ok(hunt::judge_and_observe(engine, &header.load(), ends, observe)?.map(hunt::Outcome::store))
+    Ok(hunt::judge_and_observe(engine, &header.load(), interrupted, observe)?.map(hunt::Outcome::store))
 }
 
 /// Runs the plan of a header twice in parallel, and compares every event. It also compares the memory of the guests at
@@ -63,19 +63,19 @@ pub fn twice<E: Engine<Turn>>(engines: [Rc<E>; 2], header: &Header) -> Result<Op
 /// # Errors
 /// If an engine failed.
 pub fn judge_twice<E: Engine<Turn>>(engines: &[Rc<E>; 2], header: &Header) -> Result<Outcome, Abort> {
-    Ok(judge_twice_until(engines, header, &AtomicBool::new(false))?.expect("nobody ends it"))
+    Ok(judge_twice_until(engines, header, &AtomicBool::new(false))?.expect("nobody interrupts it"))
 }
 
-/// Does the same as [`judge_twice`], but ends the runs without a result as soon as `ends` is true.
+/// Does the same as [`judge_twice`], but ends the runs without a result as soon as `interrupted` is true.
 ///
 /// # Errors
 /// If an engine failed.
 pub fn judge_twice_until<E: Engine<Turn>>(
     engines: &[Rc<E>; 2],
     header: &Header,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Outcome>, Abort> {
-    Ok(hunt::judge_twice_until(engines, &header.load(), ends)?.map(hunt::Outcome::store))
+    Ok(hunt::judge_twice_until(engines, &header.load(), interrupted)?.map(hunt::Outcome::store))
 }
 
 /// Returns the name of the run of a header. It does not depend on the seed.
@@ -96,8 +96,8 @@ pub fn refused<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option
 ///
 /// # Errors
 /// If the scenario, variant or profile does not exist.
-pub fn scenario(whole: &str, profile: Option<&str>) -> Result<Scenario, Mistake> {
-    Ok(crate::conformance::scenario(whole, profile)?.store())
+pub fn scenario(full_name: &str, profile: Option<&str>) -> Result<Scenario, Mistake> {
+    Ok(crate::conformance::scenario(full_name, profile)?.store())
 }
 
 impl Before {

@@ -4,9 +4,13 @@
 //! raftbox, only the first failure of a run counts, because later ones may follow from it:
 //!
 //! ```text
-//! seed 1   liveness at event 900, then log-matching       cause 1   log-matching: 1 seed, see seed 3
-//! seed 2   liveness at event 700                      ─▶  cause 2   liveness: 2 seeds, see seed 2;
-//! seed 3   log-matching at event 300                                later also log-matching in 1 seed
+//! seed 1   liveness at event 900, then log-matching
+//! seed 2   liveness at event 700
+//! seed 3   log-matching at event 300
+//!
+//! cause          seeds   shortest run   later failures
+//! log-matching   1       seed 3
+//! liveness       2       seed 2         log-matching in 1 seed
 //! ```
 //!
 //! Tests and servers also fail by themselves, so their later failures can count too. A known bug of a Raft library
