@@ -75,6 +75,13 @@ pub struct Operation {
     pub answered: Option<(u64, Answer)>,
 }
 
+impl Operation {
+    /// The time of its answer, or `u64::MAX` if it has none.
+    fn returned_at(&self) -> u64 {
+        self.answered.as_ref().map_or(u64::MAX, |(time, _)| *time)
+    }
+}
+
 /// An operation on a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {

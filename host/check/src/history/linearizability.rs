@@ -7,14 +7,14 @@
 //!
 //! | file | concept |
 //! |---|---|
-//! | `values` | the values of a key, and the effect of an operation on them |
-//! | `machine` | operations, prepared for the search |
+//! | `op`, `part` | the operations, prepared for the search |
+//! | `values`, `states`, `index` | the interned values of a key, and the states of several keys |
+//! | `search` | the search for a sequential order |
+//! | `timeline`, `order`, `visited` | its remaining operations, its order, and the states that it has tried |
+//! | `demand`, `starts`, `lengths` | the rules by which it skips orders |
+//! | `pieces`, `unanswered` | the search of a long history, piece by piece |
+//! | `reason`, `effort` | the operations that contradict an impossible answer |
 //! | `explanation`, `drawing` | a counterexample as text, and as a picture |
-//! | `index` | numbers for items, found by their hash |
-//! | `search` | the search for an order |
-//! | `order`, `visited` | the order that it builds, and the states that it has tried |
-//! | `pieces` | the search of a long history, piece by piece |
-//! | `reason` | the operations that contradict an impossible answer |
 //! | `tests` | comparison with all orders of small histories |
 //! | `initial_tests` | the same, with values before the first operation |
 
@@ -22,13 +22,12 @@ mod demand;
 #[doc(hidden)]
 pub mod drawing;
 mod effort;
-mod entries;
 mod explanation;
 mod index;
 #[cfg(test)]
 mod initial_tests;
 mod lengths;
-mod machine;
+mod op;
 mod order;
 mod part;
 mod pieces;
@@ -38,15 +37,17 @@ mod starts;
 mod states;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod unanswered;
 mod values;
 mod visited;
 
 use crate::history::{Answer, History, by_key};
+use op::Keys;
 use part::Part;
 use pieces::{Outcome, Pieces};
 use raftbox_event::sorted::SharedSort as _;
-use search::{Bounds, Found, Used};
+use search::{Bounds, Cost, SearchResult};
 
 pub use explanation::explain;
 #[doc(hidden)]
@@ -107,7 +108,7 @@ pub enum Verdict {
     Unknown(Vec<u8>),
 }
 
-/// The reason why a history is not linearizable. Operations are named by their places in [`History::operations`].
+/// The reason why a history is not linearizable. Operations are named by their indexes in [`History::operations`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counterexample {
     /// The operation with the first impossible answer.
@@ -136,9 +137,9 @@ pub struct Report {
 
 impl Report {
     /// Adds the cost of a search.
-    fn add(&mut self, used: Used) {
-        self.configurations += used.configurations;
-        self.bytes = self.bytes.max(used.bytes);
+    fn add_cost(&mut self, cost: Cost) {
+        self.configurations += cost.configurations;
+        self.bytes = self.bytes.max(cost.bytes);
     }
 }
 
@@ -184,79 +185,97 @@ impl Checked {
     /// Adds the result for other keys. The earliest impossible answer decides, and then a key without a verdict.
     pub(super) fn join(&mut self, other: Self, history: &History) {
         let rank = |verdict: &Verdict| match verdict {
-            Verdict::Not(found) => (0, history.operations[found.culprit].answered.as_ref().map(|(place, _)| *place)),
+            Verdict::Not(found) => (0, history.operations[found.culprit].answered.as_ref().map(|(time, _)| *time)),
             Verdict::Unknown(_) => (1, None),
             Verdict::Linearizable => (2, None),
         };
         let Report { verdict, parts, configurations, bytes } = other.report;
         if rank(&verdict) < rank(&self.report.verdict) {
-            (self.report.verdict, self.reached) = (verdict, other.reached);
+            self.report.verdict = verdict;
+            self.reached = other.reached;
         }
-        self.report.add(Used { configurations, bytes, steps: 0 });
+
+        self.report.add_cost(Cost { configurations, bytes, steps: 0 });
         self.report.parts += parts;
         self.decided += other.decided;
     }
 }
 
-/// Checks a history like [`check_from`], but ends without a verdict soon after `is_over` returns true. The check calls
-/// `is_over` after a fixed amount of work. `keys` are those of [`by_key`].
+/// Checks a history like [`check_from`], but ends without a verdict soon after `should_stop` returns true. The check
+/// polls it after each fixed amount of work. `keys` are those of [`by_key`].
 pub(crate) fn check_until(
     history: &History,
     keys: &[(&[u8], Vec<usize>)],
     initial: &Initial,
     options: Options,
-    is_over: &dyn Fn() -> bool,
+    should_stop: &dyn Fn() -> bool,
 ) -> Checked {
-    let bounds = Bounds { memory: options.memory, steps: u64::MAX, is_over };
+    let bounds = Bounds { memory: options.memory, steps: u64::MAX, should_stop };
     if options.by_key {
-        return each_key(history, keys, initial, bounds);
+        return check_each_key(history, keys, initial, bounds);
     }
-    let mut all: Vec<usize> = keys.iter().flat_map(|(_, places)| places).copied().collect();
-    all.shared_sort();
-    let mut part = Part::new(history, initial, &all, false, bounds);
-    let found = part.is_linearizable();
-    if found == Found::Nothing {
-        // Then one of the keys is not linearizable either, and gives a shorter reason.
-        let checked = each_key(history, keys, initial, bounds);
-        return Checked { report: Report { parts: 1, ..checked.report }, ..checked };
-    }
-    let verdict = if found == Found::Order { Verdict::Linearizable } else { Verdict::Unknown(Vec::new()) };
-    let Used { configurations, bytes, .. } = part.used;
+
+    let mut indexes: Vec<usize> = keys.iter().flat_map(|(_, indexes)| indexes).copied().collect();
+    indexes.shared_sort();
+    let mut part = Part::new(history, initial, &indexes, Keys::Any, bounds);
+    let verdict = match part.search_all() {
+        SearchResult::OrderFound => Verdict::Linearizable,
+        SearchResult::OutOfBounds => Verdict::Unknown(Vec::new()),
+        SearchResult::NoOrder => {
+            // Then one of the keys is not linearizable either, and gives a shorter counterexample.
+            let checked = check_each_key(history, keys, initial, bounds);
+            return Checked { report: Report { parts: 1, ..checked.report }, ..checked };
+        }
+    };
+    let Cost { configurations, bytes, .. } = part.cost;
     Checked { report: Report { verdict, parts: 1, configurations, bytes }, reached: 0, decided: 0 }
 }
 
-fn each_key(history: &History, parts: &[(&[u8], Vec<usize>)], initial: &Initial, bounds: Bounds<'_>) -> Checked {
-    let mut report = Report { verdict: Verdict::Linearizable, parts: parts.len() as u64, configurations: 0, bytes: 0 };
-    let (mut unknown, mut worst, mut decided) = (None, None::<(u64, Pieces, Part<'_>)>, 0);
-    for (key, places) in parts {
-        let mut part = Part::new(history, initial, places, true, bounds);
+/// A key that is not linearizable, with the state of its check.
+struct FailedKey<'a> {
+    /// The time of its first impossible answer.
+    time: u64,
+    pieces: Pieces,
+    part: Part<'a>,
+}
+
+fn check_each_key(history: &History, keys: &[(&[u8], Vec<usize>)], initial: &Initial, bounds: Bounds<'_>) -> Checked {
+    let mut report = Report { verdict: Verdict::Linearizable, parts: keys.len() as u64, configurations: 0, bytes: 0 };
+    let mut earliest_failure: Option<FailedKey<'_>> = None;
+    let mut first_undecided = None;
+    let mut decided = 0;
+    for (key, indexes) in keys {
+        let mut part = Part::new(history, initial, indexes, Keys::Same, bounds);
         // Only the earliest impossible answer is reported, so later ones do not matter.
-        let until = worst.as_ref().map_or(u64::MAX, |(earliest, ..)| *earliest);
+        let until = earliest_failure.as_ref().map_or(u64::MAX, |failure| failure.time);
         let mut pieces = Pieces::new(&part, until);
         let outcome = pieces.run(&mut part);
-        report.add(part.used);
-        decided += u64::from(outcome != Outcome::Undecided);
+        report.add_cost(part.cost);
+
         match outcome {
-            Outcome::Linearizable => {}
-            Outcome::Undecided => unknown = unknown.or(Some((key.to_vec(), pieces.reached()))),
-            Outcome::Impossible(time) => worst = Some((time, pieces, part)),
-        }
-        if outcome == Outcome::Undecided && (bounds.is_over)() {
-            break;
+            Outcome::Linearizable => decided += 1,
+            Outcome::Impossible(time) => {
+                decided += 1;
+                earliest_failure = Some(FailedKey { time, pieces, part });
+            }
+            Outcome::Undecided => {
+                first_undecided.get_or_insert((*key, pieces.explained_until()));
+                if (bounds.should_stop)() {
+                    break;
+                }
+            }
         }
     }
-    // Only one counterexample is reported, so only one is shortened.
-    let worst = worst.map(|(time, mut pieces, mut part)| {
-        part.used = Used::default();
-        let found = reason::counterexample(&mut pieces, &mut part, history, time);
-        report.add(part.used);
-        found
-    });
-    let (verdict, reached) = match (worst, unknown) {
-        (Some(found), _) => (Verdict::Not(found), 0),
-        (None, Some((key, reached))) => (Verdict::Unknown(key), reached),
-        (None, None) => (Verdict::Linearizable, 0),
-    };
-    report.verdict = verdict;
+
+    // Only one counterexample is reported, so only one is built.
+    let mut reached = 0;
+    if let Some(FailedKey { time, mut pieces, mut part }) = earliest_failure {
+        part.cost = Cost::default();
+        report.verdict = Verdict::Not(reason::counterexample(&mut pieces, &mut part, history, time));
+        report.add_cost(part.cost);
+    } else if let Some((key, explained_until)) = first_undecided {
+        report.verdict = Verdict::Unknown(key.to_vec());
+        reached = explained_until;
+    }
     Checked { report, reached, decided }
 }

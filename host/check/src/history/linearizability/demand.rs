@@ -1,239 +1,309 @@
-//! The values that remaining operations can still read. If no operation can read a value before it is overwritten, the
-//! value does not matter.
+//! Tracks which values of a key the remaining operations still need, so that the search can skip hopeless orders.
+//!
+//! The search for a sequential order *places* one operation after the other. The others are the *remaining* ones. A
+//! read or a compare-and-set *expects* a value. If the key can be appended to, its current value is useful as long as
+//! it is a prefix of an expected one. The expected values are sorted, so those with one prefix form a range:
+//!
+//! ```text
+//! index                   0        1     2      3      4
+//! expected value          absent   "a"   "ab"   "ac"   "b"
+//! remaining operations    0        0     2      0      1
+//!
+//! "a" can grow to the range 1..4, which two operations expect: it is wanted.
+//! "ac" can grow to the range 3..4, which none expects: it is not wanted.
+//! ```
 
-use super::machine::Op;
+use super::op::Op;
 use super::starts::Starts;
-use super::values::{Ranges, ValueId, ValueOp, Values};
+use super::values::{ValueId, ValueOp, Values};
 use raftbox_event::sorted::SharedSort as _;
+use std::ops::Range;
 
 /// The values that operations expect, each with the number of such operations that remain.
 pub(super) struct Demand {
-    /// The expected values, sorted, so that values with the same beginning are neighbours. Absence is first.
+    /// The expected values, sorted by their bytes. Absence is first.
     expected: Vec<ValueId>,
-    /// Sums of counts over `expected` (a Fenwick tree).
-    counts: Vec<u32>,
-    /// Whether the key can be appended to.
-    grows: bool,
-    /// For a register, whose values are only written as a whole: the remaining operations of each expected value.
+    /// The number of remaining operations that expect each of these.
+    counts: FenwickTree,
+    has_appends: bool,
+    /// Set if the key is a register, whose values are only written as a whole.
     register: Option<Register>,
-    /// For a key that grows: the beginnings of its values.
+    /// If the key has appends, the writes with which its values can begin.
     starts: Option<Starts>,
-    /// The number of remaining operations that accept any value.
-    any: usize,
-    ranges: Ranges,
+    /// The number of remaining operations that accept many values. While there is one, each value is wanted.
+    wildcard_count: usize,
+    range_cache: RangeCache,
 }
 
-/// The remaining operations for each expected value of a register.
+/// Caches the range of the expected values that each value can grow to. There can be many values, so one search after
+/// the other reuses its memory.
+#[derive(Default)]
+pub(super) struct RangeCache {
+    /// The start and the end of each range, indexed by [`ValueId`].
+    ranges: Vec<Option<(u32, u32)>>,
+    /// The values that have a range.
+    cached_values: Vec<ValueId>,
+}
+
+/// A list of counts, in which both an update and a prefix sum take logarithmic time.
+struct FenwickTree {
+    /// Counted from 1. Node `n` has the sum of the last `k` counts up to the `n`th, where `k` is the lowest bit of `n`.
+    nodes: Vec<u32>,
+}
+
+impl FenwickTree {
+    fn new(len: usize) -> Self {
+        Self { nodes: vec![0; len + 1] }
+    }
+
+    fn add(&mut self, index: usize, delta: i32) {
+        let mut node = index + 1;
+        while let Some(sum) = self.nodes.get_mut(node) {
+            *sum = sum.saturating_add_signed(delta);
+            node += node & node.wrapping_neg();
+        }
+    }
+
+    fn sum_before(&self, index: usize) -> u32 {
+        let mut sum = 0;
+        let mut node = index;
+        while node > 0 {
+            sum += self.nodes[node];
+            node &= node - 1;
+        }
+        sum
+    }
+
+    /// Returns the last index for which [`Self::sum_before`] is at most `limit`.
+    fn last_index_within(&self, limit: u32) -> usize {
+        let mut index = 0;
+        let mut sum = 0;
+        let mut stride = self.nodes.len().next_power_of_two();
+        while stride > 0 {
+            if let Some(count) = self.nodes.get(index + stride)
+                && sum + count <= limit
+            {
+                index += stride;
+                sum += count;
+            }
+            stride /= 2;
+        }
+        index
+    }
+}
+
+/// The remaining operations of a register. Its lists have the indexes of [`Demand::expected`].
 struct Register {
-    /// The number of operations that expect it.
+    /// The number of operations that must find each value.
     readers: Vec<u32>,
-    /// The number of operations that can write it.
+    /// The number of operations that can write each value.
     writers: Vec<u32>,
-    /// The number of expected values that no remaining operation can write.
-    stranded: usize,
+    /// The number of values that have a reader, but no writer.
+    unwritable_count: usize,
 }
 
 impl Register {
-    /// Adds an operation to the remaining ones (1), or removes it (-1).
-    fn change(&mut self, reads: Option<usize>, writes: Option<usize>, by: i32) {
+    fn new(value_count: usize) -> Self {
+        Self { readers: vec![0; value_count], writers: vec![0; value_count], unwritable_count: 0 }
+    }
+
+    /// Adds `delta` to the readers of one value, and to the writers of one.
+    fn update(&mut self, read: Option<usize>, written: Option<usize>, delta: i32) {
         // A compare-and-set can read and write the same value, which must count once.
-        let changed = [reads, if writes == reads { None } else { writes }];
-        for place in changed.into_iter().flatten() {
-            self.stranded -= usize::from(self.is_stranded(place));
+        let changed = [read, if written == read { None } else { written }];
+        for index in changed.into_iter().flatten() {
+            self.unwritable_count -= usize::from(self.is_unwritable(index));
         }
-        if let Some(place) = reads {
-            self.readers[place] = self.readers[place].saturating_add_signed(by);
+
+        if let Some(index) = read {
+            self.readers[index] = self.readers[index].saturating_add_signed(delta);
         }
-        if let Some(place) = writes {
-            self.writers[place] = self.writers[place].saturating_add_signed(by);
+        if let Some(index) = written {
+            self.writers[index] = self.writers[index].saturating_add_signed(delta);
         }
-        for place in changed.into_iter().flatten() {
-            self.stranded += usize::from(self.is_stranded(place));
+
+        for index in changed.into_iter().flatten() {
+            self.unwritable_count += usize::from(self.is_unwritable(index));
         }
     }
 
-    fn is_stranded(&self, place: usize) -> bool {
-        self.readers[place] > 0 && self.writers[place] == 0
+    fn is_unwritable(&self, index: usize) -> bool {
+        self.readers[index] > 0 && self.writers[index] == 0
     }
 }
 
-/// The value that an operation has certainly found, by its answer.
-fn requires(op: &Op) -> Option<ValueId> {
-    if op.open { None } else { op.expects() }
+/// The value that an operation must find in every order.
+fn required_value(op: &Op) -> Option<ValueId> {
+    if op.is_optional { None } else { op.expected_value() }
 }
 
 impl Demand {
+    /// Creates the demand of these operations, which all remain.
     pub(super) fn new(ops: &[Op], values: &mut Values) -> Self {
-        let ranges = std::mem::take(&mut values.ranges);
-        let mut expected: Vec<ValueId> = ops.iter().filter_map(Op::expects).collect();
+        let mut expected: Vec<ValueId> = ops.iter().filter_map(Op::expected_value).collect();
         expected.shared_sort();
         expected.dedup();
         expected.shared_sort_by_key(|value| values.get(*value));
-        let counts = vec![0; expected.len() + 1];
-        let grows = ops.iter().any(|op| matches!(op.step, ValueOp::Append(..)));
-        let none = vec![0; expected.len()];
-        let is_register =
-            ops.iter().all(|op| matches!(op.step, ValueOp::Read(_) | ValueOp::Write(_) | ValueOp::Swap(..)));
-        let register = is_register.then(|| Register { readers: none.clone(), writers: none, stranded: 0 });
-        let starts = if grows { Starts::new(ops, values) } else { None };
-        let mut demand = Self { expected, counts, grows, register, starts, any: 0, ranges };
+
+        let has_appends = ops.iter().any(|op| matches!(op.value_op, ValueOp::Append(..)));
+        let is_register = ops.iter().all(Op::is_register_op);
+        let mut demand = Self {
+            counts: FenwickTree::new(expected.len()),
+            has_appends,
+            register: if is_register { Some(Register::new(expected.len())) } else { None },
+            starts: if has_appends { Starts::new(ops, values) } else { None },
+            wildcard_count: 0,
+            range_cache: std::mem::take(&mut values.range_cache),
+            expected,
+        };
         for op in ops {
             demand.add(op, values);
         }
         demand
     }
 
-    /// The part of `expected` that a key with this value can reach without being overwritten.
-    fn range(&mut self, value: ValueId, values: &Values) -> (usize, usize) {
-        let place = value as usize;
-        if self.ranges.of.len() <= place {
-            self.ranges.of.resize(place + 1, None);
+    /// Clears the cache and returns it, so that the next search can reuse its memory.
+    pub(super) fn into_range_cache(self) -> RangeCache {
+        let mut cache = self.range_cache;
+        for value in cache.cached_values.drain(..) {
+            cache.ranges[value as usize] = None;
         }
-        let (start, end) = *self.ranges.of[place].get_or_insert_with(|| {
-            self.ranges.known.push(value);
-            let held = values.get(value);
-            let start = self.expected.partition_point(|other| values.get(*other) < held);
-            let reached = |other: &ValueId| {
-                *other == value
-                    || self.grows && values.get(*other).unwrap_or_default().starts_with(held.unwrap_or_default())
-            };
-            let end = start + self.expected[start..].partition_point(reached);
-            (count(start), count(end))
-        });
-        (start as usize, end as usize)
-    }
-
-    /// Whether any operation, remaining or not, can read this value with a suffix. This does not build the new value,
-    /// which may be long.
-    pub(super) fn may_grow(&mut self, value: ValueId, suffix: ValueId, values: &Values) -> bool {
-        if self.any > 0 || !Values::is_known(value) {
-            return true;
-        }
-        let (start, end) = self.range(value, values);
-        let (held, suffix) = (values.get(value).map_or(0, <[u8]>::len), values.get(suffix).unwrap_or_default());
-        let rest = |other: &ValueId| &values.get(*other).unwrap_or_default()[held..];
-        let there = &self.expected[start..end];
-        there
-            .get(there.partition_point(|other| rest(other) < suffix))
-            .is_some_and(|other| rest(other).starts_with(suffix))
-    }
-
-    /// Clears the cache of ranges and returns it, so that the next search can reuse its memory.
-    pub(super) fn into_ranges(self) -> Ranges {
-        let mut ranges = self.ranges;
-        for value in ranges.known.drain(..) {
-            ranges.of[value as usize] = None;
-        }
-        ranges
-    }
-
-    fn change(&mut self, op: &Op, values: &Values, by: i32) {
-        if op.accepts_any() {
-            self.any = self.any.saturating_add_signed(by as isize);
-        }
-        if let Some(starts) = &mut self.starts {
-            starts.change(op, by);
-        }
-        if self.register.is_some() {
-            let [reads, writes] = [requires(op), op.leaves()].map(|value| self.place(value?, values));
-            self.register.as_mut().expect("it is there").change(reads, writes, by);
-        }
-        let Some(value) = op.expects() else { return };
-        let mut place = self.range(value, values).0 + 1;
-        while let Some(sum) = self.counts.get_mut(place) {
-            *sum = sum.saturating_add_signed(by);
-            place += place & place.wrapping_neg();
-        }
+        cache
     }
 
     /// Adds a remaining operation.
     pub(super) fn add(&mut self, op: &Op, values: &Values) {
-        self.change(op, values, 1);
+        self.update(op, values, 1);
     }
 
     /// Removes an operation that the search has placed.
     pub(super) fn remove(&mut self, op: &Op, values: &Values) {
-        self.change(op, values, -1);
+        self.update(op, values, -1);
     }
 
-    /// The place of a value in `expected`.
-    fn place(&mut self, value: ValueId, values: &Values) -> Option<usize> {
-        let (start, end) = self.range(value, values);
-        (start < end).then_some(start)
+    fn update(&mut self, op: &Op, values: &Values, delta: i32) {
+        if op.accepts_many_values() {
+            self.wildcard_count = self.wildcard_count.saturating_add_signed(delta as isize);
+        }
+        if let Some(starts) = &mut self.starts {
+            starts.update(op, delta);
+        }
+        if self.register.is_some() {
+            let read = required_value(op).and_then(|value| self.index_of(value, values));
+            let written = op.written_value().and_then(|value| self.index_of(value, values));
+            self.register.as_mut().expect("it is there").update(read, written, delta);
+        }
+        if let Some(value) = op.expected_value() {
+            let index = self.reachable_range(value, values).start;
+            self.counts.add(index, delta);
+        }
     }
 
-    /// Whether an operation expects a value that the key does not have, and that no remaining operation can write.
-    pub(super) fn is_stranded(&mut self, held: Option<ValueId>, values: &Values) -> bool {
-        if held.is_some_and(|held| !Values::is_known(held)) {
-            return false;
+    /// Returns the part of `expected` that a key with this value can reach without being overwritten.
+    fn reachable_range(&mut self, value: ValueId, values: &Values) -> Range<usize> {
+        let slot = value as usize;
+        if self.range_cache.ranges.len() <= slot {
+            self.range_cache.ranges.resize(slot + 1, None);
         }
-        let held = held.and_then(|held| self.place(held, values));
-        let Some(register) = &self.register else { return false };
-        register.stranded > usize::from(held.is_some_and(|held| register.is_stranded(held)))
+        if let Some((start, end)) = self.range_cache.ranges[slot] {
+            return start as usize..end as usize;
+        }
+
+        let bytes = values.get(value);
+        let extends_value = |other| values.get(other).unwrap_or_default().starts_with(bytes.unwrap_or_default());
+        let is_reachable = |other: &ValueId| *other == value || (self.has_appends && extends_value(*other));
+        let start = self.expected.partition_point(|other| values.get(*other) < bytes);
+        let end = start + self.expected[start..].partition_point(is_reachable);
+
+        let to_u32 = |index| u32::try_from(index).expect("there are few operations");
+        self.range_cache.ranges[slot] = Some((to_u32(start), to_u32(end)));
+        self.range_cache.cached_values.push(value);
+        start..end
     }
 
-    /// Whether a value may be overwritten: remaining operations can write again what others expect of it. For a text
-    /// that grows, the shortest expected value is checked.
-    pub(super) fn may_lose(&mut self, held: ValueId, values: &Values) -> bool {
-        if self.starts.is_none() || !Values::is_known(held) {
-            return true;
-        }
-        let (start, end) = self.range(held, values);
-        let before = self.before(start);
-        if self.before(end) == before {
-            return true;
-        }
-        // The first expected value of the range is at the last place with the same sum as before the range.
-        let (mut place, mut sum) = (0, 0);
-        let mut step = self.counts.len().next_power_of_two();
-        while step > 0 {
-            if let Some(count) = self.counts.get(place + step).filter(|count| sum + **count <= before) {
-                (place, sum) = (place + step, sum + count);
-            }
-            step /= 2;
-        }
-        let expected = values.get(self.expected[place]).unwrap_or_default();
-        self.starts.as_ref().is_none_or(|starts| starts.can_begin(expected))
-    }
-
-    /// Finds a write in `next` that is the only remaining writer of its value, and whose remaining readers are all in `next` too.
-    pub(super) fn closed_write(&mut self, ops: &[Op], next: &[usize], values: &Values) -> Option<usize> {
-        if self.register.is_none() || self.any > 0 {
-            return None;
-        }
-        let mut readers: Vec<ValueId> =
-            next.iter().filter(|op| ops[**op].observes()).filter_map(|op| requires(&ops[*op])).collect();
-        readers.shared_sort();
-        next.iter().copied().find(|number| {
-            let ValueOp::Write(value) = ops[*number].step else { return false };
-            let Some(place) = self.place(value, values) else { return false };
-            let here =
-                readers.partition_point(|other| *other <= value) - readers.partition_point(|other| *other < value);
-            let (start, register) = (self.before(place), self.register.as_ref().expect("it is there"));
-            let all = self.before(place + 1) - start;
-            register.writers[place] == 1 && here > 0 && here as u64 == u64::from(all)
-        })
-    }
-
-    fn before(&self, mut place: usize) -> u32 {
-        let mut sum = 0;
-        while place > 0 {
-            sum += self.counts[place];
-            place &= place - 1;
-        }
-        sum
+    /// Returns the index of a register's value in `expected`.
+    fn index_of(&mut self, value: ValueId, values: &Values) -> Option<usize> {
+        let range = self.reachable_range(value, values);
+        if range.is_empty() { None } else { Some(range.start) }
     }
 
     /// Whether a remaining operation can read this value, or an extension of it, before it is overwritten.
-    pub(super) fn wants(&mut self, value: ValueId, values: &Values) -> bool {
-        if self.any > 0 || !Values::is_known(value) {
+    pub(super) fn is_wanted(&mut self, value: ValueId, values: &Values) -> bool {
+        if self.wildcard_count > 0 || !Values::is_known(value) {
             return true;
         }
-        let (start, end) = self.range(value, values);
-        self.before(end) > self.before(start)
+        let range = self.reachable_range(value, values);
+        self.counts.sum_before(range.end) > self.counts.sum_before(range.start)
     }
-}
 
-fn count(count: usize) -> u32 {
-    u32::try_from(count).expect("there are few operations")
+    /// Whether any operation, remaining or not, can read this value with a suffix. This does not build the new value,
+    /// which may be long.
+    pub(super) fn may_append(&mut self, value: ValueId, suffix: ValueId, values: &Values) -> bool {
+        if self.wildcard_count > 0 || !Values::is_known(value) {
+            return true;
+        }
+        let range = self.reachable_range(value, values);
+        let extensions = &self.expected[range];
+
+        let prefix_len = values.length(value);
+        let after_prefix = |extension: &ValueId| &values.get(*extension).unwrap_or_default()[prefix_len..];
+        let suffix = values.get(suffix).unwrap_or_default();
+        let candidate = extensions.partition_point(|extension| after_prefix(extension) < suffix);
+        extensions.get(candidate).is_some_and(|extension| after_prefix(extension).starts_with(suffix))
+    }
+
+    /// Whether an operation must find a value that the register does not have, and that no remaining operation can
+    /// write. `current` is `None` if the current value is about to be overwritten.
+    pub(super) fn is_unsatisfiable(&mut self, current: Option<ValueId>, values: &Values) -> bool {
+        if current.is_some_and(|value| !Values::is_known(value)) {
+            return false;
+        }
+        let current_index = current.and_then(|value| self.index_of(value, values));
+        let Some(register) = &self.register else { return false };
+
+        // The current value needs no writer.
+        let counts_current = current_index.is_some_and(|index| register.is_unwritable(index));
+        register.unwritable_count > usize::from(counts_current)
+    }
+
+    /// Whether the value of a key with appends may be overwritten now. If a remaining operation expects an extension of
+    /// it, a remaining write must be able to begin that text again. Only the first such extension is checked.
+    pub(super) fn may_overwrite(&mut self, current: ValueId, values: &Values) -> bool {
+        if self.starts.is_none() || !Values::is_known(current) {
+            return true;
+        }
+        let range = self.reachable_range(current, values);
+        let count_before = self.counts.sum_before(range.start);
+        if self.counts.sum_before(range.end) == count_before {
+            return true;
+        }
+
+        let first_wanted = self.expected[self.counts.last_index_within(count_before)];
+        let first_wanted = values.get(first_wanted).unwrap_or_default();
+        self.starts.as_ref().is_none_or(|starts| starts.can_begin(first_wanted))
+    }
+
+    /// Finds a write among the operations that can come `next` which is the only remaining writer of its value, and
+    /// whose remaining readers can all come next too.
+    pub(super) fn find_write_with_all_readers(&mut self, ops: &[Op], next: &[usize], values: &Values) -> Option<usize> {
+        if self.register.is_none() || self.wildcard_count > 0 {
+            return None;
+        }
+        let next_reads = next.iter().map(|index| &ops[*index]).filter(|op| op.is_read_only());
+        let mut read_values: Vec<ValueId> = next_reads.filter_map(required_value).collect();
+        read_values.shared_sort();
+
+        for &candidate in next {
+            let ValueOp::Write(value) = ops[candidate].value_op else { continue };
+            let Some(index) = self.index_of(value, values) else { continue };
+            let next_readers = read_values.partition_point(|other| *other <= value)
+                - read_values.partition_point(|other| *other < value);
+            let all_readers = self.counts.sum_before(index + 1) - self.counts.sum_before(index);
+            let writers = self.register.as_ref().expect("it is there").writers[index];
+            if writers == 1 && next_readers > 0 && next_readers == all_readers as usize {
+                return Some(candidate);
+            }
+        }
+        None
+    }
 }

@@ -1,46 +1,53 @@
-//! Limits the small searches that look for the reason of an impossible answer.
+//! Limits the work for the explanation of a history that is not linearizable.
+//!
+//! To find a short counterexample, the checker runs many small searches for an order, each over a [`Selection`] of
+//! the operations of a [`Part`]. They share one [`Effort`]. It counts steps and no time, so the result is the same on
+//! each machine.
 
 use super::part::{Part, Selection};
-use super::search::{Found, Misfits};
+use super::search::{SearchResult, Watch};
 
-/// The total steps of the searches for a reason: some tenths of a second.
-const EFFORT: u64 = 4_000_000;
+/// The most steps of all these searches together: some tenths of a second.
+const TOTAL_STEPS_MAX: u64 = 4_000_000;
 
-/// The most steps of one of these searches.
-const SEARCH_MAX: u64 = EFFORT / 8;
+/// The most steps of one search.
+const SEARCH_STEPS_MAX: u64 = TOTAL_STEPS_MAX / 8;
 
-/// The memory limit of one of these searches, in bytes.
+/// The memory limit of one search, in bytes.
 const MEMORY_MAX: u64 = 64 << 20;
 
 /// A step limit for several searches together.
 pub(super) struct Effort {
-    most: u64,
+    /// The searches end when the steps of the part reach this count.
+    step_limit: u64,
 }
 
 impl Effort {
     pub(super) fn new(part: &Part<'_>) -> Self {
-        Self { most: part.used.steps + EFFORT }
+        Self { step_limit: part.cost.steps + TOTAL_STEPS_MAX }
     }
 
     pub(super) fn is_spent(&self, part: &Part<'_>) -> bool {
-        part.used.steps >= self.most
+        part.cost.steps >= self.step_limit
     }
 
-    /// Whether there is certainly no order of these operations.
-    pub(super) fn contradicts(&self, part: &mut Part<'_>, selection: &Selection) -> bool {
-        self.order(part, selection, &mut None) == Found::Nothing
+    /// Whether these operations certainly have no order. It is false if the search reaches a limit.
+    pub(super) fn proves_no_order(&self, part: &mut Part<'_>, selection: &Selection) -> bool {
+        self.search(part, selection, &mut None) == SearchResult::NoOrder
     }
 
-    pub(super) fn order(&self, part: &mut Part<'_>, selection: &Selection, watch: &mut Option<Misfits>) -> Found {
-        let steps = self.most.saturating_sub(part.used.steps).min(SEARCH_MAX);
+    /// Searches for an order of these operations, within the remaining steps.
+    pub(super) fn search(&self, part: &mut Part<'_>, selection: &Selection, watch: &mut Option<Watch>) -> SearchResult {
+        let steps = self.step_limit.saturating_sub(part.cost.steps).min(SEARCH_STEPS_MAX);
         if steps == 0 {
-            return Found::OutOfBounds;
+            return SearchResult::OutOfBounds;
         }
-        let all = part.bounds;
+
+        let usual_bounds = part.bounds;
         part.bounds.steps = steps;
-        part.bounds.memory = all.memory.min(MEMORY_MAX);
-        let found = part.order_of(selection, watch).err();
-        part.bounds = all;
-        found.unwrap_or(Found::Order)
+        part.bounds.memory = usual_bounds.memory.min(MEMORY_MAX);
+        let order = part.search_selection(selection, watch);
+        part.bounds = usual_bounds;
+        order.err().unwrap_or(SearchResult::OrderFound)
     }
 }

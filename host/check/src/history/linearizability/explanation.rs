@@ -1,4 +1,8 @@
-//! A counterexample as text.
+//! Writes a counterexample to linearizability as text.
+//!
+//! The first line has the *culprit*: the operation with the first impossible answer. The next ones list the answers
+//! that would have been right, the operations that contradict the culprit, and the writers of the values that these
+//! have read.
 
 use super::Counterexample;
 use crate::history::contrast::Contrast;
@@ -10,35 +14,41 @@ const SHOWN_MAX: usize = 8;
 /// The most answers that are listed.
 const ANSWERS_MAX: usize = 3;
 
-/// Explains a counterexample in at most 20 lines; `place` names a place of the recording.
+/// Explains a counterexample in at most 20 lines. `name_time` names a time of the history, for example as "line 7".
 #[must_use]
-pub fn explain(history: &History, found: &Counterexample, place: impl Fn(u64) -> String) -> Vec<String> {
-    let culprit = &history.operations[found.culprit];
-    let when = |operation: &Operation| match &operation.answered {
-        Some((answered, _)) => format!("{} to {}", place(operation.asked), place(*answered)),
-        None => format!("from {} on", place(operation.asked)),
+pub fn explain(history: &History, found: &Counterexample, name_time: impl Fn(u64) -> String) -> Vec<String> {
+    let interval = |operation: &Operation| match &operation.answered {
+        Some((returned_at, _)) => format!("{} to {}", name_time(operation.asked), name_time(*returned_at)),
+        None => format!("from {} on", name_time(operation.asked)),
     };
+
+    let culprit = &history.operations[found.culprit];
     let contrast = Contrast::of(history, found);
-    let wrong = format!("{} of {} → {}", culprit.words().0, shown(&culprit.key), contrast.wrong);
-    let mut lines = vec![format!("{}: {wrong}, but no order of the operations explains this answer", when(culprit))];
-    lines
-        .extend(culprit.on_collection().map_or_else(|| possible(contrast.possible), |(_, reason)| Some(reason.into())));
-    let mut list = |title: &str, places: &[usize]| {
-        if !places.is_empty() {
+    let (call, _) = culprit.words();
+    let wrong = format!("{call} of {} → {}", shown(&culprit.key), contrast.wrong);
+    let mut lines =
+        vec![format!("{}: {wrong}, but no order of the operations explains this answer", interval(culprit))];
+    match culprit.on_collection() {
+        Some((_, reason)) => lines.push(reason.into()),
+        None => lines.extend(describe_possible_answers(contrast.possible)),
+    }
+
+    let sections = [("it conflicts with:", &found.conflict), ("the values they read were written by:", &found.seen)];
+    for (title, indexes) in sections {
+        if !indexes.is_empty() {
             lines.push(title.to_owned());
         }
-        // The last ones are closest to the answer.
-        let more = places.len().saturating_sub(SHOWN_MAX);
-        if more > 0 {
-            lines.push(format!("  {more} earlier operations, and"));
+        // The last operations are closest to the answer.
+        let omitted = indexes.len().saturating_sub(SHOWN_MAX);
+        if omitted > 0 {
+            lines.push(format!("  {omitted} earlier operations, and"));
         }
-        lines.extend(places[more..].iter().map(|place| {
-            let operation = &history.operations[*place];
-            format!("  {}: {operation}", when(operation))
-        }));
-    };
-    list("it conflicts with:", &found.conflict);
-    list("the values they read were written by:", &found.seen);
+        for index in &indexes[omitted..] {
+            let operation = &history.operations[*index];
+            lines.push(format!("  {}: {operation}", interval(operation)));
+        }
+    }
+
     if found.conflict.is_empty() {
         lines.push("no operation before it can lead to this answer".to_owned());
     }
@@ -47,19 +57,29 @@ pub fn explain(history: &History, found: &Counterexample, place: impl Fn(u64) ->
 
 /// Joins the lines of an explanation.
 pub fn in_one_line(lines: &[String]) -> String {
-    lines.iter().fold(String::new(), |text, line| match text.chars().last() {
-        None => line.trim().to_owned(),
-        Some(':') => text + " " + line.trim(),
-        Some(_) => text + "; " + line.trim(),
-    })
+    let mut text = String::new();
+    for line in lines {
+        if text.ends_with(':') {
+            text += " ";
+        } else if !text.is_empty() {
+            text += "; ";
+        }
+        text += line.trim();
+    }
+    text
 }
 
-/// The answers that would have been possible, if any are known.
-fn possible(mut answers: Vec<String>) -> Option<String> {
-    let more = answers.len().saturating_sub(ANSWERS_MAX);
-    answers.truncate(ANSWERS_MAX);
-    if more > 0 {
-        answers.push(if more == 1 { "another one".into() } else { format!("{more} others") });
+/// Returns the line about the answers that would have been possible, if any are known.
+fn describe_possible_answers(mut answers: Vec<String>) -> Option<String> {
+    if answers.is_empty() {
+        return None;
     }
-    (!answers.is_empty()).then(|| format!("possible answers: {}", answers.join(" or ")))
+    let omitted = answers.len().saturating_sub(ANSWERS_MAX);
+    answers.truncate(ANSWERS_MAX);
+    match omitted {
+        0 => {}
+        1 => answers.push("another one".into()),
+        _ => answers.push(format!("{omitted} others")),
+    }
+    Some(format!("possible answers: {}", answers.join(" or ")))
 }

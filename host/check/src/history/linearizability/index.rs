@@ -1,4 +1,7 @@
-//! Numbers for items, in the order of their insertion. The hash of an item finds its number.
+//! A hash index for interning. The checker of linearizability uses it for values and for states.
+//!
+//! The owner keeps its items in a list. It calls [`Index::find`] with the hash of an item. If that finds nothing, it
+//! pushes the item to its list and calls [`Index::insert`]. So the number of an item is its position in that list.
 
 use hashbrown::HashTable;
 
@@ -6,13 +9,14 @@ use hashbrown::HashTable;
 #[derive(Default)]
 pub(super) struct Index {
     table: HashTable<u32>,
+    /// The hash of each item, which the table needs when it grows.
     hashes: Vec<u64>,
 }
 
 impl Index {
-    /// The number of the item with this hash for which `is` returns true.
-    pub(super) fn find(&self, hash: u64, is: &dyn Fn(usize) -> bool) -> Option<u32> {
-        self.table.find(hash, |number| is(*number as usize)).copied()
+    /// Returns the number of the item with this hash for which `is_match` returns true.
+    pub(super) fn find(&self, hash: u64, is_match: &dyn Fn(usize) -> bool) -> Option<u32> {
+        self.table.find(hash, |number| is_match(*number as usize)).copied()
     }
 
     /// Assigns the next number to a new item.

@@ -1,4 +1,7 @@
-//! Tests of first values, known and unknown.
+//! Tests the checker of linearizability on keys that have a value before the first operation.
+//!
+//! That initial value is given, or unknown. With an unknown one, a history must pass if it passes with any value. The
+//! random tests compare that with a brute-force search over all short values.
 
 use super::tests::{calls, first_impossible, histories, in_pieces, is_linearizable_from, seeded};
 use super::*;
@@ -18,7 +21,7 @@ fn swap(old: &str, new: &str, swapped: bool) -> (Call, Answer) {
     (Call::CompareAndSet(Some(old.into()), new.into()), Answer::Swapped(swapped))
 }
 
-/// The place of the first impossible answer, if the first value is unknown.
+/// The index of the first impossible answer, if the first value is unknown.
 fn culprit(calls: &[(Call, Answer)]) -> Option<usize> {
     match check_from(&register(calls), &Initial::Unknown, Options::default()).verdict {
         Verdict::Linearizable => None,
@@ -39,13 +42,13 @@ fn the_first_operation_that_sees_an_unknown_value_fixes_it() {
 
 #[test]
 fn a_read_shows_the_order_of_texts_that_clients_appended_at_once_to_an_unknown_value() {
-    let of = |process, call, asked, answered| Operation { process, key: b"k".to_vec(), call, asked, answered };
+    let operation = |process, call, asked, answered| Operation { process, key: b"k".to_vec(), call, asked, answered };
     let texts: Vec<String> = (0..30).map(|number| format!("x{number}y")).collect();
     let appends = (0..).zip(&texts).map(|(number, text)| {
-        of(number, Call::Append(text.as_bytes().to_vec()), number, Some((100 + number, Answer::Done)))
+        operation(number, Call::Append(text.as_bytes().to_vec()), number, Some((100 + number, Answer::Done)))
     });
     let whole: String = texts.iter().rev().map(String::as_str).collect();
-    let read = |value: String| of(99, Call::Get, 200, Some((201, Answer::Value(Some(value.into_bytes())))));
+    let read = |value: String| operation(99, Call::Get, 200, Some((201, Answer::Value(Some(value.into_bytes())))));
     let check = |last: Operation| {
         let operations = appends.clone().chain([last]).collect();
         let history = History { operations, empty_is_absent: false };
@@ -101,7 +104,7 @@ fn append_calls() -> impl Strategy<Value = Call> {
 }
 
 /// Whether a history is linearizable from any value of up to `longest` letters, or from none.
-fn from_any(history: &History, letters: &[u8], longest: usize) -> bool {
+fn passes_with_any_value(history: &History, letters: &[u8], longest: usize) -> bool {
     let mut values = vec![Vec::new()];
     let mut last = values.clone();
     for _ in 0..longest {
@@ -113,7 +116,7 @@ fn from_any(history: &History, letters: &[u8], longest: usize) -> bool {
     is_linearizable_from(history, None) || values.iter().any(|value| is_linearizable_from(history, Some(value)))
 }
 
-fn from_unknown(history: &History, by_key: bool) -> bool {
+fn passes_with_unknown_value(history: &History, by_key: bool) -> bool {
     let report = check_from(history, &Initial::Unknown, Options { by_key, ..Options::default() });
     report.verdict == Verdict::Linearizable
 }
@@ -133,23 +136,23 @@ proptest! {
     #[test]
     fn a_register_fits_an_unknown_value_if_it_fits_any(history in histories(register_calls(), 1)) {
         // "z" stands for all values that no operation names.
-        let fits = |history: &History| from_any(history, b"12z", 1) || is_linearizable_from(history, Some(b"12"));
+        let fits = |history: &History| passes_with_any_value(history, b"12z", 1) || is_linearizable_from(history, Some(b"12"));
         let expected = fits(&history);
         pieces_agree(&history, fits)?;
-        prop_assert_eq!(from_unknown(&history, true), expected);
-        prop_assert_eq!(from_unknown(&history, false), expected);
+        prop_assert_eq!(passes_with_unknown_value(&history, true), expected);
+        prop_assert_eq!(passes_with_unknown_value(&history, false), expected);
     }
 
     #[test]
     fn a_text_that_grows_fits_an_unknown_value_if_it_fits_any(history in histories(append_calls(), 1)) {
-        prop_assert_eq!(from_unknown(&history, true), from_any(&history, b"12z", 3));
-        pieces_agree(&history, |history| from_any(history, b"12z", 3))?;
+        prop_assert_eq!(passes_with_unknown_value(&history, true), passes_with_any_value(&history, b"12z", 3));
+        pieces_agree(&history, |history| passes_with_any_value(history, b"12z", 3))?;
     }
 
     #[test]
     fn no_history_is_refused_that_fits_a_first_value(history in histories(calls(), 1)) {
-        if from_any(&history, b"12z", 2) {
-            prop_assert!(from_unknown(&history, true));
+        if passes_with_any_value(&history, b"12z", 2) {
+            prop_assert!(passes_with_unknown_value(&history, true));
         }
     }
 

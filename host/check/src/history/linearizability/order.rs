@@ -6,14 +6,14 @@
 //!
 //! Two kinds of operations need no frame, unless another operation reads their effect:
 //!
-//! - An *open* operation may have no effect, for example because it has no answer.
+//! - An *optional* operation may have no effect, for example because it has no answer.
 //! - A *blind* write has an answer that fits every value, as a put has. It can hide right before a write that
 //!   overwrites it.
 //!
 //! Such an operation *expires* when the search passes its return without having placed it. Before an overwriting write,
 //! the search forgets the value of the key: that value is *lost*.
 
-use super::machine::Op;
+use super::op::Op;
 use super::values::ValueId;
 
 /// The state of a search, apart from the set of operations that it has placed.
@@ -23,7 +23,7 @@ pub(super) struct SearchState {
     pub(super) store: u32,
     /// The same as `store`, but it keeps its value when that becomes `LOST`.
     pub(super) store_before_loss: u32,
-    /// Whether the last operation is an open or blind write, which was placed only so that another one reads it.
+    /// Whether the last operation is an optional or blind write, which was placed only so that another one reads it.
     pub(super) has_unread_write: bool,
     /// The latest request time of the placed operations. An operation that has returned before it cannot come next.
     pub(super) latest_invocation: u64,
@@ -80,7 +80,7 @@ impl Order {
     /// With `until` = 8, only C needs its frame, because the puts are blind. So the cut follows frame 2. It returns B,
     /// C and A, and the value 2 from before the loss. The next search gets D and E again.
     pub(super) fn cut(&self, ops: &[Op], until: u64, horizon: u64) -> (Vec<usize>, SearchState) {
-        let needs_frame = |op: &Op| !op.open && !op.is_blind() && op.returned_at <= until;
+        let needs_frame = |op: &Op| !op.is_optional && !op.is_blind() && op.returned_at <= until;
         let last_needed = self.frames.iter().rposition(|frame| frame.op.is_some_and(|index| needs_frame(&ops[index])));
         let mut frame_count = last_needed.map_or(0, |index| index + 1);
 

@@ -1,108 +1,131 @@
-//! Operations that are searched together: those of one key, or all.
+//! A [`Part`] of a history: the operations that are checked together. These are usually those of one key.
+//!
+//! The checker rarely searches for a sequential order of a whole part. `pieces` and `reason` each search many small
+//! [`Selection`]s of it. The part holds what these searches share: the interned values, the limits, and the total cost.
 
 use super::Initial;
-use super::machine::{Op, prepare, relate};
+use super::op::{Keys, Op, PreparedOps, link_related_ops, prepare};
 use super::order::{Order, SearchState};
-use super::search::{Bounds, Found, Misfits, Used, search};
+use super::search::{Bounds, Cost, SearchResult, Watch, search};
 use super::values::Values;
 use crate::history::History;
 
-/// Operations that are searched together.
+/// The operations of one key, or of all keys.
 pub(super) struct Part<'a> {
+    /// In the order of their invocations.
     pub(super) ops: Vec<Op>,
-    /// The place of each operation in the history.
-    pub(super) history_places: Vec<usize>,
-    keys: usize,
-    /// The situation before all operations.
-    pub(super) first: SearchState,
+    /// The index of each operation in the history.
+    pub(super) history_indexes: Vec<usize>,
+    key_count: usize,
+    /// The state before all operations.
+    pub(super) start: SearchState,
     pub(super) values: Values,
     pub(super) bounds: Bounds<'a>,
-    pub(super) used: Used,
+    pub(super) cost: Cost,
 }
 
-/// Some operations of a [`Part`], and the situation before them.
+/// Some operations of a [`Part`], and the state before them.
 #[derive(Clone)]
 pub(super) struct Selection {
-    pub(super) first: SearchState,
-    /// The operations in the order of their requests, each with whether it may have no effect.
-    pub(super) ops: Vec<(usize, bool)>,
-    /// Whether an operation that may have no effect has its answer if it has an effect.
+    pub(super) start: SearchState,
+    /// In the order of their invocations.
+    pub(super) ops: Vec<SelectedOp>,
+    /// Whether an optional operation must fit its answer if the order has it.
     pub(super) keeps_answers: bool,
 }
 
-/// An order of a [`Selection`].
-pub(super) struct Ordered {
-    order: Order,
-    /// The operations as the search saw them, with their numbers in the part.
-    ops: Vec<Op>,
-    numbers: Vec<usize>,
+#[derive(Clone, Copy)]
+pub(super) struct SelectedOp {
+    /// Its index in [`Part::ops`].
+    pub(super) index: usize,
+    /// Whether the order may leave it out.
+    pub(super) is_optional: bool,
 }
 
-impl Ordered {
-    /// Like [`Order::cut`], but the operations have their numbers in the part.
-    pub(super) fn cut(&self, until: u64, last: u64) -> (Vec<usize>, SearchState) {
-        let (placed, state) = self.order.cut(&self.ops, until, last);
-        (placed.into_iter().map(|place| self.numbers[place]).collect(), state)
+/// An order of a [`Selection`].
+pub(super) struct SelectionOrder {
+    order: Order,
+    /// The operations as the search saw them.
+    ops: Vec<Op>,
+    /// The index of each of them in the part.
+    part_indexes: Vec<usize>,
+}
+
+impl SelectionOrder {
+    /// Like [`Order::cut`], but it returns the indexes of the operations in the part.
+    pub(super) fn cut(&self, until: u64, horizon: u64) -> (Vec<usize>, SearchState) {
+        let (placed, state) = self.order.cut(&self.ops, until, horizon);
+        (placed.into_iter().map(|index| self.part_indexes[index]).collect(), state)
     }
 }
 
 impl<'a> Part<'a> {
-    /// Prepares operations of one key, or of all.
-    pub(super) fn new(
-        history: &History,
-        initial: &Initial,
-        places: &[usize],
-        is_one_key: bool,
-        bounds: Bounds<'a>,
-    ) -> Self {
+    /// Prepares the operations at these indexes of a history.
+    pub(super) fn new(history: &History, initial: &Initial, indexes: &[usize], keys: Keys, bounds: Bounds<'a>) -> Self {
         let mut values = Values::new(history.empty_is_absent);
-        let (ops, history_places, keys) = prepare(history, places, is_one_key, &mut values);
-        let first = values.initial(initial).into();
-        Self { ops, history_places, keys, first, values, bounds, used: Used::default() }
+        let PreparedOps { ops, history_indexes, key_count } = prepare(history, indexes, keys, &mut values);
+        let start = SearchState::from(values.intern_initial(initial));
+        Self { ops, history_indexes, key_count, start, values, bounds, cost: Cost::default() }
     }
 
-    fn search(&mut self, ops: &[Op], first: SearchState, watch: &mut Option<Misfits>) -> (Found, Order) {
-        let (found, used, order) = search(ops, self.keys, first, &mut self.values, self.bounds, watch);
-        self.used.configurations += used.configurations;
-        self.used.steps += used.steps;
-        self.used.bytes = self.used.bytes.max(used.bytes);
-        (found, order)
-    }
-
-    /// Searches for an order of all operations at once.
-    pub(super) fn is_linearizable(&mut self) -> Found {
-        let mut ops = std::mem::take(&mut self.ops);
-        relate(&mut ops, &self.values, self.keys, None);
-        let (found, _) = self.search(&ops, self.first, &mut None);
-        self.ops = ops;
-        found
-    }
-
-    /// The number of operations that were requested before this time.
-    pub(super) fn requested_before(&self, time: u64) -> usize {
+    /// Counts the operations that were invoked before this time.
+    pub(super) fn count_invoked_before(&self, time: u64) -> usize {
         self.ops.partition_point(|op| op.invoked_at < time)
     }
 
+    /// Searches for an order of all operations at once.
+    pub(super) fn search_all(&mut self) -> SearchResult {
+        let mut ops = std::mem::take(&mut self.ops);
+        link_related_ops(&mut ops, &self.values, self.key_count, None);
+        let (result, _) = self.search_and_add_cost(&ops, self.start, &mut None);
+        self.ops = ops;
+        result
+    }
+
     /// Searches for an order of some operations.
-    pub(super) fn order_of(&mut self, selection: &Selection, watch: &mut Option<Misfits>) -> Result<Ordered, Found> {
-        let (mut ops, mut numbers): (Vec<Op>, Vec<usize>) = (Vec::new(), Vec::new());
-        for (number, open) in &selection.ops {
-            let mut op = self.ops[*number];
-            if *open {
-                op = if selection.keeps_answers { Op { open: true, ..op } } else { op.without_answer() };
+    pub(super) fn search_selection(
+        &mut self,
+        selection: &Selection,
+        watch: &mut Option<Watch>,
+    ) -> Result<SelectionOrder, SearchResult> {
+        let mut ops: Vec<Op> = Vec::new();
+        let mut part_indexes = Vec::new();
+        for &SelectedOp { index, is_optional } in &selection.ops {
+            let mut op = self.ops[index];
+            if is_optional {
+                op = if selection.keeps_answers { Op { is_optional, ..op } } else { op.without_answer() };
             }
-            if let Some(watch) = watch.as_mut().filter(|watch| watch.of == *number) {
-                watch.op = ops.len();
+            if let Some(watch) = watch
+                && watch.part_index == index
+            {
+                watch.search_index = ops.len();
             }
-            if !open || !op.observes() {
-                ops.push(op);
-                numbers.push(*number);
+            // An optional read neither changes the key nor constrains the order.
+            if is_optional && op.is_read_only() {
+                continue;
             }
+            ops.push(op);
+            part_indexes.push(index);
         }
-        relate(&mut ops, &self.values, self.keys, watch.as_ref().map(|watch| watch.op));
-        match self.search(&ops, selection.first, watch) {
-            (Found::Order, order) => Ok(Ordered { order, ops, numbers }),
-            (found, _) => Err(found),
+
+        let suspect = watch.as_ref().map(|watch| watch.search_index);
+        link_related_ops(&mut ops, &self.values, self.key_count, suspect);
+        match self.search_and_add_cost(&ops, selection.start, watch) {
+            (SearchResult::OrderFound, order) => Ok(SelectionOrder { order, ops, part_indexes }),
+            (failure, _) => Err(failure),
         }
+    }
+
+    fn search_and_add_cost(
+        &mut self,
+        ops: &[Op],
+        start: SearchState,
+        watch: &mut Option<Watch>,
+    ) -> (SearchResult, Order) {
+        let (result, cost, order) = search(ops, self.key_count, start, &mut self.values, self.bounds, watch);
+        self.cost.configurations += cost.configurations;
+        self.cost.steps += cost.steps;
+        self.cost.bytes = self.cost.bytes.max(cost.bytes);
+        (result, order)
     }
 }

@@ -1,13 +1,23 @@
-//! States of all keys together, numbered.
+//! Interns the states of a store with several keys, so that the search for a sequential order can treat a state as one
+//! number.
+//!
+//! ```text
+//! two keys, and the IDs of their values      state
+//! [0, 0]    at first                         0
+//! [5, 0]    after a write to key 0           1
+//! [0, 0]    after its delete                 0 again
+//! ```
 
 use super::index::Index;
 use super::values::ValueId;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The numbered states of all keys together. With one key, a state is the number of its value.
+/// All states of the store that a search has met.
 pub(super) enum States {
-    One,
-    Many { rows: Vec<Vec<ValueId>>, index: Index },
+    /// With one key, a state is the ID of its value, and nothing is stored.
+    OneKey,
+    /// A state is an index into `rows`. Each row has one value for each key.
+    ManyKeys { rows: Vec<Vec<ValueId>>, index: Index },
 }
 
 fn hash_of(row: &[ValueId]) -> u64 {
@@ -15,27 +25,29 @@ fn hash_of(row: &[ValueId]) -> u64 {
 }
 
 impl States {
-    /// Creates the first state of `keys` keys, each with the value `first`.
-    pub(super) fn new(keys: usize, first: ValueId) -> Self {
-        if keys <= 1 {
-            return Self::One;
+    /// Creates the first state, in which each key has the value `initial`.
+    pub(super) fn new(key_count: usize, initial: ValueId) -> Self {
+        if key_count <= 1 {
+            return Self::OneKey;
         }
-        let (row, mut index) = (vec![first; keys], Index::default());
+        let row = vec![initial; key_count];
+        let mut index = Index::default();
         index.insert(hash_of(&row));
-        Self::Many { rows: vec![row], index }
+        Self::ManyKeys { rows: vec![row], index }
     }
 
     pub(super) fn value(&self, state: u32, key: u32) -> ValueId {
         match self {
-            Self::One => state,
-            Self::Many { rows, .. } => rows[state as usize][key as usize],
+            Self::OneKey => state,
+            Self::ManyKeys { rows, .. } => rows[state as usize][key as usize],
         }
     }
 
-    pub(super) fn with(&mut self, state: u32, key: u32, value: ValueId) -> u32 {
+    /// Returns the state that differs from `state` only in the value of one key.
+    pub(super) fn with_value(&mut self, state: u32, key: u32, value: ValueId) -> u32 {
         match self {
-            Self::One => value,
-            Self::Many { rows, index } => {
+            Self::OneKey => value,
+            Self::ManyKeys { rows, index } => {
                 let mut row = rows[state as usize].clone();
                 row[key as usize] = value;
                 let hash = hash_of(&row);
@@ -47,12 +59,13 @@ impl States {
         }
     }
 
+    /// The memory of the states, which counts towards the limit of the search.
     pub(super) fn bytes(&self) -> u64 {
         match self {
-            Self::One => 0,
-            Self::Many { rows, index } => {
-                let row = rows[0].len() * size_of::<ValueId>() + size_of::<Vec<ValueId>>();
-                (rows.len() * row + index.bytes()) as u64
+            Self::OneKey => 0,
+            Self::ManyKeys { rows, index } => {
+                let row_bytes = rows[0].len() * size_of::<ValueId>() + size_of::<Vec<ValueId>>();
+                (rows.len() * row_bytes + index.bytes()) as u64
             }
         }
     }

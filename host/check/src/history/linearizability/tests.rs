@@ -1,4 +1,5 @@
-//! Compares the search with all orders of small histories.
+//! Compares the checker of linearizability with a brute-force search, which tries all orders of small random histories.
+//! The last tests check its cost and its limits.
 
 use super::*;
 use crate::history::{Call, Operation};
@@ -6,8 +7,9 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use std::collections::BTreeMap;
 
-/// The answer to an operation on a key with the value `held`, and the new value. This is independent of the search.
-fn serve(held: Option<&[u8]>, call: &Call) -> (Option<Answer>, Option<Vec<u8>>) {
+/// The sequential model: returns the answer to a call on a key with the value `held`, and the new value. It shares no
+/// code with the checker.
+fn execute(held: Option<&[u8]>, call: &Call) -> (Option<Answer>, Option<Vec<u8>>) {
     let old = held.map(<[u8]>::to_vec);
     match call {
         Call::Get => (Some(Answer::Value(old.clone())), old),
@@ -29,33 +31,38 @@ fn serve(held: Option<&[u8]>, call: &Call) -> (Option<Answer>, Option<Vec<u8>>) 
     }
 }
 
-type Held<'a> = BTreeMap<&'a [u8], Vec<u8>>;
+type Store<'a> = BTreeMap<&'a [u8], Vec<u8>>;
 
-/// Whether any order of the remaining operations fits.
-fn any_order<'a>(left: &[&'a Operation], held: &Held<'a>) -> bool {
-    if left.iter().all(|operation| operation.answered.is_none()) {
+/// Whether any order of the remaining operations explains their answers.
+fn has_order<'a>(remaining: &[&'a Operation], store: &Store<'a>) -> bool {
+    if remaining.iter().all(|operation| operation.answered.is_none()) {
         return true;
     }
-    let first = left.iter().filter_map(|operation| operation.answered.as_ref()).map(|(at, _)| *at).min();
-    (0..left.len()).any(|place| {
-        let next = left[place];
-        if first.is_some_and(|first| next.asked > first) {
-            return false;
+    let first_return = remaining.iter().map(|operation| operation.returned_at()).fold(u64::MAX, u64::min);
+
+    for (index, next) in remaining.iter().enumerate() {
+        if next.asked > first_return {
+            continue;
         }
-        let (answer, value) = serve(held.get(next.key.as_slice()).map(Vec::as_slice), &next.call);
+        let (answer, value) = execute(store.get(next.key.as_slice()).map(Vec::as_slice), &next.call);
         // The answer "done" fits every result.
         let fits = |given: &Answer| answer.as_ref().is_some_and(|answer| given == answer || *given == Answer::Done);
         if next.answered.as_ref().is_some_and(|(_, given)| !fits(given)) {
-            return false;
+            continue;
         }
-        let mut after = held.clone();
+
+        let mut store_after = store.clone();
         match value {
-            Some(value) => drop(after.insert(&next.key, value)),
-            None => drop(after.remove(next.key.as_slice())),
+            Some(value) => store_after.insert(&next.key, value),
+            None => store_after.remove(next.key.as_slice()),
+        };
+        let mut others = remaining.to_vec();
+        others.remove(index);
+        if has_order(&others, &store_after) {
+            return true;
         }
-        let rest: Vec<_> = left[..place].iter().chain(&left[place + 1..]).copied().collect();
-        any_order(&rest, &after)
-    })
+    }
+    false
 }
 
 fn is_linearizable(history: &History) -> bool {
@@ -65,8 +72,8 @@ fn is_linearizable(history: &History) -> bool {
 /// Whether any order fits if each key has the value `first` before.
 pub(super) fn is_linearizable_from(history: &History, first: Option<&[u8]>) -> bool {
     let keys = history.operations.iter().map(|operation| operation.key.as_slice());
-    let held: Held<'_> = keys.filter_map(|key| Some((key, first?.to_vec()))).collect();
-    any_order(&history.operations.iter().collect::<Vec<_>>(), &held)
+    let held: Store<'_> = keys.filter_map(|key| Some((key, first?.to_vec()))).collect();
+    has_order(&history.operations.iter().collect::<Vec<_>>(), &held)
 }
 
 pub(super) fn calls() -> impl Strategy<Value = Call> {
@@ -81,39 +88,51 @@ pub(super) fn calls() -> impl Strategy<Value = Call> {
     ]
 }
 
-/// A history of a store that serves operations in some order, and sometimes gives an arbitrary answer.
-pub(super) fn histories(calls: impl Strategy<Value = Call>, keys: u8) -> impl Strategy<Value = History> {
-    let operation = (calls, 0..keys, 0..12_u64, 0..6_u64, 0..20_u8);
-    prop::collection::vec(operation, 1..8).prop_map(|drawn| {
+/// Histories of a store that executes operations in some order, and sometimes gives an arbitrary answer.
+pub(super) fn histories(calls: impl Strategy<Value = Call>, key_count: u8) -> impl Strategy<Value = History> {
+    // The call, its key, the tick at which it takes effect, the ticks since its request, and its fate.
+    let operation = (calls, 0..key_count, 0..12_u64, 0..6_u64, 0..20_u8);
+    prop::collection::vec(operation, 1..8).prop_map(|mut drawn| {
+        drawn.sort_by_key(|(_, _, tick, _, _)| *tick);
+
         let mut operations: Vec<Operation> = Vec::new();
-        let mut held: BTreeMap<u8, Vec<u8>> = BTreeMap::new();
-        let mut spread = drawn;
-        spread.sort_by_key(|(.., at, _, _)| *at);
-        for (number, (call, key, at, lasts, kind)) in (0..).zip(spread) {
-            let (answer, value) = serve(held.get(&key).map(Vec::as_slice), &call);
-            let answer = if kind >= 14 { Some(some_answer(&call, kind)) } else { answer };
-            let says_less = (3..9).contains(&kind) && matches!(call, Call::Append(_) | Call::Increment(_));
-            let answer = if says_less { answer.map(|_| Answer::Done) } else { answer };
-            // An operation without an answer may have taken effect, or not.
-            let open = kind == 1 || kind == 2 || answer.is_none();
-            if kind != 2 {
+        let mut store: BTreeMap<u8, Vec<u8>> = BTreeMap::new();
+        for (number, (call, key, tick, delay, fate)) in (0..).zip(drawn) {
+            let is_reply_lost = fate == 1;
+            let is_request_lost = fate == 2;
+            let hides_result = (3..9).contains(&fate) && matches!(call, Call::Append(_) | Call::Increment(_));
+            let is_arbitrary = fate >= 14;
+
+            let (right_answer, value) = execute(store.get(&key).map(Vec::as_slice), &call);
+            if !is_request_lost {
                 match value {
-                    Some(value) => drop(held.insert(key, value)),
-                    None => drop(held.remove(&key)),
-                }
+                    Some(value) => store.insert(key, value),
+                    None => store.remove(&key),
+                };
             }
-            // Distinct places: a hundred to a step, and one more for each operation.
-            let asked = at.saturating_sub(lasts) * 100 + number;
-            let answered = answer.filter(|_| !open).map(|answer| (at * 100 + 50 + number, answer));
+            let answer = if is_reply_lost || is_request_lost {
+                None
+            } else if is_arbitrary {
+                Some(arbitrary_answer(&call, fate))
+            } else if hides_result {
+                right_answer.map(|_| Answer::Done)
+            } else {
+                right_answer
+            };
+
+            // All times must differ: a tick has a hundred of them, and each operation adds its number.
+            let asked = tick.saturating_sub(delay) * 100 + number;
+            let answered = answer.map(|answer| (tick * 100 + 50 + number, answer));
             operations.push(Operation { process: number, key: vec![b'k', key], call, asked, answered });
         }
+
         operations.sort_by_key(|operation| operation.asked);
         History { operations, empty_is_absent: false }
     })
 }
 
 /// An answer that the operation can have in general.
-fn some_answer(call: &Call, which: u8) -> Answer {
+fn arbitrary_answer(call: &Call, which: u8) -> Answer {
     match call {
         Call::Get => {
             Answer::Value([None, Some(&b"1"[..]), Some(b"2"), Some(b"12")][usize::from(which % 4)].map(<[u8]>::to_vec))
@@ -126,7 +145,7 @@ fn some_answer(call: &Call, which: u8) -> Answer {
 }
 
 /// The beginning of a history: the operations that were requested before `last`, without later answers.
-fn beginning(history: &History, last: u64) -> History {
+fn prefix_until(history: &History, last: u64) -> History {
     let mut beginning = history.clone();
     beginning.operations.retain(|operation| operation.asked < last);
     for operation in &mut beginning.operations {
@@ -139,22 +158,22 @@ fn beginning(history: &History, last: u64) -> History {
 pub(super) fn first_impossible(history: &History, is_linearizable: impl Fn(&History) -> bool) -> Option<u64> {
     let mut answers: Vec<u64> = history.operations.iter().filter_map(|one| Some(one.answered.as_ref()?.0)).collect();
     answers.sort_unstable();
-    answers.into_iter().find(|last| !is_linearizable(&beginning(history, *last)))
+    answers.into_iter().find(|last| !is_linearizable(&prefix_until(history, *last)))
 }
 
 /// The first impossible answer that a search in pieces of a few answers finds.
 pub(super) fn in_pieces(history: &History, initial: &Initial, size: usize) -> Option<u64> {
-    let places: Vec<usize> = (0..history.operations.len()).collect();
-    let bounds = Bounds { memory: 1 << 20, steps: u64::MAX, is_over: &|| false };
-    let mut part = Part::new(history, initial, &places, true, bounds);
-    match Pieces::of_size(&part, u64::MAX, size).run(&mut part) {
+    let indexes: Vec<usize> = (0..history.operations.len()).collect();
+    let bounds = Bounds { memory: 1 << 20, steps: u64::MAX, should_stop: &|| false };
+    let mut part = Part::new(history, initial, &indexes, Keys::Same, bounds);
+    match Pieces::with_piece_size(&part, u64::MAX, size).run(&mut part) {
         Outcome::Linearizable => None,
         Outcome::Impossible(time) => Some(time),
         Outcome::Undecided => panic!("a few operations are within every limit"),
     }
 }
 
-fn agrees(history: &History) -> Result<(), TestCaseError> {
+fn agrees_with_brute_force(history: &History) -> Result<(), TestCaseError> {
     let impossible = first_impossible(history, is_linearizable);
     let expected = impossible.is_none();
     if history.operations.iter().all(|one| one.key == history.operations[0].key) {
@@ -196,17 +215,17 @@ proptest! {
     #![proptest_config(seeded(4_000))]
 
     #[test]
-    fn any_history_has_the_verdict_that_trying_all_orders_has(history in histories(calls(), 1)) {
-        agrees(&history)?;
+    fn verdict_matches_brute_force_with_one_key(history in histories(calls(), 1)) {
+        agrees_with_brute_force(&history)?;
     }
 
     #[test]
-    fn so_has_one_of_several_keys(history in histories(calls(), 3)) {
-        agrees(&history)?;
+    fn verdict_matches_brute_force_with_several_keys(history in histories(calls(), 3)) {
+        agrees_with_brute_force(&history)?;
     }
 
     #[test]
-    fn so_has_one_of_texts_that_are_put_and_grow(
+    fn verdict_matches_brute_force_with_puts_and_appends(
         history in histories(prop_oneof![
             3 => Just(Call::Get),
             1 => Just(Call::Delete),
@@ -214,18 +233,18 @@ proptest! {
             4 => prop_oneof![Just(b"x".to_vec()), Just(b"y".to_vec())].prop_map(Call::Append),
         ], 1)
     ) {
-        agrees(&history)?;
+        agrees_with_brute_force(&history)?;
     }
 
     #[test]
-    fn so_has_one_of_appends_alone(
+    fn verdict_matches_brute_force_with_appends_alone(
         history in histories(prop_oneof![
             Just(Call::Get),
             Just(Call::Append(b"x".to_vec())),
             Just(Call::Append(b"y".to_vec())),
         ], 1)
     ) {
-        agrees(&history)?;
+        agrees_with_brute_force(&history)?;
     }
 }
 
@@ -240,7 +259,7 @@ fn the_histories_that_are_tried_are_of_both_kinds() {
 }
 
 /// Sums of numbers, none of which equals the answer to the read. Only a long search shows that.
-fn sums() -> History {
+fn hard_history() -> History {
     let add = |number: u64| Operation {
         process: number,
         key: b"k".to_vec(),
@@ -268,16 +287,15 @@ fn the_work_grows_with_the_number_of_writes_that_nobody_reads() {
         let puts = (0..writes).map(|number| operation(number, Call::Put(text(number)), Answer::Done));
         let get = operation(writes + 16, Call::Get, Answer::Value(Some(text(seen))));
         let history = History { operations: puts.chain([get]).collect(), empty_is_absent: false };
-        let bounds = Bounds { memory: 64 << 20, steps: u64::MAX, is_over: &|| false };
+        let bounds = Bounds { memory: 64 << 20, steps: u64::MAX, should_stop: &|| false };
         let all: Vec<usize> = (0..history.operations.len()).collect();
-        let mut part = Part::new(&history, &Initial::Absent, &all, true, bounds);
-        (Pieces::new(&part, u64::MAX).run(&mut part), part.used.steps)
+        let mut part = Part::new(&history, &Initial::Absent, &all, Keys::Same, bounds);
+        (Pieces::new(&part, u64::MAX).run(&mut part), part.cost.steps)
     };
-    let [short, long] = [2_000, 20_000].map(|writes| steps(writes, writes - 1));
-    assert!(
-        (short.0, long.0) == (Outcome::Linearizable, Outcome::Linearizable) && long.1 < 12 * short.1,
-        "{short:?} {long:?}"
-    );
+    let (short_outcome, short_steps) = steps(2_000, 1_999);
+    let (long_outcome, long_steps) = steps(20_000, 19_999);
+    assert_eq!([short_outcome, long_outcome], [Outcome::Linearizable; 2]);
+    assert!(long_steps < 12 * short_steps, "{short_steps} {long_steps}");
     assert!(matches!(steps(2_000, 1_000).0, Outcome::Impossible(_)));
 }
 
@@ -300,8 +318,8 @@ fn lengths_show_that_unanswered_appends_had_no_effect() {
 }
 
 #[test]
-fn what_may_be_remembered_is_bounded() {
-    let report = check(&sums(), Options { by_key: true, memory: 1 << 20 });
+fn a_search_ends_at_its_memory_limit() {
+    let report = check(&hard_history(), Options { by_key: true, memory: 1 << 20 });
     assert_eq!(report.verdict, Verdict::Unknown(b"k".to_vec()));
     assert!(report.bytes < 4 << 20, "{} bytes", report.bytes);
 }
@@ -318,8 +336,8 @@ fn a_check_ends_when_its_caller_says_so_and_says_how_far_it_came() {
     let history = History { operations: (0..2_000).map(get).collect(), empty_is_absent: false };
     let until = |questions: u64| {
         let asked = std::cell::Cell::new(0);
-        let is_over = || asked.replace(asked.get() + 1) >= questions;
-        check_until(&history, &by_key(&history.operations), &Initial::Absent, Options::default(), &is_over)
+        let should_stop = || asked.replace(asked.get() + 1) >= questions;
+        check_until(&history, &by_key(&history.operations), &Initial::Absent, Options::default(), &should_stop)
     };
     let early = until(0);
     assert_eq!((early.report.verdict, early.reached, early.decided), (Verdict::Unknown(b"a".to_vec()), 0, 0));
