@@ -17,7 +17,7 @@
 use super::{Breach, BreachKind, Missing, Ruling, Status};
 use crate::history::History;
 use crate::history::contrast::Contrast;
-use crate::history::judgement::{InconclusiveReason, missing};
+use crate::history::judgement::{InconclusiveReason, missing_evidence};
 use crate::history::linearizability::{self, Counterexample, Options, check, explain, in_one_line};
 use crate::history::recorder::Recorder;
 use raftbox_event::EventNumber;
@@ -92,7 +92,7 @@ pub(super) fn count_answers(history: &History) -> usize {
 
 fn status(recorder: &Recorder, history: &History) -> Status {
     // A history in which no answer shows a value proves nothing.
-    match missing(history, None) {
+    match missing_evidence(history, None) {
         Some(InconclusiveReason::NoAnswer) => return Status::Unobserved(Missing::any("answer to a client")),
         Some(_) => return Status::Unobserved(Missing::any("answer that shows a value")),
         None => {}

@@ -487,7 +487,7 @@ impl<'a> Collection<'a, '_> {
         for &pair in self.pairs {
             if !self.is_addition(pair, model) && self.result_type(pair) == EntryType::Info {
                 let most_taken = if self.request(pair).f == "drain" { usize::MAX } else { 1 };
-                unknown_removals.push((pair.asked, most_taken));
+                unknown_removals.push(queue::UnknownRemoval { requested: pair.asked, most_taken });
             }
         }
         queue::find_flaw(elements, &unknown_removals)

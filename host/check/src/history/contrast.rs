@@ -1,7 +1,7 @@
 //! Shortens a wrong answer and the possible ones so that their difference stays visible.
 //!
-//! [`shown`] omits the middle of a long value. If two values first differ there, both are cut around that position instead:
-//! `"…113;114;101;102;…"` beside `"…113;114;"`.
+//! [`shown`] omits the middle of a long value. If two values first differ there, both are cut around that position
+//! instead: `"…113;114;101;102;…"` beside `"…113;114;"`.
 
 use super::linearizability::Counterexample;
 use super::{Answer, History, VALUE_CHARS_MAX, escaped, shown};

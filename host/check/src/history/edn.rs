@@ -1,4 +1,7 @@
-//! Histories as text: reads many formats, and writes the format of Jepsen.
+//! Reads histories from text in many formats, and writes them in the format of Jepsen.
+//!
+//! The text has two *entries* for each operation, its request and its result. The *place* of an entry is its number
+//! from 1, and serves as its time in the [`History`].
 //!
 //! ```text
 //! {:process 0, :type :invoke, :f :write, :value ["x" 3]}
@@ -54,7 +57,8 @@ impl Recorded {
 
     /// Returns the first value of the key of an operation, if its model has one.
     pub(super) fn fixed_initial(&self, operation: &Operation) -> Option<Initial> {
-        match self.collections.models.get(usize::try_from(operation.asked).ok()?.checked_sub(1)?)? {
+        let request_index = usize::try_from(operation.asked).ok()?.checked_sub(1)?;
+        match self.collections.models.get(request_index)? {
             Model::Register | Model::VersionedRegister => None,
             Model::Set | Model::List | Model::Queue => Some(Initial::Absent),
             Model::Lock => Some(Initial::Value(collections::FREE.into())),
@@ -127,7 +131,7 @@ pub fn is_written_by_raftbox(text: &str) -> bool {
 pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
     let mut reader = form::Reader::new(text, form::Syntax::Edn);
     match reader.read() {
-        Ok(Some(form)) if reader.peek().is_none() => Ok(pairing::held(&form)),
+        Ok(Some(form)) if reader.peek().is_none() => Ok(pairing::value_bytes(&form)),
         _ => Ok(Some(text.as_bytes().to_vec())),
     }
 }
@@ -137,7 +141,8 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
 /// # Errors
 /// The first mistake.
 pub fn parse(text: &str) -> Result<Recorded, Mistake> {
-    read(entries(text)?, is_written_by_raftbox(text), Order::AsWritten, Mismatch::Certain)
+    let is_ours = is_written_by_raftbox(text);
+    build(read_any_format(text)?, is_ours, Order::AsWritten, Mismatch::Certain)
 }
 
 /// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
@@ -145,60 +150,65 @@ pub fn parse(text: &str) -> Result<Recorded, Mistake> {
 /// # Errors
 /// The first mistake.
 pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
-    let mut found = entries(text)?;
-    if let Some([_, (line, time)]) = found.unreadable_times.windows(2).find(|two| two[1].1 < two[0].1) {
+    let mut parsed = read_any_format(text)?;
+    // Times in an unknown format can only be compared as texts.
+    if let Some([_, (line, time)]) = parsed.unreadable_times.windows(2).find(|pair| pair[1].1 < pair[0].1) {
         let what = "expected a number from 0, or a time in UTC such as \"2026-01-01T10:00:00.25Z\"";
         return Err(Mistake { line: *line, what: format!("the time seems to go back to {time}; {what}") });
     }
-    let order = times::order(&mut found.entries);
-    read(found, is_written_by_raftbox(text), order, Mismatch::Certain)
+    let order = times::sort_if_needed(&mut parsed.entries);
+    build(parsed, is_written_by_raftbox(text), order, Mismatch::Certain)
 }
 
-/// Reads the lines of JSON that programs have printed. The page calls only this reader, and so does not load the others.
+/// Reads the lines of JSON that programs have printed. The page calls only this reader, and so omits the others.
 #[doc(hidden)]
 pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
     parse_printed_trusting(text, Mismatch::Certain)
 }
 
-/// Does the same, and judges the failures whose mismatch is at least as sure as `trusted`. Others say nothing.
+/// Like [`parse_printed`]. A failed compare-and-set counts as one that found another value if its field `mismatch` is
+/// at least as sure as `trusted`.
 pub(crate) fn parse_printed_trusting(text: &str, trusted: Mismatch) -> Result<Recorded, Mistake> {
-    read(maps::values(text, form::Syntax::Json)?, false, Order::AsWritten, trusted)
+    let is_ours = false;
+    build(maps::read_entries(text, form::Syntax::Json)?, is_ours, Order::AsWritten, trusted)
 }
 
 /// Returns the process and the type of each entry in such a line. An unreadable line has none.
 pub(crate) fn printed_entry_types(line: &str) -> impl Iterator<Item = (entry::Process<'static>, entry::EntryType)> {
-    let entries = maps::values(line, form::Syntax::Json).unwrap_or_default().entries;
+    let entries = maps::read_entries(line, form::Syntax::Json).unwrap_or_default().entries;
     entries.into_iter().map(|entry| (entry.process.into_owned(), entry.kind))
 }
 
 /// Reads all entries of a text, in any format.
-fn entries(text: &str) -> Result<entry::Entries<'_>, Mistake> {
-    let Some(syntax) = maps::syntax(text) else { return log_lines::lines(text) };
-    let mut found = maps::values(text, syntax)?;
-    if !found.operations.is_empty() {
-        porcupine::convert(&mut found)?;
+fn read_any_format(text: &str) -> Result<entry::Entries<'_>, Mistake> {
+    let Some(syntax) = maps::detect_syntax(text) else { return log_lines::read_entries(text) };
+    let mut parsed = maps::read_entries(text, syntax)?;
+    if !parsed.operations.is_empty() {
+        porcupine::convert(&mut parsed)?;
     }
-    Ok(found)
+    Ok(parsed)
 }
 
-fn read(found: entry::Entries<'_>, is_ours: bool, order: Order, trusted: Mismatch) -> Result<Recorded, Mistake> {
-    let entry::Entries { mut entries, ignored, are_pairs, has_versions, mut left_out, .. } = found;
+/// Turns entries into a history. `is_ours` says whether raftbox has written them.
+fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trusted: Mismatch) -> Result<Recorded, Mistake> {
+    let entry::Entries { mut entries, ignored, are_pairs, has_versions, mut left_out, .. } = parsed;
     if entries.is_empty() {
-        let nothing = Mistake { line: 1, what: "found no operation of any process".into() };
-        return Err(ignored.map_or(nothing, |(_, first)| first));
+        return Err(match ignored {
+            Some((_, first_ignored)) => first_ignored,
+            None => Mistake { line: 1, what: "found no operation of any process".into() },
+        });
     }
-    let mut has_lists = false;
+
+    let mut has_list_transactions = false;
     for entry in &mut entries {
-        has_lists |= collections::unwrap_transaction(entry)?;
+        has_list_transactions |= collections::unwrap_transaction(entry)?;
         // raftbox leaves out operations without effect, so a failed compare-and-set found another value.
         entry.fail_means_mismatch |= is_ours;
     }
-    let mut lines: Vec<u64> = entries.iter().map(|entry| entry.line).collect();
-    let has_own_lines = || BTreeSet::from_iter(&lines).len() == lines.len() >> u8::from(are_pairs);
-    if !lines.is_sorted_by(|one, next| one < next) && !has_own_lines() {
-        lines.clear();
-    }
-    let pairs = pairing::pairs(&mut entries, &mut left_out).map_err(|mut mistake| {
+    let lines = identifying_lines(&entries, are_pairs);
+
+    let pairs = pairing::pair_entries(&mut entries, &mut left_out).map_err(|mut mistake| {
+        // The other entry of the operation may be in an ignored line.
         if let Some((_, first)) = ignored.as_ref().filter(|(_, first)| first.line < mistake.line) {
             mistake.what = format!("{}; line {} was ignored: {}", mistake.what, first.line, first.what);
         }
@@ -207,55 +217,93 @@ fn read(found: entry::Entries<'_>, is_ours: bool, order: Order, trusted: Mismatc
     if !is_ours {
         left_out.quoted_numbers = entry::count_quoted_numbers(&entries);
     }
-    let collections = collections::rewrite(&mut entries, &pairs, has_lists)?;
+
+    let collections = collections::rewrite(&mut entries, &pairs, has_list_transactions)?;
     for entry in &mut entries {
         entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trusted);
     }
-    let (mut history, failed) = pairing::history(&entries, &pairs)?;
+    let (mut history, failed) = pairing::build_history(&entries, &pairs)?;
     if !is_ours {
         pairing::drop_echoes(&mut history.operations, &mut left_out);
     }
+
     let initial = if is_ours || has_versions { Initial::Absent } else { Initial::Unknown };
-    let recorded =
+    let mut recorded =
         Recorded { history, failed, lines, is_ours, initial, order, ignored, left_out, has_versions, collections };
-    let mut fixed = recorded.history.operations.iter().map(|operation| recorded.fixed_initial(operation));
-    Ok(match fixed.next().filter(|first| fixed.all(|other| other == *first)) {
-        Some(Some(initial)) => Recorded { initial, ..recorded },
-        _ => recorded,
-    })
+    if let Some(initial) = common_fixed_initial(&recorded) {
+        recorded.initial = initial;
+    }
+    Ok(recorded)
 }
 
-/// A value as text, or nothing.
-fn held(value: Option<&[u8]>) -> String {
-    value.map_or_else(|| "nil".into(), |value| form::quoted(&String::from_utf8_lossy(value)))
+/// Returns the line of each entry, or nothing if entries share lines. If they `are_pairs`, the two entries of an
+/// operation always have one line.
+fn identifying_lines(entries: &[entry::Entry<'_>], are_pairs: bool) -> Vec<u64> {
+    let lines: Vec<u64> = entries.iter().map(|entry| entry.line).collect();
+    let needed_count = if are_pairs { lines.len() / 2 } else { lines.len() };
+    let are_rising = lines.is_sorted_by(|line, next| line < next);
+    if are_rising || BTreeSet::from_iter(&lines).len() == needed_count { lines } else { Vec::new() }
 }
 
-/// Writes a history as Jepsen does, an entry a line; `time` returns the time of a place of it, in nanoseconds.
+/// Returns the first value of all keys, if their models prescribe the same one.
+fn common_fixed_initial(recorded: &Recorded) -> Option<Initial> {
+    let (first, others) = recorded.history.operations.split_first()?;
+    let initial = recorded.fixed_initial(first)?;
+    let is_common = others.iter().all(|operation| recorded.fixed_initial(operation).as_ref() == Some(&initial));
+    if is_common { Some(initial) } else { None }
+}
+
+fn format_value(value: Option<&[u8]>) -> String {
+    match value {
+        Some(bytes) => form::quoted(&String::from_utf8_lossy(bytes)),
+        None => "nil".into(),
+    }
+}
+
+/// An entry that is about to be written.
+struct OutputEntry {
+    /// It is `u64::MAX` for the result of an operation without an answer, which comes last.
+    place: u64,
+    operation_index: usize,
+    kind: &'static str,
+    value: String,
+}
+
+/// Returns the two entries of each operation, in the order of the history.
+fn output_entries(history: &History) -> Vec<OutputEntry> {
+    let mut entries = Vec::new();
+    for (operation_index, operation) in history.operations.iter().enumerate() {
+        let argument = match &operation.call {
+            Call::Get | Call::Delete => format_value(None),
+            Call::Put(value) | Call::Append(value) => format_value(Some(value)),
+            Call::CompareAndSet(old, new) => format!("[{} {}]", format_value(old.as_deref()), format_value(Some(new))),
+            Call::Increment(amount) => amount.to_string(),
+        };
+        entries.push(OutputEntry { place: operation.asked, operation_index, kind: "invoke", value: argument.clone() });
+
+        let (kind, value) = match &operation.answered {
+            Some((_, Answer::Value(value))) => ("ok", format_value(value.as_deref())),
+            Some((_, Answer::Length(length))) => ("ok", length.to_string()),
+            Some((_, Answer::Number(sum))) => ("ok", sum.to_string()),
+            Some((_, Answer::Swapped(false))) => ("fail", argument),
+            Some((_, Answer::Done | Answer::Swapped(true))) => ("ok", argument),
+            None => ("info", argument),
+        };
+        entries.push(OutputEntry { place: operation.returned_at(), operation_index, kind, value });
+    }
+    entries.sort_by_key(|entry| (entry.place, entry.operation_index));
+    entries
+}
+
+/// Writes a history as Jepsen does, one entry in each line. `time` returns the time of a place, in nanoseconds.
 #[must_use]
 pub fn write(history: &History, time: impl Fn(u64) -> u64) -> String {
-    let mut entries: Vec<(u64, usize, &str, String)> = Vec::new();
-    for (number, operation) in history.operations.iter().enumerate() {
-        let asks = match &operation.call {
-            Call::Get | Call::Delete => held(None),
-            Call::Put(value) | Call::Append(value) => held(Some(value)),
-            Call::CompareAndSet(old, new) => format!("[{} {}]", held(old.as_deref()), held(Some(new))),
-            Call::Increment(by) => by.to_string(),
-        };
-        entries.push((operation.asked, number, "invoke", asks.clone()));
-        entries.push(match &operation.answered {
-            Some((at, Answer::Value(value))) => (*at, number, "ok", held(value.as_deref())),
-            Some((at, Answer::Length(length))) => (*at, number, "ok", length.to_string()),
-            Some((at, Answer::Number(sum))) => (*at, number, "ok", sum.to_string()),
-            Some((at, Answer::Swapped(false))) => (*at, number, "fail", asks),
-            Some((at, Answer::Done | Answer::Swapped(true))) => (*at, number, "ok", asks),
-            None => (u64::MAX, number, "info", asks),
-        });
-    }
-    entries.sort_by_key(|(place, number, ..)| (*place, *number));
-    let last = entries.iter().rev().find(|(place, ..)| *place != u64::MAX).map_or(0, |(place, ..)| time(*place));
+    let entries = output_entries(history);
+    let last_time = entries.iter().rfind(|entry| entry.place != u64::MAX).map_or(0, |entry| time(entry.place));
+
     let mut lines = String::new();
-    for (index, (place, number, kind, value)) in entries.into_iter().enumerate() {
-        let Operation { process, key, call, .. } = &history.operations[number];
+    for (index, OutputEntry { place, operation_index, kind, value }) in entries.into_iter().enumerate() {
+        let Operation { process, key, call, .. } = &history.operations[operation_index];
         let f = match call {
             Call::Get => "read",
             Call::Put(_) => "write",
@@ -265,7 +313,8 @@ pub fn write(history: &History, time: impl Fn(u64) -> u64) -> String {
             Call::Increment(_) => "increment",
         };
         let source = if index == 0 { ":source :raftbox, " } else { "" };
-        let (key, time) = (held(Some(key)), if place == u64::MAX { last } else { time(place) });
+        let key = format_value(Some(key));
+        let time = if place == u64::MAX { last_time } else { time(place) };
         writeln!(
             lines,
             "{{{source}:index {index}, :time {time}, :type :{kind}, :process {process}, :f :{f}, :value [{key} {value}]}}"

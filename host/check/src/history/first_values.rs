@@ -1,19 +1,28 @@
-//! Values that keys certainly had before the first operation.
+//! Finds the values that keys certainly had before the first operation of a history.
+//!
+//! A history from another tool does not say whether its store was empty at first. A value is such a *first value* if an
+//! operation has read it before any request that could have written it:
+//!
+//! ```text
+//! get -> 1, then put 1              the first value is 1
+//! put 1, then get -> 1              none is shown
+//! append "b", then get -> "ab"      none is shown: no operation has read it whole
+//! ```
 
 use super::{Answer, Call, History, Operation};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The keys that had a value before the first operation, sorted, each with that value. An operation read it before any
-/// request that could have written it. `keys` are those of [`by_key`](super::by_key).
+/// Returns the keys that show a first value, sorted, each with that value. `keys` are those of
+/// [`by_key`](super::by_key).
 pub(crate) fn first_values<'a>(history: &'a History, keys: &[(&'a [u8], Vec<usize>)]) -> Vec<(&'a [u8], &'a [u8])> {
-    let of_key = |(key, places): &(&'a [u8], Vec<usize>)| Some((*key, first_value(history, places)?));
-    keys.iter().filter_map(of_key).collect()
+    keys.iter().filter_map(|(key, indexes)| Some((*key, first_value(history, indexes)?))).collect()
 }
 
-/// Returns the keys that were absent at first, if the clients invent their values and no store has one of them by chance.
+/// Returns the keys that were absent at first, given that the clients invent their values, and that no store has one of
+/// them by chance.
 ///
-/// A key can still have a default of the server. That is a [first value](first_values) which no operation writes, not
-/// even a `failed` one. Appends and increments compute their values, so their keys are left out too.
+/// A key can still have a default of the server. That is a first value which no operation writes, not even a `failed`
+/// one. Appends and increments compute their values, so their keys are left out too.
 pub(crate) fn keys_without_default<'a>(
     history: &'a History,
     failed: &[Operation],
@@ -26,55 +35,66 @@ pub(crate) fn keys_without_default<'a>(
         }
     }
 
-    let computes = |place: &usize| matches!(history.operations[*place].call, Call::Append(_) | Call::Increment(_));
-    keys.retain(|(_, places)| {
-        !places.iter().any(computes) && first_value(history, places).is_none_or(|value| written.contains(value))
-    });
+    let computes_value =
+        |index: &usize| matches!(history.operations[*index].call, Call::Append(_) | Call::Increment(_));
+    let has_default = |indexes: &[usize]| first_value(history, indexes).is_some_and(|value| !written.contains(value));
+    keys.retain(|(_, indexes)| !indexes.iter().any(computes_value) && !has_default(indexes));
     keys
 }
 
-/// Whether the operation certainly replaced the first value.
-fn replaces(operation: &Operation) -> bool {
+/// Whether the key certainly has another value than its first one when this operation returns.
+fn overwrites(operation: &Operation) -> bool {
     let is_write = matches!(operation.call, Call::Put(_) | Call::Delete);
     is_write || matches!(operation.answered, Some((_, Answer::Swapped(true))))
 }
 
-fn first_value<'a>(history: &'a History, places: &[usize]) -> Option<&'a [u8]> {
-    let operations = || places.iter().map(|place| &history.operations[*place]);
-    let answered = |operation: &Operation| operation.answered.as_ref().map_or(u64::MAX, |(answered, _)| *answered);
-    // Only operations that were requested before the value was certainly replaced can show it.
-    let mut replaced = u64::MAX;
-    let mut seen: Vec<(u64, &[u8])> = Vec::new();
-    for operation in operations() {
-        if operation.asked > replaced {
+/// Returns the values that operations have seen while the key could still have its first value, each after the time of
+/// its answer.
+fn early_observations<'a>(history: &'a History, indexes: &[usize]) -> Vec<(u64, &'a [u8])> {
+    let mut overwritten_at = u64::MAX;
+    let mut observations = Vec::new();
+    for operation in indexes.iter().map(|index| &history.operations[*index]) {
+        if operation.asked > overwritten_at {
             break;
         }
-        if replaces(operation) {
-            replaced = replaced.min(answered(operation));
+        if overwrites(operation) {
+            overwritten_at = overwritten_at.min(operation.returned_at());
         }
-        match (&operation.call, &operation.answered) {
-            (_, Some((answered, Answer::Value(Some(value))))) => seen.push((*answered, value)),
-            (Call::CompareAndSet(Some(value), _), Some((answered, Answer::Swapped(true)))) => {
-                seen.push((*answered, value));
-            }
-            _ => {}
+
+        let value = match (&operation.call, &operation.answered) {
+            (_, Some((_, Answer::Value(Some(value))))) => value,
+            (Call::CompareAndSet(Some(expected), _), Some((_, Answer::Swapped(true)))) => expected,
+            _ => continue,
+        };
+        if !history.empty_is_absent || !value.is_empty() {
+            observations.push((operation.returned_at(), value.as_slice()));
         }
     }
-    seen.retain(|(_, value)| !history.empty_is_absent || !value.is_empty());
-    let last = seen.iter().map(|(answered, _)| *answered).max()?;
-    // The first request that could write each value, and the first that could write any value.
-    let (mut written, mut computed) = (BTreeMap::<&[u8], u64>::new(), u64::MAX);
-    for operation in operations().take_while(|operation| operation.asked < last) {
+    observations
+}
+
+/// Returns the first value of the key that has the operations at these indexes.
+fn first_value<'a>(history: &'a History, indexes: &[usize]) -> Option<&'a [u8]> {
+    let observations = early_observations(history, indexes);
+    let last_observed_at = observations.iter().map(|(time, _)| *time).max()?;
+
+    // Find the first request that could write each value. An append or an increment could write any value.
+    let mut first_writes: BTreeMap<&[u8], u64> = BTreeMap::new();
+    let mut first_computed_write = u64::MAX;
+    let operations = indexes.iter().map(|index| &history.operations[*index]);
+    for operation in operations.take_while(|operation| operation.asked < last_observed_at) {
         match &operation.call {
             Call::Put(value) | Call::CompareAndSet(_, value) => {
-                written.entry(value).or_insert(operation.asked);
+                first_writes.entry(value).or_insert(operation.asked);
             }
-            Call::Append(_) | Call::Increment(_) => computed = operation.asked.min(computed),
+            Call::Append(_) | Call::Increment(_) => first_computed_write = first_computed_write.min(operation.asked),
             Call::Get | Call::Delete => {}
         }
     }
-    let possible = |value: &[u8]| written.get(value).copied().unwrap_or(u64::MAX).min(computed);
-    seen.into_iter().filter(|(answered, value)| *answered < possible(value)).min().map(|(_, value)| value)
+
+    let writable_since = |value: &[u8]| first_writes.get(value).copied().unwrap_or(u64::MAX).min(first_computed_write);
+    let (_, earliest) = observations.into_iter().filter(|(time, value)| *time < writable_since(value)).min()?;
+    Some(earliest)
 }
 
 #[cfg(test)]

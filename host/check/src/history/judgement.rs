@@ -1,7 +1,13 @@
-//! Judges a history: checks it, and says whether the result means anything.
+//! Judges a history: checks whether it is linearizable, and says whether a pass means anything.
 //!
-//! A history whose answers could not be wrong shows nothing. Neither does one whose answers only fit a first value that
-//! was guessed against the history's own writes. Then there is an [`InconclusiveReason`].
+//! A history whose answers could not be wrong shows nothing. And if the *first values* of its keys, those before all
+//! operations, are unknown, the check can guess one that hides a violation. Such a pass has an [`InconclusiveReason`]:
+//!
+//! ```text
+//! put 1, put 2                     no answer could be wrong
+//! get -> 3, put 3, get -> 3        it passes only if 3 was there before its own put
+//! put 1, get -> 1                  conclusive
+//! ```
 
 use super::edn::Recorded;
 use super::first_values::{first_values, keys_without_default};
@@ -60,18 +66,18 @@ impl fmt::Display for InconclusiveReason {
 }
 
 impl InconclusiveReason {
-    /// Whether the history has nothing to check. With any other doubt, it may hide a violation.
+    /// Whether the history has nothing to check. With any other reason, it may hide a violation.
     pub fn shows_nothing(&self) -> bool {
         matches!(self, Self::NoAnswer | Self::NoValue | Self::OnlyFirstValues | Self::NoEffect)
     }
 
-    /// Whether a given first value could remove the doubt.
+    /// Whether a given first value could make the history conclusive.
     pub fn is_about_first_values(&self) -> bool {
         matches!(self, Self::OnlyFirstValues | Self::OwnValue { .. } | Self::HiddenValue { .. })
     }
 }
 
-/// The result of a check, with the doubt if there is one.
+/// The result of a check, with the reason if it is inconclusive.
 pub struct Judgement<'a> {
     pub checked: Checked,
     pub inconclusive_reason: Option<InconclusiveReason>,
@@ -83,29 +89,30 @@ pub struct Judgement<'a> {
 }
 
 impl Recorded {
-    /// Whether the history is linearizable without its reads that found no value. Knossos lets such a read match any value of a register.
+    /// Whether the history is linearizable without its reads that found no value. Jepsen's checker Knossos lets such a
+    /// read match any value of a register.
     #[doc(hidden)]
     pub fn needs_empty_reads(
         &self,
         found: &Counterexample,
         given: Option<&Initial>,
         options: Options,
-        is_over: &dyn Fn() -> bool,
+        should_stop: &dyn Fn() -> bool,
     ) -> bool {
-        let is_empty = |one: &Operation| {
-            matches!(one.answered, Some((_, Answer::Value(None)))) && self.fixed_initial(one).is_none()
+        let is_empty = |operation: &Operation| {
+            matches!(operation.answered, Some((_, Answer::Value(None)))) && self.fixed_initial(operation).is_none()
         };
-        if !found.conflict.iter().chain([&found.culprit]).any(|place| is_empty(&self.history.operations[*place])) {
+        if !found.conflict.iter().chain([&found.culprit]).any(|index| is_empty(&self.history.operations[*index])) {
             return false;
         }
         let mut rest = self.clone();
-        rest.history.operations.retain(|one| !is_empty(one));
-        rest.judge(given, options, is_over).checked.report.verdict == Verdict::Linearizable
+        rest.history.operations.retain(|operation| !is_empty(operation));
+        rest.judge(given, options, should_stop).checked.report.verdict == Verdict::Linearizable
     }
 
     /// Judges the history of clients that invent their values, on servers that start without data.
     ///
-    /// An answer that needs such a value at first is then a violation, where [`judge`](Self::judge) is in doubt.
+    /// An answer that needs such a value at first is then a violation, where [`judge`](Self::judge) is inconclusive.
     pub(crate) fn judge_without_old_data(&self) -> Judgement<'_> {
         let history = &self.history;
         let mut judgement = self.judge(None, Options::default(), &|| false);
@@ -118,7 +125,7 @@ impl Recorded {
         }
 
         let mut registers = by_key(&history.operations);
-        registers.retain(|(_, places)| self.fixed_initial(&history.operations[places[0]]).is_none());
+        registers.retain(|(_, indexes)| self.fixed_initial(&history.operations[indexes[0]]).is_none());
         let keys = keys_without_default(history, self.failed(), registers);
         let checked = check_until(history, &keys, &Initial::Absent, Options::default(), &|| false);
         if matches!(checked.report.verdict, Verdict::Not(_)) {
@@ -128,53 +135,63 @@ impl Recorded {
         judgement
     }
 
-    /// Checks each key by its model, and says whether the history shows anything. `given` is the first value of plain registers.
+    /// Checks each key by its model, and says whether the history shows anything. `given` is the first value of plain
+    /// registers, if the user has given one.
     #[doc(hidden)]
-    pub fn judge(&self, given: Option<&Initial>, options: Options, is_over: &dyn Fn() -> bool) -> Judgement<'_> {
+    pub fn judge(&self, given: Option<&Initial>, options: Options, should_stop: &dyn Fn() -> bool) -> Judgement<'_> {
         let history = &self.history;
-        let (mut registers, mut fixed) = (Vec::new(), Vec::<(Initial, Vec<_>)>::new());
-        for key in by_key(&history.operations) {
-            match self.fixed_initial(&history.operations[key.1[0]]) {
-                None => registers.push(key),
-                Some(initial) => match fixed.iter_mut().find(|(other, _)| *other == initial) {
-                    Some((_, keys)) => keys.push(key),
-                    None => fixed.push((initial, vec![key])),
-                },
+
+        // The model of a collection or a lock fixes its first value. Keys with the same one are checked together.
+        let mut registers = Vec::new();
+        let mut keys_by_initial: Vec<(Initial, Vec<_>)> = Vec::new();
+        for (key, indexes) in by_key(&history.operations) {
+            let Some(initial) = self.fixed_initial(&history.operations[indexes[0]]) else {
+                registers.push((key, indexes));
+                continue;
+            };
+            match keys_by_initial.iter_mut().find(|(other, _)| *other == initial) {
+                Some((_, keys)) => keys.push((key, indexes)),
+                None => keys_by_initial.push((initial, vec![(key, indexes)])),
             }
         }
+
         let initial = match given {
             Some(given) if !self.has_versions => given,
             _ => self.initial(),
         };
-        let mut all = judge_keys(history, &registers, self.failed(), initial, options, is_over);
-        for (initial, keys) in &fixed {
-            all.checked
-                .join(check_until(history, keys, initial, Options { by_key: true, ..options }, is_over), history);
+        let mut judgement = judge_keys(history, &registers, self.failed(), initial, options, should_stop);
+        for (initial, keys) in &keys_by_initial {
+            let checked = check_until(history, keys, initial, Options { by_key: true, ..options }, should_stop);
+            judgement.checked.join(checked, history);
         }
-        for (key, places) in &registers {
-            let model = if self.has_versions { Model::VersionedRegister } else { Model::Register };
+
+        let model = if self.has_versions { Model::VersionedRegister } else { Model::Register };
+        for (key, indexes) in &registers {
             let is_observed = match initial {
-                Initial::Unknown => can_be_wrong(history, places) && shows_effect(history, places),
-                _ if given.is_some() => places.iter().any(|place| depends_on_value(&history.operations[*place])),
-                _ => shows_effect(history, places),
+                Initial::Unknown => can_be_wrong(history, indexes) && shows_effect(history, indexes),
+                _ if given.is_some() => indexes.iter().any(|index| depends_on_value(&history.operations[*index])),
+                _ => shows_effect(history, indexes),
             };
-            all.objects.push(Object { key: key.to_vec(), model, is_observed });
+            judgement.objects.push(Object { key: key.to_vec(), model, is_observed });
         }
-        all.objects.extend_from_slice(&self.collections.objects);
-        all.inconclusive_reason = match (all.inconclusive_reason, &self.collections.undecided) {
-            _ if self.ignored().is_some() => {
-                // An ignored write could explain a contradiction.
-                all.checked.report.verdict = Verdict::Linearizable;
-                Some(InconclusiveReason::IgnoredLines)
-            }
-            _ if all.checked.report.verdict != Verdict::Linearizable => None,
-            (_, Some(key)) => Some(InconclusiveReason::EqualElements { key: key.clone() }),
-            (doubt, _) if all.objects.iter().any(|object| object.is_observed) => {
-                doubt.filter(|doubt| !doubt.shows_nothing())
-            }
-            (doubt, _) => doubt.or(Some(InconclusiveReason::NoEffect)),
+        judgement.objects.extend_from_slice(&self.collections.objects);
+
+        // So far, the reason is only about the registers.
+        let reason = judgement.inconclusive_reason;
+        judgement.inconclusive_reason = if self.ignored().is_some() {
+            // An ignored write could explain a contradiction.
+            judgement.checked.report.verdict = Verdict::Linearizable;
+            Some(InconclusiveReason::IgnoredLines)
+        } else if judgement.checked.report.verdict != Verdict::Linearizable {
+            None
+        } else if let Some(key) = &self.collections.undecided {
+            Some(InconclusiveReason::EqualElements { key: key.clone() })
+        } else if judgement.objects.iter().any(|object| object.is_observed) {
+            reason.filter(|reason| !reason.shows_nothing())
+        } else {
+            reason.or(Some(InconclusiveReason::NoEffect))
         };
-        all
+        judgement
     }
 }
 
@@ -184,9 +201,9 @@ pub fn judge<'a>(
     failed: &[Operation],
     initial: &Initial,
     options: Options,
-    is_over: &dyn Fn() -> bool,
+    should_stop: &dyn Fn() -> bool,
 ) -> Judgement<'a> {
-    judge_keys(history, &by_key(&history.operations), failed, initial, options, is_over)
+    judge_keys(history, &by_key(&history.operations), failed, initial, options, should_stop)
 }
 
 fn judge_keys<'a>(
@@ -195,106 +212,131 @@ fn judge_keys<'a>(
     failed: &[Operation],
     initial: &Initial,
     options: Options,
-    is_over: &dyn Fn() -> bool,
+    should_stop: &dyn Fn() -> bool,
 ) -> Judgement<'a> {
     let is_unknown = *initial == Initial::Unknown;
     let first_values = if is_unknown { first_values(history, keys) } else { Vec::new() };
-    let check = |keys: &[_], initial: &Initial| check_until(history, keys, initial, options, is_over);
-    let hidden =
+    let check = |keys: &[_], initial: &Initial| check_until(history, keys, initial, options, should_stop);
+    let hidden_value =
         |found: &Counterexample| InconclusiveReason::HiddenValue { key: history.operations[found.culprit].key.clone() };
-    let (checked, guess) = if is_unknown && first_values.is_empty() {
+
+    // `guess` is set if a pass rests on a guessed first value.
+    let mut guess = None;
+    let mut checked;
+    if !is_unknown {
+        checked = check(keys, initial);
+    } else if first_values.is_empty() {
         // Most stores are empty at first, and then no value need be guessed.
-        let absent = check(keys, &Initial::Absent);
-        match &absent.report.verdict {
-            Verdict::Not(found) => (check(keys, initial), Some(hidden(found))),
-            _ => (absent, None),
+        checked = check(keys, &Initial::Absent);
+        if let Verdict::Not(found) = &checked.report.verdict {
+            guess = Some(hidden_value(found));
+            checked = check(keys, initial);
         }
     } else {
-        let mut checked = check(keys, initial);
-        let mut guess = None;
-        // With unknown first values, a pass may rest on a guess.
-        if is_unknown && checked.report.verdict == Verdict::Linearizable {
-            guess = own_value(history, failed, &first_values);
+        checked = check(keys, initial);
+        if checked.report.verdict == Verdict::Linearizable {
+            guess = find_own_first_value(history, failed, &first_values);
             if guess.is_none() {
                 // The keys that show no first value must also pass if they were absent.
-                let shows_none =
-                    |key: &&(&[u8], _)| first_values.binary_search_by_key(&key.0, |(key, _)| *key).is_err();
-                let others: Vec<_> = keys.iter().filter(shows_none).cloned().collect();
-                match check(&others, &Initial::Absent).report.verdict {
-                    Verdict::Not(found) => guess = Some(hidden(&found)),
+                let shows_first_value = |key: &[u8]| first_values.binary_search_by_key(&key, |(key, _)| *key).is_ok();
+                let other_keys: Vec<_> = keys.iter().filter(|(key, _)| !shows_first_value(key)).cloned().collect();
+                match check(&other_keys, &Initial::Absent).report.verdict {
+                    Verdict::Not(found) => guess = Some(hidden_value(&found)),
                     verdict => checked.report.verdict = verdict,
                 }
             }
         }
-        (checked, guess)
+    }
+
+    let inconclusive_reason = match checked.report.verdict {
+        Verdict::Linearizable => guess.or_else(|| missing_evidence(history, is_unknown.then_some(keys))),
+        _ => None,
     };
-    let is_well = checked.report.verdict == Verdict::Linearizable;
-    let doubt = if is_well { guess.or_else(|| missing(history, is_unknown.then_some(keys))) } else { None };
-    Judgement { checked, inconclusive_reason: doubt, first_values, objects: Vec::new() }
+    Judgement { checked, inconclusive_reason, first_values, objects: Vec::new() }
 }
 
-/// Returns the first key that needs a first value which operations of the history write, or would have written.
-fn own_value(history: &History, failed: &[Operation], first: &[(&[u8], &[u8])]) -> Option<InconclusiveReason> {
-    let mut written = BTreeSet::new();
-    for (operation, has_failed) in
-        history.operations.iter().map(|one| (one, false)).chain(failed.iter().map(|one| (one, true)))
-    {
-        let Ok(place) = first.binary_search_by_key(&operation.key.as_slice(), |(key, _)| *key) else { continue };
-        let value = first[place].1;
-        let is_own = match &operation.call {
-            Call::Put(new) | Call::CompareAndSet(_, new) => new == value,
-            Call::Append(text) => !text.is_empty() && value.windows(text.len()).any(|part| part == text),
-            // An increment that failed must not be part of the number.
-            Call::Increment(by) => has_failed && *by != 0,
-            Call::Get | Call::Delete => false,
-        };
-        if is_own {
-            written.insert(place);
+/// Finds the first key that needs a first value which operations of the history write, or would have written.
+/// `first_values` are sorted by their keys.
+fn find_own_first_value(
+    history: &History,
+    failed: &[Operation],
+    first_values: &[(&[u8], &[u8])],
+) -> Option<InconclusiveReason> {
+    let mut written_indexes = BTreeSet::new();
+    for (operations, have_failed) in [(history.operations.as_slice(), false), (failed, true)] {
+        for operation in operations {
+            let key = operation.key.as_slice();
+            let Ok(index) = first_values.binary_search_by_key(&key, |(key, _)| *key) else { continue };
+            let (_, value) = first_values[index];
+            let writes_value = match &operation.call {
+                Call::Put(new) | Call::CompareAndSet(_, new) => new == value,
+                Call::Append(text) => !text.is_empty() && value.windows(text.len()).any(|part| part == text),
+                // An increment that failed must not be part of the number.
+                Call::Increment(amount) => have_failed && *amount != 0,
+                Call::Get | Call::Delete => false,
+            };
+            if writes_value {
+                written_indexes.insert(index);
+            }
         }
     }
-    let (key, value) = written.first().map(|place| first[*place]).or_else(|| of_another_key(history, failed, first))?;
+
+    let (key, value) = match written_indexes.first() {
+        Some(index) => first_values[*index],
+        None => find_value_of_other_key(history, failed, first_values)?,
+    };
     Some(InconclusiveReason::OwnValue { key: key.to_vec(), value: value.to_vec() })
 }
 
-/// Returns the first key that needs a first value which the history writes to another key. That means nothing if clients repeat values.
-fn of_another_key<'a>(
+/// Finds the first key that needs a first value which the history writes to another key.
+fn find_value_of_other_key<'a>(
     history: &History,
     failed: &[Operation],
-    first: &[(&'a [u8], &'a [u8])],
+    first_values: &[(&'a [u8], &'a [u8])],
 ) -> Option<(&'a [u8], &'a [u8])> {
     let mut written = BTreeSet::new();
-    let is_unique = history.operations.iter().chain(failed).all(|operation| match &operation.call {
-        Call::Put(new) | Call::CompareAndSet(_, new) => written.insert(new.as_slice()),
-        _ => true,
-    });
-    first.iter().copied().find(|(_, value)| is_unique && written.contains(value))
+    for operation in history.operations.iter().chain(failed) {
+        if let Call::Put(new) | Call::CompareAndSet(_, new) = &operation.call
+            && !written.insert(new.as_slice())
+        {
+            // The clients repeat their values, so an equal one means nothing.
+            return None;
+        }
+    }
+    first_values.iter().copied().find(|(_, value)| written.contains(value))
 }
 
-/// Returns why no answer of a history could be wrong; `None` if one could. `keys`: the keys, if their first values are
-/// unknown.
-pub(crate) fn missing(history: &History, keys: Option<&[(&[u8], Vec<usize>)]>) -> Option<InconclusiveReason> {
-    let mut answers = history.operations.iter().filter_map(|operation| operation.answered.as_ref()).peekable();
-    if answers.peek().is_none() {
+/// Returns why no answer of a history could be wrong, or `None` if one could. If the first values are unknown,
+/// `unknown_keys` are the keys of the history.
+pub(crate) fn missing_evidence(
+    history: &History,
+    unknown_keys: Option<&[(&[u8], Vec<usize>)]>,
+) -> Option<InconclusiveReason> {
+    if history.operations.iter().all(|operation| operation.answered.is_none()) {
         return Some(InconclusiveReason::NoAnswer);
     }
-    if answers.all(|(_, answer)| *answer == Answer::Done) {
+    if !history.operations.iter().any(depends_on_value) {
         return Some(InconclusiveReason::NoValue);
     }
-    let is_tested = |(_, places): &(&[u8], Vec<usize>)| can_be_wrong(history, places);
-    keys.is_some_and(|keys| !keys.iter().any(is_tested)).then_some(InconclusiveReason::OnlyFirstValues)
+    if unknown_keys?.iter().any(|(_, indexes)| can_be_wrong(history, indexes)) {
+        return None;
+    }
+    Some(InconclusiveReason::OnlyFirstValues)
 }
 
 /// Whether an answer to these operations of a key could be wrong, if the first value is unknown.
-fn can_be_wrong(history: &History, places: &[usize]) -> bool {
-    let operations = || places.iter().map(|place| &history.operations[*place]);
-    let is_full =
+fn can_be_wrong(history: &History, indexes: &[usize]) -> bool {
+    let operations = || indexes.iter().map(|index| &history.operations[*index]);
+    let shows_whole_value =
         |operation: &Operation| !matches!(operation.answered, None | Some((_, Answer::Done | Answer::Swapped(false))));
     // Two answers can contradict each other, if one of them shows the whole value.
-    if operations().filter(|one| depends_on_value(one)).nth(1).is_some() && operations().any(is_full) {
+    if operations().filter(|operation| depends_on_value(operation)).nth(1).is_some()
+        && operations().any(shows_whole_value)
+    {
         return true;
     }
     // After a write, the value is known.
-    follows_write(history, places)
+    follows_write(history, indexes)
 }
 
 fn depends_on_value(operation: &Operation) -> bool {
@@ -302,25 +344,25 @@ fn depends_on_value(operation: &Operation) -> bool {
 }
 
 /// Whether an answer to these operations of a key finds a value, or could have missed a write.
-fn shows_effect(history: &History, places: &[usize]) -> bool {
-    let finds = |place: &usize| match &history.operations[*place].answered {
+fn shows_effect(history: &History, indexes: &[usize]) -> bool {
+    let finds_value = |index: &usize| match &history.operations[*index].answered {
         None | Some((_, Answer::Done | Answer::Value(None) | Answer::Swapped(false))) => false,
         Some((_, Answer::Value(Some(value)))) => !value.is_empty(),
         // A swap that creates the key is only a write, until another answer tests it.
         Some(_) => {
-            !matches!(history.operations[*place].call, Call::CompareAndSet(None, _))
-                || places.iter().any(|other| other != place && depends_on_value(&history.operations[*other]))
+            !matches!(history.operations[*index].call, Call::CompareAndSet(None, _))
+                || indexes.iter().any(|other| other != index && depends_on_value(&history.operations[*other]))
         }
     };
-    places.iter().any(finds) || follows_write(history, places)
+    indexes.iter().any(finds_value) || follows_write(history, indexes)
 }
 
 /// Whether an operation that depends on the value began after a write was acknowledged.
-fn follows_write(history: &History, places: &[usize]) -> bool {
-    let operations = || places.iter().map(|place| &history.operations[*place]);
+fn follows_write(history: &History, indexes: &[usize]) -> bool {
+    let operations = || indexes.iter().map(|index| &history.operations[*index]);
     let is_write = |operation: &&Operation| matches!(operation.call, Call::Put(_) | Call::Delete | Call::Append(_));
-    let written = operations().filter(is_write).filter_map(|operation| Some(operation.answered.as_ref()?.0)).min();
-    written.is_some_and(|written| operations().any(|one| depends_on_value(one) && one.asked > written))
+    let first_write_end = operations().filter(is_write).map(Operation::returned_at).fold(u64::MAX, u64::min);
+    operations().any(|operation| depends_on_value(operation) && operation.asked > first_write_end)
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
-//! The parts of a history that its check judges, and those that it leaves out.
+//! Describes what the check of a history has judged, and what it has left out, so that the result can say so.
+//!
+//! A history can come from another tool, such as Jepsen. Each of its keys is an [`Object`], whose [`Model`] is inferred
+//! from its operations. [`LeftOut`] counts the parts of the file that the reader has skipped.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +34,7 @@ impl Model {
 pub struct Object {
     pub key: Vec<u8>,
     pub model: Model,
-    /// Whether an answer tests it.
+    /// Whether an answer about it could have been wrong.
     pub is_observed: bool,
 }
 
@@ -40,7 +43,7 @@ pub struct Object {
 pub struct LeftOut {
     /// The number of lines of a log that are no entries.
     pub lines: usize,
-    /// The number of entries of a nemesis.
+    /// The number of entries of a nemesis: a process that injects faults.
     pub nemesis: usize,
     /// The names of unknown fields.
     pub fields: BTreeSet<String>,

@@ -1,58 +1,80 @@
-//! Removes the reads that `stale_reads = true` allows from a history. The usual check then judges the other operations.
+//! Removes the reads that `stale_reads = true` allows from a history. The check of linearizability then judges the rest.
 //!
-//! A read may return no value, or any value whose write began before the read ended. But the final reads, which ask each
-//! server for each key, must be current.
+//! With that setting, a read may return no value, or any value whose write began before the read ended. But after the
+//! faults the clients *pause*, and then ask each server for each key. These *final reads* must be current.
+//!
+//! ```text
+//! put 1
+//! put 2
+//! get -> 1      removed: it may be stale
+//! (the pause)
+//! get -> 2      removed: it is current
+//! get -> 1      stays, and fails the check
+//! ```
 
 use super::{Answer, Call, Operation, by_key};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns the operations without the allowed reads. The final reads begin after the place `pause`.
+/// Returns the operations without the allowed reads. The final reads begin after the time `pause`.
 ///
 /// If `some_may_lag`, one current read of each key suffices, because a history does not name the server of a read.
-pub(crate) fn without_allowed_reads(all: &[Operation], pause: u64, some_may_lag: bool) -> Vec<Operation> {
-    let of_key = |(_, places): (_, Vec<usize>)| allowed(places.iter().map(|place| &all[*place]), pause, some_may_lag);
-    let allowed = BTreeSet::from_iter(by_key(all).into_iter().flat_map(of_key));
-    all.iter().filter(|one| !allowed.contains(&one.asked)).cloned().collect()
+pub(crate) fn without_allowed_reads(operations: &[Operation], pause: u64, some_may_lag: bool) -> Vec<Operation> {
+    // The time of its request identifies an operation.
+    let mut allowed = BTreeSet::new();
+    for (_, indexes) in by_key(operations) {
+        allowed.extend(allowed_reads(indexes.iter().map(|index| &operations[*index]), pause, some_may_lag));
+    }
+    operations.iter().filter(|operation| !allowed.contains(&operation.asked)).cloned().collect()
 }
 
-/// The writes of one value.
+/// The time from the first to the last write of one value.
 struct WriteSpan {
     first_start: u64,
     last_end: u64,
 }
 
-/// Returns the starts of the allowed reads among the operations on one key.
-fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64, some_may_lag: bool) -> Vec<u64> {
+struct Read<'a> {
+    start: u64,
+    end: u64,
+    value: Option<&'a Vec<u8>>,
+}
+
+/// Returns the start of each allowed read among the operations on one key.
+fn allowed_reads<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64, some_may_lag: bool) -> Vec<u64> {
     // A key has no value at first.
-    let mut written = BTreeMap::from([(None, WriteSpan { first_start: 0, last_end: 0 })]);
-    // `last_write` is the start of the last write that has ended before the pause.
-    let (mut reads, mut last_write) = (Vec::new(), 0);
-    for Operation { call, asked, answered, .. } in operations {
-        let end = answered.as_ref().map_or(u64::MAX, |(end, _)| *end);
-        let value = match (call, answered) {
+    let mut writes = BTreeMap::from([(None, WriteSpan { first_start: 0, last_end: 0 })]);
+    let mut reads = Vec::new();
+    // The start of the last write that has ended before the pause.
+    let mut last_write_start = 0;
+    for operation in operations {
+        let start = operation.asked;
+        let end = operation.returned_at();
+        let written_value = match (&operation.call, &operation.answered) {
             (_, Some((_, Answer::Swapped(false)))) => continue,
             (Call::Put(value) | Call::CompareAndSet(_, value), _) => Some(value),
             (Call::Delete, _) => None,
             (Call::Get, Some((_, Answer::Value(value)))) => {
-                reads.push((*asked, end, value.as_ref()));
+                reads.push(Read { start, end, value: value.as_ref() });
                 continue;
             }
             _ => continue,
         };
-        let span = written.entry(value).or_insert(WriteSpan { first_start: *asked, last_end: end });
+
+        let span = writes.entry(written_value).or_insert(WriteSpan { first_start: start, last_end: end });
         span.last_end = span.last_end.max(end);
         if end <= pause {
-            last_write = *asked;
+            last_write_start = start;
         }
     }
+
     // A read is never allowed if no write of its value began before the read ended.
-    reads.retain(|(_, end, value)| written.get(value).is_some_and(|span| span.first_start < *end));
+    reads.retain(|read| writes.get(&read.value).is_some_and(|span| span.first_start < read.end));
+
     // A value from after the pause says nothing about the writes before it.
-    let is_final =
-        |(asked, _, value): &(u64, u64, Option<&'a Vec<u8>>)| *asked > pause && written[value].first_start <= pause;
-    let is_current = |(.., value): &(u64, u64, Option<&'a Vec<u8>>)| written[value].last_end >= last_write;
-    let accepts_all = some_may_lag && reads.iter().any(|read| is_final(read) && is_current(read));
-    reads.iter().filter(|read| accepts_all || !is_final(read) || is_current(read)).map(|(asked, ..)| *asked).collect()
+    let is_final = |read: &Read<'a>| read.start > pause && writes[&read.value].first_start <= pause;
+    let is_current = |read: &Read<'a>| writes[&read.value].last_end >= last_write_start;
+    let allows_all = some_may_lag && reads.iter().any(|read| is_final(read) && is_current(read));
+    reads.iter().filter(|read| allows_all || !is_final(read) || is_current(read)).map(|read| read.start).collect()
 }
 
 #[cfg(test)]

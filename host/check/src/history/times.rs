@@ -1,4 +1,5 @@
-//! Puts the entries of a history in the order of their times, for example after the logs of several clients were joined.
+//! Puts the entries of a history in the order of their times, for example after the logs of several clients were
+//! joined. An *entry* is the request of a process, or its answer.
 
 use super::entry::{Entry, EntryType};
 use raftbox_event::sorted::SharedSort as _;
@@ -13,50 +14,68 @@ pub enum Order {
     AsWritten,
     /// That of their times, which differs from the text from this line on.
     ByTime(u64),
-    /// That of the text, although a time goes back in this line. Some entries have no time, or the times of one process go back.
+    /// That of the text, although a time goes back in this line. Some entries have no time, or the times of one process
+    /// go back.
     Doubtful(u64),
 }
 
-/// Sorts entries by their times if they are not in that order, and can be.
-pub(super) fn order(entries: &mut Vec<Entry<'_>>) -> Order {
+/// Sorts entries by their times if they are not in that order, and if their times can be trusted.
+pub(super) fn sort_if_needed(entries: &mut Vec<Entry<'_>>) -> Order {
     let timed: Vec<&Entry<'_>> = entries.iter().filter(|entry| entry.time.is_some()).collect();
-    let Some(line) = timed.windows(2).find(|two| two[1].time < two[0].time).map(|two| two[1].line) else {
+    let Some(&[_, out_of_order]) = timed.windows(2).find(|pair| pair[1].time < pair[0].time) else {
         return Order::AsWritten;
     };
-    if entries.is_sorted_by(|one, next| one.index.is_some() && one.index < next.index) {
+    let line = out_of_order.line;
+    if entries.is_sorted_by(|entry, next| entry.index.is_some() && entry.index < next.index) {
         return Order::AsWritten;
     }
-    let mut last = BTreeMap::new();
+
+    // Sorting must not change the order within a process.
+    let mut last_times = BTreeMap::new();
     for entry in entries.iter() {
         let Some(time) = entry.time else { return Order::Doubtful(line) };
-        // Sorting must not change the order within a process.
-        if last.insert(&entry.process, time).is_some_and(|earlier| earlier > time) {
+        if last_times.insert(&entry.process, time).is_some_and(|previous| previous > time) {
             return Order::Doubtful(line);
         }
     }
-    sort(entries);
+
+    sort_by_time(entries);
     Order::ByTime(line)
 }
 
 /// Sorts entries by their times. Operations that touch in time overlap, unless they belong to one process.
-pub(super) fn sort(entries: &mut Vec<Entry<'_>>) {
-    let mut ranks = BTreeMap::new();
-    let mut key = |(place, entry): (usize, &Entry<'_>)| {
-        let rank: &mut u64 = ranks.entry((entry.process.to_string(), entry.time)).or_default();
-        // Among the entries of one time, requests get even ranks and answers odd ones. So first requests sort before all answers.
-        *rank += u64::from(rank.is_multiple_of(2) != (entry.kind == EntryType::Invoke));
-        (entry.time, *rank, place)
-    };
-    let mut keys: Vec<_> = entries.iter().enumerate().map(&mut key).collect();
-    // An answer comes after all requests of its time, unless its own process makes one of them.
-    for ((time, rank, _), entry) in keys.iter_mut().zip(&*entries) {
-        if entry.kind != EntryType::Invoke && ranks[&(entry.process.to_string(), *time)] == *rank {
+///
+/// So entries with equal times are sorted by a *rank*, which is even for a request and odd for an answer:
+///
+/// ```text
+/// all at one time              rank
+/// process 1 invokes            0
+/// process 0 gets an answer     1       it must precede the next request of its process
+/// process 0 invokes            2
+/// process 2 gets an answer     last    no request of its process follows
+/// ```
+pub(super) fn sort_by_time(entries: &mut Vec<Entry<'_>>) {
+    // The rank of the last entry of each process at each time.
+    let mut last_ranks = BTreeMap::new();
+    let mut sort_keys = Vec::with_capacity(entries.len());
+    for (index, entry) in entries.iter().enumerate() {
+        let rank: &mut u64 = last_ranks.entry((entry.process.to_string(), entry.time)).or_default();
+        let needs_even_rank = entry.kind == EntryType::Invoke;
+        if rank.is_multiple_of(2) != needs_even_rank {
+            *rank += 1;
+        }
+        sort_keys.push((entry.time, *rank, index));
+    }
+
+    for ((time, rank, _), entry) in sort_keys.iter_mut().zip(&*entries) {
+        if entry.kind != EntryType::Invoke && last_ranks[&(entry.process.to_string(), *time)] == *rank {
             *rank = u64::MAX;
         }
     }
-    keys.shared_sort();
-    let mut old: Vec<_> = entries.drain(..).map(Some).collect();
-    entries.extend(keys.into_iter().filter_map(|(.., place)| old[place].take()));
+    sort_keys.shared_sort();
+
+    let mut unsorted: Vec<_> = entries.drain(..).map(Some).collect();
+    entries.extend(sort_keys.into_iter().filter_map(|(.., index)| unsorted[index].take()));
 }
 
 #[cfg(test)]

@@ -1,77 +1,157 @@
-//! Decides whether a set, or a list without equal elements, is linearizable. In other lists, it finds only some violations.
+//! Decides whether a set, or a list without equal elements, is linearizable. In other lists, it finds only some
+//! violations.
 //!
-//! Such a collection only grows, so no search is needed. Of any two reads, one must contain the other. That orders all reads and the
-//! elements between them. The history is linearizable exactly if this order never puts an operation before one that ended earlier.
+//! Such a collection only grows, so no search is needed. Of any two reads, one must contain the other. That orders all
+//! reads, and the additions between them. The history is linearizable exactly if this order never puts an operation
+//! before one that ended earlier.
+//!
+//! ```text
+//! `add 1` has ended before `add 2` begins, and each read overlaps both
+//! read -> [1]       fine
+//! read -> [1 2]     fine
+//! read -> [2]       a flaw: 2 is present without the earlier 1
+//! ```
+//!
+//! Elements have numbers, and a time is the index of an entry of the history. An [`Output`] is a read, and a [`Flaw`]
+//! names a wrong read with the element that it has wrong.
 
-use super::{Elements, Flaw, NEVER, Output};
+use super::{Elements, Flaw, NEVER, Output, PRESENT, Pair};
 use raftbox_event::sorted::{Map, SharedSort as _};
 
-/// Returns the first read that no order explains.
-pub(super) fn find_flaw(elements: &Elements, is_ordered: bool) -> Option<Flaw> {
-    // The place after which each element must be there, and the read that has shown it by then.
-    let mut known = Vec::from_iter(elements.by_number.iter().map(|element| (element.first_acknowledged(), None)));
-    for read in &elements.outputs {
-        for element in &read.elements {
-            if read.ended < known[*element].0 {
-                known[*element] = (read.ended, Some(read.pair));
-            }
-        }
-    }
-    let mut by_time = Vec::from_iter(0..known.len());
-    by_time.shared_sort_by_key(|element| known[*element].0);
-    let (mut last_read, mut by_size) = (vec![NEVER; known.len()], Map::<usize, &Output>::default());
-    for read in &elements.outputs {
-        let flaw = |element, state: &str, other: usize| {
-            Some(Flaw::impossible(read.pair, element, format!("{state} {}", elements.by_number[other].name)))
-        };
-        // The element whose request is the latest, after the place of that request.
-        let mut newest = (0, 0);
-        for &element in &read.elements {
-            let asked = elements.by_number[element].adds.first().map_or(NEVER, |add| add.requested);
-            let is_again = std::mem::replace(&mut last_read[element], read.ended) == read.ended;
-            if is_again && !(is_ordered && elements.by_number[element].is_repeated()) {
-                return Some(Flaw::impossible(read.pair, element, "present twice"));
-            } else if asked > read.ended {
-                return Some(Flaw::impossible(read.pair, element, super::PRESENT));
-            } else if is_ordered && !is_again && known[element].0 < newest.0 {
-                return flaw(newest.1, "ahead of the earlier", element);
-            }
-            newest = newest.max((asked, element));
-        }
-        let lacks = |element: &usize| last_read[*element] != read.ended;
-        match by_time.iter().copied().find(lacks).map(|element| (element, known[element])) {
-            Some((element, (since, witness))) if since < read.pair.asked => {
-                return Some(Flaw { culprit: read.pair, element, state: None, witness });
-            }
-            Some((element, (since, _))) if since < newest.0 => {
-                return flaw(newest.1, "present without the earlier", element);
-            }
-            _ => {}
-        }
-        let size = read.elements.len();
-        let neighbours =
-            [by_size.last_up_to(&size), by_size.iter().rev().take_while(|(other, _)| **other > size).last()];
-        let differs = |(_, other): (_, &&Output)| difference(&read.elements, &other.elements, is_ordered, &lacks);
-        if let Some((own, other)) = neighbours.into_iter().flatten().find_map(differs) {
-            return flaw(own, "present where another read has", other);
-        }
-        by_size.insert(size, read);
-    }
-    None
+/// The time from which an element is certainly in the collection.
+#[derive(Clone, Copy)]
+struct Presence {
+    since: usize,
+    /// The read that has shown it by then. It is `None` if its addition was acknowledged first.
+    witness: Option<Pair>,
 }
 
-/// Returns an element of each of two reads, if neither read contains the other. `lacks` tests the first read.
-fn difference(
-    own: &[usize],
-    other: &[usize],
+/// The element of a read whose addition was requested last.
+#[derive(Clone, Copy)]
+struct Newest {
+    requested: usize,
+    element: usize,
+}
+
+/// Returns the first read that no order explains. `is_ordered` is true for a list.
+pub(super) fn find_flaw(elements: &Elements, is_ordered: bool) -> Option<Flaw> {
+    let mut checker = Checker::new(elements, is_ordered);
+    elements.outputs.iter().find_map(|read| checker.check_read(read).err())
+}
+
+/// Checks the reads in the order of their ends.
+struct Checker<'a> {
+    elements: &'a Elements,
     is_ordered: bool,
-    lacks: &dyn Fn(&usize) -> bool,
-) -> Option<(usize, usize)> {
-    if is_ordered {
-        return own.iter().copied().zip(other.iter().copied()).find(|(own, other)| own != other);
+    /// For each element.
+    presence: Vec<Presence>,
+    /// The elements, sorted by [`Presence::since`].
+    oldest_first: Vec<usize>,
+    /// For each element, the end of the last checked read that has it.
+    last_read_end: Vec<usize>,
+    /// The last checked read of each size.
+    reads_by_size: Map<usize, &'a Output>,
+}
+
+impl<'a> Checker<'a> {
+    fn new(elements: &'a Elements, is_ordered: bool) -> Self {
+        let acknowledged = elements.by_number.iter().map(|element| element.first_acknowledged());
+        let mut presence: Vec<Presence> = acknowledged.map(|since| Presence { since, witness: None }).collect();
+        for read in &elements.outputs {
+            for &element in &read.elements {
+                if read.ended < presence[element].since {
+                    presence[element] = Presence { since: read.ended, witness: Some(read.pair) };
+                }
+            }
+        }
+
+        let mut oldest_first = Vec::from_iter(0..presence.len());
+        oldest_first.shared_sort_by_key(|element| presence[*element].since);
+        let last_read_end = vec![NEVER; presence.len()];
+        Self { elements, is_ordered, presence, oldest_first, last_read_end, reads_by_size: Map::default() }
     }
-    let missing = other.iter().copied().find(lacks)?;
-    let mut sorted = other.to_vec();
-    sorted.shared_sort();
-    Some((*own.iter().find(|element| sorted.binary_search(element).is_err())?, missing))
+
+    fn check_read(&mut self, read: &'a Output) -> Result<(), Flaw> {
+        let newest = self.check_returned_elements(read)?;
+        self.check_missing_elements(read, newest)?;
+        self.check_against_other_reads(read)?;
+        self.reads_by_size.insert(read.elements.len(), read);
+        Ok(())
+    }
+
+    /// Checks that each element of a read was added, is there once, and in a list at a possible position.
+    fn check_returned_elements(&mut self, read: &Output) -> Result<Newest, Flaw> {
+        let mut newest = Newest { requested: 0, element: 0 };
+        for &element in &read.elements {
+            let details = &self.elements.by_number[element];
+            let is_duplicate = !self.lacks(read, element);
+            self.last_read_end[element] = read.ended;
+            if is_duplicate && !(self.is_ordered && details.is_repeated()) {
+                return Err(Flaw::impossible(read.pair, element, "present twice"));
+            }
+
+            let requested = details.adds.first().map_or(NEVER, |add| add.requested);
+            if requested > read.ended {
+                return Err(Flaw::impossible(read.pair, element, PRESENT));
+            }
+            if self.is_ordered && !is_duplicate && self.presence[element].since < newest.requested {
+                return Err(self.flaw(read, newest.element, "ahead of the earlier", element));
+            }
+            if (requested, element) > (newest.requested, newest.element) {
+                newest = Newest { requested, element };
+            }
+        }
+        Ok(newest)
+    }
+
+    /// Checks that a read has each element that was present before it, or before the addition of its newest element.
+    fn check_missing_elements(&self, read: &Output, newest: Newest) -> Result<(), Flaw> {
+        let Some(&missing) = self.oldest_first.iter().find(|element| self.lacks(read, **element)) else {
+            return Ok(());
+        };
+        let Presence { since, witness } = self.presence[missing];
+        if since < read.pair.asked {
+            return Err(Flaw { culprit: read.pair, element: missing, state: None, witness });
+        }
+        if since < newest.requested {
+            return Err(self.flaw(read, newest.element, "present without the earlier", missing));
+        }
+        Ok(())
+    }
+
+    /// Checks that a read contains the next smaller one, and is contained in the next larger one.
+    fn check_against_other_reads(&self, read: &Output) -> Result<(), Flaw> {
+        let size = read.elements.len();
+        let smaller = self.reads_by_size.last_up_to(&size);
+        let larger = self.reads_by_size.iter().rev().take_while(|(other_size, _)| **other_size > size).last();
+        for (_, other_read) in [smaller, larger].into_iter().flatten() {
+            if let Some((own, other)) = self.find_difference(read, other_read) {
+                return Err(self.flaw(read, own, "present where another read has", other));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns an element of each of two reads, if neither read contains the other.
+    fn find_difference(&self, read: &Output, other: &Output) -> Option<(usize, usize)> {
+        if self.is_ordered {
+            return read.elements.iter().copied().zip(other.elements.iter().copied()).find(|(own, other)| own != other);
+        }
+        let missing = other.elements.iter().copied().find(|element| self.lacks(read, *element))?;
+
+        let mut others_sorted = other.elements.clone();
+        others_sorted.shared_sort();
+        let extra = read.elements.iter().copied().find(|element| others_sorted.binary_search(element).is_err())?;
+        Some((extra, missing))
+    }
+
+    /// Whether the read that is being checked lacks an element.
+    fn lacks(&self, read: &Output, element: usize) -> bool {
+        self.last_read_end[element] != read.ended
+    }
+
+    /// Returns the flaw that a read has `element` in a wrong relation to `other`.
+    fn flaw(&self, read: &Output, element: usize, relation: &str, other: usize) -> Flaw {
+        Flaw::impossible(read.pair, element, format!("{relation} {}", self.elements.by_number[other].name))
+    }
 }
