@@ -13,7 +13,7 @@
 //! | `machines` | the syncs and the packets of each machine |
 //! | `step` | a fact, with the life of its node |
 //! | `groups` | sorts the facts into Raft groups, and numbers their nodes |
-//! | `past` | finds the logs from before the run, and rescues |
+//! | `past` | finds the logs from before the run, and the members that a user has forced |
 //! | `twins` | handles nodes of different groups with one ID |
 //! | `replies` | finds the event in which a reply has left its node |
 //! | `source` | turns the facts of a group into notes for its [`RaftJudge`](crate::RaftJudge) |

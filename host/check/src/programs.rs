@@ -396,7 +396,7 @@ impl Programs {
         }
 
         // The report of an assertion can follow other text. The remaining checkers read only that text.
-        self.assertions.printed(self.last_event, node, line, &self.disks, &mut self.excuses);
+        self.assertions.observe_line(self.last_event, node, line, &self.disks, &mut self.excuses);
         let line = &line[..assertions::start(line).unwrap_or(line.len())];
 
         if self.try_add_history_entry(node, line) {
@@ -453,9 +453,9 @@ impl Programs {
             }
             ClientLine::Request { name, succeeds, .. } => self.reached.count_request(&name, succeeds),
             ClientLine::Check { property, holds, text } => {
-                self.client_checks.reported(self.last_event, property, holds, &text);
+                self.client_checks.add_result(self.last_event, property, holds, &text);
             }
-            ClientLine::Undecided { property, why } => self.client_checks.undecided(property, &why),
+            ClientLine::Undecided { property, why } => self.client_checks.add_undecided(property, &why),
             // `Replicas` has already taken a `State` line as the state of that server.
             ClientLine::State { .. } | ClientLine::Sends { .. } | ClientLine::Answer { .. } => {}
         }

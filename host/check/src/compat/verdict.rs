@@ -1,6 +1,8 @@
 //! Verdicts and violations in the form of earlier releases, which is text.
 //!
-//! Released functions and old ledgers pass such texts back to raftbox. Only this file parses the checkers' sentences, and only for them.
+//! Today a violation is a [`Breach`] with fields, and the result for a property is a [`Ruling`]. But released functions
+//! and saved results of searches pass the old texts back to raftbox. Only this file parses the checkers' sentences, and
+//! only for them.
 
 use super::violation::Violation;
 use crate::mentions::number_after;
@@ -132,21 +134,25 @@ impl Ruling {
 
 impl Breach {
     /// Recovers the fields of a violation from its text, as far as accounts and causes need them. It prints as the same text.
-    pub fn from_released(property: &str, moment: EventRef, what: &str) -> Self {
-        let plain = what.strip_suffix(&Caveat::PosixNames.to_string());
-        let what = plain.unwrap_or(what);
-        let breach = Self::new(property.to_owned(), moment, what.to_owned()).caveat(plain.map(|_| Caveat::PosixNames));
+    pub fn from_released(property: &str, moment: EventRef, text: &str) -> Self {
+        let (sentence, caveat) = match text.strip_suffix(&Caveat::PosixNames.to_string()) {
+            Some(sentence) => (sentence, Some(Caveat::PosixNames)),
+            None => (text, None),
+        };
+        let breach = Self::new(property.to_owned(), moment, sentence.to_owned()).caveat(caveat);
+
         let breach = match property {
-            PROGRAMS if let Some((machine, rest)) = what.split_once(' ') => {
-                let (test, message) = rest.strip_prefix("fails ").and_then(|rest| rest.split_once(": ")).unzip();
-                let (test, message) = (test.map(str::to_owned), message.unwrap_or(rest).to_owned());
-                Self { culprit: Endpoint::parse(machine), ..breach }.kind(BreachKind::Exit {
-                    test,
-                    message,
-                    is_silent_trap: false,
-                })
+            // `MACHINE fails TEST: MESSAGE`, or `MACHINE MESSAGE`.
+            PROGRAMS if let Some((machine, rest)) = sentence.split_once(' ') => {
+                let (test, message) = match rest.strip_prefix("fails ").and_then(|rest| rest.split_once(": ")) {
+                    Some((test, message)) => (Some(test.to_owned()), message),
+                    None => (None, rest),
+                };
+                let kind = BreachKind::Exit { test, message: message.to_owned(), is_silent_trap: false };
+                Self { culprit: Endpoint::parse(machine), ..breach }.kind(kind)
             }
-            LINEARIZABILITY if let Some((answer, _)) = what.split_once(", but no order") => {
+            // `TIMES: CALL of "KEY" → ANSWER, but no order ...`
+            LINEARIZABILITY if let Some((answer, _)) = sentence.split_once(", but no order") => {
                 let operation = answer.split_once(": ").map_or(answer, |(_times, operation)| operation);
                 let call = operation.split_once(" of \"").map_or(operation, |(call, _key)| call);
                 breach.kind(BreachKind::WrongAnswer { call: call.to_owned(), answer: None })
@@ -154,7 +160,9 @@ impl Breach {
             LIVENESS => breach.kind(BreachKind::Standstill),
             _ => breach,
         };
-        breach.entry(number_after(what, &["without"])).with_mentions_in(what)
+
+        // In "with a log up to 9@3, without 4@2", the entry of the violation is the second one.
+        breach.entry(number_after(sentence, &["without"])).with_mentions_in(sentence)
     }
 }
 

@@ -53,7 +53,7 @@ impl<'a> FactGroup<'a> {
         let has_several_programs = facts.servers.as_ref().is_some_and(|servers| servers.are_mixed);
         let needed_to_judge_together = if has_twins {
             Some("an ID of its own to each node: raftbox cannot tell their groups apart")
-        } else if has_several_programs && replies::lack_a_node(&steps) {
+        } else if has_several_programs && replies::show_missing_node(&steps) {
             Some("facts from each member")
         } else {
             None
@@ -67,7 +67,7 @@ impl<'a> FactGroup<'a> {
             nodes: assign_numbers(&steps, facts.is_cluster()),
             needed_to_judge_together,
             // A rescue is an override that no fact reports, but that the log of a restart shows.
-            overrides: past::rescues(&steps),
+            overrides: past::find_overrides(&steps),
             steps,
         }
     }
@@ -175,8 +175,8 @@ impl<'a> DeclaredFacts<'a> {
             boot,
             began: moment,
             start,
-            last: EventNumber::FIRST,
-            term: start.term,
+            last_event: EventNumber::FIRST,
+            last_term: start.term,
             tap_limit: None,
         });
         self.lives.len() - 1
@@ -185,10 +185,10 @@ impl<'a> DeclaredFacts<'a> {
     /// Adds a fact, and replaces an alias in it by the ID.
     fn add(&mut self, moment: EventRef, life_index: usize, mut change: Change<'a>) {
         let life = &mut self.lives[life_index];
-        life.last = moment.number();
+        life.last_event = moment.number();
         match &mut change {
             Change::Role { term, alias, .. } => {
-                life.term = *term;
+                life.last_term = *term;
                 if let Some(alias) = *alias {
                     self.aliases.insert(alias, life.id);
                 }

@@ -1,6 +1,7 @@
-//! Judges whether each Raft group has a leader while nothing is broken.
+//! Judges whether each Raft group has a leader in a *quiet time*: one in which its servers work and are connected.
 //!
-//! No fact says that a program has stopped a group. So a group without a leader is wrong only if it shows that it still runs: one of its
+//! The evidence is the *facts* of the group: the lines in which its nodes report their steps. No fact says that a
+//! program has stopped a group. So a group without a leader is wrong only if it shows that it still runs: one of its
 //! nodes campaigns, or none has led since its nodes started.
 
 use super::RaftFacts;
@@ -98,7 +99,7 @@ impl<'a> GroupState<'a> {
             if node.members.is_known() {
                 node.members.is_quorum(|voter| running.contains(&voter))
             } else {
-                // A tap always reports members, so its node has none yet.
+                // A library with raftbox's own tap always reports its members, so this node has none yet.
                 !node.start.life.start.is_tap && 2 * running.len() > group.nodes.len()
             }
         })
@@ -126,7 +127,7 @@ fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, quiet: &
         if group.label.is_empty() { String::new() } else { format!(" the group {}", printable(&group.label)) };
 
     // A leader can have resigned, or a node can have started, shortly before the end.
-    let stable_since = quiet.since.max(last_upheaval(group, quiet.end));
+    let stable_since = quiet.since.max(last_start_or_step_down(group, quiet.end));
     if !quiet.is_long || stable_since > quiet.since.midpoint(quiet.end.at) {
         let noun = if of_group.is_empty() { "leader" } else { "leader of" };
         return Status::Unobserved(Missing::Any(format!("{noun}{of_group} after the faults")));
@@ -142,12 +143,14 @@ fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, quiet: &
 }
 
 /// Returns the last time at which a node of a group has started, or has stopped leading.
-fn last_upheaval(group: &FactGroup<'_>, end: EventRef) -> Micros {
+fn last_start_or_step_down(group: &FactGroup<'_>, end: EventRef) -> Micros {
     let mut leaders = BTreeSet::new();
     let mut last = 0;
     for step in group.steps.iter().take_while(|step| step.moment <= end) {
         match step.change {
-            Change::Role { role: Role::Leader, .. } => drop(leaders.insert(step.life.began)),
+            Change::Role { role: Role::Leader, .. } => {
+                leaders.insert(step.life.began);
+            }
             Change::Role { .. } if leaders.remove(&step.life.began) => last = step.moment.at,
             Change::Start(_) => last = step.moment.at,
             _ => {}

@@ -1,9 +1,10 @@
 //! Recognises the violations that a [bug of a Raft library](LibraryBug) has certainly caused.
 //!
 //! A user's own bug can have the same symptom: a store that loses the term also makes it fall. So the symptom never
-//! suffices. The tap must have reported the faulty steps of the library itself, with the terms or the indexes of this
-//! violation. Without them, a violation gets no name. The version of the library does not count, because a fork or a
-//! later release has the bug exactly if it takes these steps.
+//! suffices. The evidence must come from the *tap*: code that raftbox adds to the library, and that reports its steps
+//! in lines called *facts*. These must show the faulty steps, with the terms or the indexes of this violation.
+//! Without them, a violation gets no name. The version of the library does not count, because a fork or a later
+//! release has the bug exactly if it takes these steps.
 //!
 //! A *life* is the facts of one node since its last start. In this one, a term falls by the library's bug:
 //!
@@ -44,23 +45,26 @@ impl RaftFacts {
                 let is_culprit = |life: &&Life<'_>| {
                     if breach.is_from_facts() { life.has_fact_in(breach.event) } else { life.boot == boot() }
                 };
-                let is_raced = self.lives(breach).iter().filter(is_culprit).any(|life| life.races(fall));
-                is_raced.then_some(LibraryBug::TermFalls)
+                let is_caused_by_race =
+                    self.lives_of_culprit(breach).iter().filter(is_culprit).any(|life| life.is_in_race(fall));
+                is_caused_by_race.then_some(LibraryBug::TermFalls)
             }
             durable_state_monotonic::NAME => {
                 let fall = breach.fall?;
-                let lives = self.lives(breach);
+                let lives = self.lives_of_culprit(breach);
                 let (restarted, earlier) = lives.split_last().filter(|(last, _)| last.began == breach.event)?;
                 let previous = earlier.iter().rfind(|life| life.id == restarted.id)?;
                 previous.ends_after_race(fall).then_some(LibraryBug::TermFalls)
             }
-            members_follow_log::NAME => self.lives(breach).iter().find_map(|life| life.bug_in_members(breach)),
+            members_follow_log::NAME => {
+                self.lives_of_culprit(breach).iter().find_map(|life| life.bug_in_members(breach))
+            }
             _ => None,
         }
     }
 
     /// Returns the lives of hashicorp/raft on the culprit's machine, in the order of their starts.
-    fn lives(&self, breach: &Breach) -> Vec<Life<'_>> {
+    fn lives_of_culprit(&self, breach: &Breach) -> Vec<Life<'_>> {
         let earlier_lines = self.lines.iter().take_while(|line| line.moment.number() <= breach.event);
         let machine = breach.culprit.map(Endpoint::program);
 
@@ -92,7 +96,7 @@ impl<'a> Life<'a> {
     }
 
     /// Whether the library still saves the lower term of a fall, in a race with the higher one.
-    fn races(&self, TermFall { from, to }: TermFall) -> bool {
+    fn is_in_race(&self, TermFall { from, to }: TermFall) -> bool {
         let mut since_last_race = self.newest_first().take_while(|change| *change != Change::RaceEnds { term: to });
         since_last_race.any(|change| change == Change::Race { term: to, higher: from })
     }

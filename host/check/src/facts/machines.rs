@@ -1,4 +1,14 @@
-//! Follows the syncs and the packets of each machine. No fact says that data is durable, or that a queued reply has left.
+//! Records the boots, syncs and packets of each server, from the events of a run.
+//!
+//! The Raft nodes inside the servers report their steps in lines, their *facts*. But no fact says that data is durable,
+//! or that a queued reply has left. The judge of the facts looks that up here:
+//!
+//! ```text
+//! event 10   a node appends entry 4
+//! event 11   a sync begins
+//! event 12   the node appends entry 5
+//! event 13   the sync ends               entry 4 can be durable now, but entry 5 cannot
+//! ```
 
 use super::saved::FROM_DISK;
 use raftbox_event::datagram::Packet;
@@ -13,7 +23,15 @@ use std::collections::BTreeMap;
 pub(super) struct FinishedSync {
     pub(super) began: EventRef,
     pub(super) ended: EventNumber,
+    /// The number of boots of its machine so far.
     pub(super) boot: usize,
+}
+
+/// A packet with data that has reached another server.
+#[derive(Clone, Copy, Debug)]
+struct DeliveredPacket {
+    sent: EventRef,
+    arrived: EventNumber,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -21,13 +39,13 @@ pub(super) struct MachineHistory {
     /// The event of each boot.
     boots: Vec<EventNumber>,
     pub(super) writes_files: bool,
-    /// The syncs that have begun, by their numbers.
-    pending: BTreeMap<u64, EventRef>,
-    /// The successful syncs, in the order of their ends. One is left out if a sync that began later has ended before it.
+    /// The start of each sync that has not ended, by its number.
+    pending_syncs: BTreeMap<u64, EventRef>,
+    /// The successful syncs, in the order of their ends. One is left out if a later one has overtaken it.
     syncs: Vec<FinishedSync>,
-    /// The arrivals of its packets with data at other servers, each with the event that sent it. Overtaken ones are left out.
-    packets: Vec<(EventNumber, EventRef)>,
-    /// The events in which raftbox has changed its disk.
+    /// Its packets, in the order of their arrivals. One is left out if a later one has overtaken it.
+    packets: Vec<DeliveredPacket>,
+    /// The events in which raftbox has damaged or replaced its disk.
     damages: Vec<EventNumber>,
 }
 
@@ -41,21 +59,24 @@ impl MachineHistory {
         self.boots.partition_point(|boot| *boot <= event)
     }
 
-    /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable. Without a sync it
-    /// returns the event after [`FROM_DISK`], so that data that came from the disk counts as durable.
+    /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable.
+    ///
+    /// Without a sync, it returns the event after [`FROM_DISK`], so that data that came from the disk counts as durable.
     pub(super) fn last_sync_start(&self, event: EventNumber) -> EventNumber {
-        let ended = self.syncs.partition_point(|sync| sync.ended <= event);
-        self.syncs[..ended].last().map_or(FROM_DISK.next(), |sync| sync.began.number())
+        let ended_count = self.syncs.partition_point(|sync| sync.ended <= event);
+        self.syncs[..ended_count].last().map_or(FROM_DISK.next(), |sync| sync.began.number())
     }
 
     /// Returns the first sync that has begun after an event.
     pub(super) fn sync_after(&self, event: EventNumber) -> Option<FinishedSync> {
-        self.syncs.get(self.syncs.partition_point(|sync| sync.began.number() <= event)).copied()
+        let begun_count = self.syncs.partition_point(|sync| sync.began.number() <= event);
+        self.syncs.get(begun_count).copied()
     }
 
-    /// Returns the event that sent its newest packet that has arrived before an event.
+    /// Of its packets that have arrived before an event, this returns the moment at which the newest was sent.
     pub(super) fn newest_packet(&self, event: EventNumber) -> Option<EventRef> {
-        self.packets[..self.packets.partition_point(|(arrived, _)| *arrived < event)].last().map(|(_, sent)| *sent)
+        let arrived_count = self.packets.partition_point(|packet| packet.arrived < event);
+        self.packets[..arrived_count].last().map(|packet| packet.sent)
     }
 
     /// Whether raftbox has changed its disk in one of these events.
@@ -66,13 +87,14 @@ impl MachineHistory {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Machines {
-    all: [MachineHistory; SERVERS_MAX as usize],
+    histories: [MachineHistory; SERVERS_MAX as usize],
+    /// The moment at which each packet in the network was sent.
     in_flight: BTreeMap<MessageName, EventRef>,
 }
 
 impl Machines {
     pub(super) fn history(&self, server: NodeId) -> &MachineHistory {
-        &self.all[node_index(server)]
+        &self.histories[node_index(server)]
     }
 
     /// Processes an event. Packets matter only if there are facts.
@@ -83,14 +105,15 @@ impl Machines {
                     self.in_flight.insert(message, observed.moment());
                 }
             }
-            Event::Cause(Cause::Lose { message, keep: false }) => drop(self.in_flight.remove(&message)),
-            // A paused machine gets the packet again, so the first arrival is the earliest at which it can have read it.
+            Event::Cause(Cause::Lose { message, keep: false }) => {
+                self.in_flight.remove(&message);
+            }
+            // A paused machine gets a packet again. The first arrival is the earliest at which it can have read it.
             Event::Cause(Cause::Deliver { message, .. }) => {
-                if let Some(sent) = self.in_flight.remove(&message)
-                    && let packets = &mut self.all[node_index(message.from.program())].packets
-                    && packets.last().is_none_or(|(_, newest)| *newest < sent)
-                {
-                    packets.push((observed.number(), sent));
+                let Some(sent) = self.in_flight.remove(&message) else { return };
+                let packets = &mut self.histories[node_index(message.from.program())].packets;
+                if packets.last().is_none_or(|newest| newest.sent < sent) {
+                    packets.push(DeliveredPacket { sent, arrived: observed.number() });
                 }
             }
             _ => self.observe_disk(observed),
@@ -98,29 +121,35 @@ impl Machines {
     }
 
     fn observe_disk(&mut self, observed: &Observed<'_>) {
+        // A swap also changes the disk of a second server.
         if let Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) = *observed.event
-            && let Some(other) = self.all.get_mut(node_index(with))
+            && let Some(other) = self.histories.get_mut(node_index(with))
         {
             other.damages.push(observed.number());
         }
-        let Some(machine) = observed.event.node().and_then(|node| self.all.get_mut(node_index(node))) else { return };
+
+        let Some(machine) = observed.event.node().and_then(|node| self.histories.get_mut(node_index(node))) else {
+            return;
+        };
         match *observed.event {
             Event::Cause(Cause::Boot { .. }) => {
                 machine.boots.push(observed.number());
-                machine.pending.clear();
+                machine.pending_syncs.clear();
             }
+            // A change of a directory counts as a write to `NAMES_FILE`.
             Event::Effect(Effect::Write { file, .. }) => machine.writes_files |= file != raftbox_event::NAMES_FILE,
             Event::Effect(Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. }) => {
-                machine.pending.insert(sync, observed.moment());
+                machine.pending_syncs.insert(sync, observed.moment());
             }
             Event::Cause(Cause::Synced { sync, status, .. }) => {
-                if let Some(began) = machine.pending.remove(&sync)
+                if let Some(began) = machine.pending_syncs.remove(&sync)
                     && status >= 0
                     && machine.syncs.last().is_none_or(|last| last.began < began)
                 {
                     machine.syncs.push(FinishedSync { began, ended: observed.number(), boot: machine.boots.len() });
                 }
             }
+            // The operator installs a new server, with an empty disk.
             _ if let Some((_, Operation::Installs { .. })) = Operation::of(observed.event) => {
                 machine.damages.push(observed.number());
             }

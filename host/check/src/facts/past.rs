@@ -1,4 +1,8 @@
-//! Finds the parts of the nodes' logs that Raft has not written during the run: old data, and the entries of a rescue.
+//! Finds the entries in the nodes' logs that Raft has not written during the run: old data, and changes of the members
+//! that a user has forced. The rules of Raft do not hold for these.
+//!
+//! The input is the *facts* of one Raft group: the lines in which its nodes report their steps. `14@5` is the entry at
+//! index 14 with term 5.
 
 use super::step::FactStep;
 use raftbox_abi::note::{EntryKind, Role};
@@ -8,8 +12,8 @@ use std::collections::BTreeSet;
 
 /// The logs that the nodes of a group had before the run. No rule can judge an index up to the end of the longest one.
 ///
-/// For example, S1 starts with a log up to 14@5, and S2 with one up to 13@5. S2 can then get 14@5 from S1, or lead and replace it with
-/// 14@6. So the judge takes both logs for the same base up to 14, and compares the entries from 15 on.
+/// For example, S1 starts with a log up to 14@5, and S2 with one up to 13@5. S2 can then get 14@5 from S1, or lead and
+/// replace it with 14@6. So the judge takes both logs for the same base up to 14, and compares the entries from 15 on.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct OldLogs {
     /// The index and the term at which the longest one ends.
@@ -20,50 +24,63 @@ pub(super) struct OldLogs {
 
 impl OldLogs {
     pub(super) fn find(steps: &[FactStep<'_>]) -> Self {
-        let mut started = BTreeSet::new();
-        let mut entries = BTreeSet::new();
+        let mut started_ids = BTreeSet::new();
+        // Each entry that any node has had so far, as its index and its term.
+        let mut known_entries = BTreeSet::new();
         let mut end = (0, 0);
         let mut has_had_leader = false;
         for step in steps {
             match step.change {
-                Change::Append { index, term, .. } => drop(entries.insert((index, term))),
+                Change::Append { index, term, .. } => {
+                    known_entries.insert((index, term));
+                }
                 Change::Role { role: Role::Leader, .. } => has_had_leader = true,
                 // Nobody can have sent this snapshot, so the program imports a backup.
-                Change::Install { index, term, .. } if !has_had_leader && entries.insert((index, term)) => {
+                Change::Install { index, term, .. } if !has_had_leader && known_entries.insert((index, term)) => {
                     end = end.max((index, term));
                 }
-                Change::Start(start) if started.insert(step.life.id) => {
-                    // The start of a founder describes its only entry. And a backup from this run ends with a known one.
-                    let is_founding = start.last.0 == 1 && start.voters.is_some();
-                    if entries.insert(start.last) && !is_founding && start.last.0 > 0 {
+                // The first start of a node.
+                Change::Start(start) if started_ids.insert(step.life.id) => {
+                    let (last_index, _) = start.last;
+                    // A backup from this run ends with a known entry.
+                    let is_from_this_run = !known_entries.insert(start.last);
+                    // A node that bootstraps the cluster has one entry, which its start describes.
+                    let is_bootstrap = last_index == 1 && start.voters.is_some();
+                    if last_index > 0 && !is_from_this_run && !is_bootstrap {
                         end = end.max(start.last);
                     }
                 }
                 _ => {}
             }
         }
-        Self { end, diverge: entries.iter().any(|(index, term)| (1..=end.0).contains(index) && *term > end.1) }
+
+        let (end_index, end_term) = end;
+        let diverge = known_entries.iter().any(|(index, term)| (1..=end_index).contains(index) && *term > end_term);
+        Self { end, diverge }
     }
 }
 
-/// Returns the restarts with a committed change of members that no node has appended. Only a user can have written that.
-pub(super) fn rescues(steps: &[FactStep<'_>]) -> Vec<EventRef> {
-    let mut started = BTreeSet::new();
-    let mut changes = BTreeSet::new();
-    let mut rescues = Vec::new();
+/// Returns the restarts with a committed change of the members that no node has appended. Only a user can have written
+/// that, for example to recover from the loss of a majority.
+pub(super) fn find_overrides(steps: &[FactStep<'_>]) -> Vec<EventRef> {
+    let mut started_ids = BTreeSet::new();
+    let mut known_changes = BTreeSet::new();
+    let mut overrides = Vec::new();
     for step in steps {
         match step.change {
-            Change::Append { index, term, kind: EntryKind::Config, .. } => drop(changes.insert((index, term))),
+            Change::Append { index, term, kind: EntryKind::Config, .. } => {
+                known_changes.insert((index, term));
+            }
             Change::Start(start) => {
-                let is_first = started.insert(step.life.id);
-                if is_first {
-                    changes.insert(start.last);
-                } else if start.ends_with_committed_change && changes.insert(start.last) {
-                    rescues.push(step.moment);
+                let is_first_start = started_ids.insert(step.life.id);
+                if is_first_start {
+                    known_changes.insert(start.last);
+                } else if start.ends_with_committed_change && known_changes.insert(start.last) {
+                    overrides.push(step.moment);
                 }
             }
             _ => {}
         }
     }
-    rescues
+    overrides
 }

@@ -150,7 +150,7 @@ impl<'a> FactCoverage<'a> {
 pub(super) fn judge_group(result: &mut JudgedFacts, facts: &RaftFacts, group: &FactGroup<'_>) {
     if group.is_judged_together() {
         run_judge(result, facts, group);
-    } else if let Some(breach) = twins::forgotten_term(facts, group.steps_before_override()) {
+    } else if let Some(breach) = twins::find_forgotten_term(facts, group.steps_before_override()) {
         // A *life* ends with a restart, so the judge of a single life cannot notice a term that is forgotten there.
         add_ruling(&mut result.rulings, Ruling::new(durable_state_monotonic::NAME, breach.into()));
     }

@@ -318,7 +318,7 @@ impl FactSource<'_> {
             return;
         }
 
-        let mut during_life = later_steps.iter().take_while(|step| step.moment.number() <= life.last);
+        let mut during_life = later_steps.iter().take_while(|step| step.moment.number() <= life.last_event);
         let Some(next_step) = during_life.find(|step| step.life.began == life.began) else { return };
         if !matches!(next_step.change, Change::Members { .. }) {
             self.state_mut().is_starting = false;

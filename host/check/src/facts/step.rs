@@ -1,4 +1,8 @@
-//! The steps of the Raft nodes inside programs, as their facts report them.
+//! The steps of the Raft nodes inside programs, as the judge of their facts gets them.
+//!
+//! A *fact* is a line in which such a node reports one step, such as a vote or an appended entry. A server prints it,
+//! or a *tap*: code that raftbox adds to a Raft library. A vote or an acknowledgement can wait in a queue before it is
+//! sent, so its *departure* is a second step.
 
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
@@ -7,14 +11,18 @@ use raftbox_observe::facts::{Change, Start, TapLimit};
 /// One life of a Raft node: from a fact `start` until the node stops or starts again.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Life<'a> {
+    /// The ID of the node in its Raft group.
     pub(super) id: &'a str,
     pub(super) machine: NodeId,
+    /// Identifies its process: the number of boots of that machine so far.
     pub(super) boot: usize,
+    /// The moment of the fact `start`, which also identifies the life.
     pub(super) began: EventRef,
+    /// The state that the node has recovered.
     pub(super) start: Start<'a>,
-    /// The event of its last fact, and its last term.
-    pub(super) last: EventNumber,
-    pub(super) term: u64,
+    /// The event of its last fact.
+    pub(super) last_event: EventNumber,
+    pub(super) last_term: u64,
     /// Set if its tap has given up. The node then runs on without facts.
     pub(super) tap_limit: Option<TapLimit>,
 }

@@ -1,18 +1,32 @@
-//! Each rule on facts has a run in which it fires, and one in which it stays silent.
+//! Tests the rules of Raft on *facts*: the lines in which the Raft nodes inside servers report their steps.
+//!
+//! Each rule has a run in which it fires, and a similar one in which it stays silent. A run is a script for three
+//! servers. Each step begins with the number of its server, which is also the ID of its node, and ends with `;`:
+//!
+//! ```text
+//! 2 append index=1 term=2      a fact of S2
+//! 2 sync                       S2 writes a file and syncs it
+//! 2 packet                     S2 sends a packet, which arrives at S1
+//! 2 boot                       S2 starts again
+//! 2 wipe                       S2 loses its disk
+//! ```
 
 use super::*;
 use crate::LibraryBug;
 use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, MessageName};
 
-/// Reads a script. A line has a machine, and then a fact of the node with that ID or a word: `boot`, `wipe`, `sync` for a write and a whole
-/// sync, or `packet` for one that arrives at S1. Lines end with `;`.
+/// The bytes of a packet that carries data.
+const PACKET: &[u8] = &[17, 0, 0, 1, 0, 1, 7, 0, 0, 0, 0];
+
+/// Collects the facts of a script. The servers in `unsynced` do not sync on purpose.
 fn observed(script: &str, unsynced: &[NodeId]) -> RaftFacts {
     let mut facts = RaftFacts::for_cluster(Servers { groups: vec![0; 3], unsynced: unsynced.into(), are_mixed: false });
     let mut index = 0;
     for (n, line) in (0..).zip(script.split(';').map(str::trim).filter(|line| !line.is_empty())) {
         let (node, rest) = line.split_once(' ').unwrap();
-        let (node, text) =
-            (node.parse().unwrap(), if rest.starts_with('?') { rest.into() } else { format!("? {line}") });
+        let node = node.parse().unwrap();
+        // A step that begins with `?` is the whole text of a fact.
+        let text = if rest.starts_with('?') { rest.into() } else { format!("? {line}") };
         let message = MessageName { from: Endpoint::Node(node), to: Endpoint::Node(1), n };
         let events = match rest {
             "boot" => vec![Event::Cause(Cause::Boot { node, survivors: Vec::new() })],
@@ -23,7 +37,7 @@ fn observed(script: &str, unsynced: &[NodeId]) -> RaftFacts {
                 Event::Cause(Cause::Synced { node, boot: 1, sync: n, status: 0 }),
             ],
             "packet" => vec![
-                Event::Effect(Effect::Sent { message, operation: 0, bytes: &[17, 0, 0, 1, 0, 1, 7, 0, 0, 0, 0] }),
+                Event::Effect(Effect::Sent { message, operation: 0, bytes: PACKET }),
                 Event::Cause(Cause::Deliver { message, copy: 0, keep: false, alterations: Vec::new() }),
             ],
             _ => vec![Event::Effect(Effect::Note { node, kind: facts::NOTE, body: text.as_bytes() })],
@@ -41,13 +55,14 @@ fn judged(script: &str, unsynced: &[NodeId]) -> JudgedFacts {
 }
 
 /// Returns the first violation of a script, or else an empty text.
-fn first(script: &str) -> String {
+fn first_violation(script: &str) -> String {
     let judged = judged(script, &[]);
     assert!(judged.rulings.iter().all(|ruling| ruling.property != NAME), "{judged:?}");
     let first = judged.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event);
     first.map(|breach| format!("{}: {breach}", breach.property)).unwrap_or_default()
 }
 
+/// A script in which three voters start with empty logs. `more` are further fields of their starts.
 fn started(more: &str) -> String {
     let start =
         |id| format!("{id} start tap=a term=0 index=0 log-term=0 {more}; {id} members voters=1,2,3; {id} sync;");
@@ -55,16 +70,17 @@ fn started(more: &str) -> String {
 }
 
 /// S1 leads term 2, and has one entry.
-fn led() -> String {
+fn s1_leads() -> String {
     started("")
         + "1 term term=2 vote=1; 1 candidate term=2; 1 sync; 2 term term=2 vote=1; 2 sync; 2 vote term=2 for=1; 1 leader term=2;
            1 append index=1 term=2; 1 sync;"
 }
 
+/// S2 saves and acknowledges that entry, and S1 hears of it.
 const COPIED: &str = "2 append index=1 term=2; 2 sync; 2 ack term=2 index=1; 1 heard from=2 term=2 index=1;";
 
 #[test]
-fn each_wrong_step_is_found_and_its_twin_passes() {
+fn each_wrong_step_is_found_and_a_similar_right_one_passes() {
     let restart = "2 boot; 2 start tap=a term=2 vote=1";
     let change = "1 commit index=1; 1 append index=2 term=2 voters=1,2; 1 members voters=1,2;";
     let contradicted = "3 term term=3 vote=3; 3 candidate term=3; 3 sync; 3 members voters=3; 3 leader term=3;";
@@ -117,40 +133,47 @@ fn each_wrong_step_is_found_and_its_twin_passes() {
         ),
         ("snapshot-safety", format!("{COPIED} 1 commit index=1; 1 snapshot index=1 term=3"), format!("{COPIED} 1 commit index=1; 1 snapshot index=1 term=2")),
     ] {
-        let found = first(&(led() + &wrong));
+        let found = first_violation(&(s1_leads() + &wrong));
         assert!(found.starts_with(rule), "{wrong}: {found}");
-        assert_eq!(first(&(led() + &right)), "", "{right}");
+        assert_eq!(first_violation(&(s1_leads() + &right)), "", "{right}");
     }
 }
 
 #[test]
 fn a_queued_reply_counts_when_it_is_heard_and_has_left_with_a_packet() {
     let asked = started("replies=queued") + "1 candidate term=2; 2 term term=2 vote=1; 2 vote term=2 for=1;";
-    assert!(first(&format!("{asked} 2 packet; 2 sync; 1 heard from=2 term=2")).starts_with("saved-before-reply"));
-    assert_eq!(first(&format!("{asked} 2 sync; 2 packet; 1 heard from=2 term=2")), "");
-    assert_eq!(first(&format!("{asked} 2 packet; 2 boot; 2 start tap=a term=0 vote= index=0 log-term=0")), "");
+    assert!(
+        first_violation(&format!("{asked} 2 packet; 2 sync; 1 heard from=2 term=2")).starts_with("saved-before-reply")
+    );
+    assert_eq!(first_violation(&format!("{asked} 2 sync; 2 packet; 1 heard from=2 term=2")), "");
+    assert_eq!(
+        first_violation(&format!("{asked} 2 packet; 2 boot; 2 start tap=a term=0 vote= index=0 log-term=0")),
+        ""
+    );
 }
 
 #[test]
 fn a_leader_needs_its_term_on_disk_unless_it_is_alone_and_does_nothing() {
     let votes = "2 term term=2 vote=1; 2 sync; 2 vote term=2 for=1; 3 term term=2 vote=1; 3 sync; 3 vote term=2 for=1;";
-    let found = first(&(started("") + "1 term term=2 vote=1; 1 candidate term=2;" + votes + "1 leader term=2; 1 sync"));
+    let found = first_violation(
+        &(started("") + "1 term term=2 vote=1; 1 candidate term=2;" + votes + "1 leader term=2; 1 sync"),
+    );
     assert!(found.contains("S1 led term 2 before it had saved that term"), "{found}");
     let start = "1 boot; 1 start tap=a term=0 index=0 log-term=0; 1 members voters=1; 1 sync;";
     let alone = format!("{start} 1 term term=2 vote=1; 1 leader term=2; 1 append index=1 term=2 hash=a;");
-    assert_eq!(first(&format!("{alone} {} 1 sync; 1 commit index=1", alone.replace("hash=a", "hash=b"))), "");
-    assert!(first(&format!("{alone} 1 commit index=1")).starts_with("leader-has-votes"));
+    assert_eq!(first_violation(&format!("{alone} {} 1 sync; 1 commit index=1", alone.replace("hash=a", "hash=b"))), "");
+    assert!(first_violation(&format!("{alone} 1 commit index=1")).starts_with("leader-has-votes"));
 }
 
 #[test]
 fn a_leader_may_resume_its_term_but_still_needs_copies() {
     let resumed = "1 boot; 1 start tap=a term=2 index=0 log-term=0; 1 members voters=1,2,3; 1 leader term=2;
                    1 append index=1 term=2; 1 sync;";
-    assert_eq!(first(&format!("{} {resumed} {COPIED} 1 commit index=1", led())), "");
-    assert_eq!(first(&(led() + &resumed.replace("1,2,3", "1,2,3,4"))), "");
+    assert_eq!(first_violation(&format!("{} {resumed} {COPIED} 1 commit index=1", s1_leads())), "");
+    assert_eq!(first_violation(&(s1_leads() + &resumed.replace("1,2,3", "1,2,3,4"))), "");
     let campaigned = resumed.replace("1,2,3;", "1,2,3,4; 1 term term=2 vote=1; 1 sync; 1 candidate term=2;");
-    assert!(first(&(led() + &campaigned)).starts_with("leader-has-votes"));
-    assert!(first(&format!("{} {resumed} 1 commit index=1", led())).starts_with("commit-"));
+    assert!(first_violation(&(s1_leads() + &campaigned)).starts_with("leader-has-votes"));
+    assert!(first_violation(&format!("{} {resumed} 1 commit index=1", s1_leads())).starts_with("commit-"));
 }
 
 #[test]
@@ -159,10 +182,10 @@ fn a_promise_to_a_resumed_leader_outlasts_a_restart() {
         "{} 1 boot; 1 start tap=a term=2 index=1 log-term=2; 1 members voters=1,2,3; 1 leader term=2; {COPIED}
          1 append index=2 term=2; 1 sync; 2 append index=2 term=2; 2 sync; 2 ack term=2 index=2; 1 heard from=2 term=2 index=2;
          2 boot; 2 start tap=a term=2 log-term=2",
-        led()
+        s1_leads()
     );
-    assert_eq!(first(&format!("{acknowledged} index=2; 1 commit index=2")), "");
-    assert!(first(&format!("{acknowledged} index=1")).starts_with("durable-state-monotonic: S2"));
+    assert_eq!(first_violation(&format!("{acknowledged} index=2; 1 commit index=2")), "");
+    assert!(first_violation(&format!("{acknowledged} index=1")).starts_with("durable-state-monotonic: S2"));
 }
 
 #[test]
@@ -178,7 +201,7 @@ fn a_founder_may_commit_the_first_join_alone_but_not_two_at_once() {
         "{founder} {first_join} 1 commit index=2; {second_join} 2 term term=2; 2 append index=1 term=2; {copies}
          2 ack term=2 index=3; 1 heard from=2 term=2 index=3; 1 commit index=3"
     );
-    assert_eq!(first(&joins), "");
+    assert_eq!(first_violation(&joins), "");
     let jump = judged(&format!("{founder} {} 1 commit index=2", change(1, 2, "1,2,3")), &[]);
     assert!(jump.rulings.iter().any(|ruling| ruling.property == "configuration-safety" && ruling.is_violated()));
 }
@@ -187,7 +210,7 @@ fn a_founder_may_commit_the_first_join_alone_but_not_two_at_once() {
 fn a_start_without_a_promised_entry_leads_to_that_promise() {
     let script = format!(
         "{} 2 append index=1 term=1; 2 truncate from=1; {COPIED} 2 boot; 2 start term=2 index=1 log-term=1",
-        led()
+        s1_leads()
     );
     let rulings = judged(&script, &[]).rulings;
     let lost = rulings.iter().filter_map(Ruling::breach).find(|breach| breach.property == "durable-state-monotonic");
@@ -215,8 +238,8 @@ fn nodes_may_have_a_past_and_are_judged_beyond_it() {
     let backup = led_after([0, 4, 0]) + "1 term term=2; 1 install index=4 term=1; 1 sync; 1 ack term=2 index=4;";
     for past in [unequal, backup] {
         let appended = past + "2 append index=5 term=2; 1 term term=2; 1 sync; 1 append index=5 term=2;";
-        assert_eq!(first(&format!("{appended} 1 sync; 1 ack term=2 index=5")), "");
-        assert!(first(&format!("{appended} 1 ack term=2 index=5")).starts_with("saved-before-reply"));
+        assert_eq!(first_violation(&format!("{appended} 1 sync; 1 ack term=2 index=5")), "");
+        assert!(first_violation(&format!("{appended} 1 ack term=2 index=5")).starts_with("saved-before-reply"));
         assert_eq!(judged(&appended, &[]).old_entries, 4);
     }
 }
@@ -224,12 +247,12 @@ fn nodes_may_have_a_past_and_are_judged_beyond_it() {
 #[test]
 fn a_rescue_is_no_violation_and_the_rescued_node_is_still_judged_alone() {
     let start = "2 start tap=a term=2 vote=1 index=3 log-term=2";
-    assert!(first(&format!("{} 2 boot; {start}", led())).contains("print the fact `override`"));
+    assert!(first_violation(&format!("{} 2 boot; {start}", s1_leads())).contains("print the fact `override`"));
     for rescue in [format!("2 override; {start}"), format!("{start} committed-change=true")] {
-        let rescued = format!("{} 2 boot; {rescue}; 2 term term=3 vote=2; 2 sync; 2 leader term=3;", led());
-        assert_eq!(first(&rescued), "");
+        let rescued = format!("{} 2 boot; {rescue}; 2 term term=3 vote=2; 2 sync; 2 leader term=3;", s1_leads());
+        assert_eq!(first_violation(&rescued), "");
         assert!(judged(&rescued, &[]).disabled_rules.iter().any(|(_, needs)| needs == groups::NO_OVERRIDE));
-        assert!(first(&format!("{rescued} 2 follower term=2")).starts_with("term-monotonic"));
+        assert!(first_violation(&format!("{rescued} 2 follower term=2")).starts_with("term-monotonic"));
     }
 }
 
@@ -238,12 +261,12 @@ fn a_cleared_vote_forgotten_members_and_returned_entries_are_wrong_steps() {
     let voted = started("vote=") + "2 term term=2 vote=1; 2 term ";
     let changed = format!(
         "{} {COPIED} 1 commit index=1; 1 append index=2 term=2 voters=1,2; 1 boot; 1 start tap=a term=2 index=2 log-term=2; 1 members voters=",
-        led()
+        s1_leads()
     );
     let replaced = format!(
         "{} 3 append index=1 term=1; 3 append index=2 term=1; {COPIED} 1 commit index=1; 3 truncate from=1; 3 append index=1 term=2;
          3 snapshot index=1 term=2; 3 boot; 3 start tap=a term=2 snapshot=1 ",
-        led()
+        s1_leads()
     );
     for (before, wrong, right, words) in [
         (&voted, "term=2 vote=", "term=3 vote=", "S2 cleared its vote for S1 within term 2"),
@@ -257,7 +280,7 @@ fn a_cleared_vote_forgotten_members_and_returned_entries_are_wrong_steps() {
             matches!(breaches[..], [breach] if breach.is_wrong_step && breach.sentence.contains(words)),
             "{words}: {breaches:?}"
         );
-        assert_eq!(first(&format!("{before}{right}")), "");
+        assert_eq!(first_violation(&format!("{before}{right}")), "");
     }
 }
 
@@ -268,16 +291,16 @@ fn entries_behind_a_snapshot_return_only_if_the_library_had_removed_them() {
         format!(
             "{} 3 append index=1 term=1; 3 append index=2 term=1; {COPIED} 1 commit index=1;
              3 install index=1 term=2 saved=true; {removal} {restart} {restart} 3 append index=2 term=2",
-            led().replace("tap=a", &format!("tap={tap}"))
+            s1_leads().replace("tap=a", &format!("tap={tap}"))
         )
     };
 
-    assert_eq!(first(&script("hashicorp", "")), "");
+    assert_eq!(first_violation(&script("hashicorp", "")), "");
     let ends_at_snapshot = script("hashicorp", "").replace("3 append index=2 term=1;", "");
-    assert_eq!(first(&ends_at_snapshot.replace("index=2 log-term=1", "index=1 log-term=1")), "");
+    assert_eq!(first_violation(&ends_at_snapshot.replace("index=2 log-term=1", "index=1 log-term=1")), "");
 
-    assert!(first(&script("hashicorp", "3 truncate from=2;")).contains("it had removed those entries"));
-    assert!(first(&script("a", "")).contains("it had removed those entries"));
+    assert!(first_violation(&script("hashicorp", "3 truncate from=2;")).contains("it had removed those entries"));
+    assert!(first_violation(&script("a", "")).contains("it had removed those entries"));
 }
 
 #[test]
@@ -287,7 +310,7 @@ fn twins_are_accused_only_if_each_of_them_would_be_wrong() {
     let acknowledges =
         |twin| format!("2 ?{twin} 2 term term=2; 2 ?{twin} 2 append index=1 term=2; 2 ?{twin} 2 ack term=2 index=1;");
     let heard = "2 packet; 1 heard from=2 term=2 index=1;";
-    assert!(first(&format!("{twins} {} {heard}", acknowledges(1))).starts_with("saved-before-reply"));
+    assert!(first_violation(&format!("{twins} {} {heard}", acknowledges(1))).starts_with("saved-before-reply"));
 
     let unclear = format!("{twins} {} 2 sync; {} {heard}", acknowledges(1), acknowledges(2));
     assert!(
@@ -298,15 +321,15 @@ fn twins_are_accused_only_if_each_of_them_would_be_wrong() {
     );
 
     let restarted = format!("{twins} {} 2 sync; {heard} 2 boot; 2 ?2 2 start tap=a", acknowledges(1));
-    assert!(first(&format!("{restarted} term=0 index=1 log-term=2")).starts_with("durable-state-monotonic"));
-    assert_eq!(first(&format!("{restarted} term=2 index=1 log-term=2")), "");
-    assert_eq!(first(&format!("{restarted} term=0 index=0 log-term=0")), "", "this can be the other twin");
+    assert!(first_violation(&format!("{restarted} term=0 index=1 log-term=2")).starts_with("durable-state-monotonic"));
+    assert_eq!(first_violation(&format!("{restarted} term=2 index=1 log-term=2")), "");
+    assert_eq!(first_violation(&format!("{restarted} term=0 index=0 log-term=0")), "", "this can be the other twin");
 }
 
 #[test]
 fn old_entries_are_no_evidence_of_leader_completeness() {
     let elections_examined = |commits: &str| {
-        let script = led().replace("index=1", "index=6").replace("term=0 index=0 log-term=0", "term=1 index=5 log-term=1")
+        let script = s1_leads().replace("index=1", "index=6").replace("term=0 index=0 log-term=0", "term=1 index=5 log-term=1")
             + &COPIED.replace("index=1", "index=6")
             + commits
             + "2 term term=3 vote=2; 2 candidate term=3; 2 sync; 3 term term=3 vote=2; 3 sync; 3 vote term=3 for=2; 2 leader term=3;
@@ -324,22 +347,22 @@ fn old_entries_are_no_evidence_of_leader_completeness() {
 #[test]
 fn votes_are_judged_without_facts_about_roles_or_entries() {
     let voter = "2 start term=0 index=0 log-term=0; 2 members voters=1,2; 2 sync; 2 term term=1 vote=1;";
-    assert!(first(&format!("{voter} 2 vote term=1 for=1")).starts_with("saved-before-reply: S2"));
-    assert_eq!(first(&format!("{voter} 2 sync; 2 vote term=1 for=1")), "");
+    assert!(first_violation(&format!("{voter} 2 vote term=1 for=1")).starts_with("saved-before-reply: S2"));
+    assert_eq!(first_violation(&format!("{voter} 2 sync; 2 vote term=1 for=1")), "");
 }
 
 #[test]
 fn a_rule_that_is_off_is_named_and_does_not_hold() {
-    let unsaved = led() + "2 append index=1 term=2; 2 ack term=2 index=1";
+    let unsaved = s1_leads() + "2 append index=1 term=2; 2 ack term=2 index=1";
     let twins = "1 ?1 1 start term=0 index=0 log-term=0; 1 ?2 1 start term=0 index=0 log-term=0; 1 ?1 1 leader term=2; 1 ?2 1 leader term=2";
     for (script, unsynced, rule, needs) in [
         (&*unsaved, &[2][..], "saved-before-reply", "`syncs = true`"),
         (&unsaved.replace("2 sync;", ""), &[], "saved-before-reply", "has written no file"),
-        (&format!("{} 1 override; 2 leader term=2", led()), &[], "election-safety", "replaces the state"),
+        (&format!("{} 1 override; 2 leader term=2", s1_leads()), &[], "election-safety", "replaces the state"),
         ("1 start term=0 index=0 log-term=0; 1 leader term=1; 1 sync", &[], "log-matching", "the fact `append`"),
         ("1 start term=0 index=0 log-term=0; 1 override cause=ids", &[], "log-matching", "IDs below 1000"),
         ("1 start term=0 index=0 log-term=0; 1 override cause=leader-ids", &[], "log-matching", "leader_id_std"),
-        (&format!("{} 1 override cause=quorums; 2 leader term=2", led()), &[], "election-safety", "majorities"),
+        (&format!("{} 1 override cause=quorums; 2 leader term=2", s1_leads()), &[], "election-safety", "majorities"),
         (twins, &[], "election-safety", "cannot tell their groups apart"),
     ] {
         let JudgedFacts { rulings, disabled_rules: off, .. } = judged(script, unsynced);
@@ -351,8 +374,8 @@ fn a_rule_that_is_off_is_named_and_does_not_hold() {
 #[test]
 fn nodes_in_one_process_are_a_group_only_if_they_name_each_other() {
     let two = "1 ?1 a start term=0 index=0 log-term=0; 1 ?2 b start term=0 index=0 log-term=0; 1 ?1 a leader term=2; 1 ?2 b leader term=2;";
-    assert_eq!(first(two), "");
-    let found = first(&format!("{two} 1 ?1 a heard from=b term=1"));
+    assert_eq!(first_violation(two), "");
+    let found = first_violation(&format!("{two} 1 ?1 a heard from=b term=1"));
     assert!(found.contains("S1 and S11 both led term 2") && found.contains("S11 is the node b on S1"), "{found}");
 }
 
@@ -392,7 +415,7 @@ fn any_facts_get_a_result() {
         usize::try_from(raftbox_abi::hash(&state.to_le_bytes()) % count).unwrap()
     };
     for round in 0..2_000 {
-        let mut script = if round % 2 == 0 { led() } else { started("").replace("index=0", "index=2") };
+        let mut script = if round % 2 == 0 { s1_leads() } else { started("").replace("index=0", "index=2") };
         for _ in 0..12 {
             script += &format!("{} ", 1 + draw(3));
             script.extend(
@@ -426,7 +449,7 @@ fn a_falling_term_is_the_librarys_bug_only_during_its_race() {
         (format!("{race} 2 follower term=5; 2 follower term=3"), None),
         (format!("{race} 3 follower term=4; 3 follower term=3"), None),
     ] {
-        let script = led() + &script;
+        let script = s1_leads() + &script;
         assert_eq!(blamed(&script.replace("tap=a", "tap=hashicorp")), ("term-monotonic".into(), bug), "{script}");
         assert_eq!(blamed(&script).1, None, "another library: {script}");
     }
@@ -444,7 +467,7 @@ fn a_term_that_a_store_loses_is_not_the_librarys_bug() {
         (format!("{race} {fall} {promise}"), None),
         (format!("{race} {promise} {fall} 2 term term=4 vote=; {promise}"), None),
     ] {
-        let script = format!("{} {life} 2 boot; 2 start tap=a term=3 index=0 log-term=0", led());
+        let script = format!("{} {life} 2 boot; 2 start tap=a term=3 index=0 log-term=0", s1_leads());
         let facts = observed(&script.replace("tap=a", "tap=hashicorp"), &[]);
         let judged = facts.judge();
         let ruling = judged.rulings.iter().find(|ruling| ruling.property == "durable-state-monotonic");
@@ -455,7 +478,7 @@ fn a_term_that_a_store_loses_is_not_the_librarys_bug() {
 
 #[test]
 fn wrong_members_are_the_librarys_bug_only_after_its_faulty_step() {
-    let committed = format!("{} {COPIED} 1 commit index=1;", led());
+    let committed = format!("{} {COPIED} 1 commit index=1;", s1_leads());
     let first_change = "1 append index=2 term=2 voters=1,2,3; 1 sync; 2 append index=2 term=2 voters=1,2,3; 2 sync;
         2 ack term=2 index=2; 1 heard from=2 term=2 index=2; 1 commit index=2;";
     let campaign = "1 term term=3 vote=1; 1 candidate term=3";

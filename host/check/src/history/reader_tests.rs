@@ -1,20 +1,34 @@
-//! Tests that the reader understands an input, refuses it, or reports it as left out.
+//! Tests that the reader of histories understands an input, rejects it, or reports it as left out. It must never give a
+//! verdict on an input that it has misread.
 
 use super::edn::{Recorded, parse_by_time};
 use super::judgement::InconclusiveReason;
 use super::linearizability::{Initial, Options, Verdict};
 
-/// Writes entries such as `0 invoke add 1`, with `;` between them. `add 1 = 1` is an operation of process 9 with its answer.
-pub(super) fn edn(entries: &str) -> String {
+/// Expands a short form to the entries of Jepsen. Its parts are separated by `; `:
+///
+/// ```text
+/// 0 invoke add 1      {:process 0, :type :invoke, :f :add, :value 1}
+/// read = [1]          {:process 9, :type :invoke, :f :read, :value nil}
+///                     {:process 9, :type :ok, :f :read, :value [1]}
+/// ```
+pub(super) fn edn(script: &str) -> String {
     let entry = |process: &str, kind: &str, call: &str| {
         let (f, value) = call.split_once(' ').unwrap_or((call, "nil"));
         format!("{{:process {process}, :type :{kind}, :f :{f}, :value {value}}}\n")
     };
-    let line = |line: &str| match (line.split_once(" = "), &Vec::from_iter(line.splitn(3, ' '))[..]) {
-        (Some((call, answer)), [f, ..]) => entry("9", "invoke", call) + &entry("9", "ok", &format!("{f} {answer}")),
-        (_, words) => entry(words[0], words[1], words[2]),
-    };
-    entries.split("; ").map(line).collect()
+
+    let mut text = String::new();
+    for part in script.split("; ") {
+        let words: Vec<&str> = part.splitn(3, ' ').collect();
+        if let Some((call, answer)) = part.split_once(" = ") {
+            text += &entry("9", "invoke", call);
+            text += &entry("9", "ok", &format!("{} {answer}", words[0]));
+        } else {
+            text += &entry(words[0], words[1], words[2]);
+        }
+    }
+    text
 }
 
 /// Writes operations of one client of Porcupine, one after the other. Each has the fields of its input and of its output.
@@ -25,15 +39,15 @@ fn porcupine(operations: &[(&str, &str)]) -> String {
     operations.iter().enumerate().map(line).collect()
 }
 
-fn judged(recorded: &Recorded, given: Option<&Initial>) -> Result<bool, InconclusiveReason> {
+fn judge(recorded: &Recorded, given: Option<&Initial>) -> Result<bool, InconclusiveReason> {
     let judgement = recorded.judge(given, Options::default(), &|| false);
     assert!(!matches!(judgement.checked.report.verdict, Verdict::Unknown(_)));
     judgement.inconclusive_reason.map_or(Ok(judgement.checked.report.verdict == Verdict::Linearizable), Err)
 }
 
-/// Returns whether a history is linearizable.
+/// Returns whether a history is linearizable, or the reason why it shows nothing.
 pub(super) fn verdict(text: &str) -> Result<bool, InconclusiveReason> {
-    judged(&parse_by_time(text).unwrap_or_else(|mistake| panic!("{mistake:?}\n{text}")), None)
+    judge(&parse_by_time(text).unwrap_or_else(|mistake| panic!("{mistake:?}\n{text}")), None)
 }
 
 #[test]
@@ -136,7 +150,7 @@ fn a_history_without_an_observed_effect_is_no_pass() {
 #[test]
 fn rules_for_registers_do_not_apply_to_collections() {
     let mixed = edn("read [x nil] = [x 0]; acquire [l 1] = [l 1]; read [s nil] = [s []]");
-    let with = |first: &str| judged(&parse_by_time(&mixed).unwrap(), Some(&Initial::Value(first.into())));
+    let with = |first: &str| judge(&parse_by_time(&mixed).unwrap(), Some(&Initial::Value(first.into())));
     assert_eq!(["0", "1"].map(with), [Ok(true), Ok(false)]);
     assert_eq!(verdict(&(mixed.clone() + &edn("release [m 1] = [m 1]"))), Ok(false));
     let old = ["invoke", "fail", "invoke", "ok"].map(|kind| format!("INFO jepsen.util - 0 :{kind} :acquire nil\n"));

@@ -1,4 +1,7 @@
-//! Follows the system calls of programs that the simulated machine lacks, and the requests that exceed its limits.
+//! Withdraws the violations that raftbox's simulated machine can have caused itself.
+//!
+//! That machine lacks some system calls, and has limits that Linux does not have. For example, `sync(2)` does nothing
+//! there. A server that relies on it loses data in a crash, but would not on Linux. Such a run has no result.
 
 use super::MACHINE_LIMITS;
 use crate::{Ruling, Status};
@@ -10,10 +13,10 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug, Default)]
 pub(super) struct UnsupportedCalls {
     pub(super) names: BTreeSet<String>,
-    /// The event and the machine of the first `sync`. On Linux that call cannot fail, so a program cannot notice that it did nothing.
+    /// The event and the machine of the first `sync`. On Linux that call cannot fail, so a program cannot notice that
+    /// it did nothing.
     first_sync: Option<(EventNumber, NodeId)>,
-    /// The event of the first crash after that call.
-    first_loss: Option<EventNumber>,
+    first_crash_after_sync: Option<EventNumber>,
     /// The first request that has exceeded a limit, with its event and its machine.
     first_limit: Option<(EventNumber, NodeId, MachineLimit)>,
 }
@@ -32,7 +35,7 @@ impl UnsupportedCalls {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         if observed.is_crash() && self.first_sync.is_some() {
-            self.first_loss.get_or_insert(observed.number());
+            self.first_crash_after_sync.get_or_insert(observed.number());
         }
     }
 
@@ -52,11 +55,12 @@ impl UnsupportedCalls {
         }
     }
 
-    /// The rules on facts miss the sync at once, and all others after a crash.
+    /// A rule on the *facts* that Raft nodes report sees at once that data was not synced. Any other rule can notice
+    /// that only after a crash.
     fn withdraw_if_caused_by_sync(&self, ruling: &mut Ruling) {
         if let Some((event, node)) = self.first_sync
             && let Some(breach) = ruling.breach().filter(|breach| breach.event > event)
-            && (breach.is_from_facts() || self.first_loss.is_some_and(|crash| crash < breach.event))
+            && (breach.is_from_facts() || self.first_crash_after_sync.is_some_and(|crash| crash < breach.event))
         {
             let why = format!(
                 "{} calls sync, which saves nothing in raftbox; use fsync. Without it, {}",

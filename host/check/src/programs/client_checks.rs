@@ -1,32 +1,49 @@
-//! Collects the results of the checks that the built-in client makes by itself.
+//! Collects the results of the checks that raftbox's built-in client makes by itself.
+//!
+//! The client runs inside the simulation, and prints a line for each result. A property can get many results in one
+//! run. Its *ruling* is the first violation, or else the first undecided result, or else a pass.
 
 use crate::{Breach, Ruling, Status};
 use raftbox_event::printable;
 use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
 
-/// The properties that the client has reported, each with the first of its worst results, and its number of reports.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ClientChecks(BTreeMap<&'static str, (Status, usize)>);
+pub(super) struct ClientChecks {
+    by_property: BTreeMap<&'static str, Results>,
+}
+
+#[derive(Clone, Debug)]
+struct Results {
+    /// The first of the worst results.
+    status: Status,
+    decided_count: usize,
+}
 
 impl ClientChecks {
-    pub(super) fn reported(&mut self, now: EventRef, property: &'static str, holds: bool, text: &str) {
-        let (status, reports) = self.0.entry(property).or_insert((Status::Held, 0));
-        *reports += 1;
-        if !holds && !matches!(status, Status::Violated(_)) {
-            *status = Breach::new(property, now, printable(text).into_owned()).with_mentions_in(text).into();
+    fn results(&mut self, property: &'static str) -> &mut Results {
+        self.by_property.entry(property).or_insert(Results { status: Status::Held, decided_count: 0 })
+    }
+
+    /// Adds a pass, or a violation that `text` describes.
+    pub(super) fn add_result(&mut self, now: EventRef, property: &'static str, holds: bool, text: &str) {
+        let results = self.results(property);
+        results.decided_count += 1;
+        if !holds && !matches!(results.status, Status::Violated(_)) {
+            results.status = Breach::new(property, now, printable(text).into_owned()).with_mentions_in(text).into();
         }
     }
 
-    pub(super) fn undecided(&mut self, property: &'static str, why: &str) {
-        if let (status @ Status::Held, _) = self.0.entry(property).or_insert((Status::Held, 0)) {
-            *status = Status::Unknown(printable(why).into_owned());
+    pub(super) fn add_undecided(&mut self, property: &'static str, why: &str) {
+        let results = self.results(property);
+        if matches!(results.status, Status::Held) {
+            results.status = Status::Unknown(printable(why).into_owned());
         }
     }
 
     pub(super) fn rulings(&self) -> impl Iterator<Item = Ruling> {
-        self.0
-            .iter()
-            .map(|(property, (status, reports))| Ruling::new(property, status.clone()).after_examining(*reports))
+        self.by_property.iter().map(|(property, results)| {
+            Ruling::new(property, results.status.clone()).after_examining(results.decided_count)
+        })
     }
 }

@@ -1,18 +1,21 @@
-//! Tests that a pass of programs is earned: excuses are narrow, no line is dropped, and a held property was tested.
+//! Tests that a pass of real servers is earned: excuses are narrow, no line is dropped, and a held property was tested.
+//!
+//! An *excuse* keeps a failure from failing the run, because a fault explains it. Each test runs a script. In
+//! `eio; exit`, a sync of S1 fails and S1 then exits, which is excused. [`events`] defines the steps.
 
 use super::*;
 use crate::{Status, state_machine_safety, term_monotonic};
 use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, NAMES_FILE, SERVERS_MAX, SyncScope};
 
-/// Returns the events of a step of a script. `begun` counts the syncs of its process. Any other text is a printed line.
-fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {
+/// Returns the events of a step of a script. `sync_count` counts the syncs that its process has begun. Any other text is a printed line.
+fn events<'a>(node: NodeId, step: &'a str, sync_count: &mut u64) -> Vec<Event<'a>> {
     let note = |note: DiskEncounter| vec![Event::Effect(note.effect(node))];
     let disk = |fault| Cause::Disk { node, fault };
     let write = |file| vec![Event::Effect(Effect::Write { node, file, offset: 0, len: 1, hash: 0 })];
     let cause = match step {
-        "boot" => return [events(node, "old boot", begun), note(DiskEncounter::NothingRead)].concat(),
+        "boot" => return [events(node, "old boot", sync_count), note(DiskEncounter::NothingRead)].concat(),
         "old boot" => {
-            *begun = 0;
+            *sync_count = 0;
             Cause::Boot { node, survivors: Vec::new() }
         }
         "read" => return note(DiskEncounter::ReadsDamage),
@@ -20,20 +23,20 @@ fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {
         "write other" => return write(2),
         "failed write" => {
             let note = Event::Effect(DiskEncounter::failed_write(node, &[1, 0, 0, 0]));
-            return [events(node, "full", begun), vec![note]].concat();
+            return [events(node, "full", sync_count), vec![note]].concat();
         }
         "unlink" => return write(NAMES_FILE),
         "earlier error" => return note(DiskEncounter::EarlierError),
         "sigterm" => Cause::Terminate { node },
         "begin sync" => {
-            *begun += 1;
-            return vec![Event::Effect(SyncScope::with_names(1).effect(node, *begun - 1))];
+            *sync_count += 1;
+            return vec![Event::Effect(SyncScope::with_names(1).effect(node, *sync_count - 1))];
         }
         "end sync" | "fail sync" => {
-            Cause::Synced { node, boot: 1, sync: *begun - 1, status: -i32::from(step == "fail sync") }
+            Cause::Synced { node, boot: 1, sync: *sync_count - 1, status: -i32::from(step == "fail sync") }
         }
-        "sync" => return [events(node, "begin sync", begun), events(node, "end sync", begun)].concat(),
-        "eio" => return [events(node, "begin sync", begun), events(node, "fail sync", begun)].concat(),
+        "sync" => return [events(node, "begin sync", sync_count), events(node, "end sync", sync_count)].concat(),
+        "eio" => return [events(node, "begin sync", sync_count), events(node, "fail sync", sync_count)].concat(),
         "full" => Cause::Decide { node, boot: 1, call: 0, n: 0, decision: Decision::Failed { status: -1 } },
         "rot" => disk(DiskFault::Rot { file: 1, offset: 0, xor: 1 }),
         "wipe" => disk(DiskFault::Wiped),
@@ -61,12 +64,14 @@ fn run(mut programs: Programs, script: &str) -> Programs {
         Some(("C1", step)) => (SERVERS_MAX + 1, step),
         _ => (1, step),
     });
-    let all =
-        [1, 2, SERVERS_MAX + 1].map(|node| (node, "boot")).into_iter().chain(steps).chain([(SERVERS_MAX + 1, "done")]);
-    let (mut at, mut begun) = (0, BTreeMap::new());
+    let boots = [1, 2, SERVERS_MAX + 1].map(|node| (node, "boot"));
+    let all = boots.into_iter().chain(steps).chain([(SERVERS_MAX + 1, "done")]);
+
+    let mut at = 0;
+    let mut sync_count = BTreeMap::new();
     for (index, (node, step)) in (0..).zip(all) {
         at += if step == "wait" { 2_000_000 } else { 1 };
-        for event in &events(node, step, begun.entry(node).or_default()) {
+        for event in &events(node, step, sync_count.entry(node).or_default()) {
             programs.observe(&Observed { index, at, event, note: None });
         }
     }

@@ -1,4 +1,7 @@
-//! Follows the roles in the logs of servers, and judges whether a server leads after the faults.
+//! Follows the roles that servers print in their logs, and judges whether each Raft group has a leader after the faults.
+//!
+//! The *settle window* is the time after the faults in which the cluster must recover. Groups are known in two ways:
+//! the cluster file assigns each server to one, and a line of a log can name one, if a server runs several.
 
 use super::LIVENESS;
 use super::groups::Groups;
@@ -19,8 +22,8 @@ pub(super) struct Leaders {
     /// Whether a line about a role has named a term.
     pub(super) has_terms: bool,
     /// For each group of the cluster file that has roles, whether a server has led it after the faults.
-    recovered: BTreeMap<Option<usize>, bool>,
-    /// The groups, by their names in the logs, that have had a leader after the faults.
+    has_recovered: BTreeMap<Option<usize>, bool>,
+    /// The groups, by their names in the logs, that have had a leader after the faults. It is `None` until then.
     led_groups: Option<BTreeSet<String>>,
 }
 
@@ -38,17 +41,23 @@ impl Leaders {
     ) -> Option<Reported> {
         let reported = self.logs.observe(observed.event);
         if let Some(Reported { node, server, .. }) = reported {
-            self.has_roles |= server.role.is_some();
             self.has_terms |= server.term > 0;
             if server.role.is_some() {
-                self.recovered.entry(groups.of(node)).or_default();
+                self.has_roles = true;
+                self.has_recovered.entry(groups.group_of(node)).or_default();
             }
-            groups.leads(observed.moment(), node, server.term, &self.logs);
+            groups.record_leader(observed.moment(), node, server.term, &self.logs);
         }
-        if settle_window.is_some_and(|settle_window| observed.at > settle_window.start) {
-            self.recovered.extend(self.logs.leaders().map(|node| (groups.of(node), true)));
-            let led_groups =
-                self.led_groups.get_or_insert_with(|| self.logs.groups_with(Role::Leader).map(str::to_owned).collect());
+
+        let is_after_faults = settle_window.is_some_and(|window| observed.at > window.start);
+        if is_after_faults {
+            for node in self.logs.leaders() {
+                self.has_recovered.insert(groups.group_of(node), true);
+            }
+
+            // A leader from before the end of the faults counts too.
+            let current_leaders = || self.logs.groups_with(Role::Leader).map(str::to_owned).collect();
+            let led_groups = self.led_groups.get_or_insert_with(current_leaders);
             if let Some(Reported { node, server, .. }) = reported
                 && server.role == Some(Role::Leader)
             {
@@ -58,40 +67,50 @@ impl Leaders {
         reported
     }
 
-    /// Returns a group that campaigns in vain. Only the user's own rules name groups for certain: a logger's name can be that of its node.
+    /// Returns the name of a group that has a candidate, and has had no leader after the faults.
     fn leaderless_group(&self) -> Option<&str> {
+        // Only the user's own rules name groups for certain: the name of a logger can be that of its node.
         let names_groups = self.logs.rule_usage().any(|(key, rule, _)| key == "leader" && rule.contains("{group}"));
-        let led_groups = self.led_groups.as_ref().filter(|_| names_groups)?;
+        if !names_groups {
+            return None;
+        }
+        let led_groups = self.led_groups.as_ref()?;
         self.logs.groups_with(Role::Candidate).find(|group| !group.is_empty() && !led_groups.contains(*group))
     }
 
-    /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.
-    pub(super) fn recovery(
+    /// Judges whether a server has led after the faults. Returns `None` if the logs are not meant to name roles, or if
+    /// the run was too short to tell.
+    pub(super) fn recovery_status(
         &self,
         now: EventRef,
         settle_window: &Range<Micros>,
         all_servers_run: bool,
     ) -> Option<Status> {
         if !self.has_roles {
-            let why = "no line of a server matches `log.leader`";
-            return self.logs.has_leader_rule().then(|| Status::Unknown(why.into()));
+            if self.logs.has_leader_rule() {
+                return Some(Status::Unknown("no line of a server matches `log.leader`".into()));
+            }
+            return None;
         }
+
         let leaderless = self.leaderless_group();
-        if self.recovered.values().all(|has_led| *has_led) && leaderless.is_none() {
+        if self.has_recovered.values().all(|has_recovered| *has_recovered) && leaderless.is_none() {
             return Some(Status::Held);
         }
         if !all_servers_run {
             return Some(Status::Unobserved(Missing::any("leader after the faults")));
         }
-        (now.at >= settle_window.end).then(|| {
-            let time = seconds(now.at - settle_window.start);
-            let group = match leaderless {
-                Some(name) => format!(" the group {}", printable(name)),
-                None if self.recovered.len() > 1 => " one of the groups".into(),
-                None => String::new(),
-            };
-            let what = format!("no server has led{group} in the {time} after the faults, as their logs say");
-            Breach::new(LIVENESS, now, what).kind(BreachKind::Standstill).into()
-        })
+        if now.at < settle_window.end {
+            return None;
+        }
+
+        let waited = seconds(now.at - settle_window.start);
+        let group = match leaderless {
+            Some(name) => format!(" the group {}", printable(name)),
+            None if self.has_recovered.len() > 1 => " one of the groups".into(),
+            None => String::new(),
+        };
+        let sentence = format!("no server has led{group} in the {waited} after the faults, as their logs say");
+        Some(Breach::new(LIVENESS, now, sentence).kind(BreachKind::Standstill).into())
     }
 }

@@ -1,4 +1,6 @@
-//! Lists the parts of a run of programs that no checker has judged.
+//! Lists the parts of a run of real servers that no checker has judged, so that a pass does not promise too much.
+//!
+//! For example, a client that stops before the faults end has not tested whether the cluster recovers.
 
 use super::Programs;
 use raftbox_event::names;
@@ -28,16 +30,21 @@ impl Programs {
         {
             parts.push(UnjudgedPart { name: "recovery", count: 1, why });
         }
+
+        // With stale reads, the final reads usually demand that each server is current.
         if let (Some(_), Some(node)) = (self.history.final_reads_after, self.server_that_may_lag()) {
             let why = format!("S{node} had a disk fault or was no member, so one current server sufficed");
             parts.push(UnjudgedPart { name: "stale servers at the end", count: 1, why });
         }
+
         parts.extend(self.reached.unsent.map(unsent_operations));
-        // A single entry only founds the cluster.
+
+        // A single entry only bootstraps the cluster.
         if let count @ 2.. = self.judged_facts().old_entries {
             let why = "a server started with them, so the rules of Raft apply only to later ones".into();
             parts.push(UnjudgedPart { name: "old entries", count, why });
         }
+
         if !self.unsupported_calls.names.is_empty() {
             let why = format!("raftbox does not support {}", names(&self.unsupported_calls.names));
             parts.push(UnjudgedPart { name: "system calls", count: self.unsupported_calls.names.len() as u64, why });
@@ -46,6 +53,7 @@ impl Programs {
     }
 }
 
+/// Describes the kinds of operations that the built-in client could not send.
 fn unsent_operations(unsent: UnsentOperations) -> UnjudgedPart {
     let name = match (unsent.cas, unsent.delete) {
         (true, true) => "compare-and-sets and deletes",

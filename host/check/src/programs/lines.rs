@@ -1,4 +1,9 @@
-//! Joins the pieces of long lines, and recognises lines that are meant for a checker but have another form.
+//! Prepares the lines that programs print for the checkers.
+//!
+//! An event has at most [`LINE_BYTES_MAX`] bytes, so [`LongLines`] joins the pieces of a longer line.
+//!
+//! A client prints its history as *entries* in JSON: `{"process": 0, "type": "invoke", "f": "read"}`. If one has a
+//! wrong form, to skip it could hide a violation. So [`resembles_entry`] recognises such lines, and they are reported.
 
 use super::history::string_field;
 use raftbox_event::{LINE_BYTES_MAX, NodeId, printable};
@@ -20,7 +25,10 @@ impl LongLines {
             self.0.entry(node).or_default().extend(piece);
             return None;
         }
-        Some(self.take(node).map_or(piece.into(), |start| [&start, piece].concat().into()))
+        match self.take(node) {
+            Some(start) => Some([&start, piece].concat().into()),
+            None => Some(piece.into()),
+        }
     }
 
     /// Takes the unfinished line of a program.
@@ -40,14 +48,16 @@ pub(super) fn quote(line: &str) -> String {
     format!("{}{}", printable(&line[..end]), if end < line.len() { "…" } else { "" })
 }
 
-/// Whether a line seems to be an entry of a history: with other text around it, cut off, without a key, in capitals, in logfmt, or in EDN.
+/// Whether a line seems to be an entry of a history: with other text around it, cut off, without a key, in capitals, in
+/// logfmt, or in EDN.
 pub(super) fn resembles_entry(line: &str, is_of_client: bool) -> bool {
     // The log of a server can have such fields for its own purposes.
-    is_of_client && has_fields_of_request(line) || resembles_map_entry(line)
+    (is_of_client && has_fields_of_request(line)) || resembles_map_entry(line)
 }
 
 /// Whether a line in any format has the type `invoke`, and one more field of an entry.
 fn has_fields_of_request(line: &str) -> bool {
+    // Most lines end here, before they are copied. The first letter can be a capital.
     if !line.contains("nvoke") && !line.contains("INVOKE") {
         return false;
     }
@@ -58,11 +68,12 @@ fn has_fields_of_request(line: &str) -> bool {
     let fields = plain.fields();
     let is_request = fields.iter().any(|field| field.name == "type" && field.value.trim_start_matches(':') == "invoke");
     let has_more = fields.iter().any(|field| ["process", "client", "f", "op", "value"].contains(&field.name));
-    is_request && has_more || line.contains(":type :invoke")
+    (is_request && has_more) || line.contains(":type :invoke")
 }
 
 /// Whether a line has a part of an entry in JSON or EDN, with Jepsen's names for its fields.
 fn resembles_map_entry(line: &str) -> bool {
+    // Most lines end here, before they are copied. The first letter can be a capital.
     if !line.contains("rocess") && !line.contains("\"f\"") {
         return false;
     }
@@ -71,6 +82,6 @@ fn resembles_map_entry(line: &str) -> bool {
         Some("invoke") => line.contains("\"process\"") || line.contains("\"f\""),
         // Structured logs have these types too.
         Some("ok" | "fail" | "info") => line.contains("\"process\"") && line.contains("\"f\""),
-        _ => line.starts_with("{\"process\"") && !line.ends_with('}') || line.contains(":type :invoke"),
+        _ => (line.starts_with("{\"process\"") && !line.ends_with('}')) || line.contains(":type :invoke"),
     }
 }

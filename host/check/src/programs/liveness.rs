@@ -1,4 +1,8 @@
-//! Joins the evidence that a cluster of programs makes progress: its leaders, and the operations of its clients.
+//! Judges the property `liveness` for a cluster of real servers.
+//!
+//! It joins four kinds of evidence: successes of a connected majority during the faults, leaders in the servers' logs,
+//! leaders in the *facts* that their Raft nodes report, and the operations of the user's client after the faults. The
+//! *settle window* is the time after the faults in which the cluster must recover.
 
 use super::majority::Majority;
 use super::{LIVENESS, Programs};
@@ -6,7 +10,8 @@ use crate::facts::QuietTime;
 use crate::{Ruling, Status};
 
 impl Programs {
-    /// Returns the times in which each Raft group must have a leader: a long one before the end of the faults, and the one after it.
+    /// Returns the times in which each Raft group must have a leader: a long one without a change before the end of the
+    /// faults, and the settle window.
     pub(super) fn quiet_times(&self) -> Vec<QuietTime> {
         let mut times = Vec::from_iter(self.majority.as_ref().and_then(Majority::quiet_time));
         if let Some(window) = self.settle_window.as_ref().filter(|window| self.last_event.at > window.start) {
@@ -31,17 +36,17 @@ impl Programs {
         if self.leaders.has_roles && self.clients.tries_all_servers {
             statuses.extend(self.majority.as_ref().and_then(Majority::breach).cloned().map(Status::from));
         }
-        statuses.extend(
-            self.settle_window
-                .as_ref()
-                .and_then(|window| self.leaders.recovery(self.last_event, window, all_members_run)),
-        );
+        if let Some(window) = &self.settle_window {
+            statuses.extend(self.leaders.recovery_status(self.last_event, window, all_members_run));
+        }
 
         let mut examined = Vec::new();
-        for of_group in &self.judged_facts().leader_rulings {
-            statuses.push(of_group.status.clone());
-            examined.extend(of_group.examined.iter().cloned());
+        for group_ruling in &self.judged_facts().leader_rulings {
+            statuses.push(group_ruling.status.clone());
+            examined.extend(group_ruling.examined.iter().cloned());
         }
+
+        // The built-in client demands a success by itself.
         if let Some(window) = self.settle_window.as_ref().filter(|_| !self.clients.has_built_in) {
             statuses.extend(self.recovery.failure(self.last_event, window, all_members_run));
         }

@@ -1,4 +1,7 @@
-//! Judges the assertions that programs report.
+//! Judges the assertions that servers and clients print, in the format of the Antithesis SDK.
+//!
+//! An assertion that fails is a violation, unless a fault of the disk excuses it. A `Ruling` is the result for a
+//! property, and a `Breach` is a violation.
 
 use super::disks::Disks;
 use super::lines::quote;
@@ -12,14 +15,21 @@ use raftbox_observe::EventRef;
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnAssertions {
     pub(super) counts: Counts,
-    first: Option<Breach>,
+    first_breach: Option<Breach>,
     /// Describes the first line with an unreadable assertion.
     unreadable: Option<String>,
 }
 
 impl OwnAssertions {
     /// Judges the assertions in a line. Servers also assert that their disk works, so a disk fault can excuse one.
-    pub(super) fn printed(&mut self, now: EventRef, node: NodeId, line: &str, disks: &Disks, excuses: &mut Excuses) {
+    pub(super) fn observe_line(
+        &mut self,
+        now: EventRef,
+        node: NodeId,
+        line: &str,
+        disks: &Disks,
+        excuses: &mut Excuses,
+    ) {
         let program = Endpoint::of_node(node);
         for assertion in assertions::parse_all(line) {
             let Some(assertion) = assertion else {
@@ -27,25 +37,30 @@ impl OwnAssertions {
                 continue;
             };
             assertion.count(&mut self.counts);
-            let Some(what) = assertion.violation() else { continue };
-            let ground = disks.excusing_fault(node).map(ExcuseReason::Assertion);
-            if !excuses.grant(OWN_PROPERTIES, node, now.number(), ground) && self.first.is_none() {
-                let breach = Breach::new(OWN_PROPERTIES, now, format!("{program} {what}")).by(node);
-                self.first =
-                    Some(disks.with_posix_caveat(
-                        breach.with_mentions_in(&assertion.name).with_mentions_in(&assertion.details),
-                    ));
+            let Some(problem) = assertion.violation() else { continue };
+            let excuse_reason = disks.excusing_fault(node).map(ExcuseReason::Assertion);
+            let is_excused = excuses.grant(OWN_PROPERTIES, node, now.number(), excuse_reason);
+            if !is_excused && self.first_breach.is_none() {
+                let breach = Breach::new(OWN_PROPERTIES, now, format!("{program} {problem}"))
+                    .by(node)
+                    .with_mentions_in(&assertion.name)
+                    .with_mentions_in(&assertion.details);
+                self.first_breach = Some(disks.with_posix_caveat(breach));
             }
         }
     }
 
     /// Programs whose assertions never ran get no ruling.
     pub(super) fn ruling(&self) -> Option<Ruling> {
-        let is_judged = |((kind, _), [reports, _]): (&(String, String), &[u64; 2])| {
-            *reports > 0 || kind == PropertyKind::Unreachable.word()
-        };
-        let judged = self.counts.iter().filter(|assertion| is_judged(*assertion)).count();
-        let status = match (&self.first, &self.unreadable) {
+        // An `Unreachable` assertion holds without a report.
+        let mut judged = 0;
+        for ((kind, _name), [reports, _]) in &self.counts {
+            if *reports > 0 || kind == PropertyKind::Unreachable.word() {
+                judged += 1;
+            }
+        }
+
+        let status = match (&self.first_breach, &self.unreadable) {
             (Some(breach), _) => breach.clone().into(),
             (None, Some(why)) => Status::Unknown(why.clone()),
             _ if judged > 0 => Status::Held,

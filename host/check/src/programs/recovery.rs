@@ -1,4 +1,15 @@
-//! Judges whether an operation of the user's own client succeeds after the faults. The built-in client demands that by itself.
+//! Judges whether an operation of the user's own client succeeds after the faults. The built-in client demands that by
+//! itself.
+//!
+//! The client prints a history, with an *entry* for each request and each reply. The *settle window* is the time after
+//! the faults in which the cluster must recover.
+//!
+//! ```text
+//! the settle window lasts from 10 s to 20 s
+//! a request at 11 s succeeds                   the cluster has recovered
+//! a request at 11 s hangs until 20 s           a violation
+//! a request at 11 s fails, and none follows    no result: the client gave up too early
+//! ```
 
 use super::LIVENESS;
 use crate::history::edn;
@@ -125,7 +136,7 @@ impl Recovery {
 mod tests {
     use super::*;
 
-    const CALM: Range<Micros> = 10..20;
+    const SETTLE_WINDOW: Range<Micros> = 10..20;
 
     /// Judges the entries after a first success, each with its time, process and type. With "exit", the last client ends.
     fn judged(entries: &[(Micros, &str, &str)]) -> &'static str {
@@ -137,10 +148,10 @@ mod tests {
                 recovery.add_entry(at, &format!(r#"{{"process": "{process}", "type": "{kind}", "f": "read"}}"#));
             }
         }
-        match recovery.failure(EventRef { event: 99, at: CALM.end }, &CALM, true) {
+        match recovery.failure(EventRef { event: 99, at: SETTLE_WINDOW.end }, &SETTLE_WINDOW, true) {
             Some(Status::Violated(_)) => "violated",
             Some(_) => "no result",
-            None if recovery.untested(CALM.start).is_some() => "untested",
+            None if recovery.untested(SETTLE_WINDOW.start).is_some() => "untested",
             None => "recovered",
         }
     }

@@ -1,4 +1,7 @@
-//! Judges the census of each server by the limits that the user has set.
+//! Judges whether servers stay within the limits that the user has set on their resources, to find leaks.
+//!
+//! When a run ends, the simulated machine of each server takes a *census*: it counts what the server still holds of
+//! each [`Resource`]. The key `limits` of the cluster file gives the most that is allowed.
 
 use super::RESOURCE_LIMITS;
 use crate::{Breach, Missing, Ruling, Status};
@@ -26,9 +29,8 @@ impl Resources {
         }
 
         let is_counted = |resource| self.censuses.iter().any(|(_, census, _)| census.amount(resource).is_some());
-        let status = if let Some(breach) =
-            self.limits.iter().find_map(|(resource, limit)| self.excess(*resource, *limit))
-        {
+        let first_excess = self.limits.iter().find_map(|(resource, limit)| self.find_excess(*resource, *limit));
+        let status = if let Some(breach) = first_excess {
             breach.into()
         } else if let Some((resource, _)) = self.limits.iter().find(|(resource, _)| !is_counted(*resource)) {
             Status::Unobserved(Missing::any(&format!("server that reports its {} when the run ends", resource.title())))
@@ -39,7 +41,7 @@ impl Resources {
     }
 
     /// Returns the violation by the server with the most of a resource, if that is too much.
-    fn excess(&self, resource: Resource, limit: u64) -> Option<Breach> {
+    fn find_excess(&self, resource: Resource, limit: u64) -> Option<Breach> {
         let (node, census, moment) = self.censuses.iter().max_by_key(|(_, census, _)| census.amount(resource))?;
         let amount = census.amount(resource).filter(|amount| *amount > limit)?;
 

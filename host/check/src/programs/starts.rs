@@ -1,6 +1,13 @@
-//! Judges the starts of programs: each late one must start, and a server that is restarted after an exit must stay up.
+//! Judges the starts of the programs of a cluster. Three keys of its file need that:
+//!
+//! - A machine with `start` starts late, for example when a leader is elected. It must start before the run ends.
+//! - A server with `restart` starts again after each exit. It must stay up in the end.
+//! - The program of `[setup]` prepares the cluster. It must end before the faults do.
+//!
+//! The *settle window* is the time after the faults in which the cluster must recover.
 
 use super::exits::{describe_failure, program_failure};
+use super::settling::leaves_time_to_settle;
 use crate::{Breach, Caveat};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
@@ -11,6 +18,9 @@ use std::ops::Range;
 /// A restarted server that runs for this time counts as one that stays up.
 #[doc(hidden)]
 pub const STABLE: Micros = 5_000_000;
+
+/// The fewest exits that are a crash loop in a run whose faults never end.
+const CRASH_LOOP_EXITS_MIN: usize = 3;
 
 /// The starts and exits of the programs that have the keys `start` or `restart`, or are the setup.
 #[doc(hidden)]
@@ -27,7 +37,7 @@ pub struct Starts {
 }
 
 impl Starts {
-    /// Before the first event.
+    /// Creates the state before the first event. `restarted` are the servers with the key `restart`.
     #[must_use]
     pub fn new(
         late: BTreeMap<NodeId, (String, bool)>,
@@ -63,36 +73,53 @@ impl Starts {
 
     /// Returns the reason why the run has tested nothing, if the setup took the whole fault window.
     pub(super) fn inconclusive_reason(&self) -> Option<String> {
-        let ((_, window), ended) = self.setup.zip(self.setup_ended)?;
-        (ended >= window).then(|| {
-            format!("[setup] ended at {}, after the fault window of {}; raise `for`", seconds(ended), seconds(window))
-        })
+        let (_, faults_end) = self.setup?;
+        let ended = self.setup_ended?;
+        if ended < faults_end {
+            return None;
+        }
+        let ended = seconds(ended);
+        Some(format!("[setup] ended at {ended}, after the fault window of {}; raise `for`", seconds(faults_end)))
     }
 
-    /// Ends the run at its last event. Returns the servers that do not stay up.
+    /// Ends the run at the time `end`. Returns a violation for each server that does not stay up.
     pub(super) fn take_crash_loops(&mut self, settle_window: Option<&Range<Micros>>, end: Micros) -> Vec<Breach> {
-        let looping = |(node, exits): (NodeId, Vec<Breach>)| {
-            let last = exits.last()?;
-            let is_looping = if let Some(settle_window) = settle_window {
-                last.at > settle_window.start.midpoint(settle_window.end)
-            } else {
+        let mut breaches = Vec::new();
+        for (node, exits) in std::mem::take(&mut self.exits) {
+            let Some(last_exit) = exits.last() else { continue };
+            let is_crash_loop = match settle_window {
+                Some(window) => !leaves_time_to_settle(last_exit.at, window),
                 // The faults never end, so only a server that never stays up is wrong.
-                let times: Vec<Micros> = [0].into_iter().chain(exits.iter().map(|exit| exit.at)).chain([end]).collect();
-                exits.len() >= 3 && times.windows(2).all(|pair| pair[1] - pair[0] < STABLE.min(end / 2))
+                None => exits.len() >= CRASH_LOOP_EXITS_MIN && longest_uptime(&exits, end) < STABLE.min(end / 2),
             };
-            let message = format!("does not stay up: it {}", describe_failure(&last.kind));
-            is_looping
-                .then(|| Breach { caveats: last.caveats.clone(), ..program_failure(last.moment(), node, &message) })
-        };
-        std::mem::take(&mut self.exits).into_iter().filter_map(looping).collect()
+            if is_crash_loop {
+                let message = format!("does not stay up: it {}", describe_failure(&last_exit.kind));
+                let breach = program_failure(last_exit.moment(), node, &message);
+                breaches.push(Breach { caveats: last_exit.caveats.clone(), ..breach });
+            }
+        }
+        breaches
     }
 
-    /// Returns the first machine that has never started. The others may wait for it.
+    /// Returns the violation for the first machine that has never started. The others may wait for it.
     pub(super) fn missed_start(&self, now: EventRef, has_roles: bool) -> Option<Breach> {
-        let servers_first = |node: NodeId| (raftbox_event::is_client(node), !self.is_setup(node));
-        let (node, (start, names_leader)) = self.late.iter().min_by_key(|(node, _)| servers_first(**node))?;
+        // Servers come first, then the setup, and then the other clients.
+        let rank = |node: NodeId| (raftbox_event::is_client(node), !self.is_setup(node));
+        let (node, (start, names_leader)) = self.late.iter().min_by_key(|(node, _)| rank(**node))?;
+
         let hint = if *names_leader && !has_roles { ", and no log names roles; add a `log.leader` rule" } else { "" };
         let message = format!("never starts: the run ends before \"{start}\"{hint}");
         Some(program_failure(now, *node, &message).caveat(self.is_setup(*node).then_some(Caveat::InSetup)))
     }
+}
+
+/// Returns the longest time without an exit in a run that lasts until `end`.
+fn longest_uptime(exits: &[Breach], end: Micros) -> Micros {
+    let mut longest = 0;
+    let mut previous = 0;
+    for time in exits.iter().map(|exit| exit.at).chain([end]) {
+        longest = longest.max(time - previous);
+        previous = time;
+    }
+    longest
 }

@@ -1,11 +1,12 @@
-//! Tests of the checks of programs as a whole.
+//! Tests the checks of real servers and clients as a whole. Each test passes a few events to [`Programs`], such
+//! as boots, printed lines and exits, and looks at the verdicts.
 
 use super::exits::{KILLED, TERMINATED};
 use super::*;
 use crate::{BreachKind, Verdict};
 use raftbox_event::{Cause, Endpoint, SERVERS_MAX};
 
-/// The verdicts on a client that prints a line each second, and then exits with this code.
+/// Runs the checks on a client that prints a line each second, and then exits with this code.
 fn judged(lines: &[&str], code: u32) -> Programs {
     let mut programs = Programs::default();
     let node = SERVERS_MAX + 1;
@@ -20,6 +21,7 @@ fn judged(lines: &[&str], code: u32) -> Programs {
     programs
 }
 
+/// Returns the verdict on the history in these lines. It follows that on the exits of the programs.
 fn history(lines: &[&str]) -> Option<(&'static str, Verdict)> {
     judged(lines, 0).verdicts().into_iter().nth(1)
 }
@@ -44,8 +46,8 @@ fn a_printed_history_is_judged_and_other_lines_are_not() {
 
 #[test]
 fn two_leaders_of_a_term_are_found_in_the_logs() {
-    let judge = |lines: &[(NodeId, &str)], first: [usize; 2]| {
-        let mut programs = Programs::new(first.into(), Logs::new(2, Vec::new()), None);
+    let judge = |lines: &[(NodeId, &str)], server_groups: [usize; 2]| {
+        let mut programs = Programs::new(server_groups.into(), Logs::new(2, Vec::new()), None);
         for (index, (node, line)) in (0..).zip(lines) {
             let event = Event::Effect(Effect::Printed { node: *node, line: line.as_bytes() });
             programs.observe(&Observed { index, at: index, event: &event, note: None });

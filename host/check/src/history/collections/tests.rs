@@ -1,4 +1,7 @@
-//! Compares the verdicts on collections and versioned registers with a plain search of all orders, and damages correct histories.
+//! Tests the checks of sets, lists, queues, locks and versioned registers.
+//!
+//! The first test compares their verdicts on random histories with a brute-force search over all orders. The others
+//! give a history a right and a wrong end, in the short form of [`reader_tests::edn`]: `add 1 = 1; read = [1]`.
 
 use crate::history::edn;
 use crate::history::entry::EntryType::{self, Fail, Info, Ok as Done};
@@ -13,17 +16,19 @@ const CASES: usize = 3_000;
 #[derive(Clone, Debug)]
 struct Op {
     key: usize,
+    /// The name of the operation, as in Jepsen.
     f: &'static str,
     argument: usize,
     /// The version that a put expects.
     version: usize,
+    /// The returned elements. A `get` returns its value and its version.
     answer: Vec<usize>,
     result: EntryType,
     start: usize,
     end: usize,
 }
 
-/// The plain model: returns each answer that an operation can have, with the state after it.
+/// The sequential model: returns each answer that an operation can have, with the state after it.
 fn outcomes(op: &Op, state: &[usize]) -> Vec<(Vec<usize>, Vec<usize>)> {
     let mut next = state.to_vec();
     let mut answer = Vec::new();
@@ -53,22 +58,30 @@ fn outcomes(op: &Op, state: &[usize]) -> Vec<(Vec<usize>, Vec<usize>)> {
 
 /// Tries all orders of the operations of one key. `placed` has a bit for each operation that has taken effect.
 fn has_order(ops: &[&Op], placed: u64, state: &[usize], tried: &mut BTreeSet<(u64, Vec<usize>)>) -> bool {
-    let rest = || ops.iter().enumerate().filter(move |(at, _)| placed >> at & 1 == 0);
-    let Some(deadline) = rest().filter(|(_, op)| op.result == Done).map(|(_, op)| op.end).min() else { return true };
-    tried.insert((placed, state.to_vec()))
-        && rest().filter(|(_, op)| op.start < deadline).any(|(at, op)| {
-            let (all, placed) = match op.f {
-                // It has no result, so it may take one element after the other.
-                "drain" => (outcomes(&Op { f: "dequeue", ..(*op).clone() }, state), placed),
-                _ => (outcomes(op, state), placed | 1 << at),
-            };
-            all.iter().any(|(answer, next)| {
-                (op.result == Info || *answer == op.answer) && has_order(ops, placed, next, tried)
-            })
-        })
+    let remaining = || ops.iter().enumerate().filter(move |(index, _)| (placed >> index) & 1 == 0);
+    let first_end = remaining().filter(|(_, op)| op.result == Done).map(|(_, op)| op.end).min();
+    let Some(first_end) = first_end else { return true };
+    if !tried.insert((placed, state.to_vec())) {
+        return false;
+    }
+
+    for (index, op) in remaining().filter(|(_, op)| op.start < first_end) {
+        let (possible, placed_after) = match op.f {
+            // It has no result, so it may take one element after the other.
+            "drain" => (outcomes(&Op { f: "dequeue", ..(*op).clone() }, state), placed),
+            _ => (outcomes(op, state), placed | (1 << index)),
+        };
+        for (answer, next_state) in &possible {
+            if (op.result == Info || *answer == op.answer) && has_order(ops, placed_after, next_state, tried) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 fn brute_force(ops: &[Op]) -> bool {
+    // A drain with an answer is a dequeue of each element, and one that finds nothing.
     let split = |op: &Op| match (op.f, op.result) {
         (_, Fail) => Vec::new(),
         ("drain", Done) => {
@@ -81,7 +94,7 @@ fn brute_force(ops: &[Op]) -> bool {
     (0..2).all(|key| has_order(&Vec::from_iter(ops.iter().filter(|op| op.key == key)), 0, &[], &mut BTreeSet::new()))
 }
 
-fn entries(ops: &[Op]) -> String {
+fn to_edn(ops: &[Op]) -> String {
     let mut lines = Vec::new();
     for (process, Op { key, f, argument, answer, result, start, end, .. }) in ops.iter().enumerate() {
         let (request, answer) = match *f {
@@ -96,7 +109,8 @@ fn entries(ops: &[Op]) -> String {
     lines.iter().map(|(_, line)| reader_tests::edn(line)).collect()
 }
 
-fn versioned(Op { key, f, argument, version, answer, result, start, end }: &Op) -> String {
+/// Writes an operation of a versioned register in the format of Porcupine.
+fn to_porcupine(Op { key, f, argument, version, answer, result, start, end }: &Op) -> String {
     let output = match (result, *f, &answer[..]) {
         (Info, ..) => ":Err ErrMaybe".into(),
         (_, "get", [value, version]) => format!(":Err OK :Value v{value} :Version {version}"),
@@ -109,8 +123,8 @@ fn versioned(Op { key, f, argument, version, answer, result, start, end }: &Op) 
 }
 
 fn is_accepted(text: &str) -> bool {
-    verdict(text).unwrap_or_else(|doubt| {
-        assert!(doubt.shows_nothing(), "{doubt}\n{text}");
+    verdict(text).unwrap_or_else(|reason| {
+        assert!(reason.shows_nothing(), "{reason}\n{text}");
         true
     })
 }
@@ -119,6 +133,7 @@ fn holds(entries: &str) -> bool {
     is_accepted(&reader_tests::edn(entries))
 }
 
+/// Generates random histories, the same ones in each run.
 struct Cases(TestRng);
 
 impl Cases {
@@ -131,24 +146,31 @@ impl Cases {
     }
 
     /// Returns an interval around a step. Starts are even and ends are odd, so no operations touch.
-    fn around(&mut self, step: usize) -> (usize, usize) {
+    fn interval_around(&mut self, step: usize) -> (usize, usize) {
         let width = [1, 10, 40][self.below(3)];
         (2 * (50 + 10 * step - self.below(width)), 2 * (50 + 10 * step + self.below(width)) + 1)
     }
 
-    /// Runs operations on the plain model. Returns them, and the last state of key 0.
-    fn correct(&mut self, model: Model, count: usize, results: &[EntryType]) -> (Vec<Op>, Vec<usize>) {
+    /// Runs operations on the sequential model. Returns them, and the last state of key 0.
+    fn correct_history(&mut self, model: Model, count: usize, results: &[EntryType]) -> (Vec<Op>, Vec<usize>) {
         let names: &[_] = match model {
             Queue => &["enqueue", "enqueue", "enqueue", "dequeue", "dequeue", "dequeue", "drain"],
             VersionedRegister => &["put", "get"],
             _ => &super::operation_names(model)[..2],
         };
-        let (keys, values) =
-            ([1, 1, 2][self.below(3)], if model == Lock { 2 } else { [1, 2, 4, 1_000_000][self.below(4)] });
-        let (mut ops, mut states) = (Vec::new(), [Vec::new(), Vec::new()]);
+        let key_count = [1, 1, 2][self.below(3)];
+        let value_count = if model == Lock { 2 } else { [1, 2, 4, 1_000_000][self.below(4)] };
+
+        let mut ops = Vec::new();
+        let mut states = [Vec::new(), Vec::new()];
         for step in 0..count {
-            let (key, f, (start, end)) = (self.below(keys), names[self.below(names.len())], self.around(step));
-            let (argument, result) = (10 + self.below(values), results[self.below(results.len())]);
+            let key = self.below(key_count);
+            let f = names[self.below(names.len())];
+            let (start, end) = self.interval_around(step);
+            // The small elements are left for the ends that the tests add.
+            let argument = 10 + self.below(value_count);
+            let result = results[self.below(results.len())];
+            // The current version, or one beside it.
             let version = (states[key].len() + [0, 1, 1, 2][self.below(4)]).saturating_sub(1);
             let mut op = Op { key, f, argument, version, answer: Vec::new(), result, start, end };
             let mut all = outcomes(&op, &states[key]);
@@ -164,7 +186,8 @@ impl Cases {
 
     /// Changes an operation at random. The history may still be correct.
     fn disturb(&mut self, model: Model, ops: &mut [Op], results: &[EntryType]) {
-        let (other, step) = (ops[self.below(ops.len())].clone(), self.below(ops.len()));
+        let other = ops[self.below(ops.len())].clone();
+        let step = self.below(ops.len());
         let op = &mut ops[self.below(ops.len())];
         match (self.below(5), op.f, op.answer.len()) {
             (0, ..) => op.result = results[self.below(results.len())],
@@ -174,7 +197,7 @@ impl Cases {
             }
             (2, "get", 2) | (3, "read" | "dequeue", 1..) => op.answer[0] = other.argument,
             (4, "read", 2..) if model == List => op.answer.swap(0, 1),
-            _ => (op.start, op.end) = self.around(step),
+            _ => (op.start, op.end) = self.interval_around(step),
         }
         if model == Set {
             op.answer.sort_unstable();
@@ -185,12 +208,18 @@ impl Cases {
 #[test]
 fn each_model_has_the_verdict_of_a_search_of_all_orders() {
     for model in [Set, List, Queue, Lock, VersionedRegister] {
-        let results = &[Fail, Info, Done, Done, Done, Done, Done][usize::from(model == VersionedRegister)..];
-        let (mut cases, mut violations) = (Cases::new(), 0);
+        // Porcupine has no failed operations.
+        let results = &[Fail, Info, Done, Done, Done, Done, Done];
+        let results = if model == VersionedRegister { &results[1..] } else { results };
+
+        let mut cases = Cases::new();
+        let mut violations = 0;
         for case in 0..CASES {
-            let (mut ops, _) = cases.correct(model, 4 + case % 7, results);
-            (0..case % 4).for_each(|_| cases.disturb(model, &mut ops, results));
-            let text = if model == VersionedRegister { ops.iter().map(versioned).collect() } else { entries(&ops) };
+            let (mut ops, _) = cases.correct_history(model, 4 + case % 7, results);
+            for _ in 0..case % 4 {
+                cases.disturb(model, &mut ops, results);
+            }
+            let text = if model == VersionedRegister { ops.iter().map(to_porcupine).collect() } else { to_edn(&ops) };
             let expected = brute_force(&ops);
             assert_eq!(is_accepted(&text), expected, "{model:?}\n{text}");
             violations += usize::from(!expected);
@@ -241,14 +270,14 @@ fn each_forbidden_damage_is_found_after_a_correct_history() {
     let mut cases = Cases::new();
     for (model, damages) in [(Set, GROWING), (List, GROWING), (List, ORDERED), (Queue, QUEUES), (Lock, LOCKS)] {
         for ((start, right, wrong), count) in damages.iter().cycle().zip(0..100) {
-            let (ops, state) = cases.correct(model, count, &[Done, Done, Done, Fail]);
+            let (ops, state) = cases.correct_history(model, count, &[Done, Done, Done, Fail]);
             let elements = Vec::from_iter(state.iter().map(usize::to_string)).join(" ");
             let free = if model == Lock && !state.is_empty() { "release @ = @; " } else { "" };
             for (end, expected) in [(right, true), (wrong, false)] {
                 let end = format!("{free}{start}; {end}")
                     .replace('@', &elements)
                     .replace('+', super::operation_names(model)[0]);
-                let text = entries(&ops) + &reader_tests::edn(&end).replace(":value", ":key 0, :value");
+                let text = to_edn(&ops) + &reader_tests::edn(&end).replace(":value", ":key 0, :value");
                 assert_eq!(verdict(&text), Ok(expected), "{text}");
             }
         }
@@ -256,7 +285,7 @@ fn each_forbidden_damage_is_found_after_a_correct_history() {
 }
 
 #[test]
-fn each_kind_has_its_violations_and_its_correct_twins() {
+fn each_kind_has_its_violations_and_similar_correct_histories() {
     for (start, right, wrong) in [
         ("add 1 = 1; add 2 = 2", "read = #{1 2}", "read = #{1}"),
         ("add 1 = 1", "read = [1]", "read = [1 1]"),
