@@ -1,5 +1,5 @@
-//! At the end of the run, the data contains every acknowledged append and increment exactly once (paper, 8). This covers appends to
-//! the keys `a0`, `a1` and so on, and increments of `c0`, `c1` and so on.
+//! At the end of the run, the data contains every acknowledged append and increment exactly once (paper, 8). This
+//! covers appends to the keys `a0`, `a1` and so on, and increments of `c0`, `c1` and so on.
 //!
 //! This checker uses only requests and answers of clients, and no notes, so a guest cannot hide a violation. The keys
 //! `a0`, `a1` and so on take only appends, of values that end with `;`. The keys `c0`, `c1` and so on take only

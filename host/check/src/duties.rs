@@ -1,8 +1,8 @@
 //! Finds the first step that a guest should have taken, and has not.
 //!
 //! The properties forbid steps. A [`Duty`] demands one, such as the reply to a request. Duties decide no verdict:
-//! Raft allows a node to be late, or to ignore a message. They explain a run that has failed or missed a goal. So [`Duties`]
-//! reads that run again, and costs nothing in a run that passes.
+//! Raft allows a node to be late, or to ignore a message. They explain a run that has failed or missed a goal. So
+//! [`Duties`] reads that run again, and costs nothing in a run that passes.
 //!
 //! An event *opens* a duty of a node, and the demanded step *closes* it, however late that comes. A crash closes all
 //! duties of its node. The explanation of a standstill is the oldest duty that is still open:
@@ -112,7 +112,7 @@ impl Duties {
             Event::Cause(Cause::Boot { node, .. } | Cause::Synced { node, .. }) => self.running = Some(node),
             Event::Cause(Cause::Wake { node, .. }) if self.calm.is_up(node) => {
                 self.running = Some(node);
-                self.voter(node).has_alarm = false;
+                self.voter(node).has_timer = false;
             }
             Event::Cause(Cause::Deliver { message: MessageName { from, to: Endpoint::Node(node), .. }, .. })
                 if self.calm.is_up(node) =>
@@ -122,7 +122,7 @@ impl Duties {
             }
             Event::Effect(Effect::Sync { node, .. }) => self.close(Duty::SaveEntries, node, NO_PEER),
             Event::Effect(Effect::WakeAt { node, at, .. }) if self.calm.is_up(node) => {
-                self.voter(node).has_alarm = at != u64::MAX;
+                self.voter(node).has_timer = at != u64::MAX;
             }
             Event::Effect(Effect::Sent { message: MessageName { from: Endpoint::Node(node), to, .. }, .. }) => {
                 self.on_send(node, to);
@@ -178,7 +178,7 @@ impl Duties {
             match note.rpc {
                 Rpc::Acknowledge { index, .. } if note.is_sent => self.on_acknowledgement_sent(node, note.peer, index),
                 Rpc::Acknowledge { term, .. } => self.on_acknowledgement_received(node, note.peer, term),
-                _ => self.on_ballot_note(node, note),
+                _ => self.on_vote_note(node, note),
             }
         } else if let Some(note) = ReplicationNote::decode(kind, body)
             && self.model.find_node(note.peer).is_some()
@@ -192,7 +192,7 @@ impl Duties {
         if let Some(node) = self.running.take()
             && self.calm.is_up(node)
         {
-            self.review_elections(node);
+            self.review_election_state(node);
             self.review_commits(node);
         }
     }
@@ -212,7 +212,7 @@ impl Duties {
             _ if breach.kind == BreachKind::Standstill => self.explain_standstill(),
             _ if !self.is_script() => None,
             // The host has stopped the script at one of its limits.
-            _ if breach.kind == BreachKind::Trap && !self.has_reported_error => self.explain_storm(),
+            _ if breach.kind == BreachKind::Trap && !self.has_reported_error => self.explain_message_storm(),
             _ => self.open.iter().map(|open| open.missed).find(|missed| self.leads_to(missed, breach)),
         }?;
         Some(MissedDuty { waited: self.now.at - missed.moment.at, ..missed })
@@ -253,7 +253,7 @@ impl Duties {
         };
         let overdue =
             self.overdue().filter(|missed| !missed.duty.is_about_elections()).filter_map(|missed| self.update(missed));
-        overdue.chain(self.silences(leader)).find(is_relevant)
+        overdue.chain(self.overdue_heartbeats(leader)).find(is_relevant)
     }
 
     /// Returns the duties that healthy nodes have left open for long, the oldest first.
@@ -285,7 +285,7 @@ impl Duties {
     // The list of open duties.
 
     /// Returns a duty that the current event gives to a node.
-    fn due(&self, duty: Duty, node: NodeId, peer: NodeId) -> MissedDuty {
+    fn due_now(&self, duty: Duty, node: NodeId, peer: NodeId) -> MissedDuty {
         MissedDuty { peer, moment: self.now, term: self.model.node(node).term, ..MissedDuty::new(duty, node) }
     }
 

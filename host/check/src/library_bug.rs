@@ -1,6 +1,7 @@
 //! The bugs of Raft libraries that raftbox recognises in a run. `docs/reports/findings.md` describes each one.
 //!
-//! `facts/library_bugs.rs` has the evidence that each needs. A name changes no verdict: the violation still fails its run.
+//! `facts/library_bugs.rs` has the evidence that each needs. A name changes no verdict: the violation still fails its
+//! run.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

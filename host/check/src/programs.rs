@@ -101,8 +101,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::OnceLock;
 
-/// No server or client exits with a non-zero code, panics or loops forever, unless it has an excuse. Each program starts, and each
-/// server stays up. Each client ends within `settle`, and its Go tests pass.
+/// No server or client exits with a non-zero code, panics or loops forever, unless it has an excuse. Each program
+/// starts, and each server stays up. Each client ends within `settle`, and its Go tests pass.
 ///
 /// - Servers need: nothing
 pub const PROGRAMS: &str = "programs-end-well";
@@ -117,8 +117,8 @@ pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
 ///
 /// - Servers need: a history from the built-in client or your own
 pub const HISTORY: &str = "history";
-/// The operator's last change is confirmed within `settle`. If no change of that kind has ever succeeded, the run has no result
-/// instead.
+/// The operator's last change is confirmed within `settle`. If no change of that kind has ever succeeded, the run has
+/// no result instead.
 ///
 /// - Servers need: a client, and an `[operator]`
 #[doc(hidden)]
@@ -128,12 +128,13 @@ pub const CHANGE_COMPLETES: &str = "change-completes";
 /// - Servers need: a client, and `list` in `[operator]`
 #[doc(hidden)]
 pub const MEMBERS_AGREE: &str = "members-agree";
-/// Each value in a line that matches a log rule is readable. Otherwise the run has no result; this property never fails it.
+/// Each value in a line that matches a log rule is readable. Otherwise the run has no result; this property never fails
+/// it.
 ///
 /// - Servers need: any log rule
 pub const LOG_RULES: &str = "log-rules";
-/// No program fails after it has reached a limit of the simulated machine, such as its 4 GiB of addresses. Otherwise the run has no
-/// result; this property never fails it.
+/// No program fails after it has reached a limit of the simulated machine, such as its 4 GiB of addresses. Otherwise
+/// the run has no result; this property never fails it.
 ///
 /// - Servers need: nothing
 #[doc(hidden)]

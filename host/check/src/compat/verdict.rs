@@ -114,7 +114,8 @@ impl Ruling {
         rulings.chunk_by(|one, next| one.property == next.property).map(|same| same[0].verdict()).collect()
     }
 
-    /// Reads the verdicts that a released function gets. These functions ignore unobserved properties, so they are left out.
+    /// Reads the verdicts that a released function gets. These functions ignore unobserved properties, so they are left
+    /// out.
     #[must_use]
     pub fn from_released(verdicts: &[(&'static str, Verdict)]) -> Vec<Self> {
         let ruling = |(property, verdict): &(&'static str, Verdict)| {
@@ -133,7 +134,8 @@ impl Ruling {
 }
 
 impl Breach {
-    /// Recovers the fields of a violation from its text, as far as accounts and causes need them. It prints as the same text.
+    /// Recovers the fields of a violation from its text, as far as accounts and causes need them. It prints as the same
+    /// text.
     pub fn from_released(property: &str, moment: EventRef, text: &str) -> Self {
         let (sentence, caveat) = match text.strip_suffix(&Caveat::PosixNames.to_string()) {
             Some(sentence) => (sentence, Some(Caveat::PosixNames)),

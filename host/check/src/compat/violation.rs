@@ -14,7 +14,8 @@ pub struct Violation {
     pub what: String,
 }
 
-/// A violation that a checker keeps, beside the form that [`Checkers::first_violation`](crate::Checkers::first_violation) lends.
+/// A violation that a checker keeps, beside the form that
+/// [`Checkers::first_violation`](crate::Checkers::first_violation) lends.
 #[derive(Clone, Debug)]
 pub(crate) struct Kept {
     pub(crate) breach: Breach,

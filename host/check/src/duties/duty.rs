@@ -1,4 +1,8 @@
-//! The steps that Raft demands of a node. Each has a name, a built-in lesson, and its rule in the words of figure 2.
+//! The list of *duties*: the steps that Raft demands of a node, such as the reply to a request.
+//!
+//! Duties decide no verdict. When a run has failed or stood still, raftbox names the first duty that a node has missed,
+//! to explain that failure. Each duty has a name, a lesson of the page that teaches it, and its rule in the words of
+//! figure 2 of the Raft paper.
 
 /// Defines [`Duty`]. A row is `Variant "name" "lesson" "rule"`.
 macro_rules! duties {
@@ -99,7 +103,7 @@ impl Duty {
         )
     }
 
-    /// Whether it stays open when a leader is elected.
+    /// Whether a node still owes it after a leader has been elected.
     pub(super) fn outlasts_elections(self) -> bool {
         self.is_needed_for_safety() || matches!(self, Self::ElectionTimer | Self::Apply)
     }

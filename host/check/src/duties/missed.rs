@@ -1,4 +1,7 @@
-//! A duty that a node has missed, with the facts that show it. It prints as a sentence that states only those facts.
+//! A *duty* that a node has missed: a step that Raft demands, such as the reply to a request.
+//!
+//! A [`MissedDuty`] has the observations that show it, and prints as a sentence that states only those. For example:
+//! `S2 got RequestVote from S1, and sent no RequestVoteReply`. That sentence explains a run that has failed.
 
 use super::{Duty, NO_PEER};
 use raftbox_event::units::seconds;
@@ -34,6 +37,8 @@ pub struct MissedDuty {
 }
 
 /// The requests of a leader that one follower has rejected in a row.
+///
+/// For example, rejections at the `prevLogIndex` 9, 9, 8 and 7 have the count 4, and 2 steps from 9 down to 7.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Rejections {
     /// Their number.
@@ -64,7 +69,7 @@ impl Rejections {
         self.steps
     }
 
-    /// Whether the leader goes back by single entries. Lost requests hide a few of its steps.
+    /// Whether the leader goes back by single entries. Lost requests hide some steps, so allow a quarter more.
     pub(super) fn falls_by_one(self) -> bool {
         self.steps > 0 && self.first_index - self.lowest_index <= self.steps + self.steps / 4
     }
@@ -86,7 +91,7 @@ impl fmt::Display for Rejections {
 }
 
 impl MissedDuty {
-    /// Creates one without any facts.
+    /// Creates a missed duty without any observations.
     #[must_use]
     pub fn new(duty: Duty, node: NodeId) -> Self {
         Self {

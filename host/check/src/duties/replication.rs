@@ -1,5 +1,17 @@
-//! Opens and closes the duties about entries and commits (paper, figure 2 and 5.3).
+//! Follows the *duties* about entries and commits: the steps that Raft demands of a node (paper, figure 2 and 5.3).
+//!
+//! An event *opens* a duty, and the demanded step *closes* it. One that stays open can explain why a run has failed:
+//!
+//! ```text
+//! S2 gets AppendEntries up to index 5 that match its log    opens `AnswerAppend`, and `AcceptEntries` up to 5
+//! S2 acknowledges index 4                                   closes only `AnswerAppend`
+//! ```
+//!
+//! The nodes are *guests*, which are written for raftbox and report their state in *notes*. The *model* is the state
+//! that these notes show. A *turn* is the handling of one event by one node. A *script* is a guest in JavaScript. Only
+//! a script notes each step and message, so some duties apply only to scripts.
 
+use super::elections::Sender;
 use super::{Duties, Duty, MissedDuty, NO_PEER};
 use raftbox_abi::figure2::{Replication, ReplicationNote};
 use raftbox_event::{Endpoint, Micros, NodeId, node_index};
@@ -22,9 +34,9 @@ pub(super) struct Exchange {
     highest_sent: u64,
     /// The time of the last success that it has received.
     success_at: Option<Micros>,
-    /// The number of its requests, and of those that answered a success with nothing new.
     requests: u64,
-    echoes: u64,
+    /// The number of its requests that answered a success, and had nothing new.
+    needless_requests: u64,
 }
 
 /// The fields of `AppendEntries`.
@@ -60,7 +72,7 @@ impl Duties {
             }
             // Other guests can serve a request without an entry.
             Endpoint::Client(_) if self.is_script() && self.model.leader() == Some(node) => {
-                self.open(self.due(Duty::AppendCommand, node, NO_PEER));
+                self.open(self.due_now(Duty::AppendCommand, node, NO_PEER));
             }
             _ => {}
         }
@@ -80,7 +92,7 @@ impl Duties {
                 } else if self.leads(node, term) {
                     self.on_append_sent(node, peer, append);
                 } else if self.model.leaderships_in(term).all(|leadership| leadership.node != node) {
-                    self.open(MissedDuty { term, ..self.due(Duty::StopHeartbeats, node, peer) });
+                    self.open(MissedDuty { term, ..self.due_now(Duty::StopHeartbeats, node, peer) });
                 }
             }
             Replication::Reject { .. } if is_sent => self.close(Duty::AnswerAppend, node, peer),
@@ -98,17 +110,17 @@ impl Duties {
         let reached = state.commit;
         let own_entry = state.entry_at(append.prev_index).map(|entry| self.model.tree.index_and_term(entry));
 
-        self.hear_term(node, append.term, true);
+        self.on_message_term(node, append.term, Sender::Leader);
         self.exchange(node, leader).received = Some(append);
-        self.open(self.due(Duty::AnswerAppend, node, leader));
+        self.open(self.due_now(Duty::AnswerAppend, node, leader));
         if own_entry != Some((append.prev_index, append.prev_term)) {
             return;
         }
 
-        self.open(MissedDuty { index: append.last_index, ..self.due(Duty::AcceptEntries, node, leader) });
+        self.open(MissedDuty { index: append.last_index, ..self.due_now(Duty::AcceptEntries, node, leader) });
         let index = append.leader_commit.min(append.last_index);
         if index > reached {
-            self.open(MissedDuty { index, reached, ..self.due(Duty::FollowCommit, node, NO_PEER) });
+            self.open(MissedDuty { index, reached, ..self.due_now(Duty::FollowCommit, node, NO_PEER) });
         }
     }
 
@@ -127,7 +139,7 @@ impl Duties {
             && append.leader_commit > before
             && append.last_index == after
         {
-            self.open(MissedDuty { index: before, reached: after, ..self.due(Duty::KeepCommit, node, leader) });
+            self.open(MissedDuty { index: before, reached: after, ..self.due_now(Duty::KeepCommit, node, leader) });
         }
     }
 
@@ -136,7 +148,7 @@ impl Duties {
     pub(super) fn on_new_entry(&mut self, node: NodeId, index: u64) {
         self.close(Duty::AppendCommand, node, NO_PEER);
         if self.is_script() && self.model.leader() == Some(node) {
-            self.open(MissedDuty { index, ..self.due(Duty::SaveEntries, node, NO_PEER) });
+            self.open(MissedDuty { index, ..self.due_now(Duty::SaveEntries, node, NO_PEER) });
         }
     }
 
@@ -148,7 +160,9 @@ impl Duties {
         }
         exchange.prev_index = append.prev_index;
         exchange.requests += 1;
-        exchange.echoes += u64::from(exchange.success_at == Some(now) && append.last_index <= exchange.highest_sent);
+        if exchange.success_at == Some(now) && append.last_index <= exchange.highest_sent {
+            exchange.needless_requests += 1;
+        }
         exchange.highest_sent = exchange.highest_sent.max(append.last_index);
 
         // The follower lacks an entry, and this request cannot change that.
@@ -157,20 +171,23 @@ impl Duties {
         let reached = self.match_index(append.term, peer);
         let is_useless = state.last_index() > reached && append.last_index <= reached;
         let is_empty = append.last_index == append.prev_index;
-        for (duty, fits) in [(Duty::SendEntries, is_empty), (Duty::AdvanceNextIndex, !is_empty)] {
-            let missed = MissedDuty { index: reached.saturating_add(1), reached, ..self.due(duty, leader, peer) };
-            self.set_open(is_useless && fits, missed);
+        for (duty, applies) in [(Duty::SendEntries, is_empty), (Duty::AdvanceNextIndex, !is_empty)] {
+            let missed = MissedDuty { index: reached.saturating_add(1), reached, ..self.due_now(duty, leader, peer) };
+            self.set_open(is_useless && applies, missed);
         }
 
         // A leader may limit `leaderCommit` to the entries that the follower has.
-        let announce =
-            MissedDuty { index: commit, reached: append.leader_commit, ..self.due(Duty::AnnounceCommit, leader, peer) };
+        let announce = MissedDuty {
+            index: commit,
+            reached: append.leader_commit,
+            ..self.due_now(Duty::AnnounceCommit, leader, peer)
+        };
         self.close_up_to(append.leader_commit, Duty::AnnounceCommit, leader, peer);
         self.set_open(append.leader_commit < commit.min(reached), announce);
     }
 
     pub(super) fn on_acknowledgement_received(&mut self, leader: NodeId, peer: NodeId, term: u64) {
-        self.hear_term(leader, term, false);
+        self.on_message_term(leader, term, Sender::Other);
         if self.leads(leader, term) {
             self.close(Duty::Retry, leader, peer);
             self.exchange(leader, peer).success_at = Some(self.now.at);
@@ -178,13 +195,13 @@ impl Duties {
     }
 
     fn on_rejection_received(&mut self, leader: NodeId, peer: NodeId, term: u64) {
-        self.hear_term(leader, term, false);
+        self.on_message_term(leader, term, Sender::Other);
         if !self.leads(leader, term) {
             return;
         }
 
         let prev_index = self.exchange(leader, peer).prev_index;
-        self.open(self.due(Duty::Retry, leader, peer));
+        self.open(self.due_now(Duty::Retry, leader, peer));
         if let Some(retry) = self.find(Duty::Retry, leader, peer) {
             retry.rejections.add(prev_index);
         }
@@ -198,14 +215,14 @@ impl Duties {
 
         // Other guests need not note each applied entry.
         if self.is_script() {
-            let apply = MissedDuty { index: commit, reached: applied, ..self.due(Duty::Apply, node, NO_PEER) };
+            let apply = MissedDuty { index: commit, reached: applied, ..self.due_now(Duty::Apply, node, NO_PEER) };
             self.set_open(applied < commit, apply);
         }
 
         if self.is_script() || self.model.highest_commit() > 0 {
             let index = self.committable_index(node).unwrap_or(0);
             if index > commit {
-                self.open(MissedDuty { index, reached: commit, ..self.due(Duty::Commit, node, NO_PEER) });
+                self.open(MissedDuty { index, reached: commit, ..self.due_now(Duty::Commit, node, NO_PEER) });
             } else if commit == self.model.node(node).last_index() {
                 // A leader that commits each entry only with the next command never gets here.
                 self.close(Duty::Commit, node, NO_PEER);
@@ -218,11 +235,15 @@ impl Duties {
         let state = self.model.node(leader);
         let term = state.leader_term().filter(|_| state.is_log_known)?;
         let members = &state.configuration;
-        let copy_of = |voter| if voter == leader { state.durable } else { self.match_index(term, voter) };
+        let last_copied_index = |voter| if voter == leader { state.durable } else { self.match_index(term, voter) };
 
-        let index =
-            members.voters().map(copy_of).filter(|index| members.is_quorum(|voter| copy_of(voter) >= *index)).max()?;
-        (self.model.tree.index_and_term(state.entry_at(index)?) == (index, term)).then_some(index)
+        let index = members
+            .voters()
+            .map(last_copied_index)
+            .filter(|index| members.is_quorum(|voter| last_copied_index(voter) >= *index))
+            .max()?;
+        let is_of_own_term = self.model.tree.index_and_term(state.entry_at(index)?) == (index, term);
+        if is_of_own_term { Some(index) } else { None }
     }
 
     // Explanations.
@@ -245,27 +266,34 @@ impl Duties {
     }
 
     /// Returns the duty of a leader to send a peer its next message.
-    pub(super) fn silence(&self, leader: NodeId, peer: NodeId) -> MissedDuty {
+    pub(super) fn heartbeat_duty(&self, leader: NodeId, peer: NodeId) -> MissedDuty {
         let last_sent = self.exchanges[node_index(leader)][node_index(peer)].last_sent;
-        MissedDuty { moment: last_sent.max(self.campaigns.last_election), ..self.due(Duty::Heartbeat, leader, peer) }
+        MissedDuty {
+            moment: last_sent.max(self.campaigns.last_election),
+            ..self.due_now(Duty::Heartbeat, leader, peer)
+        }
     }
 
     /// Returns that duty for each member to which a leader has sent nothing for long.
-    pub(super) fn silences(&self, leader: NodeId) -> impl Iterator<Item = MissedDuty> {
+    pub(super) fn overdue_heartbeats(&self, leader: NodeId) -> impl Iterator<Item = MissedDuty> {
         let members = self.model.node(leader).configuration.nodes();
         let peers = members.filter(move |peer| *peer != leader && self.calm.is_up(*peer));
-        peers.map(move |peer| self.silence(leader, peer)).filter(|missed| self.is_long_ago(missed.moment.at))
+        peers.map(move |peer| self.heartbeat_duty(leader, peer)).filter(|missed| self.is_long_ago(missed.moment.at))
     }
 
     /// Finds a leader and a follower that mostly answer each other's answers. Each heartbeat adds such a loop.
-    pub(super) fn explain_storm(&self) -> Option<MissedDuty> {
+    pub(super) fn explain_message_storm(&self) -> Option<MissedDuty> {
         let leader = self.model.leaderships.last()?.node;
         let (peer, exchange) =
             (1..).zip(&self.exchanges[node_index(leader)]).max_by_key(|(_, exchange)| exchange.requests)?;
         let is_most = |count| count > exchange.requests / 2;
-        if is_most(exchange.echoes) {
+        if is_most(exchange.needless_requests) {
             let moment = exchange.last_sent;
-            return Some(MissedDuty { moment, attempts: exchange.echoes, ..self.due(Duty::Rest, leader, peer) });
+            return Some(MissedDuty {
+                moment,
+                attempts: exchange.needless_requests,
+                ..self.due_now(Duty::Rest, leader, peer)
+            });
         }
         self.open
             .iter()

@@ -61,7 +61,8 @@ impl MachineHistory {
 
     /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable.
     ///
-    /// Without a sync, it returns the event after [`FROM_DISK`], so that data that came from the disk counts as durable.
+    /// Without a sync, it returns the event after [`FROM_DISK`], so that data that came from the disk counts as
+    /// durable.
     pub(super) fn last_sync_start(&self, event: EventNumber) -> EventNumber {
         let ended_count = self.syncs.partition_point(|sync| sync.ended <= event);
         self.syncs[..ended_count].last().map_or(FROM_DISK.next(), |sync| sync.began.number())

@@ -92,7 +92,8 @@ impl Recorded {
         self.is_ours
     }
 
-    /// The value of each key before the first operation, as far as the history shows it. Collections are empty at first.
+    /// The value of each key before the first operation, as far as the history shows it. Collections are empty at
+    /// first.
     #[must_use]
     pub fn initial(&self) -> &Initial {
         &self.initial

@@ -1,4 +1,10 @@
-//! Values in text: EDN and JSON, which have nearly the same syntax.
+//! Parses values in EDN and JSON, which have nearly the same syntax. EDN is the data format of Clojure, in which Jepsen
+//! writes its histories. As in Clojure, a parsed value is a [`Form`].
+//!
+//! ```text
+//! {:f :cas, :value [1 "a"]}
+//! Map([(Keyword("f"), Keyword("cas")), (Keyword("value"), List([Number("1"), Text("a")]))])
+//! ```
 //!
 //! Histories have forms that other EDN readers reject: `#object[...]` of an exception, `##NaN`, `\u` in strings. JSON
 //! readers round large numbers. This reader keeps all digits, knows the line of each value, and rejects values that are
@@ -8,7 +14,7 @@ use raftbox_event::sorted::SharedSort as _;
 use std::borrow::Cow;
 use std::fmt;
 
-/// A mistake in a text, and its place.
+/// A mistake in a text, and its line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mistake {
     /// The line, from 1.
@@ -47,10 +53,11 @@ pub(crate) enum Syntax {
 pub(crate) struct Reader<'a> {
     text: &'a str,
     syntax: Syntax,
-    at: usize,
-    /// The line of a place that was passed, and that place.
+    /// The byte offset of the unread text.
+    offset: usize,
+    /// The line number at the offset `lines_counted_to`.
     line: u64,
-    counted: usize,
+    lines_counted_to: usize,
 }
 
 /// Whether a character is invisible. Joined files contain byte-order marks, and copied text contains zero-width spaces.
@@ -65,32 +72,33 @@ fn is_blank(letter: char) -> bool {
 
 /// Whether a comment begins here. Text from a README may include code fences.
 fn is_comment(rest: &str, syntax: Syntax) -> bool {
-    rest.starts_with(';') && syntax == Syntax::Edn || rest.starts_with("//") || rest.starts_with("```")
+    (rest.starts_with(';') && syntax == Syntax::Edn) || rest.starts_with("//") || rest.starts_with("```")
 }
 
-/// A special character that a program or a keyboard inserted, with its name and the plain character.
-fn replaced(word: &str) -> Option<(char, &'static str, &'static str)> {
+/// Finds a character that a program or a keyboard has put in place of a plain one. Also returns its name, and the
+/// plain character.
+fn find_lookalike(word: &str) -> Option<(char, &'static str, &'static str)> {
     if word.is_ascii() {
         return None;
     }
-    let minus = |letter| "\u{2010}\u{2011}\u{2012}\u{2013}\u{2014}\u{2212}".contains(letter);
-    let signed =
-        word.strip_prefix(minus).is_some_and(|digits| digits.starts_with(|digit: char| digit.is_ascii_digit()));
-    word.chars().enumerate().find_map(|(place, letter)| match letter {
+    let is_dash = |letter| "\u{2010}\u{2011}\u{2012}\u{2013}\u{2014}\u{2212}".contains(letter);
+    let is_negative_number =
+        word.strip_prefix(is_dash).is_some_and(|digits| digits.starts_with(|digit: char| digit.is_ascii_digit()));
+    word.chars().enumerate().find_map(|(index, letter)| match letter {
         '“' | '”' | '„' | '‟' | '″' => Some((letter, "a curly quote", "\"")),
         '‘' | '’' | '‚' => Some((letter, "a curly quote", "'")),
         '！'..='～' => Some((letter, "a full-width character", "the plain one")),
-        _ if place == 0 && signed => Some((letter, "a dash", "-")),
+        _ if index == 0 && is_negative_number => Some((letter, "a dash", "-")),
         _ => None,
     })
 }
 
 /// The number of line ends in a part of a text: LF, CR or both.
-fn line_ends(text: &str, from: usize, to: usize) -> u64 {
+fn count_line_ends(text: &str, from: usize, to: usize) -> u64 {
     let bytes = text.as_bytes();
-    let ends = |at: &usize| match bytes[*at] {
+    let ends = |offset: &usize| match bytes[*offset] {
         b'\n' => true,
-        b'\r' => bytes.get(at + 1) != Some(&b'\n'),
+        b'\r' => bytes.get(offset + 1) != Some(&b'\n'),
         _ => false,
     };
     (from..to).filter(ends).count() as u64
@@ -98,26 +106,30 @@ fn line_ends(text: &str, from: usize, to: usize) -> u64 {
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(text: &'a str, syntax: Syntax) -> Self {
-        Self { text, syntax, at: 0, line: 1, counted: 0 }
+        Self { text, syntax, offset: 0, line: 1, lines_counted_to: 0 }
     }
 
     /// The text that is not read yet.
     pub(super) fn rest(&self) -> &'a str {
-        &self.text[self.at..]
+        &self.text[self.offset..]
     }
 
-    /// The line of a place. Callers pass places in ascending order.
-    fn line_of(&mut self, at: usize) -> u64 {
-        if at > self.counted {
-            self.line += line_ends(self.text, self.counted, at);
-            self.counted = at;
+    /// Returns the line at a byte offset. Callers pass offsets in ascending order.
+    fn line_of(&mut self, offset: usize) -> u64 {
+        if offset > self.lines_counted_to {
+            self.line += count_line_ends(self.text, self.lines_counted_to, offset);
+            self.lines_counted_to = offset;
         }
         self.line
     }
 
-    fn mistake<T>(&mut self, at: usize, what: impl Into<String>) -> Result<T, Mistake> {
+    fn mistake<T>(&mut self, offset: usize, what: impl Into<String>) -> Result<T, Mistake> {
         // An unclosed bracket began in an earlier line.
-        let line = if at < self.counted { 1 + line_ends(self.text, 0, at) } else { self.line_of(at) };
+        let line = if offset < self.lines_counted_to {
+            1 + count_line_ends(self.text, 0, offset)
+        } else {
+            self.line_of(offset)
+        };
         Err(Mistake { line, what: what.into() })
     }
 
@@ -125,128 +137,122 @@ impl<'a> Reader<'a> {
     pub(super) fn peek(&mut self) -> Option<(char, u64)> {
         loop {
             let rest = self.rest();
-            self.at += rest.find(|letter| !is_blank(letter)).unwrap_or(rest.len());
+            self.offset += rest.find(|letter| !is_blank(letter)).unwrap_or(rest.len());
             let next = self.rest().chars().next()?;
             if !is_comment(self.rest(), self.syntax) {
-                let at = self.at;
-                return Some((next, self.line_of(at)));
+                return Some((next, self.line_of(self.offset)));
             }
             let rest = self.rest();
-            self.at += rest.find(['\n', '\r']).unwrap_or(rest.len());
+            self.offset += rest.find(['\n', '\r']).unwrap_or(rest.len());
         }
     }
 
     /// Takes the next character if it is this one.
     pub(super) fn take(&mut self, wanted: char) -> bool {
         let found = self.peek().is_some_and(|(next, _)| next == wanted);
-        self.at += if found { wanted.len_utf8() } else { 0 };
+        self.offset += if found { wanted.len_utf8() } else { 0 };
         found
     }
 
     /// The next value; `None` before a closing bracket and at the end.
     pub(crate) fn read(&mut self) -> Result<Option<Form<'a>>, Mistake> {
-        self.form(0)
+        self.read_form(0)
     }
 
-    fn form(&mut self, depth: u32) -> Result<Option<Form<'a>>, Mistake> {
+    fn read_form(&mut self, depth: u32) -> Result<Option<Form<'a>>, Mistake> {
         loop {
             let Some((first, _)) = self.peek() else { return Ok(None) };
-            let start = self.at;
+            let start = self.offset;
             if depth > DEPTH_MAX {
                 return self.mistake(start, format!("values are nested more than {DEPTH_MAX} levels deep here"));
             }
             if [']', ')', '}'].contains(&first) {
                 return Ok(None);
             }
-            self.at += first.len_utf8();
+            self.offset += first.len_utf8();
             return Ok(Some(match first {
-                '[' => Form::List(self.forms(start, ']', depth)?),
-                '(' => Form::List(self.forms(start, ')', depth)?),
-                '{' => Form::Map(self.pairs(start, depth)?),
-                '"' => Form::Text(self.string(start)?),
-                '#' if self.syntax == Syntax::Edn => match self.tagged(start, depth)? {
+                '[' => Form::List(self.read_items(start, ']', depth)?),
+                '(' => Form::List(self.read_items(start, ')', depth)?),
+                '{' => Form::Map(self.read_map(start, depth)?),
+                '"' => Form::Text(self.read_string(start)?),
+                '#' if self.syntax == Syntax::Edn => match self.read_after_hash(start, depth)? {
                     Some(form) => form,
                     None => continue,
                 },
-                _ => self.word(start, first)?,
+                _ => self.read_word(start, first)?,
             }));
         }
     }
 
     /// The values up to a closing bracket.
-    fn forms(&mut self, start: usize, close: char, depth: u32) -> Result<Vec<Form<'a>>, Mistake> {
+    fn read_items(&mut self, start: usize, close: char, depth: u32) -> Result<Vec<Form<'a>>, Mistake> {
         let mut forms = Vec::new();
-        while let Some(form) = self.form(depth + 1)? {
+        while let Some(form) = self.read_form(depth + 1)? {
             forms.push(form);
         }
-        self.close(start, close)?;
+        self.expect_closing(start, close)?;
         Ok(forms)
     }
 
-    fn pairs(&mut self, start: usize, depth: u32) -> Result<Vec<(Form<'a>, Form<'a>)>, Mistake> {
+    fn read_map(&mut self, start: usize, depth: u32) -> Result<Vec<(Form<'a>, Form<'a>)>, Mistake> {
         let mut pairs = Vec::new();
-        while let Some(key) = self.form(depth + 1)? {
+        while let Some(key) = self.read_form(depth + 1)? {
             if self.syntax == Syntax::Json && !self.take(':') {
-                let at = self.at;
-                return self.mistake(at, format!("expected a colon after {key}"));
+                return self.mistake(self.offset, format!("expected a colon after {key}"));
             }
-            match self.form(depth + 1)? {
+            match self.read_form(depth + 1)? {
                 Some(value) => pairs.push((key, value)),
                 None if self.rest().is_empty() => break,
                 None => {
-                    let at = self.at;
-                    return self.mistake(at, format!("{key} has no value"));
+                    return self.mistake(self.offset, format!("{key} has no value"));
                 }
             }
         }
-        self.close(start, '}')?;
+        self.expect_closing(start, '}')?;
         Ok(pairs)
     }
 
-    fn close(&mut self, start: usize, close: char) -> Result<(), Mistake> {
+    fn expect_closing(&mut self, start: usize, close: char) -> Result<(), Mistake> {
         if self.take(close) {
             return Ok(());
         }
         let open = self.text[start..].chars().next().unwrap_or_default();
         match self.rest().chars().next() {
             None => self.mistake(start, format!("the {open} here is never closed: the file is incomplete")),
-            Some(found) => {
-                let at = self.at;
-                self.mistake(at, format!("expected {close}, but found {found}"))
-            }
+            Some(found) => self.mistake(self.offset, format!("expected {close}, but found {found}")),
         }
     }
 
     /// Reads the value after a `#`; `None` if it is discarded.
-    fn tagged(&mut self, start: usize, depth: u32) -> Result<Option<Form<'a>>, Mistake> {
+    fn read_after_hash(&mut self, start: usize, depth: u32) -> Result<Option<Form<'a>>, Mistake> {
         let tag = match self.rest().chars().next() {
             Some('{') => {
-                self.at += 1;
-                return Ok(Some(Form::Set(self.forms(start, '}', depth)?)));
+                self.offset += 1;
+                return Ok(Some(Form::Set(self.read_items(start, '}', depth)?)));
             }
             // A regular expression.
             Some('"') => {
-                self.at += 1;
-                let text = self.text_end(start)?;
+                self.offset += 1;
+                let text = self.read_raw_string(start)?;
                 return Ok(Some(Form::Text(text.into())));
             }
             // An object without a text: `#<Object java.lang.Object@1f>`.
             Some('<') => {
                 let end = self.rest().find(['>', '\n', '\r']).unwrap_or(self.rest().len());
-                self.at = (self.at + end + 1).min(self.text.len());
-                return Ok(Some(Form::Word(&self.text[start..self.at])));
+                self.offset = (self.offset + end + 1).min(self.text.len());
+                return Ok(Some(Form::Word(&self.text[start..self.offset])));
             }
             Some('_') => {
-                self.at += 1;
+                self.offset += 1;
                 "_"
             }
-            _ => self.token(),
+            _ => self.read_token(),
         };
         // `##NaN` and `#'a/variable` are whole words.
         if tag.starts_with(['#', '\'']) {
-            return Ok(Some(Form::Word(&self.text[start..self.at])));
+            return Ok(Some(Form::Word(&self.text[start..self.offset])));
         }
-        match self.form(depth + 1)? {
+        match self.read_form(depth + 1)? {
             Some(_) if tag == "_" => Ok(None),
             Some(form) => Ok(Some(form)),
             None => self.mistake(start, format!("expected a value after #{tag}")),
@@ -254,30 +260,32 @@ impl<'a> Reader<'a> {
     }
 
     /// The letters up to a blank or a bracket.
-    fn token(&mut self) -> &'a str {
+    fn read_token(&mut self) -> &'a str {
         let rest = self.rest();
-        let json = self.syntax == Syntax::Json;
+        let is_json = self.syntax == Syntax::Json;
         let ends = |letter| {
-            matches!(letter, '[' | ']' | '(' | ')' | '{' | '}' | '"' | ';') || is_blank(letter) || json && letter == ':'
+            matches!(letter, '[' | ']' | '(' | ')' | '{' | '}' | '"' | ';')
+                || is_blank(letter)
+                || (is_json && letter == ':')
         };
         let token = &rest[..rest.find(ends).unwrap_or(rest.len())];
-        self.at += token.len();
+        self.offset += token.len();
         token
     }
 
-    fn word(&mut self, start: usize, first: char) -> Result<Form<'a>, Mistake> {
+    fn read_word(&mut self, start: usize, first: char) -> Result<Form<'a>, Mistake> {
         if first == '\\' {
             // A character can be a bracket.
-            self.at += self.rest().chars().next().map_or(0, char::len_utf8);
+            self.offset += self.rest().chars().next().map_or(0, char::len_utf8);
         }
-        self.token();
-        let word = &self.text[start..self.at];
+        self.read_token();
+        let word = &self.text[start..self.offset];
         if first != '\\'
-            && let Some((letter, name, plain)) = replaced(word)
+            && let Some((letter, name, plain)) = find_lookalike(word)
         {
             return self.mistake(start, format!("{letter} is {name}: write {plain} instead"));
         }
-        if let Some(number) = number(word) {
+        if let Some(number) = normalize_number(word) {
             return Ok(Form::Number(number));
         }
         match (self.syntax, word) {
@@ -290,15 +298,16 @@ impl<'a> Reader<'a> {
     }
 
     /// The text up to its closing quote, with its escapes.
-    fn text_end(&mut self, start: usize) -> Result<&'a str, Mistake> {
-        let (from, mut escaped) = (self.at, false);
-        for (place, byte) in self.rest().bytes().enumerate() {
+    fn read_raw_string(&mut self, start: usize) -> Result<&'a str, Mistake> {
+        let from = self.offset;
+        let mut escaped = false;
+        for (index, byte) in self.rest().bytes().enumerate() {
             match byte {
                 _ if escaped => escaped = false,
                 b'\\' => escaped = true,
                 b'"' => {
-                    self.at = from + place + 1;
-                    return Ok(&self.text[from..from + place]);
+                    self.offset = from + index + 1;
+                    return Ok(&self.text[from..from + index]);
                 }
                 _ => {}
             }
@@ -306,8 +315,8 @@ impl<'a> Reader<'a> {
         self.mistake(start, "the text that begins here has no closing quote")
     }
 
-    fn string(&mut self, start: usize) -> Result<Cow<'a, str>, Mistake> {
-        let raw = self.text_end(start)?;
+    fn read_string(&mut self, start: usize) -> Result<Cow<'a, str>, Mistake> {
+        let raw = self.read_raw_string(start)?;
         if !raw.contains('\\') {
             return Ok(raw.into());
         }
@@ -320,7 +329,8 @@ impl<'a> Reader<'a> {
 
 /// Replaces the escapes of a text, or returns the first unknown escape.
 fn unescape(raw: &str) -> Result<String, String> {
-    let (mut text, mut rest) = (String::with_capacity(raw.len()), raw);
+    let mut text = String::with_capacity(raw.len());
+    let mut rest = raw;
     while let Some((plain, escape)) = rest.split_once('\\') {
         text.push_str(plain);
         let letter = escape.chars().next().unwrap_or_default();
@@ -336,9 +346,9 @@ fn unescape(raw: &str) -> Result<String, String> {
                 let unit = |text: &str| u16::from_str_radix(text.get(..4)?, 16).ok();
                 let first = unit(rest).ok_or("u without four digits")?;
                 rest = &rest[4..];
-                // Letters beyond the first 65,536 are two units.
-                let is_half = (0xd800..0xdc00).contains(&first);
-                let second = if is_half { rest.strip_prefix("\\u").and_then(unit) } else { None };
+                // In UTF-16, a character beyond the first 65,536 is a pair of surrogates.
+                let is_high_surrogate = (0xd800..0xdc00).contains(&first);
+                let second = if is_high_surrogate { rest.strip_prefix("\\u").and_then(unit) } else { None };
                 let decoded = char::decode_utf16([first].into_iter().chain(second)).next();
                 if second.is_some() && matches!(decoded, Some(Ok(_))) {
                     rest = &rest[6..];
@@ -363,7 +373,7 @@ const ZEROS_MAX: i64 = 30;
 const DIGITS_PLAIN: usize = 30;
 
 /// A number in its normal form; `None` if the word is not a number.
-fn number(word: &str) -> Option<Cow<'_, str>> {
+fn normalize_number(word: &str) -> Option<Cow<'_, str>> {
     let (sign, digits) = match word.as_bytes().first()? {
         b'-' => ("-", &word[1..]),
         b'+' => ("", &word[1..]),
@@ -373,32 +383,37 @@ fn number(word: &str) -> Option<Cow<'_, str>> {
     if is_number(digits) && !digits.starts_with('0') && digits.len() <= DIGITS_PLAIN {
         return Some(if sign.is_empty() { digits.into() } else { word.into() });
     }
+
+    // In EDN, `N` marks a big integer, and `M` a decimal.
     let digits = digits.strip_suffix(['N', 'M']).unwrap_or(digits);
     let (mantissa, exponent) = digits.split_once(['e', 'E']).unwrap_or((digits, "0"));
-    let (whole, part) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    if !is_number(whole) || !part.is_empty() && !is_number(part) {
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    if !is_number(whole) || (!fraction.is_empty() && !is_number(fraction)) {
         return None;
     }
+
+    // Write the number as its significant digits times a power of ten: 1.50 is 15e-1, and 1200 is 12e2.
     let exponent = exponent.parse::<i32>().ok()?;
-    let all = format!("{whole}{part}");
-    let kept = all.trim_end_matches('0');
-    let exponent = i64::from(exponent) - part.len() as i64 + (all.len() - kept.len()) as i64;
-    let kept = kept.trim_start_matches('0');
-    let places = usize::try_from(exponent.abs()).ok()?;
+    let all_digits = format!("{whole}{fraction}");
+    let trailing_zeros = all_digits.len() - all_digits.trim_end_matches('0').len();
+    let exponent = i64::from(exponent) - fraction.len() as i64 + trailing_zeros as i64;
+    let significant = all_digits.trim_matches('0');
+
+    let shift = usize::try_from(exponent.abs()).ok()?;
     Some(Cow::Owned(match exponent {
-        _ if kept.is_empty() => "0".to_owned(),
-        0..=ZEROS_MAX => format!("{sign}{kept}{}", "0".repeat(places)),
-        _ if exponent.abs() > ZEROS_MAX => format!("{sign}{kept}e{exponent}"),
-        _ if places < kept.len() => {
-            let (whole, part) = kept.split_at(kept.len() - places);
-            format!("{sign}{whole}.{part}")
+        _ if significant.is_empty() => "0".to_owned(),
+        0..=ZEROS_MAX => format!("{sign}{significant}{}", "0".repeat(shift)),
+        _ if exponent.abs() > ZEROS_MAX => format!("{sign}{significant}e{exponent}"),
+        _ if shift < significant.len() => {
+            let (whole, fraction) = significant.split_at(significant.len() - shift);
+            format!("{sign}{whole}.{fraction}")
         }
-        _ => format!("{sign}0.{kept:0>places$}"),
+        _ => format!("{sign}0.{significant:0>shift$}"),
     }))
 }
 
 /// The longest part of a value that messages show.
-const SHOWN: usize = 60;
+const SHOWN_CHARS_MAX: usize = 60;
 
 impl Form<'_> {
     pub(super) fn text(text: impl Into<String>) -> Self {
@@ -416,7 +431,7 @@ impl Form<'_> {
             forms
         };
         match self {
-            Self::Text(text) if number(text).as_deref() == Some(text) => Self::Number(text.clone()),
+            Self::Text(text) if normalize_number(text).as_deref() == Some(text) => Self::Number(text.clone()),
             Self::List(forms) => Self::List(forms.iter().map(Self::normal).collect()),
             Self::Set(forms) => Self::Set(sorted(forms.iter().map(Self::normal).collect())),
             Self::Map(pairs) => {
@@ -449,7 +464,7 @@ impl Form<'_> {
     /// The beginning of the value, for a message.
     pub(super) fn shown(&self) -> String {
         let text = self.to_string();
-        match text.char_indices().nth(SHOWN) {
+        match text.char_indices().nth(SHOWN_CHARS_MAX) {
             Some((end, _)) => format!("{}…", &text[..end]),
             None => text,
         }
@@ -501,7 +516,8 @@ impl fmt::Display for Form<'_> {
     }
 }
 
-/// The text that a store has for a value: numbers and texts that look alike are equal, and so are objects with their fields in any order.
+/// The text that a store has for a value: numbers and texts that look alike are equal, and so are objects with their
+/// fields in any order.
 pub(super) fn text(form: &Form<'_>) -> String {
     match form {
         Form::Text(text) | Form::Number(text) => String::from(&**text),

@@ -31,7 +31,8 @@ pub(super) fn edn(script: &str) -> String {
     text
 }
 
-/// Writes operations of one client of Porcupine, one after the other. Each has the fields of its input and of its output.
+/// Writes operations of one client of Porcupine, one after the other. Each has the fields of its input and of its
+/// output.
 fn porcupine(operations: &[(&str, &str)]) -> String {
     let line = |(at, (input, output)): (usize, &(&str, &str))| {
         format!("{{:ClientId 1, :Input {{{input}}}, :Call {at}1, :Output {{{output}}}, :Return {at}5}}\n")

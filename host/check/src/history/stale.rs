@@ -1,4 +1,5 @@
-//! Removes the reads that `stale_reads = true` allows from a history. The check of linearizability then judges the rest.
+//! Removes the reads that `stale_reads = true` allows from a history. The check of linearizability then judges the
+//! rest.
 //!
 //! With that setting, a read may return no value, or any value whose write began before the read ended. But after the
 //! faults the clients *pause*, and then ask each server for each key. These *final reads* must be current.

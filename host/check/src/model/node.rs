@@ -140,8 +140,8 @@ impl Node {
         Some(self.votes[position].vote)
     }
 
-    /// Counts a sent vote as durable if the node has saved a later term, and no other vote in this one. It can never vote
-    /// in this term again, so a node that batches its saves may skip the vote itself.
+    /// Counts a sent vote as durable if the node has saved a later term, and no other vote in this one. It can never
+    /// vote in this term again, so a node that batches its saves may skip the vote itself.
     pub(super) fn cover_vote_by_later_term(&mut self, term: u64, candidate: NodeId) {
         if self.hard_state.term > term
             && let Err(position) = self.votes.binary_search_by_key(&term, |vote| vote.term)

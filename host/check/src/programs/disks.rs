@@ -19,8 +19,9 @@
 //! After a failed read or `open`, a process may exit at any time. Its writes still work, and so they show no recovery:
 //! a server that gives up during its start often saves other files first, as dragonboat does.
 //!
-//! After a failed write, a process may exit until it has saved that same file again, with a write in a later turn. Until
-//! the task that got the error ends the process, other tasks go on writing. In NATS, those are its other Raft groups.
+//! After a failed write, a process may exit until it has saved that same file again, with a write in a later turn.
+//! Until the task that got the error ends the process, other tasks go on writing. In NATS, those are its other Raft
+//! groups.
 
 use crate::{Breach, Caveat, DiskTrouble};
 use raftbox_event::{

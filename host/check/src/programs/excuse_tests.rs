@@ -7,7 +7,8 @@ use super::*;
 use crate::{Status, state_machine_safety, term_monotonic};
 use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, NAMES_FILE, SERVERS_MAX, SyncScope};
 
-/// Returns the events of a step of a script. `sync_count` counts the syncs that its process has begun. Any other text is a printed line.
+/// Returns the events of a step of a script. `sync_count` counts the syncs that its process has begun. Any other text
+/// is a printed line.
 fn events<'a>(node: NodeId, step: &'a str, sync_count: &mut u64) -> Vec<Event<'a>> {
     let note = |note: DiskEncounter| vec![Event::Effect(note.effect(node))];
     let disk = |fault| Cause::Disk { node, fault };
@@ -57,7 +58,8 @@ fn events<'a>(node: NodeId, step: &'a str, sync_count: &mut u64) -> Vec<Event<'a
     vec![Event::Cause(cause)]
 }
 
-/// Runs two servers and a client. A step belongs to S1 unless it begins with `S2 ` or `C1 `, and `wait` takes two seconds.
+/// Runs two servers and a client. A step belongs to S1 unless it begins with `S2 ` or `C1 `, and `wait` takes two
+/// seconds.
 fn run(mut programs: Programs, script: &str) -> Programs {
     let steps = script.split("; ").map(|step| match step.split_once(' ') {
         Some(("S2", step)) => (2, step),

@@ -1,4 +1,5 @@
-//! Follows the roles that servers print in their logs, and judges whether each Raft group has a leader after the faults.
+//! Follows the roles that servers print in their logs, and judges whether each Raft group has a leader after the
+//! faults.
 //!
 //! The *settle window* is the time after the faults in which the cluster must recover. Groups are known in two ways:
 //! the cluster file assigns each server to one, and a line of a log can name one, if a server runs several.

@@ -57,7 +57,8 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
-    /// Adds an entry of the history. The judge of the history reports one that is unreadable, or that answers no request.
+    /// Adds an entry of the history. The judge of the history reports one that is unreadable, or that answers no
+    /// request.
     pub(super) fn add_entry(&mut self, at: Micros, entry: &str) {
         for (process, kind) in edn::printed_entry_types(entry) {
             if kind == EntryType::Invoke {
@@ -98,7 +99,8 @@ impl Recovery {
         };
         let first_new = self.attempts.partition_point(|attempt| attempt.invoked_at < settle_window.start);
         let (old_attempts, new_attempts) = self.attempts.split_at(first_new);
-        // A client that stops at `for` can still have a request under way, which a fault has hit. That counts only if it hangs to the end.
+        // A client that stops at `for` can still have a request under way, which a fault has hit. That counts only if
+        // it hangs to the end.
         let tried_until =
             last_end(new_attempts).or_else(|| last_end(old_attempts).filter(|end| *end >= settle_window.end))?;
 
@@ -138,7 +140,8 @@ mod tests {
 
     const SETTLE_WINDOW: Range<Micros> = 10..20;
 
-    /// Judges the entries after a first success, each with its time, process and type. With "exit", the last client ends.
+    /// Judges the entries after a first success, each with its time, process and type. With "exit", the last client
+    /// ends.
     fn judged(entries: &[(Micros, &str, &str)]) -> &'static str {
         let mut recovery = Recovery::default();
         for &(at, process, kind) in [(1, "a", "invoke"), (2, "a", "ok")].iter().chain(entries) {

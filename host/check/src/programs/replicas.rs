@@ -316,7 +316,8 @@ mod tests {
     use raftbox_event::{Effect, SERVERS_MAX};
     use raftbox_observe::client_line::ClientLine;
 
-    /// Returns the violated properties after lines with their times. The faults end at 10, and an empty line is a restart.
+    /// Returns the violated properties after lines with their times. The faults end at 10, and an empty line is a
+    /// restart.
     fn violated(has_rules: bool, lines: &[(Micros, NodeId, &str)]) -> Vec<&'static str> {
         let rules = vec![(APPLIED, "applied {index} {hash}".into())];
         let mut replicas =

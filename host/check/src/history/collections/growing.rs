@@ -15,7 +15,7 @@
 //! Elements have numbers, and a time is the index of an entry of the history. An [`Output`] is a read, and a [`Flaw`]
 //! names a wrong read with the element that it has wrong.
 
-use super::{Elements, Flaw, NEVER, Output, PRESENT, Pair};
+use super::{Element, Elements, Flaw, NEVER, Output, PRESENT, Pair};
 use raftbox_event::sorted::{Map, SharedSort as _};
 
 /// The time from which an element is certainly in the collection.
@@ -55,7 +55,7 @@ struct Checker<'a> {
 
 impl<'a> Checker<'a> {
     fn new(elements: &'a Elements, is_ordered: bool) -> Self {
-        let acknowledged = elements.by_number.iter().map(|element| element.first_acknowledged());
+        let acknowledged = elements.by_number.iter().map(Element::first_acknowledged);
         let mut presence: Vec<Presence> = acknowledged.map(|since| Presence { since, witness: None }).collect();
         for read in &elements.outputs {
             for &element in &read.elements {

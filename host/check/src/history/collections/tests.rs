@@ -228,7 +228,8 @@ fn each_model_has_the_verdict_of_a_search_of_all_orders() {
     }
 }
 
-/// Ends of a history, as the start, a right end, and a wrong end. `@` stands for the elements before them, and `+` for the operation that adds.
+/// Ends of a history, as the start, a right end, and a wrong end. `@` stands for the elements before them, and `+` for
+/// the operation that adds.
 const GROWING: &[(&str, &str, &str)] = &[
     ("+ 1 = 1", "read = [@ 1]", "read = [@]"),
     ("+ 1 = 1", "read = [@ 1]", "read = [@ 1 1]"),

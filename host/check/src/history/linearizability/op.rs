@@ -58,7 +58,8 @@ impl Op {
         self
     }
 
-    /// Computes the right answer to the operation if its key has `value`. Also returns the [`ValueOp`] with that answer.
+    /// Computes the right answer to the operation if its key has `value`. Also returns the [`ValueOp`] with that
+    /// answer.
     pub(super) fn answer_for(self, call: &Call, value: ValueId, values: &mut Values) -> Option<(ValueOp, Answer)> {
         if !Values::is_known(value) {
             return None;

@@ -64,7 +64,8 @@ pub(super) enum Outcome {
 /// The purpose of the search of a piece.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
-    /// Its order becomes a checkpoint. So each placed operation must fit its answer, even if that comes after the piece.
+    /// Its order becomes a checkpoint. So each placed operation must fit its answer, even if that comes after the
+    /// piece.
     Advance,
     /// It shows whether the answers of the piece are possible, without regard to later ones.
     Decide,
@@ -241,7 +242,8 @@ impl Pieces {
                 }
             };
 
-            // Only a complete search from the start is a proof by itself. Any other failure needs a window as its proof.
+            // Only a complete search from the start is a proof by itself. Any other failure needs a window as its
+            // proof.
             let is_proven = is_at_start && failure == SearchResult::NoOrder;
             explained_count = self.count_explained_answers(part, explained_count, goal, is_proven);
             let effort = Effort::new(part);
