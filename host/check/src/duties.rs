@@ -14,7 +14,9 @@
 //! 10 s     `election-ends` fails.
 //! ```
 //!
-//! A duty opens only if the guest's notes can show the step that closes it. Only a script notes all messages.
+//! A *guest* is a Raft node written for raftbox. It reports its steps in *notes*, and a duty opens only if those can
+//! show the step that closes it. Only a *script*, a guest in JavaScript, notes all messages. A *turn* is the handling
+//! of one event by one node.
 //!
 //! | file | content |
 //! |---|---|
@@ -54,6 +56,7 @@ const NO_PEER: NodeId = 0;
 #[derive(Debug)]
 pub struct Duties {
     model: Model,
+    /// Follows the faults, and so knows which nodes are healthy and connected.
     calm: Calm,
     timing: Timing,
     now: EventRef,
@@ -251,8 +254,10 @@ impl Duties {
             member.is_none_or(|member| nodes.contains(&member))
                 && nodes.iter().all(|node| *node == NO_PEER || self.are_connected(leader, *node))
         };
-        let overdue =
-            self.overdue().filter(|missed| !missed.duty.is_about_elections()).filter_map(|missed| self.update(missed));
+        let overdue = self
+            .overdue()
+            .filter(|missed| !missed.duty.is_about_elections())
+            .filter_map(|missed| self.refresh_duty(missed));
         overdue.chain(self.overdue_heartbeats(leader)).find(is_relevant)
     }
 

@@ -90,13 +90,13 @@ mod tests {
 
     #[test]
     fn a_halt_is_counted_or_with_excuses_off_a_violation() {
-        for (are_on, grounds) in [(true, &[ExcuseReason::DiskHalt, ExcuseReason::Halt][..]), (false, &[])] {
+        for (are_on, reasons) in [(true, &[ExcuseReason::DiskHalt, ExcuseReason::Halt][..]), (false, &[])] {
             let mut checkers = Checkers::new(2, 1).with_excuses(are_on);
             let halt = |node| Event::Effect(Effect::Halted { node, code: 1, reason: b"" });
             for event in &[Event::Cause(Cause::Synced { node: 1, boot: 1, sync: 0, status: -1 }), halt(1), halt(2)] {
                 checkers.observe(&Observed { index: 0, at: 0, event, note: None });
             }
-            assert_eq!(Vec::from_iter(checkers.excuses().iter().map(|excuse| excuse.reason)), grounds);
+            assert_eq!(Vec::from_iter(checkers.excuses().iter().map(|excuse| excuse.reason)), reasons);
             assert_eq!(checkers.first_breach().is_none(), are_on);
         }
     }

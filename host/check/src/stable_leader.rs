@@ -4,6 +4,8 @@
 //! A slow network or disk can depose a correct leader. So a timeout is *needless* only if the leader's last message
 //! has arrived, and the leader waits for no sync. Then only a timer can be wrong: the leader's or the follower's.
 //!
+//! A *guest* is a Raft node written for raftbox, and a *script* is a guest in JavaScript.
+//!
 //! ```text
 //! 0.20 s   S1 wins term 1, and sends heartbeats.
 //! 0.38 s   S2 has got all of them, but has not reset its timer. It campaigns, and wins term 2.

@@ -249,7 +249,7 @@ impl Duties {
     // Explanations.
 
     /// Returns an open duty as it stands now. A leader's requests prove nothing once their receiver is silent.
-    pub(super) fn update(&self, missed: MissedDuty) -> Option<MissedDuty> {
+    pub(super) fn refresh_duty(&self, missed: MissedDuty) -> Option<MissedDuty> {
         if missed.duty == Duty::Commit {
             return (self.model.commit_of(missed.node) == missed.reached).then_some(missed);
         }
