@@ -240,12 +240,12 @@ impl FactSource<'_> {
         self.emit_event(&Event::Cause(Cause::Boot { node, survivors: Vec::new() }), None);
 
         // Find the recovered log by its last entry. A log with one entry has the first members of its group there.
-        let founders =
+        let first_members =
             if last_index == 1 { start.voters.map(|voters| self.group.configuration(voters, "")) } else { None };
         let may_forget = self.facts.may_forget(life.machine, previous_start..self.now.number());
         let model = &mut self.judge.model;
         let mut last = if last_index <= model.tree.base() { model.tree.index_and_term(ROOT) } else { start.last };
-        let mut log = model.find_recovered(last, founders);
+        let mut log = model.find_recovered(last, first_members);
 
         if let Some(recovered) = log
             && let Some(snapshot) = self.contradicted_snapshot(recovered, start.snapshot)

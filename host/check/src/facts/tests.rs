@@ -9,6 +9,7 @@
 //! 2 packet                     S2 sends a packet, which arrives at S1
 //! 2 boot                       S2 starts again
 //! 2 wipe                       S2 loses its disk
+//! 2 ?1 a leader term=2         a fact of S2, of the node with the ID `a` in its group 1
 //! ```
 
 use super::*;
@@ -220,7 +221,7 @@ fn a_start_without_a_promised_entry_leads_to_that_promise() {
 }
 
 /// The nodes start with logs of these lengths from term 1, and S2 wins term 2 with the vote of S3.
-fn led_after(lengths: [u64; 3]) -> String {
+fn s2_leads_after(lengths: [u64; 3]) -> String {
     let start = |(id, length): (u32, u64)| {
         format!(
             "{id} start tap=a term=1 index={length} log-term={}; {id} members voters=1,2,3; {id} sync;",
@@ -233,9 +234,9 @@ fn led_after(lengths: [u64; 3]) -> String {
 
 #[test]
 fn nodes_may_have_a_past_and_are_judged_beyond_it() {
-    let unequal = led_after([4, 3, 3])
+    let unequal = s2_leads_after([4, 3, 3])
         + "2 append index=4 term=2; 1 boot; 1 start tap=a term=1 index=4 log-term=1; 1 truncate from=4; 1 append index=4 term=2;";
-    let backup = led_after([0, 4, 0]) + "1 term term=2; 1 install index=4 term=1; 1 sync; 1 ack term=2 index=4;";
+    let backup = s2_leads_after([0, 4, 0]) + "1 term term=2; 1 install index=4 term=1; 1 sync; 1 ack term=2 index=4;";
     for past in [unequal, backup] {
         let appended = past + "2 append index=5 term=2; 1 term term=2; 1 sync; 1 append index=5 term=2;";
         assert_eq!(first_violation(&format!("{appended} 1 sync; 1 ack term=2 index=5")), "");
@@ -245,14 +246,14 @@ fn nodes_may_have_a_past_and_are_judged_beyond_it() {
 }
 
 #[test]
-fn a_rescue_is_no_violation_and_the_rescued_node_is_still_judged_alone() {
+fn an_override_is_no_violation_and_its_node_is_still_judged_alone() {
     let start = "2 start tap=a term=2 vote=1 index=3 log-term=2";
     assert!(first_violation(&format!("{} 2 boot; {start}", s1_leads())).contains("print the fact `override`"));
-    for rescue in [format!("2 override; {start}"), format!("{start} committed-change=true")] {
-        let rescued = format!("{} 2 boot; {rescue}; 2 term term=3 vote=2; 2 sync; 2 leader term=3;", s1_leads());
-        assert_eq!(first_violation(&rescued), "");
-        assert!(judged(&rescued, &[]).disabled_rules.iter().any(|(_, needs)| needs == groups::NO_OVERRIDE));
-        assert!(first_violation(&format!("{rescued} 2 follower term=2")).starts_with("term-monotonic"));
+    for restart in [format!("2 override; {start}"), format!("{start} committed-change=true")] {
+        let overridden = format!("{} 2 boot; {restart}; 2 term term=3 vote=2; 2 sync; 2 leader term=3;", s1_leads());
+        assert_eq!(first_violation(&overridden), "");
+        assert!(judged(&overridden, &[]).disabled_rules.iter().any(|(_, needs)| needs == groups::NO_OVERRIDE));
+        assert!(first_violation(&format!("{overridden} 2 follower term=2")).starts_with("term-monotonic"));
     }
 }
 
@@ -304,7 +305,7 @@ fn entries_behind_a_snapshot_return_only_if_the_library_had_removed_them() {
 }
 
 #[test]
-fn twins_are_accused_only_if_each_of_them_would_be_wrong() {
+fn nodes_with_one_id_are_accused_only_if_each_of_them_would_be_wrong() {
     let start = "start tap=a term=0 index=0 log-term=0 replies=queued";
     let twins = format!("1 {start}; 2 ?1 2 {start}; 2 ?2 2 {start}; 2 sync;");
     let acknowledges =
@@ -430,7 +431,7 @@ fn any_facts_get_a_result() {
 }
 
 /// Returns the property of the first violation of a script, and the library's bug behind it.
-fn blamed(script: &str) -> (String, Option<LibraryBug>) {
+fn property_and_bug(script: &str) -> (String, Option<LibraryBug>) {
     let facts = observed(script, &[]);
     let judged = facts.judge();
     let first = judged.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event);
@@ -450,8 +451,12 @@ fn a_falling_term_is_the_librarys_bug_only_during_its_race() {
         (format!("{race} 3 follower term=4; 3 follower term=3"), None),
     ] {
         let script = s1_leads() + &script;
-        assert_eq!(blamed(&script.replace("tap=a", "tap=hashicorp")), ("term-monotonic".into(), bug), "{script}");
-        assert_eq!(blamed(&script).1, None, "another library: {script}");
+        assert_eq!(
+            property_and_bug(&script.replace("tap=a", "tap=hashicorp")),
+            ("term-monotonic".into(), bug),
+            "{script}"
+        );
+        assert_eq!(property_and_bug(&script).1, None, "another library: {script}");
     }
 }
 
@@ -499,6 +504,6 @@ fn wrong_members_are_the_librarys_bug_only_after_its_faulty_step() {
         (format!("{second_change} {snapshot} {copy} 2 ack term=2 index=3"), None),
     ] {
         let script = format!("{committed} {first_change} {script}").replace("tap=a", "tap=hashicorp");
-        assert_eq!(blamed(&script), ("members-follow-log".into(), bug), "{script}");
+        assert_eq!(property_and_bug(&script), ("members-follow-log".into(), bug), "{script}");
     }
 }

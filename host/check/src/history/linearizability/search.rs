@@ -28,9 +28,9 @@
 //! Three more rules apply if all operations are of one key. Without them, fifty clients that append at once have a
 //! state for each set and order of their appends:
 //!
-//! * **Lost writes.** If no operation reads the effect of a put, delete or append, it needs no place of its own: it
-//!   comes right before an overwriting operation. So the search places only the overwriting operation. Each other write
-//!   that was called early enough (`overwrite_limit`) may be placed later, or return without a place.
+//! * **Lost writes.** If no operation reads the effect of a put, delete or append, it need not be placed: it comes
+//!   right before an overwriting operation. So the search places only the overwriting operation. Each other write that
+//!   was called early enough (`overwrite_limit`) may be placed later, or expire.
 //! * **Lost values.** If a value is overwritten before any operation reads it, the search does not compute it. The
 //!   state is [`LOST`], which fits every lost write. Only an operation that overwrites the key ends this state.
 //! * **Wanted values.** The search places a write only if a remaining operation can read its value (`demand`).
@@ -72,7 +72,7 @@ const STEPS_BETWEEN_POLLS: u64 = 50_000;
 /// The cost of a search.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Cost {
-    /// The number of different states.
+    /// The number of different states, which Lowe calls configurations.
     pub(super) configurations: u64,
     /// The largest memory in bytes.
     pub(super) bytes: u64,
@@ -109,11 +109,12 @@ struct Search<'a> {
     /// The values that can still be read, if the rules for lost writes apply.
     demand: Option<Demand>,
     lengths: Lengths,
+    /// The calls and returns of the remaining operations.
     timeline: Timeline,
     done: DoneSet,
     visited: VisitedStates,
     order: Vec<Frame>,
-    /// Operations that returned without a place, because they need none.
+    /// The operations whose returns the search has passed without placing them.
     expired: Vec<usize>,
     state: SearchState,
     /// The number of operations that must still be placed.
@@ -130,11 +131,11 @@ impl Search<'_> {
         self.demand.is_some() && op.is_blind()
     }
 
-    /// Whether an operation may return without a place.
+    /// Whether an operation may expire.
     fn may_expire(&self, index: usize) -> bool {
         let op = &self.ops[index];
-        op.is_optional
-            || self.can_be_lost(op) && (self.state.store == LOST || op.invoked_at < self.state.overwrite_limit)
+        let can_be_overwritten = self.state.store == LOST || op.invoked_at < self.state.overwrite_limit;
+        op.is_optional || (self.can_be_lost(op) && can_be_overwritten)
     }
 
     /// Whether an equal operation must be placed before this one.
@@ -234,7 +235,7 @@ impl Search<'_> {
         }
     }
 
-    /// Removes operations that return before this one is called.
+    /// Lets the operations expire that return before this one is called.
     fn expire_before(&mut self, index: usize) {
         let mut entry = self.next_entry(HEAD);
         while entry != call_entry(index) {
@@ -367,7 +368,7 @@ impl Search<'_> {
         }
     }
 
-    /// Whether an operation may return without a place, and no remaining operation can read its value.
+    /// Whether an operation may expire, and no remaining operation can read its value.
     fn is_useless(&mut self, index: usize) -> bool {
         let ValueOp::Write(value) = self.ops[index].value_op else { return false };
         self.demand.is_some() && self.may_expire(index) && !self.is_wanted(value)
