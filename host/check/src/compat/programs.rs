@@ -1,4 +1,7 @@
-//! The results of programs in the form of earlier releases.
+//! Returns the results of real servers and clients (*programs*) in the form of earlier releases.
+//!
+//! Today the result for a property is a [`Ruling`], and a violation is a [`Breach`] with fields. The released methods
+//! here convert them to a [`Verdict`] or a [`Failure`], which have a text instead.
 
 use crate::history::Operation;
 use crate::programs::{JudgedHistory, Programs, describe_failure};
@@ -16,7 +19,7 @@ pub struct Failure {
     pub what: String,
 }
 
-/// A printed history with its verdict. Its places are events.
+/// A printed history with its verdict. The times of its operations are event numbers.
 #[derive(Clone, Debug)]
 pub struct Judged {
     /// The property, and whether the history has it.

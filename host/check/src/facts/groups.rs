@@ -66,7 +66,7 @@ impl<'a> FactGroup<'a> {
             label: name.unwrap_or_default().into(),
             nodes: assign_numbers(&steps, facts.is_cluster()),
             needed_to_judge_together,
-            // A rescue is an override that no fact reports, but that the log of a restart shows.
+            // No fact reports these overrides, but the log of a restart shows them.
             overrides: past::find_overrides(&steps),
             steps,
         }
