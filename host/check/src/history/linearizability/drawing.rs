@@ -43,7 +43,7 @@ svg{color-scheme:light dark;--paper:#fff;--ink:#14181f;--faint:#566171;--line:#d
 text{fill:var(--ink)}.faint{fill:var(--faint)}.title{font-weight:700}.lane{stroke:var(--line)}\
 rect{fill:var(--fill);stroke:var(--faint)}.conflict rect{fill:var(--bad-soft);stroke:var(--bad);stroke-width:2}\
 .culprit rect{fill:var(--bad);stroke:var(--bad)}.culprit text{fill:var(--paper);font-weight:700}\
-.wrote rect{stroke:var(--wrote);stroke-width:2}.is_optional rect{stroke-dasharray:5 4}";
+.wrote rect{stroke:var(--wrote);stroke-width:2}.open rect{stroke-dasharray:5 4}";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum OperationRole {
