@@ -5,7 +5,6 @@
 //! ```text
 //! # It violates election-safety: ...
 //!
-//! profile = "calm"
 //! seed = 7
 //! nodes = 3
 //!
