@@ -13,6 +13,7 @@ use crate::Error;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Changes, Recipe};
 use crate::environment::Environment;
+use crate::paths::is_scenario_file;
 use raftbox_event::trace::Keep;
 use raftbox_explain::figure::objections;
 use raftbox_explain::lesson::{self, Beats};
@@ -104,7 +105,7 @@ impl Checked {
 
     /// Like `read_partly`. `name_in_page` replaces the name that the lesson would have in the page.
     pub(crate) fn read_as(source: &str, name_in_page: Option<&str>, environment: &Environment) -> Result<Self, Error> {
-        let is_built_in = !Recipe::is_file(source);
+        let is_built_in = !is_scenario_file(source);
         let (default_name, lesson) = read_lesson(source, is_built_in)?;
         let name = name_in_page.map_or(default_name, str::to_owned);
 
@@ -114,7 +115,7 @@ impl Checked {
         for (run_name, key) in lesson.runs() {
             let mut scenario = read_scenario(run_name, Path::new(source))
                 .map_err(|error| to_error(lesson.source.mistake(&key, error.to_string())))?;
-            if Recipe::is_file(run_name) {
+            if is_scenario_file(run_name) {
                 scenario.name = scenario_name_in_page(&name, run_name, &mut scenario_files);
             }
             lesson.check_against(run_name, &scenario).map_err(to_error)?;
@@ -208,7 +209,7 @@ fn read_lesson(source: &str, is_built_in: bool) -> Result<(String, Lesson), Erro
 
 /// Reads a scenario that a lesson names. A path is relative to the lesson's file.
 fn read_scenario(name: &str, lesson_file: &Path) -> Result<Scenario, Error> {
-    let is_file = Recipe::is_file(name);
+    let is_file = is_scenario_file(name);
     let source = match lesson_file.parent() {
         Some(folder) if is_file => folder.join(name).to_string_lossy().into_owned(),
         _ => name.to_owned(),

@@ -5,10 +5,8 @@
 //! Its paths are relative to the file, so that a repository can move. The command works with paths that are relative
 //! to the current folder, and [`KeptFile::resolve`] converts between the two.
 
-pub(crate) use crate::paths::{folder_of, relative_path, shortest_form, without_variant};
-
 use crate::Error;
-use crate::paths::{is_scenario_file, real_path};
+use crate::paths::{folder_of, is_scenario_file, real_path, shortest_form, without_variant};
 use raftbox_scenario::kept::Kept;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_tools::error::wrong;

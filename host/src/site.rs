@@ -29,6 +29,3 @@ mod poster;
 pub(crate) mod published;
 #[cfg(feature = "cli")]
 pub(crate) mod repository;
-
-#[cfg(feature = "cli")]
-pub(crate) use crate::assets::{find_or_build_page, has_page};

@@ -107,11 +107,6 @@ impl ScenarioFile {
 }
 
 impl Recipe {
-    /// Whether a name on the command line is that of a file, and not of a built-in scenario.
-    pub(crate) fn is_file(name: &str) -> bool {
-        is_scenario_file(name)
-    }
-
     /// Reports the mistakes of a scenario or a kept file that do not depend on its changes.
     pub(crate) fn check(name: &str, is_file: bool) -> Result<(), Error> {
         Self::read_without_applying(name, is_file, &Changes::default()).map(drop)
@@ -156,7 +151,7 @@ impl Recipe {
             let file = ScenarioFile { path: name.to_owned(), text, variant: None };
             (file.parse(profile)?.0, Origin::File(file))
         } else if let Some(other) = kept_file.scenario_name() {
-            let is_file = kept_file.kept.cluster.is_some() || Self::is_file(&other);
+            let is_file = kept_file.kept.cluster.is_some() || is_scenario_file(&other);
             let recipe = Self::read_unchanged(&other, is_file, profile);
             let recipe = recipe.map_err(|error| wrong(format!("{error}\n  the kept file {name} refers to it")))?;
             (recipe.scenario, recipe.origin)

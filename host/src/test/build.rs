@@ -12,9 +12,7 @@
 //! The crate `raftbox_toolchain` drives the compilers. This file adds progress messages and warnings, and sorts the
 //! errors: a failed compilation is an `Error::Build`, and [`wrong`] reports a mistake in the user's input or setup.
 
-pub(crate) use crate::compilers::find_go;
-
-use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, print_go_warnings};
+use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
 use crate::environment::{Environment, variables};
 use crate::test_binary::{Binary, Language};
 use crate::{Error, pack};

@@ -10,6 +10,7 @@ use crate::cli::arguments::hunt::Args;
 use crate::cli::output::deferred::DeferredErrors;
 use crate::cluster::Recipe;
 use crate::environment::Environment;
+use crate::paths::is_scenario_file;
 use crate::tool::Tool;
 use std::io::Write;
 
@@ -23,6 +24,6 @@ pub(crate) fn run(
     let search = request::of_flags(&args.flags, Tool::Hunt, &args.scenario, args.shrink.then_some(Destination::Output));
 
     // This step builds the crate of a guest. The search gets its error too, to record a failed build in its reports.
-    let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &search.changes);
+    let recipe = Recipe::read(&args.scenario, is_scenario_file(&args.scenario), &search.changes);
     search::run(search, recipe, environment, out, err)
 }

@@ -15,7 +15,7 @@ use crate::init::Draft;
 use crate::init::calm_run::CalmRun;
 use crate::init::text::ClusterText;
 use crate::init::workflow::{self, Workflow};
-use crate::kept::folder_of;
+use crate::paths::folder_of;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::fs;

@@ -20,7 +20,7 @@ use crate::cli::results::last_failure::FailureKind;
 use crate::cli::work::last_failure;
 use crate::cli::{exit_code, interrupts};
 use crate::environment::Environment;
-use crate::kept::folder_of;
+use crate::paths::folder_of;
 use draft::{Draft, Ending, Keeping};
 use raftbox_event::printable;
 use raftbox_scenario::kept::Kept;

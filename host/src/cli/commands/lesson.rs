@@ -10,8 +10,8 @@ use crate::checked_lesson::Checked;
 use crate::cli::arguments::lesson::Args;
 use crate::cli::exit_code;
 use crate::cli::output::lesson::{self, LessonPrinter};
-use crate::cluster::Recipe;
 use crate::environment::Environment;
+use crate::paths::is_scenario_file;
 use crate::site::html::HtmlWriter;
 use raftbox_scenario::mistake::nearest;
 use raftbox_scenario::teaching::Lesson;
@@ -28,7 +28,7 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
         return Ok(exit_code::SUCCESS);
     };
 
-    let is_lesson = Recipe::is_file(name) || Lesson::built_in(name).is_ok();
+    let is_lesson = is_scenario_file(name) || Lesson::built_in(name).is_ok();
     match &args.html {
         Some(_) if !is_lesson => Err(wrong(format!("there is no lesson {name:?}; `raftbox lesson` lists them"))),
         None if !is_lesson => list_topic(name, out),

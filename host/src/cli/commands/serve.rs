@@ -13,7 +13,7 @@ use crate::cli::work::explainer::Explainer;
 use crate::cli::{exit_code, interrupts};
 use crate::cluster::{Changes, Nodes, Recipe, with_engine};
 use crate::environment::Environment;
-use crate::{Error, pack, site};
+use crate::{Error, assets, pack, site};
 use live::Live;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::compat::lesson::LessonFile;
@@ -52,13 +52,13 @@ fn listen_error(port: u16, error: &io::Error) -> Error {
 
 /// Returns the site for the file in the arguments: a lesson, a scenario, a pack of built programs, or a run file.
 fn build_site(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
-    let Some(file) = &args.run else { return Ok(Site::new(site::find_or_build_page(environment, out)?, None)) };
+    let Some(file) = &args.run else { return Ok(Site::new(assets::find_or_build_page(environment, out)?, None)) };
 
     let is_toml = file.extension().is_some_and(|extension| extension == "toml");
     if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
         let lesson = Checked::read(&file.to_string_lossy(), environment)?;
         let extra_files = site::html::lesson_files(&lesson, environment).into_iter().collect();
-        let mut site = Site::new(site::find_or_build_page(environment, out)?, None);
+        let mut site = Site::new(assets::find_or_build_page(environment, out)?, None);
         site.lesson = Some(lesson.name);
         site.extra_files = extra_files;
         return Ok(site);
@@ -75,7 +75,7 @@ fn build_site(args: &Args, environment: &Environment, out: &mut dyn Write) -> Re
         let nodes = Nodes::from_run_file(file, &run, None, environment)?;
         site_with_nodes(nodes, &run, &args.questions, environment, out)
     } else {
-        Ok(Site::new(site::find_or_build_page(environment, out)?, Some(run.write())))
+        Ok(Site::new(assets::find_or_build_page(environment, out)?, Some(run.write())))
     }
 }
 
@@ -112,7 +112,7 @@ fn site_with_nodes(
         writeln!(out, "note: all users of this machine can download this run, with {contents}")?;
     }
 
-    let mut site = Site::new(site::find_or_build_page(environment, out)?, Some(run.write()));
+    let mut site = Site::new(assets::find_or_build_page(environment, out)?, Some(run.write()));
     site.extra_files = extra_files;
     if !has_programs {
         return Ok(site);

@@ -23,7 +23,7 @@ use crate::cli::work::run_files::OutputFiles;
 use crate::cli::work::{cached_accounts, last_failure, shrinking};
 use crate::cluster::{Built, with_engine};
 use crate::environment::Environment;
-use crate::{Error, site};
+use crate::{Error, assets};
 use raftbox_explain::failure::PICTURE_WIDTH;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::error::wrong;
@@ -47,7 +47,7 @@ pub(crate) fn run(
     writeln!(out, "drawing {}: {}", raftbox_event::printable(&failure.property), failure.command)?;
     out.flush()?;
 
-    let has_page = failure.kind != FailureKind::Test && site::has_page(environment);
+    let has_page = failure.kind != FailureKind::Test && assets::has_page(environment);
     let file = empty_folder(environment)?.join(if has_page { "failure.html" } else { "failure.svg" });
     match failure.kind {
         FailureKind::Test => draw_test(&failure, "--svg", &file, dispatcher, environment, err)?,

@@ -12,7 +12,7 @@ use crate::Summary;
 use crate::cli::results::account::{SeedAccount, account_of};
 use crate::cluster::Built;
 use crate::cluster::scripts::is_script;
-use crate::kept::relative_path;
+use crate::paths::relative_path;
 use crate::test::Binary;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::causes::Cause;

@@ -7,8 +7,8 @@
 
 use super::paint::{BAD, BOLD, FAINT, GOOD, wrap};
 use crate::checked_lesson::Checked;
-use crate::cluster::Recipe;
 use crate::environment::{Environment, quoted};
+use crate::paths::is_scenario_file;
 use raftbox_event::printable;
 use raftbox_explain::figure::Figure;
 use raftbox_explain::lesson::Shown;
@@ -205,7 +205,7 @@ impl LessonPrinter<'_> {
         if let Some(task) = &lesson.task {
             self.print_paragraph("  ◆ ", &task.what)?;
         }
-        if Recipe::is_file(argument) {
+        if is_scenario_file(argument) {
             writeln!(self.out, "    raftbox serve {}", quoted(argument))?;
         } else {
             writeln!(self.out, "    raftbox serve{FAINT}, then open the lesson{FAINT:#}")?;

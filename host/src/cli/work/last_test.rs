@@ -6,8 +6,9 @@
 use crate::Error;
 use crate::cli::arguments::{cargo, go, tool_flags};
 use crate::cli::results::last_failure::LastFailure;
+use crate::compilers::find_go;
 use crate::environment::Environment;
-use crate::test::build::{build_cargo_test_for_debugger, build_cargo_tests, build_go_package, find_go};
+use crate::test::build::{build_cargo_test_for_debugger, build_cargo_tests, build_go_package};
 use crate::test::{Binary, Compiled, Runner, Scheduling};
 use raftbox_toolchain::debug::Variant;
 use raftbox_tools::error::wrong;

@@ -11,6 +11,7 @@ use crate::cli::results::opened_link::OpenedLink;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes, Recipe, scripts};
 use crate::environment::Environment;
+use crate::paths::is_scenario_file;
 use crate::{Error, compat};
 use raftbox_event::EventNumber;
 use raftbox_event::trace::Digest;
@@ -46,7 +47,7 @@ impl RunSource {
             return decode_link(text);
         }
 
-        let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.run_options.changes())?;
+        let recipe = Recipe::read(&args.scenario, is_scenario_file(&args.scenario), &args.run_options.changes())?;
 
         if args.sharing.share {
             check_can_share(&recipe.scenario)?;

@@ -13,7 +13,7 @@ use crate::cli::results::last_failure::PASSES_NOW;
 use crate::cli::work::last_failure;
 use crate::cluster::scripts::is_script;
 use crate::cluster::{Built, Changes, Recipe, with_engine};
-use crate::kept::folder_of;
+use crate::paths::folder_of;
 use crate::{Error, pack};
 use raftbox_check::Breach;
 use raftbox_scenario::plan::Header;

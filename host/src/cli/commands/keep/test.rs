@@ -10,7 +10,7 @@ use crate::cli::results::last_failure::PASSES_NOW;
 use crate::cli::words::Words;
 use crate::cli::work::last_test::LastTest;
 use crate::cli::work::project::Project;
-use crate::kept::{folder_of, relative_path};
+use crate::paths::{folder_of, relative_path};
 use crate::test::{KeptSchedule, Scheduling};
 use raftbox_scenario::kept::Kept;
 use raftbox_tools::error::wrong;

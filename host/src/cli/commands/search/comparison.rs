@@ -19,6 +19,7 @@ use crate::cli::work::seeds;
 use crate::cli::{exit_code, interrupts};
 use crate::cluster::{Built, Recipe};
 use crate::environment::Environment;
+use crate::paths::is_scenario_file;
 use crate::tool::Tool;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -118,6 +119,6 @@ fn read_recipe(comparison: &Comparison, value: &str, request: &ClusterSearch<'_>
         _ => changes.set.push((comparison.name.clone(), value.to_owned())),
     }
 
-    let is_file = request.tool == Tool::Cluster || Recipe::is_file(&scenario);
+    let is_file = request.tool == Tool::Cluster || is_scenario_file(&scenario);
     Recipe::read(&scenario, is_file, &changes)
 }

@@ -7,7 +7,8 @@
 
 use crate::Error;
 use crate::cli::words::Words;
-use crate::kept::{KeptFile, relative_path};
+use crate::kept::KeptFile;
+use crate::paths::relative_path;
 use raftbox_tools::error::wrong;
 use raftbox_tools::search::shard;
 use std::io;

@@ -13,10 +13,10 @@
 
 use crate::cli::words::Words;
 use crate::cli::work::project::{self, Project};
-use crate::cluster::Recipe;
 use crate::cluster::scripts::is_script;
 use crate::init::packages::required_raft_library;
-use crate::kept::{FOLDER, KeptFile, folder_of, without_variant};
+use crate::kept::{FOLDER, KeptFile};
+use crate::paths::{folder_of, is_scenario_file, without_variant};
 use crate::{Error, pack};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -130,5 +130,5 @@ impl Target {
 
 /// Whether a word can only be the name of a built-in scenario, such as `chaos` or `figure-8:by-count`.
 fn is_built_in_name(name: &str) -> bool {
-    !name.contains('.') && !Recipe::is_file(name) && !Path::new(name).exists()
+    !name.contains('.') && !is_scenario_file(name) && !Path::new(name).exists()
 }
