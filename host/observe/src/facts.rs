@@ -1,6 +1,13 @@
-//! The facts that a Raft node inside a program reports: through a tap in its library, or as printed lines.
+//! Parses *facts*: the lines in which a real Raft server reports the changes of its state to the checkers.
 //!
-//! A fact is a line, `@raft GROUP ID KIND key=value ...`. The machine records the text after `@raft` as a note. [`Change`] describes each kind.
+//! ```text
+//! @raft GROUP  ID KIND   key=value ...
+//! @raft shard1 2  append index=7 term=3      node 2 of the Raft group `shard1` appends entry 7
+//! ```
+//!
+//! A server can print facts itself. For well-known Raft libraries, raftbox adds a *tap*: a patch that reports them.
+//! Either way, the simulated machine records the text after `@raft` as an [`Effect::Note`]. [`RaftFact::of`] parses
+//! such an event, and [`Change`] describes each kind.
 
 mod lists;
 mod printed;
@@ -63,7 +70,7 @@ pub struct Start<'a> {
     pub library: Option<Library>,
 }
 
-/// The kinds of [levers](Lever) that a tap can perform. Its fact `start` lists them, as in `levers=snapshot,transfer`.
+/// The [actions](Lever) that raftbox can ask of a tap. The fact `start` lists them, as in `levers=snapshot,transfer`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Levers {
     /// It can take a snapshot, and trim the log.
@@ -104,25 +111,29 @@ pub enum Library {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "each variant describes its fields")]
 pub enum Change<'a> {
-    /// `start term= index= log-term= [vote=] [snapshot=] [voters=] [replies=queued]`: first, when the node has read its disk. `index` and
-    /// `log-term` describe the last entry, and `snapshot` is an index. Give `voters` if the only entry is a change of members. With
-    /// `replies=queued`, print `vote` and `ack` when the node queues a reply, and `heard` for both.
+    /// `start term= index= log-term= [vote=] [snapshot=] [voters=] [replies=queued]`: first, when the node has read its
+    /// disk. `index` and `log-term` describe the last entry, and `snapshot` is an index. Give `voters` if the only
+    /// entry is a change of members. With `replies=queued`, print `vote` and `ack` when the node queues a reply, and
+    /// `heard` for both.
     Start(Start<'a>),
     /// `term term= [vote=]`: before the node saves a term or a vote. An empty vote is none.
     Term { term: u64, vote: Option<&'a str> },
-    /// `ROLE term= [leader=] [alias=]`: when the role or the term changes. `ROLE` is `follower`, `pre-candidate`, `candidate`, `leader` or
-    /// `learner`. If votes name a candidate by its address, give that as `alias`.
+    /// `ROLE term= [leader=] [alias=]`: when the role or the term changes. `ROLE` is `follower`, `pre-candidate`,
+    /// `candidate`, `leader` or `learner`. If votes name a candidate by its address, give that as `alias`.
     Role { role: Role, term: u64, leader: Option<&'a str>, alias: Option<&'a str> },
-    /// `append index= term= [hash=] [kind=] [voters=]`: before the node saves an entry. `hash` is any word that is equal for equal commands,
-    /// and `kind` is `command`, `no-op` or `members`. Give the new `voters` if they count as soon as the entry is in the log.
+    /// `append index= term= [hash=] [kind=] [voters=]`: before the node saves an entry. `hash` is any word that is
+    /// equal for equal commands, and `kind` is `command`, `no-op` or `members`. Give the new `voters` if they count as
+    /// soon as the entry is in the log.
     Append { index: u64, term: u64, kind: EntryKind, hash: Option<u64>, voters: Option<&'a str> },
     /// `truncate from=`: when the node removes the entries from that index on.
     Truncate { from: u64 },
     /// `snapshot index= term=`: when the node has taken a snapshot.
     Snapshot { index: u64, term: u64 },
-    /// `install index= term= [saved=true]`: when the node takes a leader's snapshot. `saved` says that it is on the disk already.
+    /// `install index= term= [saved=true]`: when the node takes a leader's snapshot. `saved` says that it is on the
+    /// disk already.
     Install { index: u64, term: u64, is_saved: bool },
-    /// `members voters= [outgoing=]`: after `start`, and when the node uses other voters. A joint configuration has `outgoing`.
+    /// `members voters= [outgoing=]`: after `start`, and when the node uses other voters. A joint configuration has
+    /// `outgoing`.
     Members { voters: &'a str, outgoing: &'a str },
     /// `vote term= for=`: just before the reply that grants a vote leaves.
     Vote { term: u64, candidate: &'a str },
@@ -134,13 +145,14 @@ pub enum Change<'a> {
     Commit { index: u64 },
     /// `apply index= [hash=]`: when the node passes an entry to its state machine.
     Apply { index: u64, hash: Option<u64> },
-    /// `override`: before a user replaces the node's state, against the rules of Raft. It needs no `start`, and a tapped server can print it too.
+    /// `override`: before a user replaces the node's state, against the rules of Raft. It needs no `start`, and a
+    /// tapped server can print it too.
     ///
     /// A tap adds a `cause` if it gives up on the node, for example for its ID. That sets `is_for_id`, and
     /// [`TapLimit::in_fact`] reads the cause.
     Override { is_for_id: bool },
-    /// `race term= higher=`: never. The tap of hashicorp/raft reports that one goroutine saves `term`, although another one has begun to
-    /// save a `higher` term that the first has not seen.
+    /// `race term= higher=`: never. The tap of hashicorp/raft reports that one goroutine saves `term`, although another
+    /// one has begun to save a `higher` term that the first has not seen.
     Race { term: u64, higher: u64 },
     /// `race-ends term=`: never. That tap reports that the lower term is saved.
     RaceEnds { term: u64 },
@@ -176,16 +188,21 @@ pub fn kind_of(text: &str) -> Option<&str> {
     text.split_ascii_whitespace().nth(2)
 }
 
-/// The fields of a fact that have not been read yet.
-struct Fields<'a>(Vec<(&'a str, &'a str)>);
+/// Parses the `key=value` fields of a fact. Each method removes the field that it reads, so unknown fields remain.
+struct FieldParser<'a> {
+    /// The key and the value of each field that no method has read.
+    unread: Vec<(&'a str, &'a str)>,
+}
 
-impl<'a> Fields<'a> {
-    /// Takes a value. Loggers print an empty one as `""`.
+impl<'a> FieldParser<'a> {
+    /// Returns a value without its quotation marks. Loggers print an empty one as `""`.
     fn raw(&mut self, key: &str) -> Option<&'a str> {
-        let (_, value) = self.0.swap_remove(self.0.iter().position(|(known, _)| *known == key)?);
+        let index = self.unread.iter().position(|(unread_key, _)| *unread_key == key)?;
+        let (_, value) = self.unread.swap_remove(index);
         Some(value.trim_matches('"'))
     }
 
+    /// Returns a value without its quotation marks and square brackets.
     fn text(&mut self, key: &str) -> Option<&'a str> {
         let value = self.raw(key)?;
         Some(value.strip_prefix('[').and_then(|inner| inner.strip_suffix(']')).unwrap_or(value))
@@ -202,38 +219,46 @@ impl<'a> Fields<'a> {
         }
     }
 
-    fn needed(&mut self, key: &str) -> Result<&'a str, String> {
+    fn required_text(&mut self, key: &str) -> Result<&'a str, String> {
         self.text(key).ok_or_else(|| format!("it needs `{key}=`"))
     }
 
-    fn optional(&mut self, key: &str) -> Result<Option<u64>, String> {
-        let number = |text: &str| text.parse().ok().filter(|number| i64::try_from(*number).is_ok());
-        self.text(key).map(|text| number(text).ok_or_else(|| format!("`{key}` must be a decimal number"))).transpose()
+    fn optional_number(&mut self, key: &str) -> Result<Option<u64>, String> {
+        let Some(text) = self.text(key) else { return Ok(None) };
+        match text.parse::<u64>() {
+            Ok(number) if i64::try_from(number).is_ok() => Ok(Some(number)),
+            _ => Err(format!("`{key}` must be a decimal number")),
+        }
     }
 
     fn number(&mut self, key: &str) -> Result<u64, String> {
-        self.optional(key)?.ok_or_else(|| format!("it needs `{key}=`"))
+        self.optional_number(key)?.ok_or_else(|| format!("it needs `{key}=`"))
     }
 
-    /// Returns the place of a value among its choices, or else 0.
+    /// Returns the index of a value in `choices`. The first choice is the default for a missing field.
     fn choice(&mut self, key: &str, choices: &[&str]) -> Result<usize, String> {
         let Some(value) = self.text(key) else { return Ok(0) };
         choices.iter().position(|one| *one == value).ok_or_else(|| format!("`{key}` must be {}", choices.join(" or ")))
+    }
+
+    /// Reads `true` or `false`. A missing field is false.
+    fn flag(&mut self, key: &str) -> Result<bool, String> {
+        Ok(self.choice(key, &["false", "true"])? == 1)
     }
 
     fn hash(&mut self) -> Option<u64> {
         self.text("hash").map(|word| raftbox_abi::hash(word.as_bytes()))
     }
 
-    fn start(&mut self) -> Result<Start<'a>, String> {
+    fn parse_start(&mut self) -> Result<Start<'a>, String> {
         let tap = self.text("tap");
         Ok(Start {
             term: self.number("term")?,
             vote: self.text("vote"),
             last: (self.number("index")?, self.number("log-term")?),
-            snapshot: self.optional("snapshot")?.unwrap_or(0),
+            snapshot: self.optional_number("snapshot")?.unwrap_or(0),
             voters: self.list("voters")?,
-            ends_with_committed_change: self.choice("committed-change", &["false", "true"])? == 1,
+            ends_with_committed_change: self.flag("committed-change")?,
             queues_replies: self.choice("replies", &["sent", "queued"])? == 1,
             is_tap: tap.is_some(),
             tap,
@@ -242,9 +267,9 @@ impl<'a> Fields<'a> {
         })
     }
 
-    fn change(&mut self, kind: &str) -> Result<Change<'a>, String> {
+    fn parse_change(&mut self, kind: &str) -> Result<Change<'a>, String> {
         Ok(match kind {
-            "start" => Change::Start(self.start()?),
+            "start" => Change::Start(self.parse_start()?),
             "term" => Change::Term { term: self.number("term")?, vote: self.text("vote") },
             _ if let Some(role) = ROLES.into_iter().find(|role| role.word() == kind) => Change::Role {
                 role,
@@ -265,17 +290,19 @@ impl<'a> Fields<'a> {
             "install" => Change::Install {
                 index: self.number("index")?,
                 term: self.number("term")?,
-                is_saved: self.choice("saved", &["false", "true"])? == 1,
+                is_saved: self.flag("saved")?,
             },
             "members" => Change::Members {
                 voters: self.list("voters")?.ok_or("it needs `voters=`")?,
                 outgoing: self.list("outgoing")?.unwrap_or_default(),
             },
-            "vote" => Change::Vote { term: self.number("term")?, candidate: self.needed("for")? },
+            "vote" => Change::Vote { term: self.number("term")?, candidate: self.required_text("for")? },
             "ack" => Change::Ack { term: self.number("term")?, index: self.number("index")? },
-            "heard" => {
-                Change::Heard { from: self.needed("from")?, term: self.number("term")?, index: self.optional("index")? }
-            }
+            "heard" => Change::Heard {
+                from: self.required_text("from")?,
+                term: self.number("term")?,
+                index: self.optional_number("index")?,
+            },
             "commit" => Change::Commit { index: self.number("index")? },
             "apply" => Change::Apply { index: self.number("index")?, hash: self.hash() },
             "override" => Change::Override { is_for_id: self.choice("cause", &tap_limit::CAUSES)? > 0 },
@@ -293,10 +320,13 @@ impl<'a> RaftFact<'a> {
     /// The mistake in it.
     pub fn read(text: &'a str) -> Result<Self, String> {
         let mut words = words(text);
-        let [group, node, kind] = [(); 3].map(|()| words.next().unwrap_or_default());
-        let mut fields = Fields(words.map(|word| word.split_once('=').unwrap_or((word, ""))).collect());
-        let change = fields.change(kind)?;
-        match fields.0.first() {
+        let group = words.next().unwrap_or_default();
+        let node = words.next().unwrap_or_default();
+        let kind = words.next().unwrap_or_default();
+
+        let mut parser = FieldParser { unread: words.map(|word| word.split_once('=').unwrap_or((word, ""))).collect() };
+        let change = parser.parse_change(kind)?;
+        match parser.unread.first() {
             Some((key, _)) => Err(format!("`{kind}` has no field `{key}`, or has it twice")),
             None => Ok(Self { group, node, change }),
         }

@@ -1,4 +1,14 @@
-//! The lists of members in facts, as languages print them: `1,2`, `[1 2]`, `{1, 2}` or `["a", "b"]`.
+//! Parses the lists of members in facts, the lines in which a server reports its Raft state.
+//!
+//! Each language prints a list in its own way: `1,2`, `[1 2]`, `{1, 2}` or `["a", "b"]`. So a list can contain spaces,
+//! which otherwise separate the words of a fact:
+//!
+//! ```text
+//! fact               a 1 members voters=[1 2]
+//! words              "a", "1", "members", "voters=[1 2]"
+//! without_brackets   "[1 2]" gives "1 2"
+//! ids                "1 2" gives "1", "2"
+//! ```
 
 const BRACKETS: [(char, char); 3] = [('[', ']'), ('{', '}'), ('(', ')')];
 /// The starts of the fields that have lists.
@@ -13,15 +23,20 @@ pub fn ids(list: &str) -> impl Iterator<Item = &str> {
 pub(super) fn words(mut rest: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         rest = rest.trim_ascii_start();
+
+        // The word ends at the first space after its list, if it has one.
         let list_end = end_of_list(rest).unwrap_or(0);
-        let end = rest[list_end..].find(|letter: char| letter.is_ascii_whitespace());
-        let word;
-        (word, rest) = rest.split_at(end.map_or(rest.len(), |end| list_end + end));
-        Some(word).filter(|word| !word.is_empty())
+        let word_end = match rest[list_end..].find(|letter: char| letter.is_ascii_whitespace()) {
+            Some(offset) => list_end + offset,
+            None => rest.len(),
+        };
+        let (word, after_word) = rest.split_at(word_end);
+        rest = after_word;
+        if word.is_empty() { None } else { Some(word) }
     })
 }
 
-/// Returns the offset of the closing bracket, if a text begins with a list in brackets.
+/// Returns the offset of the closing bracket, if a text begins with a field such as `voters=[1 2]`.
 fn end_of_list(text: &str) -> Option<usize> {
     let value = LIST_FIELDS.iter().find_map(|field| text.strip_prefix(field))?.trim_start_matches('"');
     let (_, close) = BRACKETS.iter().find(|(open, _)| value.starts_with(*open))?;

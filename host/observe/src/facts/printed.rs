@@ -1,48 +1,79 @@
-//! Finds the fact in a printed line. A line that was meant as a fact always gives one, so that the judge reports its mistakes.
+//! Extracts a Raft fact from a line that a server has printed.
+//!
+//! A server reports a change of its Raft state as a *fact*: `@raft GROUP ID KIND key=value ...`. It prints that through
+//! its own logger, which can wrap it. [`in_line`] undoes the wrapping, and returns `a 1 commit index=7` for each of:
+//!
+//! ```text
+//! 12:00:01 @raft a 1 commit index=7                 a plain line, with a prefix
+//! level=INFO msg="@raft a 1 commit index=7"         the message of a structured line (logfmt or JSON)
+//! level=INFO msg="@raft a 1 commit" index=7 pid=9   the same, but the fact's keys are fields of the line
+//! ```
+//!
+//! The result is not validated. [`RaftFact::read`] parses it later, so the user gets an error for a malformed fact.
 
-use super::{Fields, RaftFact};
+use super::{FieldParser, RaftFact};
 use crate::log_line::{Field, LogLine};
 
-const MARK: &str = "@raft";
+/// The word that precedes each fact.
+const MARKER: &str = "@raft";
 
-/// Returns the text of the fact in a line. A logger can put words before it, or make it the message of a structured line.
+/// Returns the text of the fact in a line, without `@raft`. Returns `None` if the line has no fact.
 #[must_use]
 pub fn in_line(line: &str) -> Option<String> {
-    if !line.contains(MARK) {
+    if !line.contains(MARKER) {
         return None;
     }
     let line = LogLine::new(line);
     let fields = line.fields();
-    match fields.iter().filter(|field| field.is_quoted).find_map(|field| after_mark(&field.value)) {
-        Some(message) if message.contains('=') => Some(message.to_owned()),
-        Some(message) => Some(with_fields(message, &fields)),
-        None => after_mark(line.text()).map(str::to_owned),
+
+    // Loggers have different names for the field with the message, but they all quote its value.
+    let fact_in_message = fields.iter().filter(|field| field.is_quoted).find_map(|field| after_marker(&field.value));
+    let Some(fact) = fact_in_message else {
+        return after_marker(line.text()).map(str::to_owned);
+    };
+
+    let has_keys = fact.contains('=');
+    if has_keys { Some(fact.to_owned()) } else { Some(append_fact_fields(fact, &fields)) }
+}
+
+/// Returns the text after the first `@raft` that is not a part of an address.
+fn after_marker(text: &str) -> Option<&str> {
+    for (offset, _) in text.match_indices(MARKER) {
+        let before = &text[..offset];
+        let after = &text[offset + MARKER.len()..];
+
+        // As in `@raft-0` and `@raft:7000`.
+        let is_longer_name = after.starts_with(|letter: char| letter.is_alphanumeric() || "-_./".contains(letter));
+        let has_port = after.strip_prefix(':').is_some_and(|port| port.starts_with(char::is_numeric));
+        // As in `admin@raft`. But `INFO@raft a 1 commit index=7` is a fact whose prefix lacks a space.
+        let follows_user_name = before.ends_with(char::is_alphanumeric) && RaftFact::read(after).is_err();
+
+        if !is_longer_name && !has_port && !follows_user_name {
+            return Some(after.trim());
+        }
     }
+    None
 }
 
-/// Returns the text after the mark, unless that is a part of a name, as in `admin@raft`, `@raft-0` or `@raft:7000`.
-fn after_mark(text: &str) -> Option<&str> {
-    text.match_indices(MARK).find_map(|(start, _)| {
-        let fact = &text[start + MARK.len()..];
-        let begins_name = fact.starts_with(|letter: char| letter.is_alphanumeric() || "-_./".contains(letter));
-        let has_port = fact.strip_prefix(':').is_some_and(|port| port.starts_with(char::is_numeric));
-        let ends_name = text[..start].ends_with(char::is_alphanumeric) && RaftFact::read(fact).is_err();
-        (!begins_name && !has_port && !ends_name).then(|| fact.trim())
-    })
-}
+/// Completes `head`, which is `GROUP ID KIND`, with those fields of the line that this kind of fact has.
+///
+/// For example, a `commit` has an `index`. The fields `level` and `pid` belong to the logger, and are left out.
+fn append_fact_fields(head: &str, line_fields: &[Field<'_>]) -> String {
+    let kind = head.split_whitespace().nth(2).unwrap_or_default();
 
-/// Adds those fields of a line that the kind of its fact has. The others belong to the logger.
-fn with_fields(message: &str, fields: &[Field<'_>]) -> String {
-    let kind = message.split_whitespace().nth(2).unwrap_or_default();
-    let mut unused = Fields(fields.iter().map(|field| (field.name, &*field.value)).collect());
-    // This takes out the fields that the kind has. The judge reads the result again, and reports a mistake then.
-    drop(unused.change(kind));
+    // Only the parser knows the keys of each kind. It removes each field that it reads, so the logger's fields remain.
+    // Its error does not matter here, because the completed fact is parsed again.
+    let mut parser = FieldParser { unread: line_fields.iter().map(|field| (field.name, &*field.value)).collect() };
+    drop(parser.parse_change(kind));
+    let logger_fields = parser.unread;
 
-    let mut fact = message.to_owned();
-    for Field { name, value, .. } in fields {
-        if unused.0.iter().all(|(other, _)| other != name) {
-            // Loggers put spaces between the items of a list.
-            fact.extend([" ", name, "=", &value.replace(", ", ",").replace(' ', ",")]);
+    let mut fact = head.to_owned();
+    for Field { name, value, .. } in line_fields {
+        let belongs_to_logger = logger_fields.iter().any(|(logger_name, _)| logger_name == name);
+        if !belongs_to_logger {
+            // A space would end the value, so the list `[1 2]` becomes `[1,2]`.
+            let value = value.replace(", ", ",").replace(' ', ",");
+            fact.extend([" ", name, "=", &value]);
         }
     }
     fact

@@ -1,4 +1,7 @@
 //! The reasons for which a tap gives up on a node.
+//!
+//! A *tap* is raftbox's patch of a Raft library. It reports the state of each node to the checkers, in lines called
+//! *facts*. Some configurations of a library do not fit into facts, and the tap then stops reporting that node.
 
 use super::lists::words;
 
@@ -22,6 +25,7 @@ impl TapLimit {
     /// Returns the limit that the text of a fact `override` names, if any.
     #[must_use]
     pub fn in_fact(text: &str) -> Option<Self> {
+        // The first three words are the group, the node and the kind.
         let cause = words(text).skip(3).find_map(|word| word.strip_prefix("cause="))?;
         match cause.trim_matches(['"', '[', ']']) {
             "ids" => Some(Self::NodeIds),
