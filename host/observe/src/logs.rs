@@ -1,4 +1,4 @@
-//! The state of Raft servers, as their logs report it: a real server writes no notes.
+//! Infers the roles and terms of real Raft servers from the lines that they print.
 //!
 //! A *log* here is the text that a server prints, not its Raft log. A node written for raftbox reports its role in
 //! *notes*. For any other server, [`Logs`] infers the role, term, vote and commit index from the printed lines. Its

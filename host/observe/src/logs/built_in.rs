@@ -1,4 +1,8 @@
 //! The built-in log rules for well-known Raft libraries.
+//!
+//! raftbox infers the role and the term of a real server from the lines that it prints. A *rule* is a pattern for such
+//! a line, with its meaning. In a pattern, `*` stands for any text, and `{term}`, `{index}`, `{node}` and `{group}`
+//! capture a word. A server can run several Raft *groups*, so this file also finds the group that a line is about.
 
 use super::rule::{find, is_in_name};
 use super::{CANDIDATE, FOLLOWER, LEADER, Meaning};
@@ -10,7 +14,8 @@ struct Library {
     rules: &'static [(&'static str, Meaning)],
     /// The text that it prints once for each of its groups, when that starts.
     start: Option<&'static str>,
-    /// Whether a line is from a logger whose groups raftbox can tell apart. Only such lines can violate Election Safety.
+    /// Whether a line is from a logger whose groups raftbox can tell apart. Only such lines can violate Election
+    /// Safety.
     is_own_logger: fn(&str) -> bool,
 }
 
@@ -29,7 +34,8 @@ const ETCD: Library = Library {
         ("newRaft *, commit: {index}", Meaning::Commit),
     ],
     start: Some("newRaft"),
-    // raft-rs has no prefix. The default logger of etcd's library prints `raft` and then the date, and etcd itself prints JSON.
+    // raft-rs has no prefix. The default logger of etcd's library prints `raft` and then the date, and etcd itself
+    // prints JSON.
     is_own_logger: |line| {
         line.starts_with("became") || line.starts_with("raft2") || line.contains(r#""logger":"raft""#)
     },
@@ -111,23 +117,28 @@ pub(super) fn own_name(line: &str) -> Option<&str> {
 
 /// Returns the group in a line of a well-known server: that of NATS, or the name of the logger of hashicorp/raft.
 ///
-/// A logger that is named after its server names no group.
+/// For example, `shard1-raft: election won` gives `shard1`. The result is "" if the line names no group.
 pub(super) fn group(line: &str, node: NodeId) -> &str {
+    // NATS prints its group, and hashicorp/raft has the name of its logger in a field if it prints JSON.
     if let Some(values) = find("RAFT [* - {group}", line).or_else(|| find("@module={group}", line)) {
-        return plain_group(values.group.unwrap_or_default(), node);
+        return group_of_logger(values.group.unwrap_or_default(), node);
     }
-    let before = [": election won", ": entering "].iter().find_map(|text| line.split_once(text));
-    plain_group(
-        before.and_then(|(before, _)| before.rsplit(|letter| !is_in_name(letter)).next()).unwrap_or_default(),
-        node,
-    )
+
+    // In plain text, that name precedes the message.
+    let split_line = [": election won", ": entering "].iter().find_map(|message| line.split_once(message));
+    let logger = split_line.and_then(|(prefix, _)| prefix.rsplit(|letter| !is_in_name(letter)).next());
+    group_of_logger(logger.unwrap_or_default(), node)
 }
 
-fn plain_group(logger: &str, node: NodeId) -> &str {
-    let name = logger.trim_end_matches("raft").trim_end_matches(['.', '-', '_']);
-    let kind = name.strip_suffix(&node.to_string()).map(|kind| kind.trim_end_matches(['.', '-', '_']));
-    let kinds = ["", "s", "n", "node", "server", "peer", "member", "raft", "10.0.0"];
-    if kind.is_some_and(|kind| kinds.contains(&kind.to_ascii_lowercase().as_str())) { "" } else { name }
+/// Returns the name of a logger without a final `raft`, or "" if it is named after its server, as in `node-2`.
+fn group_of_logger(logger: &str, node: NodeId) -> &str {
+    const SEPARATORS: [char; 3] = ['.', '-', '_'];
+    const SERVER_PREFIXES: [&str; 9] = ["", "s", "n", "node", "server", "peer", "member", "raft", "10.0.0"];
+
+    let name = logger.trim_end_matches("raft").trim_end_matches(SEPARATORS);
+    let Some(before_number) = name.strip_suffix(&node.to_string()) else { return name };
+    let prefix = before_number.trim_end_matches(SEPARATORS).to_ascii_lowercase();
+    if SERVER_PREFIXES.contains(&prefix.as_str()) { "" } else { name }
 }
 
 #[cfg(test)]

@@ -27,7 +27,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const KEYS: [&str; 3] = [
     // The server has applied the entry `{index}`, or has restored a snapshot up to there.
     APPLIED,
-    // The server installs a snapshot from the leader. raftbox counts these, and needs no rule with a tap, etcd, raft-rs or hashicorp/raft.
+    // The server installs a snapshot from the leader. raftbox counts these, and needs no rule with a tap, etcd, raft-rs
+    // or hashicorp/raft.
     SNAPSHOT,
     // The server's term changes to `{term}`. raftbox checks that it never falls while the server runs.
     TERM,
@@ -41,7 +42,8 @@ pub const TERM: &str = "term";
 /// The keys of the rules for changes of the members, each with the kind of membership that its line reports.
 #[doc(hidden)]
 pub const STANDINGS: [(&str, Standing); 3] = [
-    // `{node}` has become a voter. Without `{node}`, this rule and the next two are about the server that prints the line.
+    // `{node}` has become a voter. Without `{node}`, this rule and the next two are about the server that prints the
+    // line.
     ("voter", Standing::Voter),
     // `{node}` has become a learner.
     ("learner", Standing::Learner),
