@@ -1,35 +1,42 @@
-//! The state of each node after an event.
+//! The Raft state of each node after an event: its role, term, log and commit index.
 //!
-//! [`Nodes`] is a fold over the events of a run: boots, crashes and [notes](raftbox_abi::note). The timeline uses it,
-//! and the command prints it as a table at the end. Without notes it only knows whether a node is up.
+//! [`Nodes`] is a fold over the events of a run. The timeline uses it, and the command prints it as a table at the end.
+//! A *guest*, a node written for raftbox, reports each change of its state in a [note](raftbox_abi::note). A *program*,
+//! an ordinary server, can report [facts] instead. Without either, only the boots and crashes of a node are known.
 
 use crate::Observed;
 use crate::facts::{self, Change, RaftFact};
 use raftbox_abi::note::{Body, EntryKind, Role};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId, node_index};
 
-/// The terms of the entries of a log, stored as runs, because a log has few terms and many entries.
+/// The terms of the entries of a log, run-length encoded, because a log has few terms and many entries.
+///
+/// ```text
+/// index   1      2     3     4      5
+/// term    1      1     1     3      3       runs: (1, 1), (4, 3)
+/// kind    no-op  put   put   no-op  put     internal: 1, 4; so the 3rd requested entry has index 5
+/// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Log {
     /// The last index that the snapshot covers. The entries begin after it.
-    base: u64,
+    snapshot_index: u64,
     /// The last index.
     last: u64,
     /// The first index of each run of entries with one term, and that term.
     runs: Vec<(u64, u64)>,
     /// The indexes of the entries that a leader appended by itself, without a request of a client.
-    own: Vec<u64>,
+    internal: Vec<u64>,
     /// In a program, a hash of the name of the first Raft node that has started in this boot. Only its facts count.
     reporter: Option<u64>,
     /// The last index when that program began its last sync.
-    syncing: u64,
+    last_at_sync_start: u64,
 }
 
 impl Log {
     /// The first index that is not in a snapshot.
     #[must_use]
     pub fn first(&self) -> u64 {
-        self.base.saturating_add(1)
+        self.snapshot_index.saturating_add(1)
     }
 
     /// The last index; 0 in an empty log.
@@ -50,53 +57,61 @@ impl Log {
     /// The first entry of a term, after what a snapshot covers; `None` if there is none.
     #[must_use]
     pub fn first_of(&self, term: u64) -> Option<u64> {
-        let (first, _) = self.runs.iter().find(|(_, of)| *of == term)?;
-        Some((*first).max(self.first())).filter(|first| *first <= self.last && self.term(*first) == term)
+        let (run_start, _) = self.runs.iter().find(|(_, run_term)| *run_term == term)?;
+        let first = (*run_start).max(self.first());
+        if first <= self.last && self.term(first) == term { Some(first) } else { None }
     }
 
     /// The number of entries up to an index that clients asked for.
     #[must_use]
     pub fn requested(&self, index: u64) -> u64 {
-        index - self.own.partition_point(|own| *own <= index) as u64
+        index - self.internal.partition_point(|internal| *internal <= index) as u64
     }
 
     /// The index of the n-th entry that clients asked for, from 1.
     #[must_use]
     pub fn nth_requested(&self, n: u64) -> u64 {
-        self.own.iter().fold(n, |index, own| if *own <= index { index.saturating_add(1) } else { index })
+        // Each internal entry up to the result moves it by one.
+        let mut index = n;
+        for &internal in &self.internal {
+            if internal <= index {
+                index = index.saturating_add(1);
+            }
+        }
+        index
     }
 
     /// Marks an entry that no client asked for: an empty one, or the first configuration.
     fn classify(&mut self, index: u64, kind: EntryKind, hash: u64) {
-        let is_own = match kind {
+        let is_internal = match kind {
             EntryKind::Noop => true,
             EntryKind::Command => hash == raftbox_abi::hash(b""),
             EntryKind::Config => self.requested(index) == 1,
         };
-        if is_own {
-            self.own.push(index);
+        if is_internal {
+            self.internal.push(index);
         }
     }
 
     fn append(&mut self, index: u64, term: u64) {
-        self.cut(index);
+        self.truncate_from(index);
         self.last = index;
         if self.runs.last().is_none_or(|(_, last)| *last != term) {
             self.runs.push((index, term));
         }
     }
 
-    fn cut(&mut self, from: u64) {
+    fn truncate_from(&mut self, from: u64) {
         self.last = self.last.min(from.saturating_sub(1));
-        self.syncing = self.syncing.min(self.last);
+        self.last_at_sync_start = self.last_at_sync_start.min(self.last);
         self.runs.retain(|(first, _)| *first < from);
-        self.own.truncate(self.own.partition_point(|own| *own < from));
+        self.internal.truncate(self.internal.partition_point(|internal| *internal < from));
     }
 
     /// Sets the length of the log, and keeps the terms that are known.
-    fn resize(&mut self, base: u64, last: u64, last_term: u64) {
-        self.base = base;
-        self.cut(last.saturating_add(1));
+    fn resize(&mut self, snapshot_index: u64, last: u64, last_term: u64) {
+        self.snapshot_index = snapshot_index;
+        self.truncate_from(last.saturating_add(1));
         if self.term(last) != last_term {
             self.append(last, last_term);
         }
@@ -181,62 +196,71 @@ impl Node {
     /// The vote that it has cast in its term and that is durable; 0 for none.
     #[must_use]
     pub fn vote(&self) -> NodeId {
-        if self.hard.0 == self.term { self.hard.1 } else { 0 }
+        let (durable_term, vote) = self.hard;
+        if durable_term == self.term { vote } else { 0 }
     }
 
     /// Takes the next event of this node into account. It skips causes that the world ignored, such as the boot of a
     /// node that is up.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
-            Event::Cause(Cause::Boot { .. }) if !self.state.is_up() => {
-                let (boots, crashes) = (self.boots + 1, self.crashes);
-                let (log, backup) = (std::mem::take(&mut self.log), self.backup.take());
-                *self = Self {
-                    state: State::Up,
-                    boots,
-                    crashes,
-                    log: Log { reporter: None, ..log },
-                    backup,
-                    ..Self::default()
-                };
-            }
+            Event::Cause(Cause::Boot { .. }) if !self.state.is_up() => self.boot(),
             Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
                 if self.state.is_up() =>
             {
-                self.down(State::Down);
+                self.stop(State::Down);
             }
             Event::Cause(Cause::Pause { .. }) if self.state == State::Up => self.state = State::Paused,
             Event::Cause(Cause::Resume { .. }) if self.state == State::Paused => self.state = State::Up,
-            Event::Effect(Effect::Halted { .. }) => self.down(State::Halted),
-            Event::Effect(Effect::Trapped { .. }) => self.down(State::Trapped),
+            Event::Effect(Effect::Halted { .. }) => self.stop(State::Halted),
+            Event::Effect(Effect::Trapped { .. }) => self.stop(State::Trapped),
             Event::Effect(Effect::Note { kind: facts::NOTE, .. }) => {
-                RaftFact::of(observed.event).into_iter().for_each(|(_, fact)| self.take_fact(&fact));
+                if let Some((_, fact)) = RaftFact::of(observed.event) {
+                    self.apply_fact(&fact);
+                }
             }
-            Event::Effect(Effect::SyncFile { .. }) => self.log.syncing = self.log.last,
-            Event::Cause(Cause::Synced { status: 0, .. }) => self.durable = self.durable.max(self.log.syncing),
+            // A program does not report which entries are durable. Assume that a sync covers all earlier ones.
+            Event::Effect(Effect::SyncFile { .. }) => self.log.last_at_sync_start = self.log.last,
+            Event::Cause(Cause::Synced { status: 0, .. }) => {
+                self.durable = self.durable.max(self.log.last_at_sync_start);
+            }
             Event::Effect(Effect::Note { .. }) => {
                 if let Some(note) = observed.note.filter(|note| note.group == 0) {
-                    self.note(&note.body);
+                    self.apply_note(&note.body);
                 }
             }
             _ => {}
         }
     }
 
-    fn down(&mut self, state: State) {
+    /// Resets the volatile state. The log stays, because the node will report only the length that it recovers.
+    fn boot(&mut self) {
+        *self = Self {
+            state: State::Up,
+            boots: self.boots + 1,
+            crashes: self.crashes,
+            log: Log { reporter: None, ..std::mem::take(&mut self.log) },
+            backup: self.backup.take(),
+            ..Self::default()
+        };
+    }
+
+    fn stop(&mut self, state: State) {
         self.state = state;
         self.role = None;
         self.leader = 0;
         self.crashes = self.crashes.saturating_add(1);
     }
 
-    /// Converts a program's fact to the note that a guest would write. It skips votes and leaders, because only `logs` can resolve IDs.
+    /// Converts a program's fact to the note that a guest would write. It skips votes and leaders, because only `logs`
+    /// can resolve IDs.
     #[cold]
-    fn take_fact(&mut self, fact: &RaftFact<'_>) {
+    fn apply_fact(&mut self, fact: &RaftFact<'_>) {
         let name = raftbox_abi::hash(fact.group.as_bytes()) ^ raftbox_abi::hash(fact.node.as_bytes()).rotate_left(1);
         if *self.log.reporter.get_or_insert(name) != name {
             return;
         }
+
         let body = match fact.change {
             Change::Start(start) => Body::Recovered {
                 term: start.term,
@@ -258,21 +282,24 @@ impl Node {
             Change::Apply { index, .. } => Body::Apply { index, term: 0, command: 0, result: 0 },
             _ => return,
         };
-        self.note(&body);
+        self.apply_note(&body);
         self.log.reporter = Some(name);
     }
 
-    fn note(&mut self, body: &Body) {
+    fn apply_note(&mut self, body: &Body) {
         match *body {
-            Body::Recovered { term, vote, snapshot, last, .. } => {
-                (self.term, self.hard) = (term, (term, vote));
-                self.log.resize(snapshot.0, last.0, last.1);
-                self.durable = last.0;
-                self.commit = self.commit.max(snapshot.0);
-                self.applied = self.applied.max(snapshot.0);
+            Body::Recovered { term, vote, snapshot: (snapshot_index, _), last: (last_index, last_term), .. } => {
+                self.term = term;
+                self.hard = (term, vote);
+                self.log.resize(snapshot_index, last_index, last_term);
+                self.durable = last_index;
+                self.commit = self.commit.max(snapshot_index);
+                self.applied = self.applied.max(snapshot_index);
             }
             Body::Role { role, term, leader } => {
-                (self.role, self.term, self.leader) = (Some(role), term, leader);
+                self.role = Some(role);
+                self.term = term;
+                self.leader = leader;
             }
             Body::HardState { term, vote } => self.hard = (term, vote),
             Body::Append { index, term, kind, hash } => {
@@ -280,17 +307,19 @@ impl Node {
                 self.log.classify(index, kind, hash);
             }
             Body::Truncate { from } => {
-                self.log.cut(from);
+                self.log.truncate_from(from);
                 self.durable = self.durable.min(self.log.last());
             }
             Body::Durable { last } => self.durable = last,
             Body::Commit { index } => self.commit = index,
             Body::Apply { index, .. } => self.applied = index,
-            Body::Snapshot { index, .. } => self.log.base = index,
+            Body::Snapshot { index, .. } => self.log.snapshot_index = index,
             Body::Install { index, term, .. } => {
                 self.log = Log::default();
                 self.log.resize(index, index, term);
-                (self.durable, self.commit, self.applied) = (index, index, index);
+                self.durable = index;
+                self.commit = index;
+                self.applied = index;
             }
             _ => {}
         }
@@ -301,26 +330,29 @@ impl Node {
     /// The state on its disk.
     fn saved(&self) -> Saved {
         let mut log = self.log.clone();
-        log.cut(self.durable.saturating_add(1));
+        log.truncate_from(self.durable.saturating_add(1));
         Saved { hard: self.hard, log, durable: self.durable }
     }
 
     /// Replaces the state on its disk. The world ignores that for a node that is up, and so does this function.
     fn load(&mut self, saved: Saved) {
         if !self.state.is_up() {
-            (self.hard, self.log, self.durable) = (saved.hard, saved.log, saved.durable);
+            self.hard = saved.hard;
+            self.log = saved.log;
+            self.durable = saved.durable;
         }
     }
 }
 
-/// Moves the noted state along when an event swaps, backs up or restores disks. `noted` returns the state of an
-/// element of `nodes`, which begin with S1.
-pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, event: &Event<'_>) {
+/// Moves the durable state of nodes along when an event swaps, backs up or restores their disks.
+///
+/// `nodes` begins with S1, and `state_of` returns the [`Node`] in one element.
+pub fn follow_disks<T>(nodes: &mut [T], state_of: impl Fn(&mut T) -> &mut Node, event: &Event<'_>) {
     let Event::Cause(Cause::Disk { node, fault }) = event else { return };
     match *fault {
         DiskFault::Swapped { with } => {
             let Ok([one, other]) = nodes.get_disjoint_mut([node_index(*node), node_index(with)]) else { return };
-            let (one, other) = (noted(one), noted(other));
+            let (one, other) = (state_of(one), state_of(other));
             if !one.state.is_up() && !other.state.is_up() {
                 std::mem::swap(&mut one.hard, &mut other.hard);
                 std::mem::swap(&mut one.log, &mut other.log);
@@ -328,14 +360,14 @@ pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, eve
             }
         }
         DiskFault::BackedUp => {
-            if let Some(node) = nodes.get_mut(node_index(*node)).map(noted) {
+            if let Some(node) = nodes.get_mut(node_index(*node)).map(state_of) {
                 node.backup = Some(Box::new(node.saved()));
             }
         }
         DiskFault::Restored { from } => {
-            let backup = nodes.get_mut(node_index(from)).and_then(|from| noted(from).backup.clone());
+            let backup = nodes.get_mut(node_index(from)).and_then(|from| state_of(from).backup.clone());
             if let (Some(backup), Some(node)) = (backup, nodes.get_mut(node_index(*node))) {
-                noted(node).load(*backup);
+                state_of(node).load(*backup);
             }
         }
         DiskFault::Rot { .. } | DiskFault::Wiped | DiskFault::Lies { .. } => {}
@@ -368,13 +400,18 @@ impl Nodes {
     pub fn observe(&mut self, observed: &Observed<'_>) {
         follow_disks(&mut self.0, |node| node, observed.event);
         let Some(node) = observed.event.node() else { return };
-        let Some(place) = (node as usize).checked_sub(1).filter(|place| *place < self.0.len()) else { return };
-        self.0[place].observe(observed);
+        let Some(state) = self.0.get_mut(node_index(node)) else { return };
+        state.observe(observed);
+
+        // An installed snapshot does not say which of its entries were internal. But those entries are committed, so
+        // another node has reported them.
         if let Some(Body::Install { index, .. }) = observed.note.map(|note| &note.body) {
-            // The entries that the snapshot replaces were committed, so another node noted them.
-            let known = self.0.iter().filter(|node| node.commit >= *index).max_by_key(|node| node.log.own.len());
-            let own = known.map(|node| node.log.own.iter().copied().filter(|own| own <= index).collect());
-            self.0[place].log.own = own.unwrap_or_default();
+            let up_to_date = self.0.iter().filter(|other| other.commit >= *index);
+            let internal = match up_to_date.max_by_key(|other| other.log.internal.len()) {
+                Some(source) => source.log.internal.iter().copied().filter(|internal| internal <= index).collect(),
+                None => Vec::new(),
+            };
+            self.0[node_index(node)].log.internal = internal;
         }
     }
 }
@@ -401,7 +438,7 @@ mod tests {
         }
         assert_eq!([0, 1, 2, 3, 4, 5, 6].map(|index| log.requested(index)), [0, 0, 0, 1, 2, 2, 3]);
         assert_eq!([1, 2, 3, 4].map(|n| log.nth_requested(n)), [3, 4, 6, 7]);
-        log.cut(2);
+        log.truncate_from(2);
         assert_eq!((log.requested(1), log.nth_requested(1)), (0, 2));
     }
 
@@ -413,7 +450,7 @@ mod tests {
         }
         assert_eq!([0, 1, 2, 3, 4, 5].map(|index| log.term(index)), [0, 1, 1, 2, 4, 0]);
         assert_eq!([1, 2, 3, 4].map(|term| log.first_of(term)), [Some(1), Some(3), None, Some(4)]);
-        log.cut(3);
+        log.truncate_from(3);
         assert_eq!((log.first(), log.last(), log.term(2), log.term(3)), (1, 2, 1, 0));
         log.append(3, 4);
         log.resize(0, 2, 1);
