@@ -1,11 +1,13 @@
-//! The configuration that each node has in force, according to its notes.
+//! Sets of nodes, and the Raft configuration that a node uses: its voters and its learners.
+//!
+//! A node reports each new configuration in a *note*, an event that describes its state. [`Members::noted`] reads that.
 
 use crate::Observed;
 use raftbox_abi::note::Body;
 use raftbox_event::{NodeId, SERVERS_MAX};
 use std::ops::{BitAnd, BitOr, Sub};
 
-/// A set of nodes.
+/// A set of nodes, as a bit mask. Bit `n` stands for node `n`, and bit 0 is unused: S1 and S3 are `0b1010`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeSet(u32);
 
@@ -19,7 +21,7 @@ impl NodeSet {
         if (1..=SERVERS_MAX).contains(&node) { Self(1 << node) } else { Self::EMPTY }
     }
 
-    /// Returns the set of the first nodes.
+    /// Returns the set of the nodes from 1 to `count`.
     #[must_use]
     pub fn first(count: u32) -> Self {
         Self((2 << count) - 2)

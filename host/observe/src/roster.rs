@@ -1,13 +1,25 @@
-//! The members of a cluster of programs, and the server on each machine.
+//! Tracks the membership of a cluster of real servers, and which server runs on each machine.
 //!
-//! Without an [`Operation`], each machine is a voter with the number of the machine.
+//! raftbox's simulated *operator* adds, removes and replaces servers during a run, and records each action as an
+//! [`Operation`]. [`Roster::apply`] follows those. A server's [`Standing`] says whether it is a voter, a learner or no
+//! member. While a change is under way, two standings are possible:
+//!
+//! ```text
+//! operation on S4      standing   or
+//! Stands(Learner)      Learner
+//! Requests(Promote)    Learner    Voter
+//! Confirms(Promote)    Voter
+//! ```
+//!
+//! Without any operation, each machine has a voter with the number of the machine.
 
 use crate::members::NodeSet;
 use raftbox_event::{Change, Endpoint, Micros, NodeId, Operation, SERVERS_MAX, Standing, names, node_index};
 
 /// A replacement with a new name gets the old server's number plus this: machine 2 has the servers 2, 12, 22 and so on.
 pub const NUMBER_STEP: u8 = 10;
-/// The most new names of one machine. The number is the last byte of the server's IP address, so it must stay below 256.
+/// The most new names of one machine. The number is the last byte of the server's IP address, so it must stay below
+/// 256.
 pub const NUMBERS_MAX: u8 = 24;
 
 /// The server on a machine.
@@ -17,7 +29,7 @@ pub struct Server {
     pub standing: Standing,
     /// The standing that it may have instead, while the result of a change is unknown.
     pub or: Option<Standing>,
-    /// Its `{node}`.
+    /// Its ID, which replaces `{node}` in its command line.
     pub number: u8,
     /// How often its IP address has changed.
     pub moves: u8,
@@ -32,49 +44,58 @@ pub struct Server {
 }
 
 impl Server {
+    /// The server that a machine has at the start of a run.
     fn founder(node: NodeId) -> Self {
-        let (number, standing) = (u8::try_from(node).unwrap_or(u8::MAX), Standing::Voter);
-        Self { standing, or: None, number, moves: 0, joins_as: None, program: None, is_off: false, installs: 0 }
+        Self {
+            standing: Standing::Voter,
+            or: None,
+            number: u8::try_from(node).unwrap_or(u8::MAX),
+            moves: 0,
+            joins_as: None,
+            program: None,
+            is_off: false,
+            installs: 0,
+        }
     }
 
-    fn standings(self) -> impl Iterator<Item = Standing> {
+    fn possible_standings(self) -> impl Iterator<Item = Standing> {
         [self.standing].into_iter().chain(self.or)
     }
 
     /// Whether it is certainly a voter or a learner.
     #[must_use]
     pub fn is_member(self) -> bool {
-        self.standings().all(Standing::is_member)
+        self.possible_standings().all(Standing::is_member)
     }
 
     /// Whether it can be a voter or a learner.
     #[must_use]
     pub fn may_be_member(self) -> bool {
-        self.standings().any(Standing::is_member)
+        self.possible_standings().any(Standing::is_member)
     }
 
     /// Whether it is certainly a voter.
     #[must_use]
     pub fn votes(self) -> bool {
-        self.standings().all(|standing| standing == Standing::Voter)
+        self.possible_standings().all(|standing| standing == Standing::Voter)
     }
 
     /// Whether it can be a voter.
     #[must_use]
     pub fn may_vote(self) -> bool {
-        self.standings().any(|standing| standing == Standing::Voter)
+        self.possible_standings().any(|standing| standing == Standing::Voter)
     }
 
     /// Whether it is certainly removed.
     #[must_use]
     pub fn is_removed(self) -> bool {
-        self.standings().all(|standing| standing == Standing::Removed)
+        self.possible_standings().all(|standing| standing == Standing::Removed)
     }
 
     /// Whether it can be removed.
     #[must_use]
     pub fn may_be_removed(self) -> bool {
-        self.standings().any(|standing| standing == Standing::Removed)
+        self.possible_standings().any(|standing| standing == Standing::Removed)
     }
 
     /// Returns its address.
@@ -114,30 +135,49 @@ impl Roster {
 
     /// Returns those of some machines whose server meets a condition.
     #[must_use]
-    pub fn those(&self, machines: NodeSet, is: fn(Server) -> bool) -> NodeSet {
-        machines.filter(|node| is(self.server(node)))
+    pub fn those(&self, machines: NodeSet, condition: fn(Server) -> bool) -> NodeSet {
+        machines.filter(|node| condition(self.server(node)))
     }
 
     /// Processes an operation on a machine.
     pub fn apply(&mut self, at: Micros, node: NodeId, operation: Operation<'_>) {
         match operation {
-            Operation::IsBusy(is) => self.is_busy = is,
+            Operation::IsBusy(is_busy) => self.is_busy = is_busy,
             Operation::HoldsClients(holds) => self.holds_clients = holds,
             Operation::FaultsBegin => self.faults_began = Some(at),
             Operation::Installs { .. } | Operation::ChangesAddress => self.edition += 1,
             _ => {}
         }
+
         let Some(server) = self.servers.get_mut(node_index(node)) else { return };
         match operation {
-            Operation::Stands(standing, or) => (server.standing, server.or) = (standing, or),
-            Operation::Reserves => (server.standing, server.is_off) = (Standing::Spare, true),
+            Operation::Stands(standing, alternative) => {
+                server.standing = standing;
+                server.or = alternative;
+            }
+            Operation::Reserves => {
+                server.standing = Standing::Spare;
+                server.is_off = true;
+            }
             Operation::Requests(change) => server.or = Some(change.result()),
-            Operation::Confirms(change) => (server.standing, server.or) = (change.result(), None),
-            Operation::ShutsDown | Operation::SwitchesOn => server.is_off = operation == Operation::ShutsDown,
+            Operation::Confirms(change) => {
+                server.standing = change.result();
+                server.or = None;
+            }
+            Operation::ShutsDown => server.is_off = true,
+            Operation::SwitchesOn => server.is_off = false,
             Operation::Installs { number, joins_as, program } => {
-                let moves = if number == server.number { server.moves } else { 0 };
-                let (standing, installs) = (Standing::Spare, server.installs + 1);
-                *server = Server { standing, or: None, number, moves, joins_as, program, installs, ..*server };
+                *server = Server {
+                    standing: Standing::Spare,
+                    or: None,
+                    number,
+                    // A server with the same ID keeps the address of its predecessor.
+                    moves: if number == server.number { server.moves } else { 0 },
+                    joins_as,
+                    program,
+                    is_off: server.is_off,
+                    installs: server.installs + 1,
+                };
             }
             Operation::ChangesAddress => server.moves = server.moves.wrapping_add(1),
             Operation::Upgrades(program) => server.program = Some(program),
@@ -145,10 +185,12 @@ impl Roster {
         }
     }
 
-    /// Whether some servers are a majority of the voters among some machines, however the current change ends.
+    /// Whether `subset` has a majority of the voters among `machines`, however the current change ends.
     #[must_use]
-    pub fn is_majority(&self, machines: NodeSet, some: NodeSet) -> bool {
-        self.those(machines & some, Server::votes).len() > self.those(machines - some, Server::may_vote).len()
+    pub fn is_majority(&self, machines: NodeSet, subset: NodeSet) -> bool {
+        let certain_voters_inside = self.those(machines & subset, Server::votes);
+        let possible_voters_outside = self.those(machines - subset, Server::may_vote);
+        certain_voters_inside.len() > possible_voters_outside.len()
     }
 
     /// Returns the machine of the server with a number.
@@ -160,12 +202,16 @@ impl Roster {
     /// Names the voters and the learners among some machines: `the voters are S1 and S2, and the learner is S4`.
     #[must_use]
     pub fn words(&self, machines: NodeSet) -> String {
-        let part = |standing: Standing| {
-            let all = machines.filter(|node| self.server(node).standing == standing);
-            let are = if all.len() == 1 { " is" } else { "s are" };
-            (!all.is_empty()).then(|| format!("the {}{are} {}", standing.word(), names(all.iter().map(Endpoint::Node))))
-        };
-        Vec::from_iter([Standing::Voter, Standing::Learner].into_iter().filter_map(part)).join(", and ")
+        let mut clauses = Vec::new();
+        for standing in [Standing::Voter, Standing::Learner] {
+            let nodes = machines.filter(|node| self.server(node).standing == standing);
+            if !nodes.is_empty() {
+                let plural_and_verb = if nodes.len() == 1 { " is" } else { "s are" };
+                let list = names(nodes.iter().map(Endpoint::Node));
+                clauses.push(format!("the {}{plural_and_verb} {list}", standing.word()));
+            }
+        }
+        clauses.join(", and ")
     }
 }
 
