@@ -1,6 +1,14 @@
-//! The lines in which the built-in client reports to the checkers, beside its history.
+//! Writes and parses the status lines of the *built-in client*, which raftbox runs to send requests to real servers.
 //!
-//! The client prints them as any program prints. So they are events of the run, and their bytes are part of its digest.
+//! Besides the history of its operations, the client prints lines for the checkers and the scheduler:
+//!
+//! ```text
+//! request add succeeds at S2: 200 OK    ClientLine::Request
+//! state of S1: applied=7                ClientLine::State
+//! etcd-watch is violated: ...           ClientLine::Check
+//! ```
+//!
+//! Printed lines are events, and the hash of a run covers them. So their words must stay.
 
 pub mod etcd;
 
@@ -38,11 +46,13 @@ pub enum ClientLine {
     Mistake(String),
     /// The client has no request for these operations.
     Unsent(UnsentOperations),
-    /// An administrative request goes to a server, with its placeholders filled. Only a cluster with an operator has this line.
+    /// An administrative request goes to a server, with its placeholders filled. Only a cluster with an operator has
+    /// this line.
     Sends { server: NodeId, request: String },
     /// A server has replied to an administrative request.
     Request { name: String, succeeds: bool, server: NodeId, reply: String },
-    /// The [order](raftbox_event::Order) with this id has ended. The text is written like `answer` of the step `request`.
+    /// The [order](raftbox_event::Order) with this id has ended. The text is written like `answer` of the step
+    /// `request`.
     Answer { id: u32, text: String },
     /// A server has replied to the request for its state.
     State { server: NodeId, state: String },
@@ -108,17 +118,19 @@ impl FromStr for ClientLine {
     type Err = OtherLine;
 
     fn from_str(line: &str) -> Result<Self, OtherLine> {
-        let mistake = line.strip_prefix(MISTAKE).map(|why| Self::Mistake(why.into()));
-        let sends =
-            || server_and_reply(line.strip_prefix(SENDS)?).map(|(server, request)| Self::Sends { server, request });
-        mistake
-            .or_else(|| line.strip_prefix(UNSENT).map(UnsentOperations::parse).map(Self::Unsent))
-            .or_else(sends)
-            .or_else(|| request(line))
-            .or_else(|| answer(line).map(|(id, text)| Self::Answer { id, text: text.into() }))
-            .or_else(|| state(line))
-            .or_else(|| check(line))
-            .ok_or(OtherLine)
+        if let Some(why) = line.strip_prefix(MISTAKE) {
+            return Ok(Self::Mistake(why.into()));
+        }
+        if let Some(operations) = line.strip_prefix(UNSENT) {
+            return Ok(Self::Unsent(UnsentOperations::parse(operations)));
+        }
+        if let Some((server, request)) = line.strip_prefix(SENDS).and_then(server_and_reply) {
+            return Ok(Self::Sends { server, request });
+        }
+        if let Some((id, text)) = parse_answer(line) {
+            return Ok(Self::Answer { id, text: text.into() });
+        }
+        parse_request(line).or_else(|| parse_state(line)).or_else(|| parse_check(line)).ok_or(OtherLine)
     }
 }
 
@@ -136,28 +148,28 @@ pub fn answer_in<'a>(event: &Event<'a>) -> Option<(u32, &'a str)> {
     if !is_client(node) || !line.starts_with(ANSWER.as_bytes()) {
         return None;
     }
-    answer(str::from_utf8(line).ok()?)
+    parse_answer(str::from_utf8(line).ok()?)
 }
 
-fn answer(line: &str) -> Option<(u32, &str)> {
+fn parse_answer(line: &str) -> Option<(u32, &str)> {
     let (id, text) = line.strip_prefix(ANSWER)?.split_once(": ")?;
     Some((id.parse().ok()?, text))
 }
 
-fn request(line: &str) -> Option<ClientLine> {
+fn parse_request(line: &str) -> Option<ClientLine> {
     let rest = line.strip_prefix(REQUEST)?;
-    // The reply can contain these words too.
+    // The reply can contain these words too, so the first occurrence counts.
     let (end, result) = [SUCCEEDS, FAILS].into_iter().filter_map(|result| Some((rest.find(result)?, result))).min()?;
     let (server, reply) = server_and_reply(&rest[end + result.len()..])?;
     Some(ClientLine::Request { name: rest[..end].into(), succeeds: result == SUCCEEDS, server, reply })
 }
 
-fn state(line: &str) -> Option<ClientLine> {
+fn parse_state(line: &str) -> Option<ClientLine> {
     let (server, state) = server_and_reply(line.strip_prefix(STATE)?)?;
     Some(ClientLine::State { server, state })
 }
 
-fn check(line: &str) -> Option<ClientLine> {
+fn parse_check(line: &str) -> Option<ClientLine> {
     CHECKS.iter().find_map(|&(property, _)| {
         let rest = line.strip_prefix(property)?;
         if let Some(why) = rest.strip_prefix(IS_UNDECIDED) {
@@ -168,6 +180,7 @@ fn check(line: &str) -> Option<ClientLine> {
     })
 }
 
+/// Parses a text such as `S2: 200 OK`.
 fn server_and_reply(text: &str) -> Option<(NodeId, String)> {
     let (server, reply) = text.split_once(": ")?;
     Some((Endpoint::parse(server)?.program(), reply.into()))

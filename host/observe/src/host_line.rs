@@ -1,4 +1,10 @@
-//! Writes and parses the lines that the host adds to the output of a program. Saved runs have them as events, so their words must stay.
+//! Writes and parses the messages that raftbox itself, the *host*, adds to the output of a simulated program:
+//!
+//! ```text
+//! raftbox: the program calls sync in TestSave, which raftbox does not support; the call fails
+//! ```
+//!
+//! Saved runs have these lines as events, so their words must stay.
 
 use std::fmt;
 
@@ -71,7 +77,10 @@ impl<'a> UnsupportedCall<'a> {
 impl fmt::Display for UnsupportedCall<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)?;
-        self.test.map_or(Ok(()), |test| write!(f, "{IN_TEST}{test}"))
+        match self.test {
+            Some(test) => write!(f, "{IN_TEST}{test}"),
+            None => Ok(()),
+        }
     }
 }
 

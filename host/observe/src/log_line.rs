@@ -1,6 +1,7 @@
 //! Reads a line that a program has printed through its logger. Facts, log rules and histories all use this reader.
 //!
-//! It removes colours, and finds the fields of JSON and logfmt. Both of these lines have the message `a "b"`, and the field `term`:
+//! It removes colours, and finds the fields of JSON and logfmt. Both of these lines have the message `a "b"`, and the
+//! field `term`:
 //!
 //! ```text
 //! level=INFO msg="a \"b\"" term=3
@@ -13,7 +14,7 @@ use std::cell::OnceCell;
 /// A printed line.
 pub struct LogLine<'a> {
     text: Cow<'a, str>,
-    /// Its other forms for log rules. Most lines have none.
+    /// The result of [`LogLine::forms`] without the line itself. It is empty for most lines.
     unwrapped: OnceCell<Vec<String>>,
 }
 
@@ -52,6 +53,7 @@ impl<'a> LogLine<'a> {
                 return fields;
             }
 
+            // A name with `=` is logfmt, and one with `:` is JSON. Any other word is no field.
             let (name, after_name) = split_token(rest, "={");
             let value;
             (value, rest) = match after_name.split_at_checked(1) {
@@ -72,23 +74,29 @@ impl<'a> LogLine<'a> {
 
     /// Returns the texts that a log rule can match: the line itself, and then its fields as `name=value name=value`.
     pub fn forms(&self) -> impl Iterator<Item = &str> {
-        let unwrapped = self.unwrapped.get_or_init(|| {
-            let mut forms = Vec::from_iter(json_without_quotes(&self.text));
-            // Without escapes, a line of JSON needs no further form.
-            if self.text.contains(if forms.is_empty() { '"' } else { '\\' }) {
-                let mut form = String::new();
-                for Field { name, value, .. } in self.fields() {
-                    form.extend([name, "=", &value, " "]);
-                }
-                forms.push(form);
-            }
-            forms
-        });
+        let unwrapped = self.unwrapped.get_or_init(|| self.unwrapped_forms());
         std::iter::once(self.text()).chain(unwrapped.iter().map(String::as_str))
+    }
+
+    fn unwrapped_forms(&self) -> Vec<String> {
+        let mut forms = Vec::from_iter(json_without_quotes(&self.text));
+        let is_json = !forms.is_empty();
+
+        // The parsed fields add something only if JSON has escapes, or if logfmt has quoted values.
+        let needs_parsing = self.text.contains(if is_json { '\\' } else { '"' });
+        if needs_parsing {
+            let mut form = String::new();
+            for Field { name, value, .. } in self.fields() {
+                form.extend([name, "=", &value, " "]);
+            }
+            forms.push(form);
+        }
+        forms
     }
 }
 
-/// Splits a text behind its first token: a text in quotation marks, a flat list, or a word up to one of the letters in `ends`.
+/// Splits a text behind its first token: a text in quotation marks, a flat list, or a word up to one of the letters in
+/// `ends`.
 fn split_token<'a>(text: &'a str, ends: &str) -> (&'a str, &'a str) {
     if text.starts_with('"') {
         let mut is_escaped = false;
@@ -101,6 +109,7 @@ fn split_token<'a>(text: &'a str, ends: &str) -> (&'a str, &'a str) {
         return (text, "");
     }
 
+    // A list such as `[1 2]` can contain spaces. With a `{` it is a list of objects, whose fields count separately.
     let mut is_in_list = text.starts_with('[');
     let end = text.find(|letter: char| {
         is_in_list &= !"]{".contains(letter);
@@ -123,7 +132,8 @@ fn unquoted(token: &str) -> Cow<'_, str> {
     }
 }
 
-/// Returns a line of JSON as `name=value name=value`. Unlike [`LogLine::fields`], it keeps the braces of nested objects, which rules can name.
+/// Returns a line of JSON as `name=value name=value`. Unlike [`LogLine::fields`], it keeps the braces of nested
+/// objects, which rules can name.
 fn json_without_quotes(line: &str) -> Option<String> {
     let inner = line.trim().strip_prefix("{\"")?.strip_suffix('}')?;
     Some(inner.replace("\": ", "=").replace("\":", "=").replace(", \"", " ").replace(",\"", " ").replace('"', ""))
@@ -132,11 +142,17 @@ fn json_without_quotes(line: &str) -> Option<String> {
 /// Removes the escape sequences that give a line its colours.
 #[must_use]
 pub fn without_colours(line: &str) -> Cow<'_, str> {
-    let Some((first, rest)) = line.split_once("\u{1b}[") else { return line.into() };
-    let texts = rest
-        .split("\u{1b}[")
-        .map(|part| part.split_once(|end: char| end.is_ascii_alphabetic()).map_or("", |(_, text)| text));
-    std::iter::once(first).chain(texts).collect::<String>().into()
+    // Such a sequence is `ESC [`, some numbers and a letter, as in `\x1b[1;32m`.
+    const ESCAPE_START: &str = "\u{1b}[";
+    let Some((before_first, rest)) = line.split_once(ESCAPE_START) else { return line.into() };
+
+    let mut plain = before_first.to_owned();
+    for part in rest.split(ESCAPE_START) {
+        if let Some((_numbers, text)) = part.split_once(|letter: char| letter.is_ascii_alphabetic()) {
+            plain += text;
+        }
+    }
+    plain.into()
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@
 ///
 /// - Servers need: `protocol = "etcd"`
 pub const REVISIONS: &str = "etcd-revisions";
-/// A watch delivers each change once, in order and unaltered, and invents none. It reports no progress past a change that it has
-/// not delivered, and no compaction of a future revision.
+/// A watch delivers each change once, in order and unaltered, and invents none. It reports no progress past a change
+/// that it has not delivered, and no compaction of a future revision.
 ///
 /// - Servers need: `protocol = "etcd"`
 pub const WATCH: &str = "etcd-watch";
