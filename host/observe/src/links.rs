@@ -1,4 +1,10 @@
-//! The links that are cut, and the sides of a partition.
+//! Tracks which network links are cut, and recognises when the cuts form a partition.
+//!
+//! ```text
+//! cut, in both directions   sides
+//! S1-S3, S2-S3              S1 S2 | S3
+//! S1-S2, S2-S3, S3-S4       none: S1 reaches S3 and S4, but those do not reach each other
+//! ```
 
 use raftbox_event::Endpoint;
 use raftbox_event::sorted::set_of;
@@ -39,25 +45,33 @@ impl Cuts {
     }
 
     /// The sides of a clean partition: within a side all links are up, and between two sides all are cut.
+    ///
+    /// Only the endpoints of cut links appear in the result.
     #[must_use]
     pub fn groups(&self) -> Option<Vec<BTreeSet<Endpoint>>> {
-        let all: BTreeSet<Endpoint> = set_of(self.0.iter().flat_map(|(from, to)| [*from, *to]));
-        let client = |endpoint: &Endpoint| matches!(endpoint, Endpoint::Client(_));
-        let mut groups: Vec<BTreeSet<Endpoint>> = Vec::new();
-        for one in &all {
-            let mate = |other: &Endpoint| !(self.is_cut(*one, *other) || client(one) && client(other));
-            match groups.iter_mut().find(|group| group.iter().any(mate)) {
-                Some(group) => drop(group.insert(*one)),
-                None => groups.push(set_of([*one])),
+        let endpoints: BTreeSet<Endpoint> = set_of(self.0.iter().flat_map(|(from, to)| [*from, *to]));
+
+        // Put each endpoint on the first side that it can reach.
+        let mut sides: Vec<BTreeSet<Endpoint>> = Vec::new();
+        for &from in &endpoints {
+            let is_reachable = |to: &Endpoint| has_link(from, *to) && !self.is_cut(from, *to);
+            if let Some(side) = sides.iter_mut().find(|side| side.iter().any(is_reachable)) {
+                side.insert(from);
+            } else {
+                sides.push(set_of([from]));
             }
         }
-        let side = |endpoint: &Endpoint| groups.iter().position(|group| group.contains(endpoint));
-        let clean = all.iter().all(|one| {
-            all.iter()
-                .filter(|other| one != *other && !(client(one) && client(other)))
-                .all(|other| self.is_cut(*one, *other) == (side(one) != side(other)))
-        });
-        (clean && groups.len() > 1).then_some(groups)
+
+        // Check that exactly the links between those sides are cut.
+        let side_of = |endpoint: Endpoint| sides.iter().position(|side| side.contains(&endpoint));
+        for &from in &endpoints {
+            for &to in &endpoints {
+                if has_link(from, to) && self.is_cut(from, to) != (side_of(from) != side_of(to)) {
+                    return None;
+                }
+            }
+        }
+        if sides.len() > 1 { Some(sides) } else { None }
     }
 
     /// The sides of a clean partition as a text: `S1 S2 | S3 S4 S5`.
@@ -66,6 +80,11 @@ impl Cuts {
         let side = |group: &BTreeSet<Endpoint>| group.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
         Some(self.groups()?.iter().map(side).collect::<Vec<_>>().join(" | "))
     }
+}
+
+/// Whether two endpoints exchange messages at all. Two clients do not.
+fn has_link(from: Endpoint, to: Endpoint) -> bool {
+    from != to && !matches!((from, to), (Endpoint::Client(_), Endpoint::Client(_)))
 }
 
 #[cfg(test)]
