@@ -1,11 +1,19 @@
-//! A queue of a disk's unsynced operations. It has an index by file, so that a sync of one file skips older operations on others.
+//! A queue of the writes and truncates of a disk that no sync has made durable yet.
+//!
+//! A sync of one file affects only some of them. So the queue knows where the first operation on each file is, and the
+//! sync can skip all older ones:
+//!
+//! ```text
+//! queue         write A, write A, write B, write A
+//! a sync of B   takes the last two, and its caller pushes back the write to A
+//! ```
 
 use raftbox_event::sorted::Map;
 use raftbox_event::{NAMES_FILE, SyncScope};
 use std::collections::VecDeque;
 use std::ops::Deref;
 
-/// Only programs sync single files. The page runs none, so it leaves out the index to stay small.
+/// Only real servers sync single files. The web page runs none, so it leaves out the index to stay small.
 const HAS_INDEX: bool = !cfg!(target_family = "wasm");
 
 /// An operation on a file.
@@ -18,14 +26,15 @@ pub trait OnFile {
 #[derive(Clone, Debug)]
 pub struct Backlog<T> {
     all: VecDeque<T>,
-    /// The index of the first operation on each file, among the first `indexed` ones. Only `first_on` fills it, so guests pay nothing.
-    first: Map<u32, usize>,
+    /// The index in `all` of the first operation on each file. Only `first_on` fills it, on demand.
+    first_by_file: Map<u32, usize>,
+    /// The number of operations, from the oldest on, that `first_by_file` covers.
     indexed: usize,
 }
 
 impl<T> Default for Backlog<T> {
     fn default() -> Self {
-        Self { all: VecDeque::new(), first: Map::default(), indexed: 0 }
+        Self { all: VecDeque::new(), first_by_file: Map::default(), indexed: 0 }
     }
 }
 
@@ -56,7 +65,7 @@ impl<T: OnFile> Backlog<T> {
     #[inline]
     pub fn pop_front(&mut self) -> Option<T> {
         if HAS_INDEX && self.indexed > 0 {
-            self.first.clear();
+            self.first_by_file.clear();
             self.indexed = 0;
         }
         self.all.pop_front()
@@ -70,25 +79,31 @@ impl<T: OnFile> Backlog<T> {
     /// Returns the index of the first operation on a file, or the length of the queue if there is none.
     pub fn first_on(&mut self, file: u32) -> usize {
         while let Some(operation) = self.all.get(self.indexed) {
-            if !self.first.contains_key(&operation.file()) {
-                self.first.insert(operation.file(), self.indexed);
+            if !self.first_by_file.contains_key(&operation.file()) {
+                self.first_by_file.insert(operation.file(), self.indexed);
             }
             self.indexed += 1;
         }
-        self.first.get(&file).copied().unwrap_or(self.all.len())
+        self.first_by_file.get(&file).copied().unwrap_or(self.all.len())
     }
 
-    /// Removes the first operation that a sync can settle, and all later ones. Returns them with their places.
+    /// Removes the first operation that a sync can affect, and all later ones. Returns them with their indexes.
     pub fn take_for(&mut self, scope: SyncScope) -> impl Iterator<Item = (usize, T)> + use<T> {
         if !HAS_INDEX {
             return (0..).zip(std::mem::take(&mut self.all));
         }
-        let names = if scope.settles(NAMES_FILE, false, true) { NAMES_FILE } else { scope.file() };
-        let start = self.first_on(scope.file()).min(self.first_on(names));
+
+        // A sync can also cover the directory entries, which `NAMES_FILE` stores.
+        let covers_directories = scope.settles(NAMES_FILE, /* truncates */ false, /* succeeds */ true);
+        let mut start = self.first_on(scope.file());
+        if covers_directories {
+            start = start.min(self.first_on(NAMES_FILE));
+        }
+
         let taken = self.all.split_off(start);
         for operation in &taken {
-            if self.first.get(&operation.file()).is_some_and(|first| *first >= start) {
-                self.first.remove(&operation.file());
+            if self.first_by_file.get(&operation.file()).is_some_and(|first| *first >= start) {
+                self.first_by_file.remove(&operation.file());
             }
         }
         self.indexed = start;
