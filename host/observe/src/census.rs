@@ -1,7 +1,8 @@
 //! The *census* of a server: the memory, the tasks, the descriptors and the disk space that it has when a run ends.
 //!
-//! The scheduler asks each running server for it, after the recovery. Its machine answers with a note. The run keeps that
-//! step among its events only if the user has set limits.
+//! A census reveals leaks. The scheduler asks each running server for one, after the cluster has recovered from the
+//! faults. The simulated machine answers with an [`Effect::Note`]. The run keeps that step among its events only if the
+//! user has set limits, in the table `[limits]` of the cluster file.
 
 use raftbox_event::{Effect, Event, NodeId};
 use serde::{Deserialize, Serialize};
@@ -62,7 +63,7 @@ pub struct Origin {
     pub count: u64,
 }
 
-/// The census of one server. A ledger stores it under these names.
+/// The census of one server. The saved results of a search store it under these names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Census {

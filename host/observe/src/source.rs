@@ -1,4 +1,8 @@
 //! Call stacks with source locations, which show where a node's code caused an event or is blocked.
+//!
+//! The events of a run have no stacks, so [`Sources`] holds them separately, by the numbers of their events. An event
+//! is a *cause*, an input such as a delivered packet, or an *effect*, the node's response. A *turn* is one cause with
+//! its effects.
 
 use raftbox_event::{EventNumber, NodeId, printable};
 use serde::{Deserialize, Serialize};
@@ -77,7 +81,8 @@ pub enum FileRead {
 pub struct Sources {
     /// The stack of each effect that has one.
     pub stacks: BTreeMap<EventNumber, Stack>,
-    /// For each packet with a stack: the first event after the call that sent it. Its own event comes when the turn ends.
+    /// For each packet with a stack: the first event after the call that sent it. Its own event comes when the turn
+    /// ends.
     pub sent_before: BTreeMap<EventNumber, EventNumber>,
     /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
     pub waiters: BTreeMap<EventNumber, Vec<Waiter>>,

@@ -1,4 +1,4 @@
-//! Follows the steps that a script has put off until one of its timers.
+//! Follows the steps that a *script*, a user's Raft in JavaScript, has put off until one of its timers (an *alarm*).
 //!
 //! A script can keep its messages in an inbox until its next tick, or save and send only after a short delay. Mostly
 //! its notes show what is still to come: a request has no reply yet, or a new entry is not saved.
