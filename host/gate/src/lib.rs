@@ -1,4 +1,4 @@
-//! The gate checks whether a module can run as a guest.
+//! The gate checks whether a WebAssembly module can run as a *guest*: a Raft node that the simulator calls directly.
 //!
 //! A run depends only on its seed if all engines run the guest in the same way. A snapshot is a copy of the memory and
 //! the globals, so a guest must keep no other state. The gate reads the whole module and proves both. It rewrites what
@@ -24,8 +24,8 @@
 //! checks of the gate find all mistakes, and describe how to fix them. They also cover the rules of raftbox: known
 //! imports, one memory, and constant tables.
 //!
-//! A module can loop or recurse without end, and its bytes do not show this. [`Admitted::metered`] adds counters that end
-//! such a turn.
+//! A module can loop or recurse without end, and its bytes do not show this. [`Admitted::metered`] adds counters that
+//! end such a *turn*, one call into the guest.
 
 mod arena;
 mod boundary;
@@ -63,9 +63,9 @@ pub const TABLE_ELEMENTS_MAX: u64 = 64 << 10;
 /// The size of a WebAssembly memory page in bytes.
 const PAGE: u64 = 64 << 10;
 
-/// The features that all engines run in the same way, apart from the bits of a NaN, which the gate rewrites. It rejects all
-/// others: SIMD, threads, 64-bit and multiple memories, tail calls, exceptions, typed function references and garbage
-/// collection.
+/// The features that all engines run in the same way, apart from the bits of a NaN, which the gate rewrites. It rejects
+/// all others: SIMD, threads, 64-bit and multiple memories, tail calls, exceptions, typed function references and
+/// garbage collection.
 ///
 /// LLVM needs `REFERENCE_TYPES`, because it encodes the table index of `call_indirect` as in this proposal.
 const FEATURES: WasmFeatures = WasmFeatures::MUTABLE_GLOBAL
@@ -155,27 +155,33 @@ fn admit_module(bytes: &[u8], arena: Option<u64>, added_import: Option<&str>) ->
         return Err(findings.refusal());
     }
     let size = bytes.len() as u64;
-    limit(size, &mut findings);
+    check_size(size, &mut findings);
+
     // The gate cannot read an invalid module. A valid module with unsupported features can be read if all features are
     // on. The findings of the gate then describe the problem better than the validator does.
-    let verdict = Validator::new_with_features(FEATURES).validate_all(bytes).map(drop);
-    let features = if verdict.is_ok() { FEATURES } else { WasmFeatures::all() };
-    if verdict.is_err()
+    let strict_validation = Validator::new_with_features(FEATURES).validate_all(bytes).map(drop);
+    let features = if strict_validation.is_ok() { FEATURES } else { WasmFeatures::all() };
+    if strict_validation.is_err()
         && let Err(error) = Validator::new_with_features(features).validate_all(bytes)
     {
         findings.damaged(&error, bytes);
         return Err(findings.refusal());
     }
-    let admitted = read(bytes, features, arena, added_import, &mut findings).unwrap_or_else(|error| {
+
+    let admitted = check_and_rewrite(bytes, features, arena, added_import, &mut findings).unwrap_or_else(|error| {
         findings.damaged(&error, bytes);
         None
     });
-    if let Err(error) = verdict
+    if let Err(error) = strict_validation
         && !findings.explain_features()
     {
         findings.beyond_features(&error);
     }
-    admitted.filter(|_| findings.is_empty()).ok_or_else(|| findings.refusal())
+
+    match admitted {
+        Some(admitted) if findings.is_empty() => Ok(admitted),
+        _ => Err(findings.refusal()),
+    }
 }
 
 /// Returns an admitted module with a memory of `arena` bytes, rounded up to whole pages of 64 KiB. The caller must know
@@ -188,8 +194,8 @@ pub fn resize(admitted: &[u8], arena: u64) -> Vec<u8> {
     arena::resize(admitted, arena.div_ceil(PAGE)).expect("an admitted module can be walked")
 }
 
-/// Reads a valid module, and checks each part. Returns `None` if there are findings.
-fn read(
+/// Checks each part of a valid module, and then makes the changes that it needs. Returns `None` if there are findings.
+fn check_and_rewrite(
     bytes: &[u8],
     features: WasmFeatures,
     arena: Option<u64>,
@@ -198,6 +204,7 @@ fn read(
 ) -> wasmparser::Result<Option<Admitted>> {
     let module = Module::read(bytes, features)?;
     let needs = Needs::of(&module)?;
+
     let imports = boundary::imports(&module, added_import, findings);
     let optional = boundary::exports(&module, findings);
     let memory_bytes = state::memory(&module, arena, &needs, findings);
@@ -206,15 +213,17 @@ fn read(
     let declaration = declaration::checked(&module.declaration, findings);
     operator::check(&module, findings)?;
     let Some(memory_bytes) = memory_bytes.filter(|_| findings.is_empty()) else { return Ok(None) };
+
     let pages = memory_bytes / PAGE;
     let (bytes, pages, globals) = if needs.is_nothing() {
         let bytes = arena::resize(bytes, pages)?;
-        limit(bytes.len() as u64, findings);
+        check_size(bytes.len() as u64, findings);
         (bytes, pages, globals)
     } else {
         let rewritten = rewrite::rewrite(&module, bytes, needs, pages).expect("a valid module can be written again");
         (rewritten.bytes, rewritten.pages, rewritten.globals)
     };
+
     let has = |name| optional.contains(&name);
     Ok(Some(Admitted {
         bytes,
@@ -232,7 +241,7 @@ fn read(
 }
 
 /// Checks the size of a module. A larger memory can add a few bytes to it.
-fn limit(size: u64, findings: &mut Findings) {
+fn check_size(size: u64, findings: &mut Findings) {
     if size > MODULE_BYTES_MAX {
         findings.found("module", format!("{size} bytes, but a guest can have at most {MODULE_BYTES_MAX}"), SMALLER);
     }
@@ -290,8 +299,8 @@ impl fmt::Display for Admitted {
         let globals: Vec<String> = self
             .globals
             .iter()
-            .filter(|global| !global.name.starts_with(rewrite::OWN))
-            .map(|Global { name, kind }| format!("{}: {}", line(name, NAME_CHARS_MAX), boundary::value(*kind)))
+            .filter(|global| !global.name.starts_with(rewrite::ADDED_EXPORT_PREFIX))
+            .map(|Global { name, kind }| format!("{}: {}", line(name, NAME_CHARS_MAX), boundary::value_type(*kind)))
             .collect();
         let globals: Vec<&str> = globals.iter().map(String::as_str).collect();
         let exports: Vec<&str> = [MEMORY].into_iter().chain(EXPORTS.iter().map(|export| export.name)).collect();
@@ -300,6 +309,7 @@ impl fmt::Display for Admitted {
                 .into_iter()
                 .filter_map(|(has, name)| has.then_some(name))
                 .collect();
+
         writeln!(f, "module     {} bytes", self.bytes.len())?;
         writeln!(f, "code       {} bytes in {} functions", self.code_bytes, self.functions)?;
         writeln!(f, "memory     {} bytes, fixed", self.memory_bytes)?;
@@ -308,6 +318,9 @@ impl fmt::Display for Admitted {
         writeln!(f, "exports    {}", list(&exports))?;
         writeln!(f, "optional   {}", list(&optional))?;
         declaration::describe(&self.declaration, f)?;
-        self.changes.iter().try_for_each(|change| write!(f, "\nrewritten  {change}"))
+        for change in &self.changes {
+            write!(f, "\nrewritten  {change}")?;
+        }
+        Ok(())
     }
 }

@@ -1,11 +1,13 @@
 //! Rewrites a module so that every engine runs it alike, and so that its memory and its globals are its whole state.
 //!
-//! Ordinary toolchains write modules that use floats, let their memory grow, hide the stack pointer and call WASI. The gate
-//! handles all of this inside the module, so that no engine needs special support:
+//! The host runs a Raft node as a WebAssembly module, and snapshots it by copying its memory and its globals. Ordinary
+//! toolchains write modules that use floats, let their memory grow, hide the stack pointer and call WASI. [`Needs::of`]
+//! finds these cases, and [`rewrite`] handles them inside the module, so that no engine needs special support. The
+//! *arena* is the fixed amount of memory that a node gets.
 //!
 //! | part | change |
 //! |---|---|
-//! | `code` | a NaN gets the same bits everywhere; memory grows by a counter, within the arena; mutable floats become integers |
+//! | `code` | a NaN gets fixed bits; a counter replaces the growth of memory; mutable floats become integers |
 //! | `wasi` | functions that serve WASI within the module |
 //! | `functions`, `sections` | number all functions anew, and write the module |
 //! | `counters` | counts loops and calls, and the depth of recursion |
@@ -25,7 +27,7 @@ pub(super) mod wasi;
 
 use super::module::{GlobalVariable, Module};
 use super::{Global, PAGE};
-use code::Code;
+use code::CodeRewriter;
 use functions::Functions;
 use raftbox_abi::boundary::Type;
 use sections::Writer;
@@ -34,7 +36,7 @@ use wasm_encoder::reencode::Error;
 use wasmparser::Operator;
 
 /// The prefix of the exports that raftbox adds.
-pub(super) const OWN: &str = "raftbox ";
+pub(super) const ADDED_EXPORT_PREFIX: &str = "raftbox ";
 
 /// The changes that a module needs.
 #[derive(Clone, Copy, Debug, Default)]
@@ -55,13 +57,14 @@ impl Needs {
     pub(super) fn of(module: &Module<'_>) -> wasmparser::Result<Self> {
         let mut needs = Self { start: module.start, ..Self::default() };
         needs.wasi = module.imports.iter().filter(|import| import.module == wasi::MODULE).count();
-        let mutable = (module.imported_globals..).zip(&module.globals).filter(|(_, global)| global.mutable);
-        needs.globals =
-            mutable.into_iter().any(|(index, global)| module.global_export(index).is_none() || float(global).is_some());
+        for (index, global) in (module.imported_globals..).zip(&module.globals) {
+            let is_hidden = global.mutable && module.global_export(index).is_none();
+            needs.globals |= is_hidden || mutable_float_type(global).is_some();
+        }
         for body in &module.bodies {
             for operator in body.get_operators_reader()? {
                 let operator = operator?;
-                needs.floats += u64::from(code::canonical(&operator).is_some());
+                needs.floats += u64::from(code::nan_result_type(&operator).is_some());
                 needs.grows |= matches!(operator, Operator::MemoryGrow { .. });
             }
         }
@@ -102,44 +105,50 @@ pub(super) struct Rewritten {
 }
 
 /// A global that raftbox adds, with its first value.
-type OwnGlobal = (ValType, i64);
+type AddedGlobal = (ValType, i64);
 
 /// Writes a module with its changes, and a memory for an arena of `pages` pages.
 ///
 /// # Errors
 /// If the module is not valid.
 pub(super) fn rewrite(module: &Module<'_>, bytes: &[u8], needs: Needs, pages: u64) -> Result<Rewritten, Error> {
-    let count = number(module.globals.len());
     let has_wasi = needs.wasi > 0;
-    let mut own: Vec<OwnGlobal> = Vec::new();
-    let size = (needs.grows || has_wasi).then(|| {
-        let linked = module.memories.first().map_or(0, |memory| memory.initial).min(pages);
-        own.push((ValType::I32, i64::from(number(if needs.grows { linked } else { pages }))));
-        count
-    });
-    let served = wasi::Served::new(count + number(own.len()), pages * PAGE);
-    if has_wasi {
-        own.extend(wasi::GLOBALS);
+    let first_added_global = to_u32(module.globals.len());
+    let mut added_globals: Vec<AddedGlobal> = Vec::new();
+
+    // The module must not see the real size of its memory if it expects to grow, or if WASI has added a page.
+    let mut size_global = None;
+    if needs.grows || has_wasi {
+        let linked_pages = module.memories.first().map_or(0, |memory| memory.initial).min(pages);
+        let initial_pages = if needs.grows { linked_pages } else { pages };
+        added_globals.push((ValType::I32, i64::from(to_u32(initial_pages))));
+        size_global = Some(first_added_global);
     }
-    let globals = globals(module, &own);
+
+    let shim = wasi::Shim::new(first_added_global + to_u32(added_globals.len()), pages * PAGE);
+    if has_wasi {
+        added_globals.extend(wasi::GLOBALS);
+    }
+
+    let globals = mutable_globals(module, &added_globals);
     let writer = Writer {
         module,
         bytes,
-        functions: Functions::new(module, needs, &served),
-        code: Code { module, size, pages },
-        own,
+        functions: Functions::new(module, needs, &shim),
+        code: CodeRewriter { module, size_global, pages_max: pages },
+        added_globals,
         pages: pages + u64::from(has_wasi),
     };
     Ok(Rewritten { pages: writer.pages, bytes: writer.write()?, globals })
 }
 
 /// Converts a count to `u32`. Every count in a valid module fits.
-fn number(count: impl TryInto<u32>) -> u32 {
+fn to_u32(count: impl TryInto<u32>) -> u32 {
     count.try_into().unwrap_or(u32::MAX)
 }
 
 /// Returns the type of a global that is a mutable float.
-fn float(global: &GlobalVariable) -> Option<ValType> {
+fn mutable_float_type(global: &GlobalVariable) -> Option<ValType> {
     match global.kind {
         wasmparser::ValType::F32 if global.mutable => Some(ValType::F32),
         wasmparser::ValType::F64 if global.mutable => Some(ValType::F64),
@@ -148,20 +157,24 @@ fn float(global: &GlobalVariable) -> Option<ValType> {
 }
 
 /// Returns the name under which raftbox exports a global.
-fn own_name(global: u32) -> String {
-    format!("{OWN}global {global}")
+fn added_export_name(global: u32) -> String {
+    format!("{ADDED_EXPORT_PREFIX}global {global}")
 }
 
 /// Returns the mutable globals after the changes.
-fn globals(module: &Module<'_>, own: &[OwnGlobal]) -> Vec<Global> {
-    let old = (0..).zip(&module.globals).filter(|(_, global)| global.mutable).map(|(index, global)| {
-        let name = module.global_export(index).map_or_else(|| own_name(index), str::to_owned);
-        let is_small = matches!(global.kind, wasmparser::ValType::I32 | wasmparser::ValType::F32);
-        Global { name, kind: if is_small { Type::I32 } else { Type::I64 } }
-    });
-    let new = (number(module.globals.len())..).zip(own).map(|(index, (kind, _))| Global {
-        name: own_name(index),
-        kind: if *kind == ValType::I32 { Type::I32 } else { Type::I64 },
-    });
-    old.chain(new).collect()
+fn mutable_globals(module: &Module<'_>, added_globals: &[AddedGlobal]) -> Vec<Global> {
+    let mut globals = Vec::new();
+    for (index, global) in (0..).zip(&module.globals) {
+        if global.mutable {
+            let name = module.global_export(index).map_or_else(|| added_export_name(index), str::to_owned);
+            let has_32_bits = matches!(global.kind, wasmparser::ValType::I32 | wasmparser::ValType::F32);
+            globals.push(Global { name, kind: if has_32_bits { Type::I32 } else { Type::I64 } });
+        }
+    }
+
+    for (index, (ty, _)) in (to_u32(module.globals.len())..).zip(added_globals) {
+        let kind = if *ty == ValType::I32 { Type::I32 } else { Type::I64 };
+        globals.push(Global { name: added_export_name(index), kind });
+    }
+    globals
 }

@@ -1,37 +1,48 @@
-//! Rewrites the code of functions.
+//! Rewrites the function bodies of a WebAssembly module, so that all engines run them alike and the host can snapshot
+//! the module's state.
 //!
-//! - Arithmetic with a NaN gives a NaN whose bits each engine may choose. So added code after each such operator replaces a NaN
-//!   with one fixed NaN. All other operators on floats are exact, or keep the bits.
-//! - The memory has its final size from the start. `memory.size` and `memory.grow` use a counter instead.
-//! - Mutable globals with floats are integers with the same bits, which every host can save.
+//! - Arithmetic can give a NaN whose bits each engine may choose. So added code after each such operator replaces any
+//!   NaN with the canonical one. All other operators on floats are exact, or keep the bits.
+//! - The memory has its final size from the start. `memory.size` and `memory.grow` use a counter in a global instead.
+//! - Mutable globals with floats become integers with the same bits, which every host can save.
+//!
+//! ```text
+//! before         after
+//! f32.add        f32.add; x = result; if x == x { x } else { canonical NaN }
+//! memory.size    global.get $size
+//! global.get $f  global.get $f; f32.reinterpret_i32
+//! ```
 
-use super::float;
 use super::functions::Renumbered;
-use super::number;
+use super::mutable_float_type;
+use super::to_u32;
 use crate::module::Module;
 use wasm_encoder::reencode::{Error, Reencode as _};
 use wasm_encoder::{BlockType, Function, Instruction as I, ValType};
 use wasmparser::{FunctionBody, Operator};
 
-/// The changes to the code of a module.
-pub(super) struct Code<'a> {
+const CANONICAL_NAN_F32: u32 = 0x7fc0_0000;
+const CANONICAL_NAN_F64: u64 = 0x7ff8_0000_0000_0000;
+
+/// Rewrites the functions of one module.
+pub(super) struct CodeRewriter<'a> {
     pub(super) module: &'a Module<'a>,
-    /// The global with the size of the memory, if the module may read or change it.
-    pub(super) size: Option<u32>,
-    /// The largest size.
-    pub(super) pages: u64,
+    /// The global that counts the pages which the module believes it has. `None` if that is the real size.
+    pub(super) size_global: Option<u32>,
+    /// The number of pages up to which `memory.grow` succeeds.
+    pub(super) pages_max: u64,
 }
 
-/// The locals that a changed function has in addition.
-struct Locals {
+/// The indexes of the locals that the added code uses, by type. An index is valid only if the function needs it.
+struct ScratchLocals {
     f32: u32,
     f64: u32,
     i32: u32,
 }
 
-/// Returns the type of an operator's result, if it can be a NaN whose bits depend on the engine. These are the operators
-/// for which the specification of WebAssembly uses `nans`.
-pub(super) fn canonical(operator: &Operator<'_>) -> Option<ValType> {
+/// Returns the type of an operator's result, if it can be a NaN whose bits depend on the engine. These are the
+/// operators for which the specification of WebAssembly uses `nans`.
+pub(super) fn nan_result_type(operator: &Operator<'_>) -> Option<ValType> {
     match operator {
         Operator::F32Ceil
         | Operator::F32Floor
@@ -61,61 +72,72 @@ pub(super) fn canonical(operator: &Operator<'_>) -> Option<ValType> {
     }
 }
 
-impl Code<'_> {
+impl CodeRewriter<'_> {
     /// Returns the changed body of a function.
     ///
     /// # Errors
     /// If the module is not valid.
-    pub(super) fn body(&self, map: &mut Renumbered, index: u32, body: &FunctionBody<'_>) -> Result<Function, Error> {
-        let mut count = number(self.module.function_type(index).map_or(0, |kind| kind.params().len()));
+    pub(super) fn rewrite_body(
+        &self,
+        map: &mut Renumbered,
+        index: u32,
+        body: &FunctionBody<'_>,
+    ) -> Result<Function, Error> {
+        // Copy the declarations of the locals. Their indexes follow those of the parameters.
+        let mut next_local = to_u32(self.module.function_type(index).map_or(0, |ty| ty.params().len()));
         let mut locals = Vec::new();
-        for local in body.get_locals_reader()? {
-            let (more, kind) = local?;
-            count += more;
-            locals.push((more, map.val_type(kind)?));
+        for group in body.get_locals_reader()? {
+            let (count, ty) = group?;
+            next_local += count;
+            locals.push((count, map.val_type(ty)?));
         }
-        let (mut floats, mut grows) = ([false; 2], false);
+
+        // Add only the scratch locals that this function needs.
+        let mut has_f32_arithmetic = false;
+        let mut has_f64_arithmetic = false;
+        let mut grows_memory = false;
         for operator in body.get_operators_reader()? {
             let operator = operator?;
-            grows |= matches!(operator, Operator::MemoryGrow { .. });
-            match canonical(&operator) {
-                Some(ValType::F32) => floats[0] = true,
-                Some(_) => floats[1] = true,
+            grows_memory |= matches!(operator, Operator::MemoryGrow { .. });
+            match nan_result_type(&operator) {
+                Some(ValType::F32) => has_f32_arithmetic = true,
+                Some(_) => has_f64_arithmetic = true,
                 None => {}
             }
         }
-        let mut add = |needed: bool, kind| {
-            let place = count;
-            if needed {
-                locals.push((1, kind));
-                count += 1;
+        let mut add_local_if = |is_needed: bool, ty| {
+            let local = next_local;
+            if is_needed {
+                locals.push((1, ty));
+                next_local += 1;
             }
-            place
+            local
         };
-        let own = Locals {
-            f32: add(floats[0], ValType::F32),
-            f64: add(floats[1], ValType::F64),
-            i32: add(grows, ValType::I32),
+        let scratch = ScratchLocals {
+            f32: add_local_if(has_f32_arithmetic, ValType::F32),
+            f64: add_local_if(has_f64_arithmetic, ValType::F64),
+            i32: add_local_if(grows_memory, ValType::I32),
         };
+
         let mut function = Function::new(locals);
         let mut operators = body.get_operators_reader()?;
         while !operators.eof() {
-            self.operator(map, operators.read()?, &own, &mut function)?;
+            self.rewrite_operator(map, operators.read()?, &scratch, &mut function)?;
         }
         Ok(function)
     }
 
-    fn operator(
+    fn rewrite_operator(
         &self,
         map: &mut Renumbered,
         operator: Operator<'_>,
-        own: &Locals,
+        scratch: &ScratchLocals,
         function: &mut Function,
     ) -> Result<(), Error> {
-        let float_global = |index: u32| self.module.globals.get(index as usize).and_then(float);
-        match (&operator, self.size) {
+        let float_global = |index: u32| self.module.globals.get(index as usize).and_then(mutable_float_type);
+        match (&operator, self.size_global) {
             (Operator::MemorySize { .. }, Some(size)) => _ = function.instruction(&I::GlobalGet(size)),
-            (Operator::MemoryGrow { .. }, Some(size)) => self.grow(size, own.i32, function),
+            (Operator::MemoryGrow { .. }, Some(size)) => self.write_memory_grow(size, scratch.i32, function),
             (Operator::GlobalGet { global_index }, _) => {
                 function.instruction(&I::GlobalGet(*global_index));
                 match float_global(*global_index) {
@@ -133,12 +155,14 @@ impl Code<'_> {
                 function.instruction(&I::GlobalSet(*global_index));
             }
             _ => {
-                let kind = canonical(&operator);
+                let result_type = nan_result_type(&operator);
                 function.instruction(&map.instruction(operator)?);
                 // Keep the result, or replace it with the fixed NaN. Only a NaN is not equal to itself.
-                let (local, nan, equal) = match kind {
-                    Some(ValType::F32) => (own.f32, I::F32Const(f32::from_bits(0x7fc0_0000).into()), I::F32Eq),
-                    Some(_) => (own.f64, I::F64Const(f64::from_bits(0x7ff8_0000_0000_0000).into()), I::F64Eq),
+                let (local, nan, equal) = match result_type {
+                    Some(ValType::F32) => {
+                        (scratch.f32, I::F32Const(f32::from_bits(CANONICAL_NAN_F32).into()), I::F32Eq)
+                    }
+                    Some(_) => (scratch.f64, I::F64Const(f64::from_bits(CANONICAL_NAN_F64).into()), I::F64Eq),
                     None => return Ok(()),
                 };
                 for instruction in [I::LocalTee(local), nan, I::LocalGet(local), I::LocalGet(local), equal, I::Select] {
@@ -149,23 +173,27 @@ impl Code<'_> {
         Ok(())
     }
 
-    /// Writes the replacement of `memory.grow`: it adds to the counter `size` and returns the old size, or -1 if the arena is too small.
-    fn grow(&self, size: u32, more: u32, function: &mut Function) {
+    /// Writes the replacement of `memory.grow`. `size` is a global, and `added_pages` a local for the operand.
+    ///
+    /// ```text
+    /// if size + added_pages > pages_max { -1 } else { old = size; size += added_pages; old }
+    /// ```
+    fn write_memory_grow(&self, size: u32, added_pages: u32, function: &mut Function) {
         for instruction in [
-            I::LocalSet(more),
+            I::LocalSet(added_pages),
             I::GlobalGet(size),
             I::I64ExtendI32U,
-            I::LocalGet(more),
+            I::LocalGet(added_pages),
             I::I64ExtendI32U,
             I::I64Add,
-            I::I64Const(self.pages.cast_signed()),
+            I::I64Const(self.pages_max.cast_signed()),
             I::I64GtU,
             I::If(BlockType::Result(ValType::I32)),
             I::I32Const(-1),
             I::Else,
             I::GlobalGet(size),
             I::GlobalGet(size),
-            I::LocalGet(more),
+            I::LocalGet(added_pages),
             I::I32Add,
             I::GlobalSet(size),
             I::End,

@@ -1,7 +1,20 @@
-//! Numbers the functions of a rewritten module: the imports, the module's own functions, and added ones.
+//! Adds functions to a WebAssembly module that is being rewritten, and gives all functions their new indexes.
+//!
+//! WebAssembly numbers the imported functions first, and then the defined ones. The rewrite replaces each import of
+//! WASI with an added function, which may need other imports from the host. So the indexes shift:
+//!
+//! ```text
+//! before                 after
+//! 0  import fd_write     0     import send
+//! 1  import send         1-4   imports now, random, log and halt, for the added functions
+//! 2  boot                5     boot
+//!                        6, 7  added: the writers of stdout and stderr
+//!                        8     added: fd_write
+//!                        9     added: a wrapper of boot, which the export now names
+//! ```
 
-use super::wasi::{self, Served};
-use super::{Needs, number};
+use super::wasi::{self, Shim};
+use super::{Needs, to_u32};
 use crate::module::Module;
 use wasm_encoder::reencode::{Error, Reencode};
 use wasm_encoder::{Function, Instruction, ValType};
@@ -13,9 +26,9 @@ pub(super) type Signature = (Vec<ValType>, Vec<ValType>);
 /// The functions of a rewritten module, besides its own.
 #[derive(Default)]
 pub(super) struct Functions {
-    /// The imports from the host, each with its type.
+    /// The imports from the host: the name of each, and the index of its type.
     pub(super) imports: Vec<(String, u32)>,
-    /// The added functions, each with its type.
+    /// The added functions: the index of the type of each, and its code.
     pub(super) added: Vec<(u32, Function)>,
     /// The added types.
     pub(super) types: Vec<Signature>,
@@ -24,13 +37,13 @@ pub(super) struct Functions {
     pub(super) map: Renumbered,
 }
 
-/// Gives functions their new numbers.
+/// The new index of each function, by its old index.
 #[derive(Default)]
 pub(super) struct Renumbered(Vec<u32>);
 
 impl Renumbered {
-    /// Returns the new number of a function.
-    pub(super) fn number(&self, index: u32) -> Option<u32> {
+    /// Returns the new index of a function.
+    pub(super) fn new_index(&self, index: u32) -> Option<u32> {
         self.0.get(index as usize).copied()
     }
 }
@@ -45,80 +58,95 @@ impl Reencode for Renumbered {
 
 impl Functions {
     /// Numbers the functions of a module, and writes those that it needs in addition.
-    pub(super) fn new(module: &Module<'_>, needs: Needs, served: &Served) -> Self {
+    pub(super) fn new(module: &Module<'_>, needs: Needs, shim: &Shim) -> Self {
         let mut functions = Self::default();
-        for (import, kind) in module.imports.iter().zip(&module.functions).filter(|(import, _)| !wasi::serves(import)) {
-            functions.imports.push((import.name.to_owned(), *kind));
+        for (import, type_index) in module.imports.iter().zip(&module.functions) {
+            if !wasi::is_wasi(import) {
+                functions.imports.push((import.name.to_owned(), *type_index));
+            }
         }
+
         if needs.wasi == 0 {
-            functions.map = Renumbered((0..number(module.functions.len())).collect());
+            functions.map = Renumbered((0..to_u32(module.functions.len())).collect());
         } else {
-            functions.serve(module, served);
+            functions.add_wasi(module, shim);
         }
         if let Some(start) = needs.start {
-            functions.initialize(module, start);
+            functions.add_initializer(module, start);
         }
         functions
     }
 
-    /// The number of the next added function.
-    fn next(&self, module: &Module<'_>) -> u32 {
-        number(self.imports.len() + module.bodies.len() + self.added.len())
+    /// Returns the index of the next added function.
+    fn next_index(&self, module: &Module<'_>) -> u32 {
+        to_u32(self.imports.len() + module.bodies.len() + self.added.len())
     }
 
-    /// Adds a function type, and returns its index. This file calls such an index a `kind`, because `type` is a keyword.
-    fn kind(&mut self, module: &Module<'_>, parameters: &[ValType], results: &[ValType]) -> u32 {
+    /// Adds a function type, and returns its index.
+    fn add_type(&mut self, module: &Module<'_>, parameters: &[ValType], results: &[ValType]) -> u32 {
         self.types.push((parameters.to_vec(), results.to_vec()));
-        number(module.types.len() + self.types.len() - 1)
+        to_u32(module.types.len() + self.types.len() - 1)
     }
 
-    /// Adds the functions that serve WASI.
-    fn serve(&mut self, module: &Module<'_>, served: &Served) {
-        let host = wasi::HOST.map(|(name, parameters, results)| {
-            let known = self.imports.iter().position(|(known, _)| known == name);
-            number(known.unwrap_or_else(|| {
-                let kind = self.kind(module, parameters, results);
-                self.imports.push((name.to_owned(), kind));
-                self.imports.len() - 1
-            }))
-        });
-        let streams = self.next(module);
-        for stream in wasi::STREAMS {
-            let kind = self.kind(module, &[ValType::I32; 2], &[ValType::I32]);
-            self.added.push((kind, served.stream(host, &stream)));
+    /// Returns the index of an import from the host. It adds that import if the module lacks it.
+    fn import(&mut self, module: &Module<'_>, name: &str, parameters: &[ValType], results: &[ValType]) -> u32 {
+        if let Some(index) = self.imports.iter().position(|(known, _)| known == name) {
+            return to_u32(index);
         }
-        let (mut kept, first) = (0, number(self.imports.len()));
-        let mut map = Vec::new();
-        for (import, kind) in module.imports.iter().zip(&module.functions) {
-            if wasi::serves(import) {
-                map.push(self.next(module));
-                self.added.push((*kind, served.function(import.name, host, streams)));
+        let type_index = self.add_type(module, parameters, results);
+        self.imports.push((name.to_owned(), type_index));
+        to_u32(self.imports.len() - 1)
+    }
+
+    /// Adds the functions that implement WASI.
+    fn add_wasi(&mut self, module: &Module<'_>, shim: &Shim) {
+        // The imports come first, because their number decides all other indexes.
+        let [now, random, log, halt] =
+            wasi::HOST_IMPORTS.map(|(name, parameters, results)| self.import(module, name, parameters, results));
+        let host = wasi::HostImports { now, random, log, halt };
+
+        let first_stream_writer = self.next_index(module);
+        for stream in wasi::STREAMS {
+            let type_index = self.add_type(module, &[ValType::I32; 2], &[ValType::I32]);
+            self.added.push((type_index, shim.stream_writer(host, &stream)));
+        }
+
+        // Each import of WASI becomes an added function, and the other imports move up.
+        let mut new_indexes = Vec::new();
+        let mut kept_imports = 0;
+        for (import, type_index) in module.imports.iter().zip(&module.functions) {
+            if wasi::is_wasi(import) {
+                new_indexes.push(self.next_index(module));
+                self.added.push((*type_index, shim.wasi_function(import.name, host, first_stream_writer)));
             } else {
-                map.push(kept);
-                kept += 1;
+                new_indexes.push(kept_imports);
+                kept_imports += 1;
             }
         }
-        map.extend(first..first + number(module.bodies.len()));
-        self.map = Renumbered(map);
+        let first_defined = to_u32(self.imports.len());
+        new_indexes.extend(first_defined..first_defined + to_u32(module.bodies.len()));
+        self.map = Renumbered(new_indexes);
+
+        // The added functions may call the host only within these exports, so a wrapper around each sets a flag.
         for name in wasi::TURNS {
             let function = exported(module, name).expect("the exports were checked");
-            let parameters = module.function_type(function).map_or(0, |kind| kind.params().len());
-            let turn = served.turn(self.map.0[function as usize], number(parameters));
-            self.exports.push((name, self.next(module)));
-            self.added.push((module.functions[function as usize], turn));
+            let parameter_count = module.function_type(function).map_or(0, |ty| ty.params().len());
+            let wrapper = shim.turn_wrapper(self.map.0[function as usize], to_u32(parameter_count));
+            self.exports.push((name, self.next_index(module)));
+            self.added.push((module.functions[function as usize], wrapper));
         }
     }
 
     /// Adds a function that calls the start function, and then the module's own `_initialize` if there is one.
-    fn initialize(&mut self, module: &Module<'_>, start: u32) {
+    fn add_initializer(&mut self, module: &Module<'_>, start: u32) {
         let mut body = Function::new([]);
         for function in [Some(start), exported(module, wasi::INITIALIZE)].into_iter().flatten() {
             body.instruction(&Instruction::Call(self.map.0[function as usize]));
         }
         body.instruction(&Instruction::End);
-        let kind = self.kind(module, &[], &[]);
-        self.exports.push((wasi::INITIALIZE, self.next(module)));
-        self.added.push((kind, body));
+        let type_index = self.add_type(module, &[], &[]);
+        self.exports.push((wasi::INITIALIZE, self.next_index(module)));
+        self.added.push((type_index, body));
     }
 }
 

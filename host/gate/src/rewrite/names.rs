@@ -1,66 +1,93 @@
-//! Keeps and demangles the names of functions when a module is rewritten. The report of a trap uses them.
+//! Copies the function names from the `name` section of a WebAssembly module that is being rewritten, and demangles
+//! them. The stack trace of a trap shows them.
 //!
-//! Functions that raftbox adds have no name, so a report leaves them out.
+//! Functions that raftbox adds have no name, so a stack trace leaves them out.
 
 use std::collections::BTreeMap;
 use wasm_encoder::{NameMap, NameSection};
 use wasmparser::{CustomSectionReader, KnownCustom, Name, Naming};
 
-/// Returns the names of the functions in a custom section, if it has any. `number` returns the new number of a function, or
-/// nothing if the name must go.
-pub(super) fn functions(section: &CustomSectionReader<'_>, number: impl Fn(u32) -> Option<u32>) -> Option<NameSection> {
-    let KnownCustom::Name(names) = section.as_known() else { return None };
+/// Returns a new `name` section, if a custom section has the names of functions.
+///
+/// `new_index` returns the index of a function in the rewritten module, or `None` to drop its name.
+pub(super) fn function_names(
+    section: &CustomSectionReader<'_>,
+    new_index: impl Fn(u32) -> Option<u32>,
+) -> Option<NameSection> {
+    let KnownCustom::Name(subsections) = section.as_known() else { return None };
     // A damaged section is no error in WebAssembly. Its readable names stay.
-    let functions = names.into_iter().map_while(Result::ok).find_map(|names| match names {
-        Name::Function(functions) => Some(functions),
+    let old_names = subsections.into_iter().map_while(Result::ok).find_map(|subsection| match subsection {
+        Name::Function(names) => Some(names),
         _ => None,
     })?;
-    let named = functions.into_iter().map_while(Result::ok);
-    let named: BTreeMap<u32, String> =
-        named.filter_map(|Naming { index, name }| Some((number(index)?, readable(name)))).collect();
-    let mut functions = NameMap::new();
-    named.iter().for_each(|(index, name)| functions.append(*index, name));
+
+    // The format needs the names in the order of their indexes.
+    let mut sorted_names = BTreeMap::new();
+    for Naming { index, name } in old_names.into_iter().map_while(Result::ok) {
+        if let Some(index) = new_index(index) {
+            sorted_names.insert(index, readable(name));
+        }
+    }
+
+    let mut new_names = NameMap::new();
+    for (index, name) in &sorted_names {
+        new_names.append(*index, name);
+    }
     let mut section = NameSection::new();
-    section.functions(&functions);
+    section.functions(&new_names);
     Some(section)
 }
 
-/// Returns a name as people write it: `_RNvMs_C4raftNtB2_4Node5apply`, or `<raft::Node as raftbox_abi::Guest>::wake::<T>`,
-/// becomes `raft::Node::apply` or `raft::Node::wake`.
+/// Demangles and shortens a symbol of Rust. Other names stay as they are.
+///
+/// ```text
+/// demangled           <raft::Node as raftbox_abi::Guest>::wake::<T>
+/// without generics    <raft::Node as raftbox_abi::Guest>::wake
+/// without the trait   raft::Node::wake
+/// ```
 fn readable(name: &str) -> String {
-    let full = format!("{:#}", rustc_demangle::demangle(name));
-    if full == name {
-        return full;
+    let demangled = format!("{:#}", rustc_demangle::demangle(name));
+    if demangled == name {
+        return demangled;
     }
-    let (mut plain, mut rest) = (String::new(), full.as_str());
-    while let Some(start) = rest.find("::<") {
-        plain += &rest[..start];
-        rest = &rest[start + 2..];
-        rest = &rest[closing(rest)..];
+
+    let path = without_generics(&demangled);
+    if !path.starts_with('<') {
+        return path;
     }
-    plain += rest;
-    if !plain.starts_with('<') {
-        return plain;
-    }
-    let end = closing(&plain);
-    let kind = plain[..end].trim_start_matches('<').trim_end_matches('>');
-    let kind = kind.split(" as ").next().unwrap_or(kind);
-    format!("{kind}{}", &plain[end..])
+
+    let (type_as_trait, method) = path.split_at(end_of_angle_brackets(&path));
+    let type_as_trait = type_as_trait.trim_start_matches('<').trim_end_matches('>');
+    let type_name = type_as_trait.split(" as ").next().unwrap_or(type_as_trait);
+    format!("{type_name}{method}")
 }
 
-/// Returns the end of the angle brackets at the start of a text.
-fn closing(text: &str) -> usize {
-    let (mut depth, mut before) = (0, ' ');
-    for (place, character) in text.char_indices() {
+/// Removes each `::<...>` from a path.
+fn without_generics(path: &str) -> String {
+    let mut result = String::new();
+    let mut rest = path;
+    while let Some(start) = rest.find("::<") {
+        result += &rest[..start];
+        let generics = &rest[start + "::".len()..];
+        rest = &generics[end_of_angle_brackets(generics)..];
+    }
+    result + rest
+}
+
+/// Returns the offset after the `>` that closes the `<` at the start of a text. The `>` of `->` closes nothing.
+fn end_of_angle_brackets(text: &str) -> usize {
+    let mut depth = 0;
+    let mut previous = ' ';
+    for (offset, character) in text.char_indices() {
         match character {
             '<' => depth += 1,
-            '>' if before != '-' => depth -= 1,
+            '>' if previous != '-' => depth -= 1,
             _ => {}
         }
         if depth == 0 {
-            return place + character.len_utf8();
+            return offset + character.len_utf8();
         }
-        before = character;
+        previous = character;
     }
     text.len()
 }
