@@ -1,5 +1,15 @@
-//! Describes the problems of a rejected module, one per line.
+//! Collects and prints the reasons why a WebAssembly module cannot run as a *guest*, a Raft node in raftbox.
+//!
+//! The checks of this crate, the *gate*, add each problem to [`Findings`]. If there is any, the user gets a
+//! [`Refusal`]:
+//!
+//! ```text
+//! this module cannot run as a guest, for 2 reasons:
+//!   import `raftbox.sned`: unknown; did you mean `send`?
+//!   memory: 64-bit; build for wasm32
+//! ```
 
+use super::arena::MODULE_HEADER_BYTES;
 use std::fmt;
 use thiserror::Error;
 use wasmparser::BinaryReader;
@@ -61,7 +71,8 @@ impl fmt::Display for Refusal {
 pub(super) struct Findings {
     kept: Vec<Finding>,
     total: u64,
-    features: bool,
+    /// Whether a finding names a feature of WebAssembly that wasmparser's validator rejects too.
+    has_feature_finding: bool,
 }
 
 impl Findings {
@@ -84,13 +95,13 @@ impl Findings {
         what: impl Into<String>,
         remedy: impl Into<String>,
     ) {
-        self.features = true;
+        self.has_feature_finding = true;
         self.found(place, what, remedy);
     }
 
     /// Whether a finding explains why the validator rejects the features of the module.
     pub(super) fn explain_features(&self) -> bool {
-        self.features
+        self.has_feature_finding
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -129,7 +140,7 @@ impl Findings {
 fn is_cut_short(bytes: &[u8]) -> bool {
     let mut reader = BinaryReader::new(bytes, 0);
     let mut walk = || -> wasmparser::Result<()> {
-        reader.read_bytes(8)?;
+        reader.read_bytes(MODULE_HEADER_BYTES)?;
         while !reader.eof() {
             reader.read_u8()?;
             let len = reader.read_var_u32()?;

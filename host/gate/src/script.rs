@@ -1,12 +1,13 @@
 //! Joins a *script*, a Raft in JavaScript, with the guest that interprets it.
 //!
 //! The result is an ordinary module, whose last section has the text. So its hash covers both parts, and run files and
-//! packs store it like any guest. An edit changes only that section, and the gate and the engines cache the rest.
+//! packs store it like any guest. An edit changes only that section, and the checks and the compiled code of the rest
+//! stay cached.
 //!
 //! Before `_initialize`, an engine passes the length of the text to the export [`BUFFER`]. It then writes the text to
 //! the address that this returns.
 
-use crate::arena::leb128;
+use crate::arena::{MODULE_HEADER_BYTES, leb128};
 use std::fmt;
 use wasmparser::BinaryReader;
 
@@ -17,7 +18,6 @@ pub const FILE_NAME: &str = "raft.js";
 /// The export of an interpreter that makes room for its script.
 pub const BUFFER: &str = "script_buffer";
 
-const MODULE_HEADER_BYTES: usize = 8;
 const CUSTOM_SECTION: u8 = 0;
 /// The name of the section, behind its length.
 const SECTION_NAME: &[u8] = b"\x0eraftbox script";
