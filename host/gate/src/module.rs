@@ -1,4 +1,4 @@
-//! Reads the sections of a module into tables for the checks.
+//! Parses a WebAssembly module once, into the lists that the checks and the rewrite of this crate look things up in.
 
 use super::declaration;
 use super::refusal::quoted;
@@ -34,7 +34,7 @@ pub(super) struct Module<'a> {
     pub(super) data: Vec<Segment>,
     /// The functions that the module defines.
     pub(super) bodies: Vec<FunctionBody<'a>>,
-    /// The text of the guest's declaration.
+    /// The text of the custom section in which the module declares its settings, and the faults that it survives.
     pub(super) declaration: Vec<u8>,
     function_names: BTreeMap<u32, &'a str>,
     global_names: BTreeMap<u32, &'a str>,
@@ -73,12 +73,12 @@ impl<'a> Module<'a> {
         let mut parser = Parser::new(0);
         parser.set_features(features);
         for payload in parser.parse_all(bytes) {
-            module.section(payload?)?;
+            module.read_section(payload?)?;
         }
         Ok(module)
     }
 
-    fn section(&mut self, payload: Payload<'a>) -> Result<()> {
+    fn read_section(&mut self, payload: Payload<'a>) -> Result<()> {
         match payload {
             Payload::TypeSection(groups) => {
                 for group in groups {
@@ -87,7 +87,7 @@ impl<'a> Module<'a> {
             }
             Payload::ImportSection(imports) => {
                 for import in imports.into_imports() {
-                    self.import(import?);
+                    self.add_import(import?);
                 }
             }
             Payload::FunctionSection(types) => {
@@ -117,7 +117,7 @@ impl<'a> Module<'a> {
             }
             Payload::ExportSection(exports) => {
                 for export in exports {
-                    self.export(export?);
+                    self.add_export(export?);
                 }
             }
             Payload::StartSection { func, .. } => self.start = Some(func),
@@ -126,15 +126,17 @@ impl<'a> Module<'a> {
                 declaration::collect(&section, &mut self.declaration);
                 if let KnownCustom::Name(names) = section.as_known() {
                     // Names only make messages clearer, so a damaged name section is not an error.
-                    names.into_iter().map_while(Result::ok).for_each(|name| self.names(name));
+                    for subsection in names.into_iter().map_while(Result::ok) {
+                        self.read_names(subsection);
+                    }
                 }
             }
-            payload => self.segments(payload)?,
+            payload => self.read_segments(payload)?,
         }
         Ok(())
     }
 
-    fn segments(&mut self, payload: Payload<'a>) -> Result<()> {
+    fn read_segments(&mut self, payload: Payload<'a>) -> Result<()> {
         match payload {
             Payload::ElementSection(elements) => {
                 for element in elements {
@@ -169,7 +171,7 @@ impl<'a> Module<'a> {
         Ok(())
     }
 
-    fn import(&mut self, import: Import<'a>) {
+    fn add_import(&mut self, import: Import<'a>) {
         match import.ty {
             TypeRef::Func(index) | TypeRef::FuncExact(index) => {
                 self.functions.push(index);
@@ -183,7 +185,7 @@ impl<'a> Module<'a> {
         self.imports.push(import);
     }
 
-    fn export(&mut self, export: Export<'a>) {
+    fn add_export(&mut self, export: Export<'a>) {
         let names = match export.kind {
             ExternalKind::Func => Some(&mut self.exported_functions),
             ExternalKind::Global => Some(&mut self.exported_globals),
@@ -195,7 +197,7 @@ impl<'a> Module<'a> {
         self.exports.push(export);
     }
 
-    fn names(&mut self, name: Name<'a>) {
+    fn read_names(&mut self, name: Name<'a>) {
         let collect =
             |names: NameMap<'a>| names.into_iter().map_while(Result::ok).map(|naming| (naming.index, naming.name));
         match name {

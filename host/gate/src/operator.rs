@@ -1,5 +1,9 @@
-//! Checks every operator in the code of a module. It rejects operators that engines run differently, and operators that
-//! change state outside a snapshot. Floats and a growing memory pass, because [`rewrite`](super::rewrite) changes them.
+//! Checks every operator in the code of a WebAssembly module, before raftbox runs it as a Raft node.
+//!
+//! Runs must be deterministic, and the host snapshots a node by copying only its memory and its globals. So this file
+//! rejects operators that engines run differently, and operators that change other state, such as a table. Floats and
+//! a growing memory pass, because [`rewrite`](super::rewrite) changes them. Each problem becomes a *finding*, with a
+//! place, a description and a remedy.
 
 use super::boundary;
 use super::module::Module;
@@ -18,7 +22,7 @@ enum Reason {
 }
 
 impl Reason {
-    fn what(self, operator: &str) -> String {
+    fn describe(self, operator: &str) -> String {
         match self {
             Reason::Simd => format!("SIMD operator `{operator}`"),
             Reason::Threads => format!("thread operator `{operator}`"),
@@ -47,7 +51,7 @@ impl Reason {
 }
 
 /// The first rejected operator of a kind in a function, and the number of further ones.
-struct Sighting {
+struct Occurrence {
     operator: String,
     offset: usize,
     more: u64,
@@ -55,14 +59,14 @@ struct Sighting {
 
 /// Checks the types and the code of every function. Each function has at most one finding for each reason.
 pub(super) fn check(module: &Module<'_>, findings: &mut Findings) -> Result<()> {
-    types(module, findings);
+    check_types(module, findings);
     for (index, body) in (module.imported_functions..).zip(&module.bodies) {
         let name = module.function(index);
-        locals(body, &name, findings)?;
-        for (reason, Sighting { operator, offset, more }) in sightings(body)? {
+        check_locals(body, &name, findings)?;
+        for (reason, Occurrence { operator, offset, more }) in rejected_operators(body)? {
             let place = format!("{name} at offset {offset:#x}");
             let more = if more == 0 { String::new() } else { format!(" (and {more} more like it)") };
-            let what = format!("{}{more}", reason.what(&operator));
+            let what = format!("{}{more}", reason.describe(&operator));
             if reason.is_feature() {
                 findings.found_feature(place, what, reason.remedy());
             } else {
@@ -73,40 +77,41 @@ pub(super) fn check(module: &Module<'_>, findings: &mut Findings) -> Result<()> 
     Ok(())
 }
 
-fn sightings(body: &FunctionBody<'_>) -> Result<BTreeMap<Reason, Sighting>> {
-    let mut sightings: BTreeMap<Reason, Sighting> = BTreeMap::new();
+fn rejected_operators(body: &FunctionBody<'_>) -> Result<BTreeMap<Reason, Occurrence>> {
+    let mut occurrences: BTreeMap<Reason, Occurrence> = BTreeMap::new();
     for operator in body.get_operators_reader()?.into_iter_with_offsets() {
         let (operator, offset) = operator?;
         let (proposal, name) = proposal_and_name(&operator);
-        if let Some(reason) = judge(&operator, proposal) {
-            sightings.entry(reason).and_modify(|sighting| sighting.more += 1).or_insert_with(|| Sighting {
-                operator: written(name),
+        if let Some(reason) = reason_to_reject(&operator, proposal) {
+            occurrences.entry(reason).and_modify(|occurrence| occurrence.more += 1).or_insert_with(|| Occurrence {
+                operator: text_format_name(name),
                 offset,
                 more: 0,
             });
         }
     }
-    Ok(sightings)
+    Ok(occurrences)
 }
 
 /// Finds function types with vectors. Each finding names a function with this type.
-fn types(module: &Module<'_>, findings: &mut Findings) {
-    let mut users = BTreeMap::new();
+fn check_types(module: &Module<'_>, findings: &mut Findings) {
+    let mut first_function_by_type = BTreeMap::new();
     for (index, kind) in (0..).zip(&module.functions) {
-        users.entry(*kind).or_insert(index);
+        first_function_by_type.entry(*kind).or_insert(index);
     }
+
     for (index, function) in (0..).zip(&module.types) {
         let Some(function) = function else { continue };
         let mut values = function.params().iter().chain(function.results());
         let Some(value) = values.find_map(|value| engine_dependent(*value)) else { continue };
-        let user = users.get(&index).copied();
+        let user = first_function_by_type.get(&index).copied();
         let place = user.map_or_else(|| format!("type {index}"), |user| module.function(user));
         let what = format!("{value} in its type {}", boundary::function_type(function));
         findings.found_feature(place, what, "build without -C target-feature=+simd128");
     }
 }
 
-fn locals(body: &FunctionBody<'_>, name: &str, findings: &mut Findings) -> Result<()> {
+fn check_locals(body: &FunctionBody<'_>, name: &str, findings: &mut Findings) -> Result<()> {
     for local in body.get_locals_reader()? {
         let (_, kind) = local?;
         if let Some(value) = engine_dependent(kind) {
@@ -129,15 +134,17 @@ fn engine_dependent(value: ValType) -> Option<&'static str> {
 }
 
 /// Returns the reason to reject an operator, if there is one. It also rejects unknown operators.
-fn judge(operator: &Operator<'_>, proposal: &'static str) -> Option<Reason> {
-    let by_type = match operator {
-        Operator::Block { blockty: BlockType::Type(kind) }
-        | Operator::Loop { blockty: BlockType::Type(kind) }
-        | Operator::If { blockty: BlockType::Type(kind) }
-        | Operator::TypedSelect { ty: kind } => (*kind == ValType::V128).then_some(Reason::Simd),
-        _ => None,
-    };
-    by_type.or(match (proposal, operator) {
+fn reason_to_reject(operator: &Operator<'_>, proposal: &'static str) -> Option<Reason> {
+    // These operators belong to accepted proposals, but can have a vector as their type.
+    if let Operator::Block { blockty: BlockType::Type(ValType::V128) }
+    | Operator::Loop { blockty: BlockType::Type(ValType::V128) }
+    | Operator::If { blockty: BlockType::Type(ValType::V128) }
+    | Operator::TypedSelect { ty: ValType::V128 } = operator
+    {
+        return Some(Reason::Simd);
+    }
+
+    match (proposal, operator) {
         ("mvp" | "sign_extension" | "saturating_float_to_int", _) => None,
         // No module may drop a segment, so all of them stay as they are.
         ("bulk_memory", Operator::MemoryCopy { .. } | Operator::MemoryFill { .. } | Operator::MemoryInit { .. }) => {
@@ -160,11 +167,12 @@ fn judge(operator: &Operator<'_>, proposal: &'static str) -> Option<Reason> {
         ("simd" | "relaxed_simd", _) => Some(Reason::Simd),
         ("threads" | "shared_everything_threads", _) => Some(Reason::Threads),
         (proposal, _) => Some(Reason::Proposal(proposal)),
-    })
+    }
 }
 
 /// Returns the proposal of an operator, and its name in wasmparser's visitor.
 fn proposal_and_name(operator: &Operator<'_>) -> (&'static str, &'static str) {
+    // wasmparser calls this macro with a list of all operators, such as `@mvp I32Add => visit_i32_add (...)`.
     macro_rules! table {
         ($(@$proposal:ident $op:ident $({ $($arg:ident: $type:ty),* })? => $visit:ident ($($_:tt)*))*) => {
             match operator {
@@ -177,8 +185,8 @@ fn proposal_and_name(operator: &Operator<'_>) -> (&'static str, &'static str) {
 }
 
 /// Returns the name of an operator in WebAssembly text: `visit_i32_atomic_rmw8_add_u` is `i32.atomic.rmw8.add_u`.
-fn written(visitor: &str) -> String {
-    const SPACES: &[&str] = &[
+fn text_format_name(visitor: &str) -> String {
+    const NAMESPACES: &[&str] = &[
         "i32", "i64", "f32", "f64", "v128", "i8x16", "i16x8", "i32x4", "i64x2", "f32x4", "f64x2", "memory", "table",
         "elem", "data", "local", "global", "ref", "struct", "array", "atomic", "any", "extern", "i31", "cont",
     ];
@@ -186,14 +194,16 @@ fn written(visitor: &str) -> String {
     if name == "typed_select" {
         return "select".to_owned();
     }
-    let Some((space, rest)) = name.split_once('_') else { return name.to_owned() };
-    if !SPACES.contains(&space) {
+
+    // A dot follows a namespace, `atomic` and the width of a read-modify-write. Other underscores stay.
+    let Some((namespace, rest)) = name.split_once('_') else { return name.to_owned() };
+    if !NAMESPACES.contains(&namespace) {
         return name.to_owned();
     }
-    let Some(atomic) = rest.strip_prefix("atomic_") else { return format!("{space}.{rest}") };
+    let Some(atomic) = rest.strip_prefix("atomic_") else { return format!("{namespace}.{rest}") };
     let rest = match atomic.split_once('_') {
         Some((width, change)) if width.starts_with("rmw") => format!("{width}.{change}"),
         _ => atomic.to_owned(),
     };
-    format!("{space}.atomic.{rest}")
+    format!("{namespace}.atomic.{rest}")
 }

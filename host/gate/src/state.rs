@@ -1,7 +1,8 @@
-//! Checks the state of a module: its memory, globals, tables and segments, and its start function.
+//! Checks the state of a WebAssembly module that is to run as a Raft node: its memory, globals, tables and segments.
 //!
-//! A snapshot contains the memory and the mutable globals, and nothing else may change. [`rewrite`](super::rewrite) gives the
-//! memory a fixed size, and exports the globals.
+//! The host snapshots a node by copying its memory and its mutable globals, so nothing else may change. Later,
+//! [`rewrite`](super::rewrite) exports the globals, and gives the memory a fixed size. The user can set that size, the
+//! *arena*. Each problem becomes a *finding*, with a place, a description and a remedy.
 
 use super::module::Module;
 use super::refusal::Findings;
@@ -15,7 +16,7 @@ use wasmparser::{ExternalKind, MemoryType, ValType};
 const MIB: u64 = 1 << 20;
 
 /// The size of a memory that can grow, if no arena is set. Nodes have this size by default.
-const ARENA: u64 = 4 * MIB;
+const DEFAULT_ARENA: u64 = 4 * MIB;
 
 /// Checks the memory, and returns its size.
 pub(super) fn memory(module: &Module<'_>, arena: Option<u64>, needs: &Needs, findings: &mut Findings) -> Option<u64> {
@@ -34,6 +35,7 @@ pub(super) fn memory(module: &Module<'_>, arena: Option<u64>, needs: &Needs, fin
             return None;
         }
     };
+
     let exported = module.exports.iter().find(|export| export.name == MEMORY);
     if exported.is_none_or(|export| export.kind != ExternalKind::Memory) {
         let what = format!("not exported as `{MEMORY}`");
@@ -49,19 +51,20 @@ pub(super) fn memory(module: &Module<'_>, arena: Option<u64>, needs: &Needs, fin
     if memory.page_size_log2.is_some() {
         findings.found_feature("memory", "the page size is not 64 KiB", "build with pages of 64 KiB");
     }
+
     let bytes = match arena {
-        Some(arena) => resized(module, memory, arena, needs, findings)?,
-        None => as_given(memory, needs, findings)?,
+        Some(arena) => size_for_arena(module, memory, arena, needs, findings)?,
+        None => size_without_arena(memory, needs, findings)?,
     };
-    fits(module, bytes, findings);
+    check_data_segments(module, bytes, findings);
     Some(bytes)
 }
 
 /// Returns the size of a memory without an arena: as it was linked, with room to grow if the module needs it.
-fn as_given(memory: &MemoryType, needs: &Needs, findings: &mut Findings) -> Option<u64> {
+fn size_without_arena(memory: &MemoryType, needs: &Needs, findings: &mut Findings) -> Option<u64> {
     let linked = memory.initial.saturating_mul(PAGE);
-    let most = memory.maximum.map_or(u64::MAX, |maximum| maximum.saturating_mul(PAGE));
-    let bytes = if needs.grows { linked.max(ARENA.min(most)) } else { linked };
+    let declared_max = memory.maximum.map_or(u64::MAX, |maximum| maximum.saturating_mul(PAGE));
+    let bytes = if needs.grows { linked.max(DEFAULT_ARENA.min(declared_max)) } else { linked };
     if bytes > MEMORY_BYTES_MAX {
         let what = format!("{bytes} bytes, but the maximum is {MEMORY_BYTES_MAX}");
         findings.found("memory", what, "link with a smaller --initial-memory, or set an arena");
@@ -71,7 +74,7 @@ fn as_given(memory: &MemoryType, needs: &Needs, findings: &mut Findings) -> Opti
 }
 
 /// Returns the size of a memory for an arena of `arena` bytes.
-fn resized(
+fn size_for_arena(
     module: &Module<'_>,
     memory: &MemoryType,
     arena: u64,
@@ -84,25 +87,26 @@ fn resized(
         findings.found("arena", what, "set a smaller arena");
         return None;
     }
+
     // Static data that starts as zero is in no segment. If the linker does not export the end of the data, only the
     // linked size is safe. An allocator that lets the memory grow also uses the rest of the linked size.
-    let heap = module.exported_value("__heap_base").map(u64::from).filter(|_| !needs.grows);
-    let linked = heap.unwrap_or_else(|| memory.initial.saturating_mul(PAGE));
-    let end = [Some(linked), static_end(module)].into_iter().flatten().max().unwrap_or(0);
+    let heap_base = module.exported_value("__heap_base").map(u64::from).filter(|_| !needs.grows);
+    let linked = heap_base.unwrap_or_else(|| memory.initial.saturating_mul(PAGE));
+    let end = linked.max(static_end(module).unwrap_or(0));
     if bytes < end {
-        let what = match heap {
+        let what = match heap_base {
             Some(_) => format!("{arena} bytes, but the module's stack and data end at {end}"),
             None if needs.grows => format!("{arena} bytes, but the module starts with {end}"),
             None => format!("{arena} bytes, but the module was linked for {end} (it does not export `__heap_base`)"),
         };
-        findings.found("arena", what, more(end));
+        findings.found("arena", what, advise_larger_arena(end));
         return None;
     }
     Some(bytes)
 }
 
 /// Returns the advice for nodes that need `bytes` bytes of memory.
-fn more(bytes: u64) -> String {
+fn advise_larger_arena(bytes: u64) -> String {
     let size = Size(bytes.next_multiple_of(MIB));
     format!("give nodes more memory: `arena = \"{size}\"` in the scenario file, or --arena {size}")
 }
@@ -115,7 +119,7 @@ fn static_end(module: &Module<'_>) -> Option<u64> {
 }
 
 /// Finds data segments that do not fit into the memory. No instance could start with such a segment.
-fn fits(module: &Module<'_>, bytes: u64, findings: &mut Findings) {
+fn check_data_segments(module: &Module<'_>, bytes: u64, findings: &mut Findings) {
     for (index, segment) in module.data.iter().enumerate() {
         match segment.end() {
             Some(end) if end <= bytes => {}
@@ -166,6 +170,7 @@ pub(super) fn tables(module: &Module<'_>, findings: &mut Findings) {
         let what = format!("{elements} elements, but the maximum is {TABLE_ELEMENTS_MAX}");
         findings.found("table", what, "take the address of fewer functions");
     }
+
     for (index, segment) in module.elements.iter().enumerate() {
         let table = segment.target.checked_sub(module.imported_tables);
         let Some(table) = table.and_then(|table| module.tables.get(table as usize)) else {
