@@ -37,7 +37,7 @@ const GUEST: &str = r#"(module
   (func (export "inspect") (result i64) (i64.const 0))
   ;; more
 )"#;
-/// Where a case puts further imports, the code of `deliver`, and further fields.
+/// The places in [`GUEST`] for further imports, the code of `deliver`, and further fields.
 const IMPORTS: &str = ";; imports";
 const BODY: &str = ";; body";
 const MORE: &str = ";; more";
@@ -56,7 +56,7 @@ fn findings(bytes: &[u8], arena: Option<u64>) -> Vec<String> {
     refusal.findings.iter().map(ToString::to_string).collect()
 }
 
-/// Asserts all that is said of an edited guest.
+/// Asserts all messages for an edited guest. `arena` is the size of its memory.
 #[track_caller]
 fn refused(edits: &[(&str, &str)], arena: Option<u64>, expected: &[&str]) {
     assert_eq!(findings(&guest(edits), arena), expected);

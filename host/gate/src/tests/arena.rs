@@ -1,4 +1,6 @@
-//! Memory of another size.
+//! Tests that the gate gives a module the memory size that the user asks for, its *arena*.
+//!
+//! [`guest`] returns a small valid module with 2 pages of 64 KiB, after some replacements in its text.
 
 use super::{guest, refused};
 use crate::admit;
@@ -12,7 +14,8 @@ fn an_arena_of_the_same_size_changes_nothing() {
 
 #[test]
 fn an_arena_changes_the_memory_section_and_no_other_byte() {
-    // 2, 127, 128, 4096 pages: one byte of LEB128 and two.
+    // 3, 127, 128 and 4096 pages need one or two bytes of LEB128. The bytes of the section are its id, its length, the
+    // number of memories, the flag for a maximum, the minimum and the maximum.
     for (arena, limits) in [
         (131_073, vec![5, 4, 1, 1, 3, 3]),
         (127 << 16, vec![5, 4, 1, 1, 127, 127]),

@@ -1,4 +1,7 @@
-//! One test for each kind of operator, type or expression that is refused, by its exact words.
+//! Tests the exact message for each kind of operator, type or expression that the gate refuses.
+//!
+//! [`refused`] takes replacements for the text of a small valid module, a memory size, and the expected messages.
+//! [`BODY`] marks the code of its function `deliver`, and [`MORE`] the place for further definitions.
 
 use super::{BODY, MORE, guest, refused};
 use crate::admit;

@@ -1,10 +1,13 @@
-//! One test for each thing that is refused outside the code, by its exact words.
+//! Tests the exact message for each problem that the gate finds outside the code of a module.
+//!
+//! [`refused`] takes replacements for the text of a small valid module, a memory size (the *arena*), and the expected
+//! messages. [`IMPORTS`], [`BODY`] and [`MORE`] mark the places for further imports, code and definitions.
 
 use super::{BODY, IMPORTS, MORE, findings, guest, refused};
 use crate::{BROWSER_MODULE_BYTES_MAX, FINDINGS_MAX, Finding, MODULE_BYTES_MAX, admit, fits_browser};
 use std::fmt::Write;
 
-/// Asserts what is said of bytes that are no module at all.
+/// Asserts the message for bytes that are no module at all.
 #[track_caller]
 fn refused_bytes(bytes: &[u8], expected: &str) {
     assert_eq!(findings(bytes, None), [expected]);

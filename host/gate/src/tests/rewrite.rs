@@ -1,4 +1,7 @@
 //! Tests which parts of a module the gate rewrites.
+//!
+//! [`guest`] returns a small valid module, after some replacements in its text. [`IMPORTS`], [`BODY`] and [`MORE`] mark
+//! the places for further imports, code and definitions.
 
 use super::{BODY, GUEST, IMPORTS, MORE, guest};
 use crate::{Global, admit};
