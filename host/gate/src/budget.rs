@@ -1,11 +1,11 @@
-//! The budget of a turn: how much a guest may loop, call and recurse before it traps.
+//! Limits how much a *guest*, a Raft node in WebAssembly, may loop, call and recurse in a *turn*: one call into it.
 //!
 //! Nothing outside can end a turn in a browser, and a limit in real time would depend on the machine. So
-//! [`Admitted::metered`](super::Admitted::metered) adds counters to a module. The host fills them before each call into the
-//! guest, and they are not part of its state. A guest that uses them up traps at the same place in every engine.
+//! [`Admitted::metered`](super::Admitted::metered) adds counters to a module. The host fills them before each call into
+//! the guest, and they are not part of its state. A guest that uses them up traps at the same place in every engine.
 
-/// The number of loop iterations and calls in one turn. Long stretches of code without a loop, calls of the host and copies
-/// of memory count as several.
+/// The number of loop iterations and calls in one turn. Long stretches of code without a loop, calls of the host and
+/// copies of memory count as several.
 pub const LOOPS_MAX: i64 = 200_000_000;
 
 /// The limit for `inspect` and `describe`. It is lower, because a user waits for their text.
@@ -19,8 +19,10 @@ pub const LOOPS: &str = "raftbox loops left";
 /// The name of the global that counts down from [`STACK_MAX`].
 pub const STACK: &str = "raftbox stack left";
 
-/// Returns what a guest exceeded, if it trapped for this reason. `left` has the values of both counters, or nothing if the guest
-/// has none.
+/// Describes the limit that a guest has exceeded, if it trapped for this reason.
+///
+/// `left` has the values of [`LOOPS`] and [`STACK`], and is empty if the guest has no counters. An exceeded counter is
+/// negative.
 #[must_use]
 pub fn exceeded(left: &[i64]) -> Option<String> {
     match left {

@@ -1,4 +1,10 @@
-//! Reads a guest's declaration from its custom sections: the faults that it claims to survive, and the values to draw for its settings.
+//! Reads the *declaration* of a guest, a Raft node written for raftbox. That is TOML in a custom section of its
+//! WebAssembly module:
+//!
+//! ```text
+//! survives = ['replace']    the faults that the node claims to survive
+//! draw.batch = [1, 8]       the values of its setting `batch`, from which each seed draws one
+//! ```
 
 use super::refusal::{Findings, NAME_CHARS_MAX, line};
 use raftbox_abi::boundary::DECLARATION;
@@ -16,8 +22,8 @@ pub(super) fn collect(section: &CustomSectionReader<'_>, text: &mut Vec<u8>) {
     }
 }
 
-/// Reads the declaration of a module before its other parts are checked. A mistake in it counts as no declaration, since
-/// [`admit`](super::admit) reports it.
+/// Reads the declaration of a module before its other parts are checked. A mistake in it counts as no declaration,
+/// since [`admit`](super::admit) reports it.
 #[must_use]
 pub fn declaration(module: &[u8]) -> Declaration {
     let mut text = Vec::new();
@@ -49,13 +55,15 @@ pub(super) fn checked(text: &[u8], findings: &mut Findings) -> Declaration {
 /// Prints the lines of a declaration for `raftbox lint`.
 pub(super) fn describe(declaration: &Declaration, f: &mut Formatter<'_>) -> fmt::Result {
     let Declaration { survives, draw } = declaration;
-    let settings = draw.iter().map(|(key, values)| {
-        let values: Vec<String> = values.iter().map(|value| line(&value.to_string(), NAME_CHARS_MAX)).collect();
-        format!("{key}: {}", values.join(", "))
-    });
-    let settings: Vec<String> = settings.collect();
     let or_none = |list: String| if list.is_empty() { "none declared".to_owned() } else { list };
+
+    let mut settings = Vec::new();
+    for (key, values) in draw {
+        let values: Vec<String> = values.iter().map(|value| line(&value.to_string(), NAME_CHARS_MAX)).collect();
+        settings.push(format!("{key}: {}", values.join(", ")));
+    }
     writeln!(f, "settings   {}", or_none(settings.join("; ")))?;
+
     let with_condition = |kind: &String| match kind.as_str() {
         "replace" => "replace, unless the empty disk completes a quorum of an outdated configuration".to_owned(),
         _ => kind.clone(),

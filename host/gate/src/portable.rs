@@ -1,4 +1,6 @@
-//! An admitted guest as bytes. In a browser, the gate is a separate module, and sends admitted guests to the page.
+//! Serializes a *guest*, a Raft node in WebAssembly, that has passed the checks of this crate.
+//!
+//! In a browser those checks are a separate module, which loads on demand. It sends its result to the page as bytes.
 
 use raftbox_scenario::Declaration;
 use raftbox_scenario::plan::sha256;
