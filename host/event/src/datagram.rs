@@ -1,8 +1,18 @@
-//! Describes the packets of programs in words. `net/tcp/segment.rs` and `net/udp.rs` in `host/programs/src` define their bytes.
+//! Describes the TCP and UDP packets of simulated programs in words, such as `connect :7000` or `61 bytes: GET /k1`.
+//!
+//! The simulated network has its own formats, which `net/tcp/segment.rs` and `net/udp.rs` in `host/programs/src`
+//! define. This file reads only these fields, each with its size in bytes. Numbers are big-endian:
+//!
+//! ```text
+//! TCP   6    flags (1)       sender's port (2)   receiver's port (2)   sequence (8)   others (28)   data
+//! UDP   17   is closed (1)   sender's port (2)   receiver's port (2)   data           checksum (4)
+//! ```
+//!
+//! With "is closed", a UDP packet only reports that nobody listens on a port, as ICMP would.
 
 pub mod content;
 
-use wire::{ACK, END, HEADER, PROBE, PROTOCOL, RESET, SYN, UDP};
+use wire::{ACK, END, HEADER, PROBE, PROTOCOL as TCP, RESET, SYN, UDP};
 
 /// The numbers in the headers of datagrams.
 #[doc(hidden)]
@@ -64,14 +74,21 @@ impl<'a> Packet<'a> {
     /// Reads a segment of TCP, or a datagram of UDP with data.
     #[must_use]
     pub fn read(datagram: &'a [u8]) -> Option<Self> {
-        let (ports, bytes, flags) = match *datagram {
-            [UDP, 0, a, b, c, d, ref data @ .., _, _, _, _] => ([a, b, c, d], data, None),
-            [PROTOCOL, flags, a, b, c, d, ..] => ([a, b, c, d], datagram.get(HEADER..)?, Some(flags)),
-            _ => return None,
-        };
-        let [a, b, c, d] = ports;
-        let sequence = flags.and(datagram[6..].first_chunk()).map(|bytes| u64::from_be_bytes(*bytes));
-        Some(Self { ports: (u16::from_be_bytes([a, b]), u16::from_be_bytes([c, d])), bytes, sequence, flags })
+        let (&[protocol, flags, from_high, from_low, to_high, to_low], rest) = datagram.split_first_chunk()?;
+        let ports = (u16::from_be_bytes([from_high, from_low]), u16::from_be_bytes([to_high, to_low]));
+
+        match protocol {
+            UDP if flags == 0 => {
+                let (bytes, _checksum) = rest.split_last_chunk::<4>()?;
+                Some(Self { ports, bytes, sequence: None, flags: None })
+            }
+            TCP => {
+                let bytes = datagram.get(HEADER..)?;
+                let sequence = u64::from_be_bytes(*rest.first_chunk()?);
+                Some(Self { ports, bytes, sequence: Some(sequence), flags: Some(flags) })
+            }
+            _ => None,
+        }
     }
 
     fn has(&self, flag: u8) -> bool {
@@ -131,7 +148,8 @@ impl<'a> Packet<'a> {
     #[doc(hidden)]
     #[must_use]
     pub fn size(&self, unit: &str) -> String {
-        let (count, (_, to)) = (self.bytes.len(), self.ports);
+        let count = self.bytes.len();
+        let (_, to) = self.ports;
         match self.flags {
             None => format!("{count} B to UDP :{to}"),
             _ if self.has(RESET) => format!("{count} {unit}, reset"),
@@ -141,12 +159,14 @@ impl<'a> Packet<'a> {
     }
 }
 
-/// Describes a datagram, for example `connect :7000`, `ok` or `61 bytes: GET /k1`. Data that is neither text, HTTP nor RESP has its
-/// ports and its first bytes. Returns nothing if the datagram is neither TCP nor UDP.
+/// Describes a datagram, for example `connect :7000`, `ok` or `61 bytes: GET /k1`. Data that is neither text, HTTP nor
+/// RESP has its ports and its first bytes. Returns nothing if the datagram is neither TCP nor UDP.
 #[must_use]
 pub fn describe(datagram: &[u8]) -> Option<String> {
     match *datagram {
-        [UDP, 1, a, b, ..] => Some(format!("UDP :{} is closed", u16::from_be_bytes([a, b]))),
+        [UDP, 1, port_high, port_low, ..] => {
+            Some(format!("UDP :{} is closed", u16::from_be_bytes([port_high, port_low])))
+        }
         _ => Packet::read(datagram).map(|packet| packet.words()),
     }
 }
@@ -158,7 +178,7 @@ mod tests {
     #[test]
     fn people_read_what_a_segment_does() {
         let described = |flags: u8, bytes: &[u8]| {
-            let mut datagram = vec![PROTOCOL, flags];
+            let mut datagram = vec![TCP, flags];
             datagram.extend([40_000_u16, 7000].into_iter().flat_map(u16::to_be_bytes));
             datagram.resize(HEADER, 0);
             datagram.extend(bytes);

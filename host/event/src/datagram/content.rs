@@ -1,4 +1,14 @@
-//! Describes the data of a packet in a few words. A packet can have only a part of a message, so nothing here needs its end.
+//! Summarises the payload of a network packet, for the story and the pictures of a run.
+//!
+//! It recognises HTTP, RESP (the protocol of Redis) and plain text. A packet can hold only a part of a message, so
+//! nothing here needs the end of one.
+//!
+//! ```text
+//! payload                                   summary
+//! PUT /k HTTP/1.1\r\nHost: s1\r\n\r\n17     PUT /k "17"
+//! *2\r\n$3\r\nGET\r\n$1\r\nk\r\n            GET k
+//! hello                                     "hello"
+//! ```
 
 use std::fmt;
 
@@ -42,7 +52,10 @@ impl Content {
 impl fmt::Display for Content {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.head)?;
-        self.body.iter().try_for_each(|body| write!(f, " {body}"))
+        match &self.body {
+            Some(body) => write!(f, " {body}"),
+            None => Ok(()),
+        }
     }
 }
 
@@ -52,45 +65,71 @@ pub(super) fn first_bytes(bytes: &[u8]) -> String {
     if bytes.len() > BYTES_MAX { shown + "…" } else { shown }
 }
 
-/// Returns the start of some bytes, if they are text. A long run of one character has its length: `7x{300}`.
-fn text(bytes: &[u8]) -> Option<String> {
-    let chunk = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-    // The end of a packet can cut a character.
-    let is_text =
-        bytes.len() - chunk.len() < 4 && !chunk.contains(|c: char| c.is_control() && !c.is_ascii_whitespace());
-    let (mut shown, mut rest) = (String::new(), chunk.trim_end());
-    while let Some(first) = rest.chars().next().filter(|_| shown.len() < TEXT_MAX) {
-        let count = rest.chars().take_while(|next| *next == first).count();
-        let is_long = count > RUN_MAX && !first.is_ascii_digit();
+/// Returns the shortened text of some bytes, or `None` if they are binary data.
+fn as_text(bytes: &[u8]) -> Option<String> {
+    let valid = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+
+    // The end of a packet can cut a character, which leaves up to three invalid bytes after the text.
+    let invalid_len = bytes.len() - valid.len();
+    let is_utf8 = invalid_len == 0 || (invalid_len < 4 && !valid.is_empty());
+    if !is_utf8 || valid.contains(|c: char| c.is_control() && !c.is_ascii_whitespace()) {
+        return None;
+    }
+    Some(shorten(valid.trim_end()))
+}
+
+/// Returns the start of a text, with escaped line breaks. A long run of one character becomes its length: `x{300}`.
+fn shorten(text: &str) -> String {
+    let mut shown = String::new();
+    let mut rest = text;
+    while let Some(first) = rest.chars().next() {
+        if shown.len() >= TEXT_MAX {
+            return shown + "…";
+        }
+
         if first.is_control() {
             shown.extend(first.escape_default());
         } else {
             shown.push(first);
         }
-        if is_long {
-            shown += &format!("{{{count}}}");
+
+        let run_len = rest.chars().take_while(|next| *next == first).count();
+        if run_len > RUN_MAX && !first.is_ascii_digit() {
+            shown += &format!("{{{run_len}}}");
+            rest = &rest[first.len_utf8() * run_len..];
+        } else {
+            rest = &rest[first.len_utf8()..];
         }
-        rest = &rest[first.len_utf8() * if is_long { count } else { 1 }..];
     }
-    (is_text && (!chunk.is_empty() || bytes.is_empty())).then(|| if rest.is_empty() { shown } else { shown + "…" })
+    shown
 }
 
-/// Splits bytes at the first place with a separator.
-fn split<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let place = bytes.windows(separator.len()).position(|window| window == separator)?;
-    Some((&bytes[..place], &bytes[place + separator.len()..]))
+/// Like `str::split_once`, for bytes.
+fn split_once<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
+    let offset = bytes.windows(separator.len()).position(|window| window == separator)?;
+    Some((&bytes[..offset], &bytes[offset + separator.len()..]))
 }
 
 /// Describes a request or a response: its first line, and its body.
-fn http(bytes: &[u8]) -> Option<Content> {
-    let (line, _) = split(bytes, b"\r\n")?;
-    let status = || line.strip_prefix(b"HTTP/1.")?.get(2..);
-    let line = text(line.strip_suffix(b" HTTP/1.1").or_else(|| line.strip_suffix(b" HTTP/1.0")).or_else(status)?)?;
-    let (head, mut body) = split(bytes, b"\r\n\r\n").unwrap_or((bytes, b""));
-    if split(head, b": chunked").is_some() {
-        body = split(body, b"\r\n").map_or(body, |(_, rest)| split(rest, b"\r\n").map_or(rest, |(chunk, _)| chunk));
+fn describe_http(bytes: &[u8]) -> Option<Content> {
+    // A request has the version at the end of its first line, and a response at the start: `HTTP/1.1 200 OK`.
+    let (first_line, _) = split_once(bytes, b"\r\n")?;
+    let request = first_line.strip_suffix(b" HTTP/1.1").or_else(|| first_line.strip_suffix(b" HTTP/1.0"));
+    let line = match request {
+        Some(request) => request,
+        None => first_line.strip_prefix(b"HTTP/1.")?.get("1 ".len()..)?,
+    };
+    let line = as_text(line)?;
+
+    // Of a chunked body, show only the first chunk. It follows the line with its size.
+    let (headers, mut body) = split_once(bytes, b"\r\n\r\n").unwrap_or((bytes, b""));
+    if split_once(headers, b": chunked").is_some()
+        && let Some((_size, after_size)) = split_once(body, b"\r\n")
+    {
+        body = split_once(after_size, b"\r\n").map_or(after_size, |(chunk, _)| chunk);
     }
-    let body = match text(body) {
+
+    let body = match as_text(body) {
         Some(body) if body.is_empty() => None,
         Some(body) => Some(format!("\"{body}\"")),
         None => Some(first_bytes(body)),
@@ -99,28 +138,39 @@ fn http(bytes: &[u8]) -> Option<Content> {
 }
 
 /// Describes a command or a reply of Redis, without the lines that have only lengths.
-fn resp(bytes: &[u8]) -> Option<String> {
-    let is_length = |line: &[u8]| matches!(line, [b'*' | b'$', digits @ ..] if digits.iter().all(u8::is_ascii_digit));
-    let (first, _) = split(bytes, b"\r\n")?;
-    if matches!(first, b"$-1" | b"*-1") {
+fn describe_resp(bytes: &[u8]) -> Option<String> {
+    let (first_line, _) = split_once(bytes, b"\r\n")?;
+    if matches!(first_line, b"$-1" | b"*-1") {
         return Some("nil".into());
     }
+
+    // `*` begins the length of an array and `$` that of a string. `+`, `-` and `:` begin a status, an error, a number.
+    let is_length = |line: &[u8]| matches!(line, [b'*' | b'$', digits @ ..] if digits.iter().all(u8::is_ascii_digit));
+    let is_resp = first_line.len() > 1 && (is_length(first_line) || b"+-:".contains(&first_line[0]));
+    if !is_resp {
+        return None;
+    }
+
     let lines = bytes.split(|byte| *byte == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
     let words = lines.filter(|line| !line.is_empty() && !is_length(line)).take(WORDS_MAX);
-    let words = words.map(|word| text(word).unwrap_or_else(|| first_bytes(word)));
-    (first.len() > 1 && (is_length(first) || b"+-:".contains(&first[0]))).then(|| Vec::from_iter(words).join(" "))
+    let shown_words = words.map(|word| as_text(word).unwrap_or_else(|| first_bytes(word)));
+    Some(Vec::from_iter(shown_words).join(" "))
 }
 
 /// Describes data, if it is HTTP, RESP or text.
 #[must_use]
 pub fn describe(bytes: &[u8]) -> Option<Content> {
-    // The first line is never long, so a large packet of other data costs little.
+    // Reject binary data by its first bytes, so that a large packet of it costs little.
     let start = &bytes[..bytes.len().min(BYTES_MAX)];
-    text(start)?;
-    if let Some(content) = http(bytes) {
+    as_text(start)?;
+
+    if let Some(content) = describe_http(bytes) {
         return Some(content);
     }
-    let head = resp(bytes).or_else(|| Some(format!("\"{}\"", text(bytes)?)))?;
+    let head = match describe_resp(bytes) {
+        Some(words) => words,
+        None => format!("\"{}\"", as_text(bytes)?),
+    };
     Some(Content { head, body: None })
 }
 
