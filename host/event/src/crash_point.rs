@@ -1,4 +1,7 @@
-//! The places within a turn at which a node can crash.
+//! Names the point at which a node is to crash in the middle of a *turn*, one call into the node.
+//!
+//! A turn has several *effects*, such as writes and sent messages. A scenario file chooses the one after which the node
+//! crashes, by its number or by its kind: `2`, `"sync"`, `"send to S2"`. This file parses and prints those forms.
 
 use super::{ClientId, Effect, Endpoint, NodeId};
 use serde::de::{self, Deserializer, Visitor};
@@ -46,7 +49,7 @@ impl CrashPoint {
     }
 }
 
-/// The effects after which a node can crash: the text in a file, and the words in a sentence.
+/// The points that have a keyword: the keyword in a file, the words for a sentence, and the point.
 const NAMES: [(&str, &str, CrashPoint); 6] = [
     ("send", "a message to a node", CrashPoint::Send(None)),
     ("reply", "an answer to a client", CrashPoint::Reply(None)),
@@ -56,22 +59,31 @@ const NAMES: [(&str, &str, CrashPoint); 6] = [
     ("alarm", "a new alarm", CrashPoint::Alarm),
 ];
 
+fn parse_crash_point(text: &str) -> Option<CrashPoint> {
+    if let Some((_, _, point)) = NAMES.iter().find(|(keyword, ..)| *keyword == text) {
+        return Some(*point);
+    }
+
+    if let Some((keyword, receiver)) = text.split_once(" to ") {
+        return match (keyword, Endpoint::parse(receiver)?) {
+            ("send", Endpoint::Node(node)) => Some(CrashPoint::Send(Some(node))),
+            ("reply", Endpoint::Client(client)) => Some(CrashPoint::Reply(Some(client))),
+            _ => None,
+        };
+    }
+
+    // `parse` would accept a sign, which suggests a relative number.
+    if text.starts_with('+') {
+        return None;
+    }
+    text.parse().ok().map(CrashPoint::Nth)
+}
+
 impl FromStr for CrashPoint {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parse = || {
-            if let Some((_, _, point)) = NAMES.iter().find(|(word, ..)| *word == text) {
-                return Some(*point);
-            }
-            match text.split_once(" to ").map(|(word, to)| (word, Endpoint::parse(to))) {
-                Some(("send", Some(Endpoint::Node(node)))) => Some(Self::Send(Some(node))),
-                Some(("reply", Some(Endpoint::Client(client)))) => Some(Self::Reply(Some(client))),
-                None if !text.starts_with('+') => text.parse().ok().map(Self::Nth),
-                _ => None,
-            }
-        };
-        parse().ok_or_else(|| {
+        parse_crash_point(text).ok_or_else(|| {
             let words = NAMES.map(|(word, ..)| format!("{word:?}")).join(", ");
             format!("is {text:?}; expected the number of an effect, {words}, \"send to S2\" or \"reply to C1\"")
         })
@@ -114,9 +126,9 @@ impl Serialize for CrashPoint {
 
 impl<'de> Deserialize<'de> for CrashPoint {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Either;
+        struct NumberOrText;
 
-        impl Visitor<'_> for Either {
+        impl Visitor<'_> for NumberOrText {
             type Value = CrashPoint;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -136,7 +148,7 @@ impl<'de> Deserialize<'de> for CrashPoint {
             }
         }
 
-        from.deserialize_any(Either)
+        from.deserialize_any(NumberOrText)
     }
 }
 

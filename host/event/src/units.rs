@@ -1,4 +1,4 @@
-//! Times, ranges, ratios and sizes as text: `150ms`, `["1ms", "5ms"]`, `1/100`, `4MiB`.
+//! Parses and prints the times, ranges, ratios and sizes in scenario files: `150ms`, `["1ms", "5ms"]`, `1/100`, `4MiB`.
 //!
 //! All of them are integers. Each is written in the shortest exact form, so a scenario stays the same when it is read
 //! and written again.
@@ -10,7 +10,10 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The mistake in a value, as the rest of a sentence that begins with "it".
-type Wrong = String;
+type ErrorText = String;
+
+/// A sum such as `1m30s` has fewer bytes than this.
+const SUM_LEN_LIMIT: usize = 32;
 
 /// A kind of quantity, with a number and a unit.
 struct Dimension {
@@ -20,50 +23,56 @@ struct Dimension {
     examples: &'static str,
     /// The name and size of each unit, from the smallest.
     units: &'static [(&'static str, u64)],
-    /// Other spellings in lowercase, each with the unit that it probably means. They are only suggested, since some have
-    /// two meanings.
+    /// Other spellings in lowercase, each with the unit that it probably means. They are only suggested, since some
+    /// have two meanings.
     spellings: &'static [(&'static str, &'static str)],
 }
 
 impl Dimension {
     /// Reads `12.5ms` as an exact number of the smallest unit. A zero needs no unit.
-    fn read(&self, text: &str) -> Result<u64, Wrong> {
+    fn read(&self, text: &str) -> Result<u64, ErrorText> {
         let trimmed = text.trim();
-        let split = trimmed.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(trimmed.len());
-        let (number, unit) = (&trimmed[..split], trimmed[split..].trim());
+        let number_end = trimmed.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(trimmed.len());
+        let number = &trimmed[..number_end];
+        let unit = trimmed[number_end..].trim();
         if unit.is_empty() && !number.is_empty() && number.bytes().all(|digit| digit == b'0') {
             return Ok(0);
         }
-        let wrong = || format!("is {text:?}; expected {}, for example {}", self.expected, self.likely(number, unit));
-        // Go writes a time as "1m30s".
-        if let Some(rest) = unit.find(|c: char| c.is_ascii_digit()).filter(|_| trimmed.len() < 32) {
-            let (first, rest) = trimmed.split_at(trimmed.len() - unit.len() + rest);
-            let parts = self.read(first).ok().zip(self.read(rest).ok());
-            return parts.and_then(|(first, rest)| first.checked_add(rest)).ok_or_else(wrong);
+        let malformed =
+            || format!("is {text:?}; expected {}, for example {}", self.expected, self.suggest(number, unit));
+
+        // Go writes a time as a sum, such as "1m30s". The limit on the length bounds the recursion.
+        if let Some(next_number) = unit.find(|c: char| c.is_ascii_digit())
+            && trimmed.len() < SUM_LEN_LIMIT
+        {
+            let unit_start = trimmed.len() - unit.len();
+            let (first, rest) = trimmed.split_at(unit_start + next_number);
+            let (Ok(first), Ok(rest)) = (self.read(first), self.read(rest)) else { return Err(malformed()) };
+            return first.checked_add(rest).ok_or_else(malformed);
         }
-        let &(_, size) = self.units.iter().find(|(name, _)| *name == unit).ok_or_else(wrong)?;
+
+        let &(_, unit_size) = self.units.iter().find(|(name, _)| *name == unit).ok_or_else(malformed)?;
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         if whole.is_empty() || fraction.contains('.') {
-            return Err(wrong());
+            return Err(malformed());
         }
-        let large = || format!("is {text:?}, which is too large");
-        let value = whole.parse::<u64>().ok().and_then(|whole| whole.checked_mul(size)).ok_or_else(large)?;
-        let fraction = fraction.trim_end_matches('0');
-        let scale = u32::try_from(fraction.len()).ok().and_then(|digits| 10_u64.checked_pow(digits));
-        let parts = fraction.parse::<u64>().unwrap_or(0).checked_mul(size).zip(scale);
-        match parts {
-            Some((parts, scale)) if parts % scale == 0 => value.checked_add(parts / scale).ok_or_else(large),
-            _ => Err(format!("is {text:?}; the smallest unit is {}", self.units[0].0)),
+
+        let too_large = || format!("is {text:?}, which is too large");
+        let whole = whole.parse::<u64>().ok().and_then(|whole| whole.checked_mul(unit_size)).ok_or_else(too_large)?;
+        match exact_fraction(fraction, unit_size) {
+            Some(fraction) => whole.checked_add(fraction).ok_or_else(too_large),
+            None => Err(format!("is {text:?}; the smallest unit is {}", self.units[0].0)),
         }
     }
 
     /// Examples for an error: the number of the user with the unit that was probably meant.
-    fn likely(&self, number: &str, unit: &str) -> String {
+    fn suggest(&self, number: &str, unit: &str) -> String {
         let digits = |part: &str| !part.is_empty() && part.bytes().all(|digit| digit.is_ascii_digit());
         let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
         if !digits(whole) || !digits(fraction) {
             return self.examples.into();
         }
+
         let meant = unit.to_ascii_lowercase();
         let known = |name: &&str| name.to_ascii_lowercase() == meant;
         let unit = self.units.iter().map(|(name, _)| *name).find(known);
@@ -75,8 +84,16 @@ impl Dimension {
     }
 }
 
+/// Returns `0.DIGITS · unit_size` if that is a whole number. For example, "25" and 1000 give 250.
+fn exact_fraction(digits: &str, unit_size: u64) -> Option<u64> {
+    let digits = digits.trim_end_matches('0');
+    let denominator = 10_u64.checked_pow(u32::try_from(digits.len()).ok()?)?;
+    let numerator = digits.parse::<u64>().unwrap_or(0).checked_mul(unit_size)?;
+    if numerator.is_multiple_of(denominator) { Some(numerator / denominator) } else { None }
+}
+
 /// Writes a number with the largest unit that divides it.
-fn shortest(value: u64, units: &[(&str, u64)], f: &mut fmt::Formatter<'_>) -> fmt::Result {
+fn write_shortest(value: u64, units: &[(&str, u64)], f: &mut fmt::Formatter<'_>) -> fmt::Result {
     let (name, size) = units.iter().rev().find(|(_, size)| value.is_multiple_of(*size)).expect("the least unit is 1");
     write!(f, "{}{name}", value / size)
 }
@@ -121,9 +138,9 @@ impl Span {
 }
 
 impl FromStr for Span {
-    type Err = Wrong;
+    type Err = ErrorText;
 
-    fn from_str(text: &str) -> Result<Self, Wrong> {
+    fn from_str(text: &str) -> Result<Self, ErrorText> {
         let micros = TIMES.read(text)?;
         if micros > SPAN_MAX { Err(format!("is {text:?}; the maximum is 24h")) } else { Ok(Self(micros)) }
     }
@@ -131,7 +148,7 @@ impl FromStr for Span {
 
 impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0 == 0 { f.write_str("0s") } else { shortest(self.0, TIMES.units, f) }
+        if self.0 == 0 { f.write_str("0s") } else { write_shortest(self.0, TIMES.units, f) }
     }
 }
 
@@ -208,26 +225,34 @@ impl Ratio {
         self.times == 0
     }
 
-    /// The ratio that a decimal fraction or a percentage means. It is only suggested.
-    fn meant(text: &str) -> Option<Self> {
+    /// Converts a text such as `0.25` or `25%`. These forms are not accepted, but the error suggests their ratio.
+    fn from_decimal(text: &str) -> Option<Self> {
         let text = text.trim();
-        let (number, percent) = text.strip_suffix('%').map_or((text, 1), |number| (number.trim_end(), 100));
+        let (number, divisor) = match text.strip_suffix('%') {
+            Some(percentage) => (percentage.trim_end(), 100),
+            None => (text, 1),
+        };
         let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
-        let of = 10_u32.checked_pow(u32::try_from(fraction.len()).ok()?)?;
         let digits = format!("{whole}{fraction}");
-        let times = digits.bytes().all(|digit| digit.is_ascii_digit()).then(|| digits.parse().ok())??;
-        let of = of.checked_mul(percent)?;
-        (times <= of).then(|| Self { times, of }.reduced())
+        if !digits.bytes().all(|digit| digit.is_ascii_digit()) {
+            return None;
+        }
+
+        let times = digits.parse().ok()?;
+        let of = 10_u32.checked_pow(u32::try_from(fraction.len()).ok()?)?.checked_mul(divisor)?;
+        if times <= of { Some(Self { times, of }.reduced()) } else { None }
     }
 
     /// The same ratio in lowest terms.
     #[must_use]
     pub fn reduced(self) -> Self {
-        let (mut one, mut other) = (self.times, self.of);
-        while one > 0 {
-            (one, other) = (other % one, one);
+        // Euclid's algorithm for the greatest common divisor.
+        let mut remainder = self.times;
+        let mut divisor = self.of;
+        while remainder > 0 {
+            (remainder, divisor) = (divisor % remainder, remainder);
         }
-        Self { times: self.times / other, of: self.of / other }
+        Self { times: self.times / divisor, of: self.of / divisor }
     }
 }
 
@@ -263,25 +288,25 @@ const SIZES: Dimension = Dimension {
 };
 
 impl FromStr for Size {
-    type Err = Wrong;
+    type Err = ErrorText;
 
-    fn from_str(text: &str) -> Result<Self, Wrong> {
+    fn from_str(text: &str) -> Result<Self, ErrorText> {
         SIZES.read(text).map(Self)
     }
 }
 
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.is_zero() { f.write_str("0B") } else { shortest(self.0, SIZES.units, f) }
+        if self.is_zero() { f.write_str("0B") } else { write_shortest(self.0, SIZES.units, f) }
     }
 }
 
 impl FromStr for Ratio {
-    type Err = Wrong;
+    type Err = ErrorText;
 
-    fn from_str(text: &str) -> Result<Self, Wrong> {
+    fn from_str(text: &str) -> Result<Self, ErrorText> {
         let wrong = || {
-            let example = Self::meant(text).map_or_else(|| "1/50".to_owned(), |ratio| ratio.to_string());
+            let example = Self::from_decimal(text).map_or_else(|| "1/50".to_owned(), |ratio| ratio.to_string());
             format!("is {text:?}; expected a ratio from 0 to 1, for example {example:?}")
         };
         let number = |text: &str| text.trim().parse::<u32>().map_err(|_| wrong());
@@ -319,42 +344,46 @@ macro_rules! as_text {
     };
 }
 
-/// Deserializes a value from a text. A whole number is read as its text: `0` is a valid time, and `5` gets the error that
-/// it has no unit.
+/// Deserializes a value from a text. A whole number is read as its text: `0` is a valid time, and `5` gets the error
+/// that it has no unit.
 #[doc(hidden)]
-pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = Wrong>>(
+pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = ErrorText>>(
     from: D,
     expected: &'static str,
 ) -> Result<T, D::Error> {
     let mut value = None;
-    from.deserialize_any(Text(expected, &mut |text| text.parse().map(|read| value = Some(read))))?;
+    let mut parse = |text: &str| text.parse().map(|parsed| value = Some(parsed));
+    from.deserialize_any(TextVisitor { expected, parse: &mut parse })?;
     Ok(value.expect("the visitor succeeds only after it has read a value"))
 }
 
 /// Passes a text to a function that reads it. One visitor for all types keeps the page small.
-struct Text<'a>(&'static str, &'a mut dyn FnMut(&str) -> Result<(), Wrong>);
+struct TextVisitor<'a> {
+    expected: &'static str,
+    parse: &'a mut dyn FnMut(&str) -> Result<(), ErrorText>,
+}
 
-impl Text<'_> {
+impl TextVisitor<'_> {
     /// Reads a number like the same text.
     fn visit_number<E: Error>(self, number: &str) -> Result<(), E> {
-        (self.1)(number).map_err(|wrong| E::custom(of_number(number, &wrong)))
+        (self.parse)(number).map_err(|wrong| E::custom(error_for_number(number, &wrong)))
     }
 }
 
 /// The error about a number. It shows the number without quotation marks, as it is in the file.
-fn of_number(number: &str, wrong: &str) -> String {
+fn error_for_number(number: &str, wrong: &str) -> String {
     format!("it {}", wrong.replacen(&format!("{number:?}"), number, 1))
 }
 
-impl Visitor<'_> for Text<'_> {
+impl Visitor<'_> for TextVisitor<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.0)
+        f.write_str(self.expected)
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<(), E> {
-        (self.1)(text).map_err(|wrong| E::custom(format!("it {wrong}")))
+        (self.parse)(text).map_err(|wrong| E::custom(format!("it {wrong}")))
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<(), E> {
@@ -383,13 +412,16 @@ impl<'de> Deserialize<'de> for Spans {
             let other = if wrong.contains("expected") { ", or a range such as [\"1ms\", \"5ms\"]" } else { "" };
             format!("{wrong}{other}")
         }
+
         /// Reads a number like the same text.
         fn from_number<E: Error>(number: &str) -> Result<Spans, E> {
-            let span = number.parse().map_err(|wrong: Wrong| E::custom(or_range(&of_number(number, &wrong))))?;
+            let span =
+                number.parse().map_err(|wrong: ErrorText| E::custom(or_range(&error_for_number(number, &wrong))))?;
             Ok(Spans { low: span, high: span })
         }
-        struct Either;
-        impl<'de> Visitor<'de> for Either {
+
+        struct SpanOrRange;
+        impl<'de> Visitor<'de> for SpanOrRange {
             type Value = Spans;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -422,7 +454,8 @@ impl<'de> Deserialize<'de> for Spans {
                 Ok(Spans { low, high })
             }
         }
-        from.deserialize_any(Either)
+
+        from.deserialize_any(SpanOrRange)
     }
 }
 
