@@ -1,9 +1,18 @@
-//! The canonical binary form of events.
+//! Encodes and decodes the events of a run. Run files store these bytes, and the digest of a run is their hash.
 //!
-//! An event is a tag byte and its fields in order: numbers as LEB128 varints (signed ones zigzag first), bytes after
-//! their length. A cause, other than a decision within a turn, carries the time since the cause before it, and its
-//! effects have its time: so a decoder keeps one number, [`Decoder::at`]. There is one way to write each event: a decoder
-//! refuses longer varints, unknown tags and left-over values, so equal runs are equal bytes.
+//! An event is a *cause*, an input such as a crash, or an *effect*, a node's response to the last cause. Its encoding
+//! is a tag byte, and then its fields in order. Numbers are LEB128 varints (signed ones zigzag first), and a byte
+//! string follows its length. A cause begins with the time since the previous cause, and its effects share its time:
+//!
+//! ```text
+//! 02 ac 02 03   CRASH, 300 µs later, node 3
+//! 2b 03 01      EXITED, node 3, code 1
+//! ```
+//!
+//! Only [`Cause::Decide`] has no time, because it happens in the middle of the response to another cause.
+//!
+//! Each event has exactly one encoding, so equal runs have equal bytes. The decoder rejects overlong varints, unknown
+//! tags and values that do not fit their field.
 
 use super::{
     Alteration, Cause, Connection, Decision, DiskFault, Effect, Endpoint, Event, MessageName, Micros, Moot, Survivor,
@@ -116,7 +125,7 @@ impl Encoder {
     }
 
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
-    fn end(&mut self, value: Value) {
+    fn finish_event(&mut self, value: Value) {
         self.ends.push(u32::try_from(self.bytes.len()).expect("the events of one step stay below 4 GiB"));
         self.values.push(value);
     }
@@ -127,7 +136,7 @@ impl Encoder {
             Cause::Boot { node, survivors } => {
                 self.row(tag::BOOT, |row| row.numbers([later, u64::from(*node), survivors.len() as u64]));
                 for Survivor { operation, sector, count } in survivors {
-                    self.more(|row| row.numbers([*operation, *sector, *count].map(u64::from)));
+                    self.untagged_row(|row| row.numbers([*operation, *sector, *count].map(u64::from)));
                 }
             }
             Cause::Crash { node } => self.row(tag::CRASH, |row| row.numbers([later, u64::from(*node)])),
@@ -141,7 +150,7 @@ impl Encoder {
                     row.numbers([u64::from(*copy), u64::from(*keep), alterations.len() as u64]);
                 });
                 for Alteration { offset, xor } in alterations {
-                    self.more(|row| row.numbers([u64::from(*offset), u64::from(*xor)]));
+                    self.untagged_row(|row| row.numbers([u64::from(*offset), u64::from(*xor)]));
                 }
             }
             Cause::Lose { message, keep } => self.row(tag::LOSE, |row| {
@@ -182,7 +191,7 @@ impl Encoder {
                 decision.write(|number| row.number(number));
             }),
         }
-        self.end(Value::Cause);
+        self.finish_event(Value::Cause);
     }
 
     /// Writes an effect. Most callers know its kind, so only one arm remains after inlining.
@@ -236,13 +245,13 @@ impl Encoder {
                 self.row(tag::CONNECTION, |row| row.numbers(numbers));
             }
         }
-        self.end(Value::Effect(effect.with_bytes(&[]), effect.bytes().len()));
+        self.finish_event(Value::Effect(effect.with_bytes(&[]), effect.bytes().len()));
     }
 
     /// Writes a tag and numbers.
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn row(&mut self, tag: u8, fill: impl FnOnce(&mut Row<'_>)) {
-        self.more(
+        self.untagged_row(
             #[cfg_attr(not(target_family = "wasm"), inline(always))]
             |row| {
                 row.byte(tag);
@@ -253,11 +262,11 @@ impl Encoder {
 
     /// Writes numbers. It reserves space for all of them at once, because a capacity check for each byte would be slow.
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
-    fn more(&mut self, fill: impl FnOnce(&mut Row<'_>)) {
+    fn untagged_row(&mut self, fill: impl FnOnce(&mut Row<'_>)) {
         let start = self.bytes.len();
         self.bytes.extend_from_slice(&[0; ROW_BYTES]);
-        let room = self.bytes[start..].first_chunk_mut().expect("it was made longer by so much");
-        let mut row = Row { room, len: 0 };
+        let buffer = self.bytes[start..].first_chunk_mut().expect("it was made longer by so much");
+        let mut row = Row { buffer, len: 0 };
         fill(&mut row);
         let end = start + row.len;
         self.bytes.truncate(end);
@@ -267,16 +276,16 @@ impl Encoder {
 /// More than any row of numbers takes: that of a delivery has a tag, seven numbers, and four of those below 2³³.
 const ROW_BYTES: usize = 64;
 
-/// Numbers that are being written.
+/// The tag and the numbers of an event, which are being written into reserved space.
 struct Row<'a> {
-    room: &'a mut [u8; ROW_BYTES],
+    buffer: &'a mut [u8; ROW_BYTES],
     len: usize,
 }
 
 impl Row<'_> {
     #[inline(always)]
     fn byte(&mut self, byte: u8) {
-        self.room[self.len] = byte;
+        self.buffer[self.len] = byte;
         self.len += 1;
     }
 
@@ -302,6 +311,7 @@ impl Row<'_> {
     }
 }
 
+/// Maps 0, -1, 1, -2 to 0, 1, 2, 3, so that small negative numbers get short varints.
 pub(super) const fn zigzag(value: i64) -> u64 {
     ((value << 1) ^ (value >> 63)).cast_unsigned()
 }
@@ -339,7 +349,7 @@ impl std::error::Error for Malformed {}
 #[derive(Clone, Debug)]
 pub struct Decoder<'a> {
     bytes: &'a [u8],
-    place: usize,
+    offset: usize,
     at: Micros,
 }
 
@@ -347,7 +357,7 @@ impl<'a> Decoder<'a> {
     /// Reads `bytes`, where the last cause before them was at `at`.
     #[must_use]
     pub const fn new(bytes: &'a [u8], at: Micros) -> Self {
-        Self { bytes, place: 0, at }
+        Self { bytes, offset: 0, at }
     }
 
     /// The time of the last cause that was read.
@@ -359,33 +369,33 @@ impl<'a> Decoder<'a> {
     /// How many bytes were read.
     #[must_use]
     pub const fn place(&self) -> usize {
-        self.place
+        self.offset
     }
 
     /// Whether the next event is a cause; `None` at the end.
     #[must_use]
     pub fn next_is_cause(&self) -> Option<bool> {
-        self.bytes.get(self.place).map(|tag| is_cause(*tag))
+        self.bytes.get(self.offset).map(|tag| is_cause(*tag))
     }
 
     /// Whether the next event says that its cause was ignored.
     #[must_use]
     pub fn next_is_moot(&self) -> bool {
-        self.bytes.get(self.place) == Some(&tag::MOOT)
+        self.bytes.get(self.offset) == Some(&tag::MOOT)
     }
 
     fn byte(&mut self) -> Result<u8, &'static str> {
-        let byte = *self.bytes.get(self.place).ok_or("the trace ends within it")?;
-        self.place += 1;
+        let byte = *self.bytes.get(self.offset).ok_or("the trace ends within it")?;
+        self.offset += 1;
         Ok(byte)
     }
 
     #[inline]
     fn number(&mut self) -> Result<u64, &'static str> {
         // Most numbers are one byte.
-        match self.bytes.get(self.place) {
+        match self.bytes.get(self.offset) {
             Some(byte) if *byte < 0x80 => {
-                self.place += 1;
+                self.offset += 1;
                 Ok(u64::from(*byte))
             }
             _ => self.long_number(),
@@ -408,7 +418,8 @@ impl<'a> Decoder<'a> {
         Err("a number is larger than 64 bits")
     }
 
-    fn small<T: TryFrom<u64>>(&mut self) -> Result<T, &'static str> {
+    /// Reads a number for a field of less than 64 bits.
+    fn narrow<T: TryFrom<u64>>(&mut self) -> Result<T, &'static str> {
         T::try_from(self.number()?).map_err(|_| "a number is larger than its field")
     }
 
@@ -425,9 +436,9 @@ impl<'a> Decoder<'a> {
     }
 
     fn bytes(&mut self) -> Result<&'a [u8], &'static str> {
-        let len: usize = self.small()?;
-        let bytes = self.bytes[self.place..].get(..len).ok_or("the trace ends within it")?;
-        self.place += len;
+        let len: usize = self.narrow()?;
+        let bytes = self.bytes[self.offset..].get(..len).ok_or("the trace ends within it")?;
+        self.offset += len;
         Ok(bytes)
     }
 
@@ -441,10 +452,11 @@ impl<'a> Decoder<'a> {
         Ok(MessageName { from: self.endpoint()?, to: self.endpoint()?, n: self.number()? })
     }
 
-    /// Reads a list. Each item takes at least one byte, so a count above the remaining bytes is rejected before any allocation.
+    /// Reads a list. Each item takes at least one byte, so a count above the remaining bytes is rejected before any
+    /// allocation.
     fn list<T>(&mut self, item: impl Fn(&mut Self) -> Result<T, &'static str>) -> Result<Vec<T>, &'static str> {
-        let count: usize = self.small()?;
-        if count > self.bytes.len() - self.place {
+        let count: usize = self.narrow()?;
+        if count > self.bytes.len() - self.offset {
             return Err("the trace ends within it");
         }
         (0..count).map(|_| item(self)).collect()
@@ -456,47 +468,51 @@ impl<'a> Decoder<'a> {
         }
         Ok(match tag {
             tag::BOOT => Cause::Boot {
-                node: self.small()?,
-                survivors: self.list(|from| {
-                    Ok(Survivor { operation: from.small()?, sector: from.small()?, count: from.small()? })
+                node: self.narrow()?,
+                survivors: self.list(|decoder| {
+                    Ok(Survivor { operation: decoder.narrow()?, sector: decoder.narrow()?, count: decoder.narrow()? })
                 })?,
             },
-            tag::CRASH => Cause::Crash { node: self.small()? },
-            tag::PAUSE => Cause::Pause { node: self.small()? },
-            tag::TERMINATE => Cause::Terminate { node: self.small()? },
-            tag::RESUME => Cause::Resume { node: self.small()? },
+            tag::CRASH => Cause::Crash { node: self.narrow()? },
+            tag::PAUSE => Cause::Pause { node: self.narrow()? },
+            tag::TERMINATE => Cause::Terminate { node: self.narrow()? },
+            tag::RESUME => Cause::Resume { node: self.narrow()? },
             tag::DELIVER => Cause::Deliver {
                 message: self.message()?,
-                copy: self.small()?,
+                copy: self.narrow()?,
                 keep: self.flag()?,
-                alterations: self.list(|from| Ok(Alteration { offset: from.small()?, xor: from.small()? }))?,
+                alterations: self
+                    .list(|decoder| Ok(Alteration { offset: decoder.narrow()?, xor: decoder.narrow()? }))?,
             },
             tag::LOSE => Cause::Lose { message: self.message()?, keep: self.flag()? },
-            tag::WAKE => Cause::Wake { node: self.small()?, boot: self.small()?, alarm: self.number()? },
-            tag::SYNCED => {
-                Cause::Synced { node: self.small()?, boot: self.small()?, sync: self.number()?, status: self.signed()? }
-            }
+            tag::WAKE => Cause::Wake { node: self.narrow()?, boot: self.narrow()?, alarm: self.number()? },
+            tag::SYNCED => Cause::Synced {
+                node: self.narrow()?,
+                boot: self.narrow()?,
+                sync: self.number()?,
+                status: self.signed()?,
+            },
             tag::REQUEST => Cause::Request {
-                client: self.small()?,
+                client: self.narrow()?,
                 operation: self.number()?,
                 attempt: self.number()?,
-                to: self.small()?,
+                to: self.narrow()?,
                 body: self.bytes()?.to_vec(),
             },
             tag::CLIENT_TIMEOUT => Cause::ClientTimeout {
-                client: self.small()?,
+                client: self.narrow()?,
                 operation: self.number()?,
                 attempt: self.number()?,
                 last: self.flag()?,
             },
-            tag::CLOCK => Cause::Clock { node: self.small()?, jump: self.signed()?, ppm: self.signed()? },
+            tag::CLOCK => Cause::Clock { node: self.narrow()?, jump: self.signed()?, ppm: self.signed()? },
             tag::LINK => Cause::Link { from: self.endpoint()?, to: self.endpoint()?, up: self.flag()? },
-            tag::DISK => Cause::Disk { node: self.small()?, fault: DiskFault::read(|| self.number())? },
+            tag::DISK => Cause::Disk { node: self.narrow()?, fault: DiskFault::read(|| self.number())? },
             tag::DECIDE => Cause::Decide {
-                node: self.small()?,
-                boot: self.small()?,
+                node: self.narrow()?,
+                boot: self.narrow()?,
                 call: self.number()?,
-                n: self.small()?,
+                n: self.narrow()?,
                 decision: Decision::read(|| self.number())?,
             },
             _ => return Err("it is of an unknown kind"),
@@ -506,24 +522,26 @@ impl<'a> Decoder<'a> {
     fn effect(&mut self, tag: u8) -> Result<Effect<'a>, &'static str> {
         Ok(match tag {
             tag::SENT => Effect::Sent { message: self.message()?, operation: self.number()?, bytes: self.bytes()? },
-            tag::RECEIVED => Effect::Received { client: self.small()?, operation: self.number()?, body: self.bytes()? },
-            tag::WAKE_AT => Effect::WakeAt { node: self.small()?, alarm: self.number()?, at: self.number()? },
+            tag::RECEIVED => {
+                Effect::Received { client: self.narrow()?, operation: self.number()?, body: self.bytes()? }
+            }
+            tag::WAKE_AT => Effect::WakeAt { node: self.narrow()?, alarm: self.number()?, at: self.number()? },
             tag::WRITE => Effect::Write {
-                node: self.small()?,
-                file: self.small()?,
+                node: self.narrow()?,
+                file: self.narrow()?,
                 offset: self.number()?,
-                len: self.small()?,
+                len: self.narrow()?,
                 hash: {
-                    let hash = self.bytes[self.place..].first_chunk().ok_or("the trace ends within it")?;
-                    self.place += hash.len();
+                    let hash = self.bytes[self.offset..].first_chunk().ok_or("the trace ends within it")?;
+                    self.offset += hash.len();
                     u64::from_le_bytes(*hash)
                 },
             },
-            tag::TRUNCATE => Effect::Truncate { node: self.small()?, file: self.small()?, len: self.number()? },
-            tag::SYNC => Effect::Sync { node: self.small()?, sync: self.number()?, ticket: self.number()? },
-            tag::NOTE => Effect::Note { node: self.small()?, kind: self.small()?, body: self.bytes()? },
-            tag::HALTED => Effect::Halted { node: self.small()?, code: self.small()?, reason: self.bytes()? },
-            tag::TRAPPED => Effect::Trapped { node: self.small()? },
+            tag::TRUNCATE => Effect::Truncate { node: self.narrow()?, file: self.narrow()?, len: self.number()? },
+            tag::SYNC => Effect::Sync { node: self.narrow()?, sync: self.number()?, ticket: self.number()? },
+            tag::NOTE => Effect::Note { node: self.narrow()?, kind: self.narrow()?, body: self.bytes()? },
+            tag::HALTED => Effect::Halted { node: self.narrow()?, code: self.narrow()?, reason: self.bytes()? },
+            tag::TRAPPED => Effect::Trapped { node: self.narrow()? },
             tag::MOOT => Effect::Moot {
                 reason: match self.byte()? {
                     0 => Moot::NodeDown,
@@ -540,15 +558,15 @@ impl<'a> Decoder<'a> {
                     _ => return Err("it is moot for an unknown reason"),
                 },
             },
-            tag::PRINTED => Effect::Printed { node: self.small()?, line: self.bytes()? },
-            tag::EXITED => Effect::Exited { node: self.small()?, code: self.small()? },
-            tag::SYNC_FILE => Effect::SyncFile { node: self.small()?, sync: self.number()?, file: self.small()? },
+            tag::PRINTED => Effect::Printed { node: self.narrow()?, line: self.bytes()? },
+            tag::EXITED => Effect::Exited { node: self.narrow()?, code: self.narrow()? },
+            tag::SYNC_FILE => Effect::SyncFile { node: self.narrow()?, sync: self.number()?, file: self.narrow()? },
             tag::CONNECTION => Effect::Connection {
-                node: self.small()?,
-                peer: self.small()?,
-                port: self.small()?,
+                node: self.narrow()?,
+                peer: self.narrow()?,
+                port: self.narrow()?,
                 change: {
-                    let change: usize = self.small()?;
+                    let change: usize = self.narrow()?;
                     *Connection::ALL.get(change).ok_or("a connection changes in an unknown way")?
                 },
             },
@@ -561,14 +579,14 @@ impl<'a> Iterator for Decoder<'a> {
     type Item = Result<(Micros, Event<'a>), Malformed>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let start = self.place;
+        let start = self.offset;
         let tag = *self.bytes.get(start)?;
-        self.place += 1;
+        self.offset += 1;
         let event = if is_cause(tag) { self.cause(tag).map(Event::Cause) } else { self.effect(tag).map(Event::Effect) };
         Some(match event {
             Ok(event) => Ok((self.at, event)),
             Err(what) => {
-                self.place = self.bytes.len();
+                self.offset = self.bytes.len();
                 Err(Malformed { offset: start as u64, what })
             }
         })

@@ -1,10 +1,11 @@
-//! The events of a run: their bytes, their digest, and the first difference between two runs.
+//! Stores the encoded events of a run, computes their hash, and finds the first difference between two runs.
 //!
-//! The digest is XXH3-128 over the run's identity (`Header::bytes`) and every event. It is stored
-//! after every 1,024 events, so that two runs are quick to compare and to bisect to their first difference. [`Keep`]
-//! chooses which events are kept: all, only the causes (enough to replay the run), or none.
+//! The hash is the run's *digest*: XXH3-128 over its *identity*, the encoded settings of the run, and then every event.
+//! A *checkpoint* stores the digest after every 1,024 events, so that two runs are quick to compare and to bisect.
 //!
-//! Forks share segments of bytes, so a fork copies little.
+//! An event is a *cause*, an input, or an *effect*, a node's response. [`Keep`] chooses which ones stay in memory: all,
+//! only the causes (enough to replay the run), or none. Their bytes are in segments that clones share, so a run is
+//! cheap to fork.
 
 use crate::codec::Decoder;
 use crate::{Cause, Encoder, Event, Micros};
@@ -99,18 +100,21 @@ impl Trace {
     pub fn append(&mut self, at: Micros, step: &Encoder) {
         self.at = at;
         let bytes = step.bytes();
-        let first = self.events;
+        let events_before = self.events;
         self.events += step.ends().len() as u64;
+
+        // Hash the step in pieces that end at the checkpoints. Most steps reach none; a long one may pass several.
         let mut hashed = 0;
-        // Most steps end before the next stored digest; a long one may pass several.
         while (self.checkpoints.len() as u64 + 1) * CHECKPOINT_EVENTS <= self.events {
-            let end = (self.checkpoints.len() as u64 + 1) * CHECKPOINT_EVENTS;
-            let place = step.ends()[usize::try_from(end - first - 1).expect("it is within the step")] as usize;
-            self.hasher.update(&bytes[hashed..place]);
-            hashed = place;
-            self.checkpoints.push((end, Digest(self.hasher.digest128())));
+            let checkpoint = (self.checkpoints.len() as u64 + 1) * CHECKPOINT_EVENTS;
+            let last_event = usize::try_from(checkpoint - events_before - 1).expect("it is within the step");
+            let piece_end = step.ends()[last_event] as usize;
+            self.hasher.update(&bytes[hashed..piece_end]);
+            hashed = piece_end;
+            self.checkpoints.push((checkpoint, Digest(self.hasher.digest128())));
         }
         self.hasher.update(&bytes[hashed..]);
+
         match self.keep {
             Keep::All => self.open.extend_from_slice(bytes),
             Keep::Causes => self.keep_causes(step),
@@ -180,12 +184,12 @@ impl Trace {
         self.segments.iter().map(|segment| segment.as_slice()).chain([self.open.as_slice()])
     }
 
-    /// The kept bytes after the first `place` bytes, where an event ends, in pieces like [`segments`](Self::segments).
-    pub fn since(&self, place: u64) -> impl Iterator<Item = &[u8]> {
-        let mut before = place;
+    /// The kept bytes after the first `offset` bytes, where an event ends, in pieces like [`segments`](Self::segments).
+    pub fn since(&self, offset: u64) -> impl Iterator<Item = &[u8]> {
+        let mut left_to_skip = offset;
         self.segments().filter_map(move |segment| {
-            let skip = before.min(segment.len() as u64);
-            before -= skip;
+            let skip = left_to_skip.min(segment.len() as u64);
+            left_to_skip -= skip;
             usize::try_from(skip).ok().map(|skip| &segment[skip..]).filter(|rest| !rest.is_empty())
         })
     }
@@ -219,7 +223,8 @@ pub fn difference<'a>(
     first: impl IntoIterator<Item = (Micros, Event<'a>)>,
     second: impl IntoIterator<Item = (Micros, Event<'a>)>,
 ) -> Option<Difference<'a>> {
-    let (mut first, mut second) = (first.into_iter(), second.into_iter());
+    let mut first = first.into_iter();
+    let mut second = second.into_iter();
     for event in 0.. {
         match (first.next(), second.next()) {
             (None, None) => return None,
