@@ -1,10 +1,16 @@
-//! `Input`: the view of a cause that raftbox's own code matches on.
+//! Decodes the stored inputs of a run into the form that raftbox's own code matches on.
 //!
-//! [`Cause`] is the stored form of an input. Users match all its variants, so it cannot get more, and a newer input is stored
-//! as a request of client 0, which does not exist. Only this file knows that: all other code reads [`Cause::input`].
+//! [`Cause`] is the stored form of an input, such as a crash or the delivery of a message. It is a released enum that
+//! users match exhaustively, so it cannot get more variants. A newer kind of input is stored as a request of client 0,
+//! which does not exist:
 //!
-//! Effects need no such view: a new one is an [`Effect::Note`](crate::Effect::Note) of a new kind, and readers skip the kinds
-//! that they do not know.
+//! ```text
+//! stored    Cause::Request { client: 0, operation: KILL, attempt: u64::MAX, to: 2, body: [] }
+//! decoded   Input::Signal { node: 2, signal: Signal::Kill }
+//! ```
+//!
+//! Only this file knows that: all other code calls [`Cause::input`]. The outputs of nodes need no such trick. A new one
+//! is an [`Effect::Note`](crate::Effect::Note) of a new kind, and readers skip the kinds that they do not know.
 
 use crate::{
     Alteration, Cause, ClientId, Decision, DiskFault, Endpoint, Event, MessageName, NodeId, Operation, Survivor,
@@ -18,9 +24,11 @@ const KILL: u64 = 0;
 /// The operation of the request that stands for an [`Operation`] of the operator, which is its body.
 const OPERATE: u64 = 1;
 
-/// An input of a run. A variant means the same as that of [`Cause`] with its name, but a `Request` always has a real client.
+/// An input of a run. A variant means the same as that of [`Cause`] with its name, but a `Request` always has a real
+/// client.
 ///
-/// `Operate` is an action of the operator of programs. `Unknown` is a stored input that this release does not know. The world ignores it.
+/// `Operate` is an action of the operator of programs. `Unknown` is a stored input that this release does not know. The
+/// simulation ignores it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "`Cause` describes the variants and their fields")]
 pub enum Input<'a> {
@@ -83,7 +91,8 @@ impl Operation<'_> {
 }
 
 impl Cause {
-    /// Returns the input that this cause stores. It is inlined, so a `match` of the result compiles to one of the cause.
+    /// Returns the input that this cause stores. It is inlined, so a `match` of the result compiles to one of the
+    /// cause.
     #[doc(hidden)]
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     #[must_use]

@@ -1,11 +1,18 @@
-//! The actions of the operator of a cluster of programs, and its findings about the members. Levers, orders, moves
-//! and failing calls are recorded in the same way.
+//! Records the actions that raftbox takes on a cluster of real servers, besides the faults of networks and disks.
 //!
-//! Each is an [input](crate::Input::Operate) about one machine. So a replay, the checkers and the page know the members without an operator.
+//! Most come from the *operator*, a simulated administrator who adds, removes, replaces and upgrades servers. An
+//! [`Operation`] is one such action, or something that the operator has learned about a server. Replacing S2 can give:
+//!
+//! ```text
+//! Requests(Remove), Confirms(Remove), ShutsDown, Installs { .. }, Requests(Add), Confirms(Add)
+//! ```
+//!
+//! Each is stored as an [input](crate::Input::Operate) of the run, about one machine. So a replay, the checkers and the
+//! web page know the members without running an operator.
 
 use crate::{Endpoint, Event, FileCall, Input, Lever, NodeId, Order};
 
-/// The membership of a server in its cluster, also called its *place*.
+/// The membership of a server in its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
     /// It votes.
@@ -65,7 +72,7 @@ impl Change {
         ["add", "add_learner", "promote", "demote", "remove"][self as usize]
     }
 
-    /// Returns the place of the server afterwards.
+    /// Returns the standing of the server afterwards.
     #[must_use]
     pub fn result(self) -> Standing {
         match self {
@@ -103,7 +110,8 @@ impl MoveStage {
 /// An action or a finding about one machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation<'a> {
-    /// The server has the first standing, according to the cluster file or the logs. It may have the second one instead, if given.
+    /// The server has the first standing, according to the cluster file or the logs. It may have the second one
+    /// instead, if given.
     Stands(Standing, Option<Standing>),
     /// The machine is a spare, and stays off until the operator needs it.
     Reserves,
@@ -121,7 +129,7 @@ pub enum Operation<'a> {
     SwitchesOn,
     /// The machine has a new server with an empty disk.
     Installs {
-        /// Its `{node}`.
+        /// Its ID, which replaces `{node}` in its command line.
         number: u8,
         /// The standing with which it joins, if it starts with the arguments of a joining server.
         joins_as: Option<Standing>,
@@ -138,13 +146,14 @@ pub enum Operation<'a> {
     Refuses(&'a str),
     /// The server has got the request of a step, and has accepted it or not. The text has the request and the reply.
     Answers(bool, &'a str),
-    /// The server has listed the members. `None` if the list is right, or else a server's number with its wrong standing.
+    /// The server has listed the members. `None` if the list is right, or else a server's number with its wrong
+    /// standing.
     Lists(Option<(u8, Standing)>),
     /// The random faults begin, because the fact or the setup that they waited for has come.
     FaultsBegin,
-    /// The server's Raft library gets a lever. For a transfer, the text is the library's ID of the successor.
+    /// raftbox asks the server's Raft library for an action. For a transfer, the text is the ID of the successor.
     Pulls(Lever, &'a str),
-    /// The built-in client on this machine gets an order.
+    /// raftbox tells its own client, which runs on this machine, to send a certain operation.
     Orders(Order),
     /// From now on the built-in clients choose only reads and do not finish, or they go on as usual.
     HoldsClients(bool),
@@ -170,32 +179,35 @@ impl<'a> Operation<'a> {
         if let Some(Input::Operate { node, operation }) = event.input() { Some((node, operation)) } else { None }
     }
 
-    /// Whether it can change the place of its server.
+    /// Whether it can change the standing of its server.
     #[must_use]
     pub fn is_change(self) -> bool {
         matches!(self, Self::Stands(..) | Self::Reserves | Self::Requests(_) | Self::Confirms(_))
     }
 
-    /// Returns its binary form: four bytes, and a text. Run files store it.
+    /// Returns its binary form: a tag, three bytes of arguments, and a text. Run files store it.
+    ///
+    /// For example, `Answers(true, "ok")` is `[12, 1, 0, 0, b'o', b'k']`.
     pub(crate) fn encode(self) -> Vec<u8> {
-        let place = |standing: Option<Standing>| standing.map_or(NONE, |standing| standing as u8);
+        let standing_byte = |standing: Option<Standing>| standing.map_or(NONE, |standing| standing as u8);
         let (head, text) = match self {
-            Self::Stands(standing, or) => ([0, standing as u8, place(or), 0], ""),
+            Self::Stands(standing, or) => ([0, standing as u8, standing_byte(or), 0], ""),
             Self::Reserves => ([1, 0, 0, 0], ""),
-            Self::IsBusy(is) => ([2, is.into(), 0, 0], ""),
+            Self::IsBusy(is_busy) => ([2, is_busy.into(), 0, 0], ""),
             Self::Requests(change) => ([3, change as u8, 0, 0], ""),
             Self::Confirms(change) => ([4, change as u8, 0, 0], ""),
             Self::ShutsDown => ([5, 0, 0, 0], ""),
             Self::SwitchesOn => ([6, 0, 0, 0], ""),
-            Self::Installs { number, joins_as, program } => ([7, number, place(joins_as), program.unwrap_or(NONE)], ""),
+            Self::Installs { number, joins_as, program } => {
+                ([7, number, standing_byte(joins_as), program.unwrap_or(NONE)], "")
+            }
             Self::ChangesAddress => ([8, 0, 0, 0], ""),
             Self::Upgrades(program) => ([9, program, 0, 0], ""),
             Self::Runs(text) => ([10, 0, 0, 0], text),
             Self::Refuses(text) => ([11, 0, 0, 0], text),
             Self::Answers(accepts, text) => ([12, accepts.into(), 0, 0], text),
-            Self::Lists(wrong) => {
-                ([13, wrong.map_or(0, |(number, _)| number), place(wrong.map(|(_, has)| has)), 0], "")
-            }
+            Self::Lists(None) => ([13, 0, NONE, 0], ""),
+            Self::Lists(Some((number, standing))) => ([13, number, standing as u8, 0], ""),
             Self::FaultsBegin => ([14, 0, 0, 0], ""),
             Self::GivesUp(change) => ([15, change as u8, 0, 0], ""),
             Self::Pulls(lever, successor_id) => {
@@ -219,7 +231,8 @@ impl<'a> Operation<'a> {
             return Order::decode(text).map(Self::Orders);
         }
 
-        let (text, standing) = (str::from_utf8(text).ok()?, |place: u8| Standing::ALL.get(usize::from(place)).copied());
+        let text = str::from_utf8(text).ok()?;
+        let standing = |byte: u8| Standing::ALL.get(usize::from(byte)).copied();
         let change = Change::ALL.get(usize::from(first)).copied();
         Some(match kind {
             0 => Self::Stands(standing(first)?, standing(second)),
@@ -253,6 +266,7 @@ impl<'a> Operation<'a> {
     #[must_use]
     pub fn words(self, node: NodeId) -> String {
         let name = &Endpoint::of_node(node).to_string();
+        // Most sentences have the name of the machine between two parts.
         let (before, after) = match self {
             Self::Stands(standing, None) => ("", format!(" is {}", standing.words())),
             Self::Stands(standing, Some(or)) => ("", format!(" is {} or {}", standing.words(), or.words())),

@@ -1,7 +1,8 @@
-//! *Orders*: the operations that a step tells the built-in client of a cluster of programs to send.
+//! *Orders*: the reads and writes that a scenario tells raftbox's built-in client to send to a certain server.
 //!
-//! The client otherwise chooses its operations and servers itself. An order joins its history like any other operation,
-//! so the checker of linearizability judges it.
+//! That client tests real servers as a store of *registers*, keys with one value each. It otherwise chooses its
+//! operations and servers itself. An order joins its history like any other operation, so the checker of
+//! linearizability judges it.
 
 use crate::NodeId;
 use std::fmt;
