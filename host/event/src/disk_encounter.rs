@@ -1,6 +1,9 @@
-//! Notes that record when a program runs into a fault of its disk. From them the checkers decide whether the fault excuses a failure.
+//! Records when a simulated program runs into an injected fault of its disk.
 //!
-//! A machine writes them only after a fault, so other runs have none. A failed sync needs no note, because it is a cause.
+//! A server may exit after a disk error, but only if it has really seen that error. So its machine records each such
+//! encounter as a *note*, an [`Effect::Note`], and the checkers read those to decide whether a failure is excused.
+//!
+//! Runs without faults of disks have no such notes. A failed sync needs none, because it is an event already.
 
 use crate::{Effect, FileCall, NodeId};
 
@@ -10,7 +13,8 @@ const FIRST_KIND: u32 = 0x4649_0101;
 /// A note of a machine about a fault of its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskEncounter {
-    /// The program starts on a disk that had a fault, and has read nothing yet. Machines before 0.1.5 do not record reads.
+    /// The program starts on a disk that had a fault, and has read nothing yet. Machines before 0.1.5 do not record
+    /// reads.
     NothingRead,
     /// The program reads bytes that a fault can have changed, or that come from another machine.
     ReadsDamage,

@@ -1,6 +1,15 @@
-//! Faults of disks, and faults within a turn. One row defines each kind: its number in stored runs, its name and its fields.
+//! Defines two enums of injected faults, with their binary form and their descriptions.
 //!
-//! Stored runs hold the numbers. So a new kind gets a new number, and no row changes.
+//! A [`DiskFault`] hits a disk between two calls into its node. A [`Decision`] is a fault during such a call, a *turn*.
+//! The macro `kinds!` generates each enum from rows that have a tag, a name and fields:
+//!
+//! ```text
+//! row      2 Swapped { with: NodeId, }
+//! value    DiskFault::Swapped { with: 3 }
+//! stored   the numbers 2, 3
+//! ```
+//!
+//! Saved runs hold the tags. So a new kind gets a new tag, and no row changes.
 
 use super::{FileName, NodeId};
 
@@ -49,14 +58,17 @@ impl Field for i32 {
 /// Makes an enum of kinds, and stores and reads them by their numbers.
 macro_rules! kinds {
     (
-        $(#[$about:meta])*
+        $(#[$doc:meta])*
         $name:ident
-        $($(#[$kind_about:meta])* $number:literal $kind:ident $({ $($(#[$field_about:meta])* $field:ident: $type:ty,)* })?)*
+        $(
+            $(#[$kind_doc:meta])*
+            $tag:literal $kind:ident $({ $($(#[$field_doc:meta])* $field:ident: $type:ty,)* })?
+        )*
     ) => {
-        $(#[$about])*
+        $(#[$doc])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum $name {
-            $($(#[$kind_about])* $kind $({ $($(#[$field_about])* $field: $type,)* })?,)*
+            $($(#[$kind_doc])* $kind $({ $($(#[$field_doc])* $field: $type,)* })?,)*
         }
 
         impl $name {
@@ -64,7 +76,7 @@ macro_rules! kinds {
             pub(super) fn write(self, mut number: impl FnMut(u64)) {
                 match self {
                     $(Self::$kind $({ $($field,)* })? => {
-                        number($number);
+                        number($tag);
                         $($(number($field.to_number());)*)?
                     })*
                 }
@@ -75,7 +87,7 @@ macro_rules! kinds {
                 mut number: impl FnMut() -> Result<u64, &'static str>,
             ) -> Result<Self, &'static str> {
                 Ok(match number()? {
-                    $($number => Self::$kind $({
+                    $($tag => Self::$kind $({
                         $($field: Field::from_number(number()?).ok_or("a number in it is too large")?,)*
                     })?,)*
                     _ => return Err("it is a fault of an unknown kind"),

@@ -1,4 +1,8 @@
-//! The paths of programs' files. Events of a disk have only numbers, and notes of these kinds say what they stand for.
+//! Records which path belongs to which file on the disk of a simulated program.
+//!
+//! The events of a disk name a file only by its number, like an inode. So the machine adds a *note*, an
+//! [`Effect::Note`], whenever a path appears or disappears. Its body is the number of the file (4 bytes), its size
+//! (8 bytes), both little-endian, and then the path. A rename gives a `Removed` and then a `Given`.
 
 use crate::{Effect, NAMES_FILE, NodeId};
 
@@ -39,7 +43,10 @@ impl<'a> FileName<'a> {
         let Effect::Note { node, kind: kind @ FOUND..=REMOVED, body } = *effect else { return None };
         let (file, rest) = body.split_first_chunk()?;
         let (size, path) = rest.split_first_chunk()?;
-        let (file, size, path) = (u32::from_le_bytes(*file), u64::from_le_bytes(*size), str::from_utf8(path).ok()?);
+        let file = u32::from_le_bytes(*file);
+        let size = u64::from_le_bytes(*size);
+        let path = str::from_utf8(path).ok()?;
+
         let name = match kind {
             FOUND => Self::Found { file, size, path },
             GIVEN => Self::Given { file, size, path },

@@ -1,7 +1,15 @@
-//! The data that a program's sync makes durable.
+//! Describes which data an `fsync` of a simulated program makes durable.
 //!
-//! A sync covers one file, and possibly the *names*: all directory entries. An event stores this scope in the number of the file.
-//! Only this file knows that: other code reads [`Effect::sync_scope`].
+//! A sync covers one file, or a part of it. It can also cover the *names*: all directory entries of the disk, which the
+//! file [`NAMES_FILE`] stores. The event of a sync has only one `u32` for its file, so the highest bits hold the rest:
+//!
+//! ```text
+//! 0x0000_0007   file 7, and all names
+//! 0x8000_0007   file 7 alone
+//! 0xa000_0007   a part of file 7 alone; a note before the sync has the range of bytes
+//! ```
+//!
+//! Only this file knows that: other code calls [`Effect::sync_scope`].
 
 use crate::{Effect, FileName, NAMES_FILE, NodeId};
 use std::fmt;
@@ -48,7 +56,7 @@ impl SyncedBytes {
         Some(Self { start: u64::from_le_bytes(*start), end: u64::from_le_bytes(end.try_into().ok()?) })
     }
 
-    /// Whether a write at this offset of this file stays in doubt after a sync of these bytes.
+    /// Whether a write at this offset of this file stays unsynced after a sync of these bytes.
     #[must_use]
     pub fn leaves_out(self, file: u32, offset: u64) -> bool {
         file != NAMES_FILE && !(self.start..self.end).contains(&offset)
@@ -88,7 +96,7 @@ impl SyncScope {
         Self(self.0 | PART)
     }
 
-    /// Whether the sync leaves some writes to its file in doubt.
+    /// Whether the sync leaves some writes to its file unsynced.
     #[doc(hidden)]
     #[must_use]
     pub fn is_part(self) -> bool {
@@ -120,11 +128,16 @@ impl SyncScope {
         self.0 & POSIX != 0
     }
 
+    #[inline]
+    fn covers_names(self) -> bool {
+        self.0 & ALONE == 0
+    }
+
     /// Describes it. `name` names a file.
     #[doc(hidden)]
     pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
         let name = |file| if self.is_part() { format!("a part of {}", name(file)) } else { name(file) };
-        match (self.file(), self.0 & ALONE == 0) {
+        match (self.file(), self.covers_names()) {
             (NAMES_FILE, true) => "all names".into(),
             (NAMES_FILE, false) => "a file or folder without changes".into(),
             (file, true) => name(file) + " and all names",
@@ -132,13 +145,14 @@ impl SyncScope {
         }
     }
 
-    /// Whether the answer to the sync decides the fate of an earlier operation on `file`: it becomes durable, or is lost.
+    /// Whether the answer to the sync decides the fate of an earlier operation on `file`: it becomes durable, or is
+    /// lost.
     ///
     /// A failed sync loses written data. It does not lose names and lengths, which a file system keeps in its journal.
     #[must_use]
     pub fn settles(self, file: u32, truncates: bool, succeeds: bool) -> bool {
         match file {
-            NAMES_FILE => succeeds && self.0 & ALONE == 0,
+            NAMES_FILE => succeeds && self.covers_names(),
             _ => file == self.file() && (succeeds || !truncates),
         }
     }
