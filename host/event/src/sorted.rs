@@ -1,7 +1,8 @@
 //! Maps and sets in sorted vectors, and a sort that needs little code.
 //!
-//! The compiler makes a copy of a map's code for each type. These copies are ten times smaller than those of a `BTreeMap`, and
-//! the page has to load them. An insertion moves all later keys, so use them for few keys, or for keys that mostly grow.
+//! They keep the WebAssembly of raftbox's web page small. The compiler copies a map's code for each type, and these
+//! copies are ten times smaller than those of a `BTreeMap`. An insertion moves all later keys, so use them for few
+//! keys, or for keys that mostly grow.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -34,17 +35,29 @@ impl<T> SharedSort<T> for [T] {
     }
 }
 
-/// Returns the swaps that sort a list. `compare` gets two places in it.
+/// Returns the swaps that sort a list. `compare` gets two indexes into it.
+///
+/// ```text
+/// list      c a b
+/// sources   1 2 0            index 0 must get the item that is now at index 1, and so on
+/// swaps     (0, 1), (1, 2)
+/// ```
 fn swaps(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<(usize, usize)> {
-    let (mut sources, mut swaps): (Vec<usize>, _) = ((0..len).collect(), Vec::new());
+    // Equal items keep the order of their indexes, which makes the sort stable.
+    let mut sources: Vec<usize> = (0..len).collect();
     sources.sort_unstable_by(|one, other| compare(*one, *other).then(one.cmp(other)));
+
+    // Follow each cycle of that permutation. An index that is done becomes its own source.
+    let mut swaps = Vec::new();
     for start in 0..len {
-        let mut place = start;
-        while let source = std::mem::replace(&mut sources[place], place)
-            && source != start
-        {
-            swaps.push((place, source));
-            place = source;
+        let mut index = start;
+        loop {
+            let source = std::mem::replace(&mut sources[index], index);
+            if source == start {
+                break;
+            }
+            swaps.push((index, source));
+            index = source;
         }
     }
     swaps
@@ -61,9 +74,9 @@ impl<K, V> Default for Map<K, V> {
 }
 
 impl<K: Ord, V> Map<K, V> {
-    /// The place of a key, or the place where it belongs.
+    /// Like `binary_search`: returns the index of a key, or as the error the index where it belongs.
     #[inline]
-    fn place<Q: Ord + ?Sized>(&self, key: &Q) -> Result<usize, usize>
+    fn search<Q: Ord + ?Sized>(&self, key: &Q) -> Result<usize, usize>
     where
         K: Borrow<Q>,
     {
@@ -80,20 +93,23 @@ impl<K: Ord, V> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.place(key).ok().map(|place| &self.0[place].1)
+        self.search(key).ok().map(|index| &self.0[index].1)
     }
 
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
-        self.place(key).ok().map(|place| &mut self.0[place].1)
+        self.search(key).ok().map(|index| &mut self.0[index].1)
     }
 
     /// The last key that is not greater than this one, with its value.
     pub fn last_up_to(&self, key: &K) -> Option<(&K, &V)> {
-        let place = self.place(key).map_or_else(|place| place.checked_sub(1), Some)?;
-        self.0.get(place).map(|(key, value)| (key, value))
+        let index = match self.search(key) {
+            Ok(index) => index,
+            Err(next_index) => next_index.checked_sub(1)?,
+        };
+        self.0.get(index).map(|(key, value)| (key, value))
     }
 
     #[inline]
@@ -101,15 +117,15 @@ impl<K: Ord, V> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.place(key).is_ok()
+        self.search(key).is_ok()
     }
 
     /// Sets the value of a key, and returns the one before.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        match self.place(&key) {
-            Ok(place) => Some(std::mem::replace(&mut self.0[place].1, value)),
-            Err(place) => {
-                self.0.insert(place, (key, value));
+        match self.search(&key) {
+            Ok(index) => Some(std::mem::replace(&mut self.0[index].1, value)),
+            Err(index) => {
+                self.0.insert(index, (key, value));
                 None
             }
         }
@@ -120,7 +136,7 @@ impl<K: Ord, V> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.place(key).ok().map(|place| self.0.remove(place).1)
+        self.search(key).ok().map(|index| self.0.remove(index).1)
     }
 
     /// The value of a key. If there is none, it gets the default value.
@@ -129,11 +145,11 @@ impl<K: Ord, V> Map<K, V> {
     where
         V: Default,
     {
-        let place = self.place(&key).unwrap_or_else(|place| {
-            self.0.insert(place, (key, V::default()));
-            place
+        let index = self.search(&key).unwrap_or_else(|index| {
+            self.0.insert(index, (key, V::default()));
+            index
         });
-        &mut self.0[place].1
+        &mut self.0[index].1
     }
 
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> {
@@ -160,14 +176,14 @@ impl<K: Ord, V> Map<K, V> {
         self.0.into_iter().map(|(_, value)| value)
     }
 
-    /// Removes all keys for which `goes` is true, and returns them with their values.
-    pub fn extract_if(&mut self, mut goes: impl FnMut(&K, &V) -> bool) -> impl Iterator<Item = (K, V)> {
-        self.0.extract_if(.., move |(key, value)| goes(key, value))
+    /// Removes all keys for which `should_remove` is true, and returns them with their values.
+    pub fn extract_if(&mut self, mut should_remove: impl FnMut(&K, &V) -> bool) -> impl Iterator<Item = (K, V)> {
+        self.0.extract_if(.., move |(key, value)| should_remove(key, value))
     }
 
-    /// Removes all keys for which `stays` is false.
-    pub fn retain(&mut self, mut stays: impl FnMut(&K, &V) -> bool) {
-        self.0.retain(|(key, value)| stays(key, value));
+    /// Removes all keys for which `should_keep` is false.
+    pub fn retain(&mut self, mut should_keep: impl FnMut(&K, &V) -> bool) {
+        self.0.retain(|(key, value)| should_keep(key, value));
     }
 
     pub fn clear(&mut self) {
@@ -229,9 +245,9 @@ impl<K: Ord> Set<K> {
         self.0.keys()
     }
 
-    /// Removes all keys for which `stays` is false.
-    pub fn retain(&mut self, mut stays: impl FnMut(&K) -> bool) {
-        self.0.retain(|key, ()| stays(key));
+    /// Removes all keys for which `should_keep` is false.
+    pub fn retain(&mut self, mut should_keep: impl FnMut(&K) -> bool) {
+        self.0.retain(|key, ()| should_keep(key));
     }
 
     pub fn clear(&mut self) {
@@ -264,7 +280,7 @@ mod tests {
     #[test]
     fn the_swaps_give_the_order_of_the_standard_sort() {
         for len in 0..200 {
-            let mut list: Vec<_> = (0..len).map(|place| (place * place * (len + 3) % 17, place)).collect();
+            let mut list: Vec<_> = (0..len).map(|index| (index * index * (len + 3) % 17, index)).collect();
             let mut expected = list.clone();
             expected.sort_by_key(|(key, _)| *key);
             for (one, other) in swaps(len, &|one, other| list[one].0.cmp(&list[other].0)) {
