@@ -82,22 +82,22 @@ impl Clock {
     }
 }
 
-/// Returns `time · times / by`, rounded down; `None` if it is too large.
+/// Returns `time · numerator / denominator`, rounded down; `None` if it is too large.
 #[inline]
-fn scale(time: u64, times: u64, by: u64) -> Option<u64> {
-    match time.checked_mul(times) {
-        Some(product) => Some(product / by),
+fn scale(time: u64, numerator: u64, denominator: u64) -> Option<u64> {
+    match time.checked_mul(numerator) {
+        Some(product) => Some(product / denominator),
         // Wide divisions are slow, and few runs last so long.
-        None => u64::try_from(u128::from(time) * u128::from(times) / u128::from(by)).ok(),
+        None => u64::try_from(u128::from(time) * u128::from(numerator) / u128::from(denominator)).ok(),
     }
 }
 
 /// The same, rounded up.
 #[inline]
-fn scale_up(time: u64, times: u64, by: u64) -> Option<u64> {
-    match time.checked_mul(times) {
-        Some(product) => Some(product.div_ceil(by)),
-        None => u64::try_from((u128::from(time) * u128::from(times)).div_ceil(by.into())).ok(),
+fn scale_up(time: u64, numerator: u64, denominator: u64) -> Option<u64> {
+    match time.checked_mul(numerator) {
+        Some(product) => Some(product.div_ceil(denominator)),
+        None => u64::try_from((u128::from(time) * u128::from(numerator)).div_ceil(denominator.into())).ok(),
     }
 }
 

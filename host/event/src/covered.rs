@@ -1,4 +1,7 @@
-//! The items by which raftbox measures how much of a test's concurrency its runs have covered.
+//! Measures how much of a test's concurrency its runs have covered.
+//!
+//! raftbox runs a Go test with many seeds, and interrupts its goroutines at different calls. The distinct [`Covered`]
+//! items of those runs play the role that lines have in code coverage.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,11 +1,13 @@
-//! Keyed draws: every random number of a run but a node's own stream.
+//! Derives the random choices of a run from its seed.
 //!
-//! Each draw is a fresh generator, seeded by a hash of (seed, concern, key). There is no running stream, so taking one
-//! message or one fault away changes no other draw. So shrinking can remove a fault, and a branch keeps the events before it.
+//! One shared generator would be fragile: removing one message or fault would shift all later numbers. So each choice
+//! gets its own generator, a [`Draw`]. Its seed is a hash of the run's seed, a [`Concern`], and a *key* of three
+//! numbers that identify the choice, for example a sender, a receiver and a sequence number. Shrinking can then remove
+//! a fault from a run, and all other choices stay the same.
 //!
-//! For an old plan the scheduler must make the same random choices as before. Share links and `--plan-only` files hold
-//! no events, so the scheduler computes them again. Give a new random choice a draw of its own, and leave the existing
-//! draws as they are.
+//! For a saved scenario and seed, the scheduler must make the same random choices as before. Share links and
+//! `--plan-only` files hold no events, so the scheduler computes them again. Give a new random choice a draw of its
+//! own, and leave the existing draws as they are.
 
 pub use crate::units::{Range, Ratio};
 use rand_core::Rng as _;
