@@ -18,8 +18,9 @@ mod pen;
 use super::account::{Arrow, FailureAccount, Phase};
 use crate::account_line::{Lane, Line};
 use crate::phrases::shortened;
-use layout::{ARROW_LENGTH, BAND_TEXT_RANK, Band, DISC_RADIUS, Flow, Layout, PADDING, PlacedStep, SMALL};
+use layout::{ARROW_LENGTH, BAND_TEXT_RANK, Band, DISC_RADIUS, Flow, LABEL_MARGIN, Layout, PADDING, PlacedStep, SMALL};
 use pen::{BAD, CROWN, EDGE, FAINT, Font, INK, LINE, NONE, PAPER, Pen, SURFACE, TextBlock, escape_xml, term_colours};
+use std::ops::Range;
 
 /// The start of each picture.
 pub const PICTURE_MARK: &str = "<svg xmlns='http://www.w3.org/2000/svg' class='account'";
@@ -36,6 +37,22 @@ const NAME_WIDTH: i32 = 84;
 const NAME_HEIGHT: i32 = 32;
 /// The most characters of a headline.
 const HEADLINE_MAX: usize = 400;
+
+// The spaces of the whole picture, from its top to its bottom.
+const ABOVE_HEADER: i32 = 14;
+const BELOW_HEADER: i32 = 20;
+/// Vertical lanes have their names above them.
+const ABOVE_VERTICAL_LANES: i32 = 40;
+const BELOW_VERTICAL_LANES: i32 = 18;
+/// Horizontal lanes have the times below them.
+const BELOW_HORIZONTAL_LANES: i32 = 44;
+const BELOW_FOOTER: i32 = 12;
+/// The space to the left and to the right, in a narrow picture and in a wide one.
+const NARROW_MARGIN: i32 = 12;
+const WIDE_MARGIN: i32 = 24;
+/// Where the name of a horizontal lane begins, along the time axis.
+const NAME_START: i32 = 10 - NAME_WIDTH;
+
 const DASHED: &str = "stroke-dasharray='4 3'";
 
 /// Draws the parts of a layout.
@@ -64,19 +81,22 @@ impl FailureAccount {
     /// Draws the picture. Its outer element gets the `attributes`.
     fn draw(&self, width: u16, is_in_page: bool, attributes: &str) -> String {
         let width = i32::from(width.max(WIDTH_MIN));
-        let margin = if width < HORIZONTAL_WIDTH_MIN { 12 } else { 24 };
+        let margin = if width < HORIZONTAL_WIDTH_MIN { NARROW_MARGIN } else { WIDE_MARGIN };
         let inner_width = width - 2 * margin;
         let header = self.header(inner_width);
         let footer = self.footer(inner_width, is_in_page);
         let layout = &self.layout(width, inner_width);
 
-        // Horizontal lanes have the times below them, and vertical ones have their names above.
-        let lanes_top = header.height + 20;
-        let (origin, footer_top) = match layout.flow {
-            Flow::Right(_) => ([margin + NAME_WIDTH, lanes_top], lanes_top + layout.breadth() + 44),
-            Flow::Down => ([margin, lanes_top + 40], lanes_top + layout.length() + 58),
+        let lanes_top = header.height + BELOW_HEADER;
+        let origin = match layout.flow {
+            Flow::Right(_) => [margin + NAME_WIDTH, lanes_top],
+            Flow::Down => [margin, lanes_top + ABOVE_VERTICAL_LANES],
         };
-        let height = footer_top + footer.height + 12;
+        let footer_top = match layout.flow {
+            Flow::Right(_) => lanes_top + layout.breadth() + BELOW_HORIZONTAL_LANES,
+            Flow::Down => lanes_top + ABOVE_VERTICAL_LANES + layout.length() + BELOW_VERTICAL_LANES,
+        };
+        let height = footer_top + footer.height + BELOW_FOOTER;
 
         // The image begins with the definition of the arrows' tip.
         let title = escape_xml(&self.headline);
@@ -90,7 +110,7 @@ impl FailureAccount {
         pen.svg += "</marker>\n";
 
         pen.rect([0, 0], [width, height], PAPER, NONE, "");
-        pen.block([margin, 14], &header);
+        pen.block([margin, ABOVE_HEADER], &header);
         Drawing { layout, pen, origin }.draw_all();
         pen.block([margin, footer_top], &footer);
         format!("{}</svg>\n", pen.svg)
@@ -206,36 +226,50 @@ impl Drawing<'_> {
         if self.is_vertical() {
             self.pen.centred(self.point(-NAME_HEIGHT / 2, middle), &short_name, Font::bold(12), INK);
         } else {
-            self.pen.text(self.point(10 - NAME_WIDTH, middle), &name, Font::bold(15), INK);
+            self.pen.text(self.point(NAME_START, middle), &name, Font::bold(15), INK);
         }
     }
 
     /// Draws the time of each step below horizontal lanes. Beside vertical ones, a line leads to the step's label.
     fn draw_time_axis(&mut self) {
+        // Distances from the outer edge of the last lane.
+        const TICK_START: i32 = 8;
+        const TICK_END: i32 = 14;
+        const TIME_MIDDLE: i32 = 24;
+        const LABEL_LINE_END: i32 = 12;
+
         let layout = self.layout;
         let edge = layout.breadth();
         for step in &layout.steps {
             let along = layout.positions[&step.slot];
             if !self.is_vertical() {
-                self.pen.line(&[self.point(along, edge + 8), self.point(along, edge + 14)], FAINT, "");
-                self.pen.centred(self.point(along, edge + 24), &step.time, SMALL, INK);
+                self.pen.line(&[self.point(along, edge + TICK_START), self.point(along, edge + TICK_END)], FAINT, "");
+                self.pen.centred(self.point(along, edge + TIME_MIDDLE), &step.time, SMALL, INK);
             } else if !layout.is_crowded {
                 let disc = self.point(along, layout.middle(step.disc_strip));
-                self.pen.line(&[disc, self.point(along, edge + 12)], EDGE, "");
+                self.pen.line(&[disc, self.point(along, edge + LABEL_LINE_END)], EDGE, "");
             }
         }
         if !self.is_vertical() {
-            self.pen.text(self.point(10 - NAME_WIDTH, edge + 24), "time →", SMALL, FAINT);
+            self.pen.text(self.point(NAME_START, edge + TIME_MIDDLE), "time →", SMALL, FAINT);
         }
     }
 
     fn draw_band(&mut self, band: &Band<'_>) {
+        // A band is smaller than its space, so that it does not touch its neighbours.
+        const INSET_ALONG: i32 = 1;
+        const INSET_ACROSS: i32 = 2;
+        const CROWN_BEFORE_TEXT: i32 = 12;
+        const CRASH_BAR_OVERHANG: i32 = 3;
+        const ZIGZAG_GAP_BEFORE_TEXT: i32 = 3;
+        const ZIGZAG_GAP_AFTER_TEXT: i32 = 4;
+
         let layout = self.layout;
         let phase = &band.span.phase;
         let [from, to] = band.events.map(|event| layout.positions[&(event, 0)]);
         let text_start = layout.positions[&(band.events[0], BAND_TEXT_RANK)] + band.indent();
         let middle = layout.middle(band.strip);
-        let half_breadth = layout.strips[band.strip].size / 2 - 2;
+        let half_breadth = layout.strips[band.strip].size / 2 - INSET_ACROSS;
 
         let ([text_colour, fill], outline, style) = match *phase {
             Phase::Leader(term) => (term_colours(term), term_colours(term)[0], ""),
@@ -246,26 +280,24 @@ impl Drawing<'_> {
             Phase::Operation(_) => ([INK, SURFACE], FAINT, ""),
             Phase::Cut(_) => ([INK, SURFACE], NONE, ""),
         };
-        let size = self.size((to - from - 2).max(0), 2 * half_breadth);
-        self.pen.rect(self.point(from + 1, middle - half_breadth), size, fill, outline, style);
+        let size = self.size((to - from - 2 * INSET_ALONG).max(0), 2 * half_breadth);
+        self.pen.rect(self.point(from + INSET_ALONG, middle - half_breadth), size, fill, outline, style);
 
         // A leader gets a crown, a crash a bar, and a cut a zigzag line on both sides of its text.
         match phase {
             Phase::Leader(_) => {
-                let [x, y] = self.point(text_start - 12, middle);
+                let [x, y] = self.point(text_start - CROWN_BEFORE_TEXT, middle);
                 self.pen.shape(&format!("path d='M{x} {y}m-6 5l-2-9 5 4 3-6 3 6 5-4-2 9z'"), CROWN, NONE);
             }
             Phase::Down if from > 0 => {
-                let bar = [self.point(from, middle - half_breadth - 3), self.point(from, middle + half_breadth + 3)];
+                let half_bar = half_breadth + CRASH_BAR_OVERHANG;
+                let bar = [self.point(from, middle - half_bar), self.point(from, middle + half_bar)];
                 self.pen.line(&bar, INK, "stroke-width='3'");
             }
             Phase::Cut(_) => {
                 let text_end = text_start + SMALL.width(&band.text);
-                for stretch in [from..text_start - 3, text_end + 4..to] {
-                    let corners = stretch.step_by(5).zip([3, -3].into_iter().cycle());
-                    let zigzag = Vec::from_iter(corners.map(|(along, side)| self.point(along, middle + side)));
-                    self.pen.line(&zigzag, INK, "");
-                }
+                self.draw_zigzag(from..text_start - ZIGZAG_GAP_BEFORE_TEXT, middle);
+                self.draw_zigzag(text_end + ZIGZAG_GAP_AFTER_TEXT..to, middle);
             }
             _ => {}
         }
@@ -280,23 +312,47 @@ impl Drawing<'_> {
         }
     }
 
+    fn draw_zigzag(&mut self, stretch: Range<i32>, middle: i32) {
+        const CORNER_DISTANCE: usize = 5;
+        const AMPLITUDE: i32 = 3;
+
+        let mut corners = Vec::new();
+        let mut side = AMPLITUDE;
+        for along in stretch.step_by(CORNER_DISTANCE) {
+            corners.push(self.point(along, middle + side));
+            side = -side;
+        }
+        self.pen.line(&corners, INK, "");
+    }
+
     /// Draws a message. One that is long on its way runs beside its sender's band first, where it crosses no label.
     fn draw_arrow(&mut self, arrow: &Arrow) {
+        const DISC_CLEARANCE: i32 = DISC_RADIUS + 2;
+        const TIP_BEFORE_ARRIVAL: i32 = 3;
+        // The box around the arrow's text.
+        const BOX_HEIGHT: i32 = 18;
+        const BOX_PADDING: i32 = 6;
+        const BOX_BELOW_MIDDLE: i32 = 2;
+
         let layout = self.layout;
         let sent = layout.departure(arrow);
         let arrived = layout.positions[&layout.tip(arrow)];
 
         // The arrow keeps clear of the discs at both ends.
-        let clearance = if arrow.from < arrow.to { DISC_RADIUS + 2 } else { -DISC_RADIUS - 2 };
+        let clearance = if arrow.from < arrow.to { DISC_CLEARANCE } else { -DISC_CLEARANCE };
         let from = layout.middle(layout.band_strip_at(arrow.from, arrow.sent)) + clearance;
         let to = layout.middle(layout.band_strip_at(arrow.to, arrow.arrived)) - clearance;
-        let path = [(sent, from - clearance / 3), (sent, from), (arrived - ARROW_LENGTH, from), (arrived - 3, to)];
-        self.pen.line(&path.map(|(along, across)| self.point(along, across)), INK, "marker-end='url(#tip)'");
+        let start = self.point(sent, from - clearance / 3);
+        let beside_band = self.point(sent, from);
+        let turn = self.point(arrived - ARROW_LENGTH, from);
+        let tip = self.point(arrived - TIP_BEFORE_ARRIVAL, to);
+        self.pen.line(&[start, beside_band, turn, tip], INK, "marker-end='url(#tip)'");
 
         if !self.is_vertical() && !arrow.text.is_empty() {
-            let [x, y] = self.point(arrived - ARROW_LENGTH / 2, layout.middle(layout.arrow_text_strip(arrow)) + 2);
-            let width = SMALL.width(&arrow.text) + 12;
-            self.pen.rect([x - width / 2, y - 9], [width, 18], SURFACE, EDGE, "");
+            let across = layout.middle(layout.arrow_text_strip(arrow)) + BOX_BELOW_MIDDLE;
+            let [x, y] = self.point(arrived - ARROW_LENGTH / 2, across);
+            let width = SMALL.width(&arrow.text) + 2 * BOX_PADDING;
+            self.pen.rect([x - width / 2, y - BOX_HEIGHT / 2], [width, BOX_HEIGHT], SURFACE, EDGE, "");
             self.pen.centred([x, y], &arrow.text, SMALL, INK);
         }
     }
@@ -309,7 +365,7 @@ impl Drawing<'_> {
         let centre = self.point(along, layout.middle(step.disc_strip));
 
         let [_, label_height] = step.size();
-        let above_bands = layout.strips[layout.first_band_strip(line.lane())].start - 6;
+        let above_bands = layout.strips[layout.first_band_strip(line.lane())].start - LABEL_MARGIN;
         let label_across = match layout.flow {
             Flow::Right(_) => above_bands - label_height,
             Flow::Down if layout.is_crowded => 0,

@@ -35,6 +35,12 @@ pub(super) const PADDING: i32 = 8;
 pub(super) const ARROW_LENGTH: i32 = 26;
 /// A label needs this width to stand beside the lanes. With narrower labels, the bands get shorter texts too.
 const LABEL_WIDTH_MIN: i32 = 150;
+/// A label that is wider than this has the whole sentence of its step, and not the short form.
+const SENTENCE_WIDTH_MIN: i32 = 3 * LABEL_WIDTH_MIN;
+/// The space above and below a label, if time runs to the right.
+pub(super) const LABEL_MARGIN: i32 = 6;
+/// The size of a strip of bands, across the lanes. A disc fits into it.
+const BAND_STRIP_SIZE: i32 = 2 * DISC_RADIUS + 3;
 
 /// The index of the labels within the strips of a lane. The gap is at 0.
 const LABEL_STRIP: usize = 1;
@@ -51,6 +57,23 @@ pub(super) const BAND_TEXT_RANK: usize = usize::MAX;
 const EARLY_TIP_RANK: usize = BAND_TEXT_RANK - 1;
 /// The end of the time axis.
 const END: Slot = (EventNumber::MAX, 0);
+
+/// The least distances from a part to its neighbours, along the time axis.
+mod spacing {
+    pub(super) const AFTER_BAND_TEXT: i32 = 7;
+    /// From the centre of a disc.
+    pub(super) const AROUND_DISC: i32 = super::DISC_RADIUS + 1;
+    /// After a label above horizontal lanes, beside vertical ones, and across vertical ones.
+    pub(super) const AFTER_LABEL_ABOVE: i32 = 14;
+    pub(super) const AFTER_LABEL_BESIDE: i32 = 10;
+    pub(super) const AFTER_LABEL_ACROSS: i32 = 6;
+    pub(super) const AROUND_TIME: i32 = 4;
+    /// From the centre of a time, however short its text is.
+    pub(super) const HALF_TIME_WIDTH_MIN: i32 = 28;
+    /// On the strips that an arrow crosses.
+    pub(super) const AFTER_ARROW: i32 = 2;
+    pub(super) const AROUND_ARROW_TEXT: i32 = 10;
+}
 
 /// The direction of time.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -148,7 +171,7 @@ fn step_label(line: &Line, time: Option<String>, width: i32) -> TextBlock {
     });
     let heading_parts = [line.tag().map(str::to_owned), time, location];
     let heading = Vec::from_iter(heading_parts.into_iter().flatten()).join(" · ");
-    let sentence = if width > 3 * LABEL_WIDTH_MIN { &line.text } else { line.label() };
+    let sentence = if width > SENTENCE_WIDTH_MIN { &line.text } else { line.label() };
 
     let mut label = TextBlock::default();
     label.add(&heading, font(12), heading_colour, width);
@@ -159,7 +182,9 @@ fn step_label(line: &Line, time: Option<String>, width: i32) -> TextBlock {
 impl Band<'_> {
     /// Returns the space before its text, for the crown of a leader or the zigzag line of a cut.
     pub(super) fn indent(&self) -> i32 {
-        if matches!(self.span.phase, Phase::Leader(_) | Phase::Cut(_)) { 24 } else { 4 }
+        const WITH_SYMBOL: i32 = 24;
+        const PLAIN: i32 = 4;
+        if matches!(self.span.phase, Phase::Leader(_) | Phase::Cut(_)) { WITH_SYMBOL } else { PLAIN }
     }
 }
 
@@ -221,13 +246,15 @@ impl<'a> Layout<'a> {
 
     /// Makes vertical lanes thinner if they exceed `width`, or widens their gaps if they fill less than half of it.
     fn fit_lanes_into(&mut self, width: i32) {
+        const EXTRA_GAP_MAX: i32 = 50;
+
         let breadth = self.breadth();
         for strip in &mut self.strips {
             strip.size = strip.size * width.min(breadth) / breadth;
         }
 
         let gap_count = i32::try_from(self.lanes.len() + 1).unwrap_or(1);
-        let extra_gap = ((width / 2 - breadth) / gap_count).clamp(0, 50);
+        let extra_gap = ((width / 2 - breadth) / gap_count).clamp(0, EXTRA_GAP_MAX);
         for strips in self.lanes.values() {
             self.strips[*strips.start()].size += extra_gap;
         }
@@ -236,6 +263,11 @@ impl<'a> Layout<'a> {
 
     /// Adds the strips and the bands of a lane.
     fn add_lane(&mut self, account: &'a FailureAccount, lane: Lane) {
+        // The sizes of the gap before a lane.
+        const VERTICAL_GAP: i32 = 5;
+        const HORIZONTAL_GAP: i32 = 12;
+        const GAP_WITH_ARROW_TEXT: i32 = 26;
+
         let gap_strip = self.strips.len();
         let step_events = account.steps().map(Line::picture_event);
         let send_events = self.arrows.iter().map(|arrow| arrow.sent);
@@ -266,24 +298,30 @@ impl<'a> Layout<'a> {
         }
 
         let has_arrow_text = self.arrows.iter().any(|arrow| !arrow.text.is_empty() && arrow.from.max(arrow.to) == lane);
-        let (gap_size, label_size) = match self.flow {
-            Flow::Down => (5, 0),
-            Flow::Right(_) if has_arrow_text => (26, 6),
-            Flow::Right(_) => (12, 6),
+        let gap_size = match self.flow {
+            Flow::Down => VERTICAL_GAP,
+            Flow::Right(_) if has_arrow_text => GAP_WITH_ARROW_TEXT,
+            Flow::Right(_) => HORIZONTAL_GAP,
         };
-        let band_sizes = free_from.iter().map(|_| 2 * DISC_RADIUS + 3);
+        // `add_step` makes room for the labels themselves.
+        let label_size = if self.flow == Flow::Down { 0 } else { LABEL_MARGIN };
+        let band_sizes = free_from.iter().map(|_| BAND_STRIP_SIZE);
         self.strips.extend([gap_size, label_size].into_iter().chain(band_sizes).map(|size| Strip { start: 0, size }));
         self.lanes.insert(lane, gap_strip..=self.strips.len() - 1);
     }
 
     fn add_step(&mut self, line: &'a Line, label_width: i32) {
+        const MARKED_EXTRA_WIDTH: i32 = 60;
+        // The distance by which a label avoids an arrow or its own disc.
+        const CLEARANCE: i32 = 4;
+
         let event = line.picture_event();
         let is_down = self.flow == Flow::Down;
 
         // The wrong step and the harm are marked, and get a larger label in a frame.
         let is_marked = line.tag().is_some();
         let padding = if is_marked || self.is_crowded { PADDING } else { 0 };
-        let outer_width = if is_marked && !is_down { label_width + 60 } else { label_width };
+        let outer_width = if is_marked && !is_down { label_width + MARKED_EXTRA_WIDTH } else { label_width };
         let time = time_label(line.at, self.steps.last().map(|step| step.line.at));
         let time_in_label = if is_down { Some(time.clone()) } else { None };
         let label = step_label(line, time_in_label, outer_width - 2 * padding);
@@ -291,8 +329,8 @@ impl<'a> Layout<'a> {
         // An arrow from above would cross a label that begins before its disc.
         let has_arrow_from_above = self.arrows.iter().any(|arrow| arrow.arrived == event && arrow.from < arrow.to);
         let offset = match self.flow {
-            Flow::Right(_) if has_arrow_from_above => 4,
-            Flow::Down if self.is_crowded => DISC_RADIUS + 4,
+            Flow::Right(_) if has_arrow_from_above => CLEARANCE,
+            Flow::Down if self.is_crowded => DISC_RADIUS + CLEARANCE,
             _ => -DISC_RADIUS - padding,
         };
 
@@ -302,7 +340,7 @@ impl<'a> Layout<'a> {
         if !is_down {
             let [_, height] = step.size();
             let label_strip = self.label_strip(line.lane());
-            self.strips[label_strip].size = self.strips[label_strip].size.max(height + 12);
+            self.strips[label_strip].size = self.strips[label_strip].size.max(height + 2 * LABEL_MARGIN);
         }
         self.steps.push(step);
     }
@@ -344,8 +382,6 @@ impl<'a> Layout<'a> {
     }
 
     /// Returns the space that the parts in each slot need.
-    ///
-    /// The bare numbers are distances to the neighbouring parts.
     fn reservations(&self) -> BTreeMap<Slot, Vec<Reservation>> {
         // Two extra strips keep later arrows and later bands visibly after a step, also those in other lanes. The last
         // one has the times below the lanes, or the labels beside them.
@@ -361,26 +397,30 @@ impl<'a> Layout<'a> {
             let Band { strip, events: [from, to], .. } = *band;
             reserve((from, 0), strip..=strip, 0, 0);
             reserve((from, 0), band_order..=band_order, 0, 0);
-            reserve((from, BAND_TEXT_RANK), strip..=strip, 0, band.indent() + SMALL.width(&band.text) + 7);
+            let text_space = band.indent() + SMALL.width(&band.text) + spacing::AFTER_BAND_TEXT;
+            reserve((from, BAND_TEXT_RANK), strip..=strip, 0, text_space);
             reserve((to, 0), strip..=strip, 0, 0);
         }
 
         for step in &self.steps {
             let PlacedStep { line, slot, disc_strip, offset, .. } = *step;
-            reserve(slot, self.first_band_strip(line.lane())..=disc_strip, DISC_RADIUS + 1, DISC_RADIUS + 1);
+            reserve(slot, self.first_band_strip(line.lane())..=disc_strip, spacing::AROUND_DISC, spacing::AROUND_DISC);
             reserve(slot, arrow_order..=arrow_order, 0, 0);
-            reserve(slot, band_order..=band_order, 0, DISC_RADIUS + 1);
+            reserve(slot, band_order..=band_order, 0, spacing::AROUND_DISC);
 
             let [width, height] = step.size();
             match self.flow {
                 Flow::Right(_) => {
                     let labels = self.label_strip(line.lane());
-                    reserve(slot, labels..=labels, -offset, offset + width + 14);
-                    let half_time_width = (SMALL.width(&step.time) / 2 + 4).max(28);
+                    reserve(slot, labels..=labels, -offset, offset + width + spacing::AFTER_LABEL_ABOVE);
+                    let half_time_width =
+                        (SMALL.width(&step.time) / 2 + spacing::AROUND_TIME).max(spacing::HALF_TIME_WIDTH_MIN);
                     reserve(slot, margin..=margin, half_time_width, half_time_width);
                 }
-                Flow::Down if self.is_crowded => reserve(slot, 0..=margin, DISC_RADIUS, offset + height + 6),
-                Flow::Down => reserve(slot, margin..=margin, -offset, offset + height + 10),
+                Flow::Down if self.is_crowded => {
+                    reserve(slot, 0..=margin, DISC_RADIUS, offset + height + spacing::AFTER_LABEL_ACROSS);
+                }
+                Flow::Down => reserve(slot, margin..=margin, -offset, offset + height + spacing::AFTER_LABEL_BESIDE),
             }
         }
 
@@ -389,11 +429,11 @@ impl<'a> Layout<'a> {
             let from = self.band_strip_at(arrow.from, arrow.sent);
             let to = self.band_strip_at(arrow.to, arrow.arrived);
             reserve(slot, from.min(to)..=from.max(to), ARROW_LENGTH - DISC_RADIUS, 0);
-            reserve(slot, from.min(to) + 1..=from.max(to) - 1, ARROW_LENGTH, 2);
+            reserve(slot, from.min(to) + 1..=from.max(to) - 1, ARROW_LENGTH, spacing::AFTER_ARROW);
             reserve(slot, arrow_order..=arrow_order, ARROW_LENGTH, 0);
             if self.flow != Flow::Down {
                 let strip = self.arrow_text_strip(arrow);
-                let half_text_width = SMALL.width(&arrow.text) / 2 + 10;
+                let half_text_width = SMALL.width(&arrow.text) / 2 + spacing::AROUND_ARROW_TEXT;
                 reserve(slot, strip..=strip, half_text_width + ARROW_LENGTH / 2, half_text_width);
             }
         }
