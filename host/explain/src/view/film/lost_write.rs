@@ -3,11 +3,19 @@
 //! A write is *promised* when its client gets the acknowledgement. The promise breaks in one of two ways: the logs lose
 //! the entry, or a later read returns an older value. The page also shows the same run with correct nodes beside it,
 //! and says what happens to that write in each.
+//!
+//! ```text
+//! C1 puts x=1, acknowledged; a new leader overwrites the entry    promised: the put    operation: the put
+//! C1 puts x=1, acknowledged; C2 then gets x, and reads 0          promised: the put    operation: the get
+//! ```
+//!
+//! A [`Recording`] has all events of a run, and tables of its operations and entries. A [`View`] is the state of the
+//! cluster after one event. A [`FollowedWrite`] identifies a write, so that the page can track its copies.
 
 use super::followed_write::FollowedWrite;
 use crate::view::client::{Operation, Outcome};
 use crate::view::marker::Kind;
-use crate::view::{Recording, View, label};
+use crate::view::{Recording, Tables, View, label};
 use raftbox_abi::client::{self, Operation as Command, Reply};
 use raftbox_event::{ClientId, Effect, Event};
 
@@ -35,32 +43,33 @@ impl LostWrite {
             return None;
         }
 
-        let newest_success = |fits: &dyn Fn(&Operation) -> bool| {
-            let recent = tables.operations.started(event).flat_map(|own| own.iter().rev().take(SEARCHED_MAX));
-            recent
-                .filter(|operation| has_succeeded(operation, event) && fits(operation))
-                .max_by_key(|operation| operation.asked.event)
-        };
-        let follow = |operation: &Operation| FollowedWrite::of(&tables.entries, operation);
-
-        if let Some(lost) =
-            newest_success(&|operation| tables.entries.is_write(operation) && follow(operation).is_lost(tables, view))
-        {
-            return Some(Self { promised: follow(lost), operation: (lost.client, lost.number) });
+        match newest_success(tables, event, &|operation| is_lost_write(tables, view, operation)) {
+            Some(write) => Some(Self::new(tables, write, write)),
+            None => Self::missed_by_newest_read(tables, event),
         }
+    }
 
-        // The logs have all writes, so the newest read must have missed one.
+    /// `witness` is the operation that shows the loss.
+    fn new(tables: &Tables, write: &Operation, witness: &Operation) -> Self {
+        Self { promised: FollowedWrite::of(&tables.entries, write), operation: (witness.client, witness.number) }
+    }
+
+    /// Returns the last put that the newest read should have seen: one of its key, acknowledged before it began.
+    fn missed_by_newest_read(tables: &Tables, event: u64) -> Option<Self> {
         let command = |operation: &Operation| tables.entries.command(operation.client, operation.number);
-        let read_key = |operation: &Operation| match command(operation)? {
+        let key_of_read = |operation: &Operation| match command(operation)? {
             Command::Get(key) | Command::Read(_, key) => Some(key),
             _ => None,
         };
-        let read = newest_success(&|operation| read_key(operation).is_some())?;
-        let is_earlier_put = |operation: &Operation| {
-            matches!(command(operation), Some(Command::Put(key, _)) if Some(key) == read_key(read))
-                && has_succeeded(operation, read.asked.event)
+        let read = newest_success(tables, event, &|operation| key_of_read(operation).is_some())?;
+        let read_key = key_of_read(read)?;
+
+        let is_earlier_put = |operation: &Operation| match command(operation) {
+            Some(Command::Put(key, _)) => key == read_key && has_succeeded(operation, read.asked.event),
+            _ => false,
         };
-        Some(Self { promised: follow(newest_success(&is_earlier_put)?), operation: (read.client, read.number) })
+        let put = newest_success(tables, event, &is_earlier_put)?;
+        Some(Self::new(tables, put, read))
     }
 
     /// Says what has become of the operation in a state of this run, or of another one. Returns a sentence, and whether
@@ -71,28 +80,28 @@ impl LostWrite {
         let tables = recording.tables();
         let now = view.after?;
         let operation = tables.operations.get(client, number)?;
+
         if tables.entries.is_write(operation) {
             let write = FollowedWrite::of(&tables.entries, operation);
             let (text, more) = write.sentence(tables, view)?;
-            return Some((
-                format!("{text} {more}"),
-                has_succeeded(operation, now.event) && write.is_lost(tables, view),
-            ));
+            let breaks_promise = has_succeeded(operation, now.event) && write.is_lost(tables, view);
+            return Some((format!("{text} {more}"), breaks_promise));
         }
 
+        // The operation is a read.
         let key = label::key(&tables.entries.command(client, number)?);
-        Some(match operation.outcome(now.event) {
+        let mut breaks_promise = false;
+        let sentence = match operation.outcome(now.event) {
             Some((answered, Outcome::Done(value))) => {
-                // A run without a violation may have a newer value.
-                let is_violated = tables.ticks.of(Kind::Violation).iter().any(|tick| tick.moment <= now);
-                (
-                    format!("C{client} reads {key}: {value}."),
-                    is_violated && !self.has_promised_value(recording, answered.event),
-                )
+                // In a run without a violation, another value is a newer one.
+                let has_violation = tables.ticks.of(Kind::Violation).iter().any(|violation| violation.moment <= now);
+                breaks_promise = has_violation && !self.has_promised_value(recording, answered.event);
+                format!("C{client} reads {key}: {value}.")
             }
-            Some(_) => (format!("C{client} got no answer, so it read no old value."), false),
-            None => (format!("C{client} waits for an answer."), false),
-        })
+            Some(_) => format!("C{client} got no answer, so it read no old value."),
+            None => format!("C{client} waits for an answer."),
+        };
+        Some((sentence, breaks_promise))
     }
 
     /// Whether the answer in an event has the promised value.
@@ -107,8 +116,22 @@ impl LostWrite {
     #[must_use]
     pub fn promised_in(&self, recording: &Recording) -> Option<FollowedWrite> {
         let (client, number) = self.promised.operation;
-        Some(FollowedWrite::of(&recording.tables().entries, recording.tables().operations.get(client, number)?))
+        let tables = recording.tables();
+        let write = tables.operations.get(client, number)?;
+        Some(FollowedWrite::of(&tables.entries, write))
     }
+}
+
+/// Returns the last operation to begin among those that have succeeded up to an event, and that meet a condition.
+fn newest_success<'a>(tables: &'a Tables, event: u64, is_wanted: &dyn Fn(&Operation) -> bool) -> Option<&'a Operation> {
+    let by_client = tables.operations.started(event);
+    let recent = by_client.flat_map(|operations| operations.iter().rev().take(SEARCHED_MAX));
+    let candidates = recent.filter(|operation| has_succeeded(operation, event) && is_wanted(operation));
+    candidates.max_by_key(|operation| operation.asked.event)
+}
+
+fn is_lost_write(tables: &Tables, view: &View, operation: &Operation) -> bool {
+    tables.entries.is_write(operation) && FollowedWrite::of(&tables.entries, operation).is_lost(tables, view)
 }
 
 /// Whether an operation has succeeded up to an event.
