@@ -7,8 +7,9 @@
 //! *turn* is a node's whole reaction to one input.
 
 use crate::phrases::becomes;
+use crate::situations::{Lifecycle, Stop};
 use raftbox_abi::note::{Body, Refusal, Role};
-use raftbox_event::{Cause, Decision, Effect, Event, Input, NodeId, Signal};
+use raftbox_event::{Event, Input, NodeId, Signal};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, State};
 use std::fmt::Display;
@@ -74,18 +75,6 @@ pub(crate) enum TurningPoint<'a> {
     },
 }
 
-/// The way in which a node goes down.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stop {
-    Crash,
-    /// It crashes in the middle of its reaction to an input.
-    CrashInTurn,
-    /// It stops on purpose.
-    Halt,
-    /// Its WebAssembly traps, for example in a panic.
-    Trap,
-}
-
 impl TurningPoint<'_> {
     /// The point at which a node boots again.
     pub(crate) const RESTARTS: Self = Self::Boots { again: true };
@@ -117,23 +106,22 @@ pub(crate) fn of<'a, 'n>(
     let node = observed.event.node()?;
     let point = match observed.event {
         Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => TurningPoint::Signal(signal),
-        Event::Cause(cause) => from_cause(cause, before(node)?)?,
-        Event::Effect(Effect::Halted { .. }) => TurningPoint::Stops(Stop::Halt),
-        Event::Effect(Effect::Trapped { .. }) => TurningPoint::Stops(Stop::Trap),
+        event if let Some(change) = Lifecycle::find(event) => from_lifecycle(change, before(node))?,
+        Event::Cause(_) => return None,
         Event::Effect(_) => from_note(&observed.note?.body, before(node)?)?,
     };
     Some((node, point))
 }
 
-fn from_cause(cause: &Cause, before: &Node) -> Option<TurningPoint<'static>> {
-    Some(match (cause, before.state) {
-        (Cause::Boot { .. }, _) => TurningPoint::Boots { again: before.boots > 0 },
-        (Cause::Crash { .. }, State::Up | State::Paused) => TurningPoint::Stops(Stop::Crash),
-        (Cause::Decide { decision: Decision::Crash, .. }, State::Up | State::Paused) => {
-            TurningPoint::Stops(Stop::CrashInTurn)
-        }
-        (Cause::Pause { .. }, State::Up) => TurningPoint::Pauses,
-        (Cause::Resume { .. }, State::Paused) => TurningPoint::Resumes,
+/// Returns `None` if the change cannot apply to the node's state, or if that state is needed and unknown.
+fn from_lifecycle(change: Lifecycle, before: Option<&Node>) -> Option<TurningPoint<'static>> {
+    Some(match change {
+        Lifecycle::Boot => TurningPoint::Boots { again: before?.boots > 0 },
+        // A node halts or traps by itself, so it must have been up.
+        Lifecycle::Stop(stop @ (Stop::Halt | Stop::Trap)) => TurningPoint::Stops(stop),
+        Lifecycle::Stop(stop) if matches!(before?.state, State::Up | State::Paused) => TurningPoint::Stops(stop),
+        Lifecycle::Pause if before?.state == State::Up => TurningPoint::Pauses,
+        Lifecycle::Resume if before?.state == State::Paused => TurningPoint::Resumes,
         _ => return None,
     })
 }
@@ -183,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_node_that_is_down_does_not_crash() {
-        let crash = |state| from_cause(&Cause::Crash { node: 1 }, &Node { state, ..Node::default() });
+        let crash = |state| from_lifecycle(Lifecycle::Stop(Stop::Crash), Some(&Node { state, ..Node::default() }));
         assert_eq!((crash(State::Paused), crash(State::Halted)), (Some(TurningPoint::Stops(Stop::Crash)), None));
     }
 }

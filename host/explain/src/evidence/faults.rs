@@ -9,8 +9,8 @@
 
 use crate::incident::Incident;
 use crate::phrases::{cut_links, node_names};
+use crate::situations::Stop;
 use crate::timeline::{Timeline, Topic};
-use crate::turning_point::Stop;
 use raftbox_event::{Cause, DiskFault, Event, EventNumber, Lever, MoveStage, NodeId, Operation, Signal, Work};
 use raftbox_observe::Observed;
 use raftbox_observe::links::{Cuts, Link};

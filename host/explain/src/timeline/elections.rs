@@ -8,8 +8,8 @@
 //! The timeline passes each event to [`Elections::observe`]. If the event is a [`TurningPoint`], a major change of one
 //! node, it also calls [`Elections::add_turning_point`]. In both calls, `nodes` has the state before the event.
 //!
-//! The film describes the same turning points, with details from `view::milestone`. Those follow other rules: there, a
-//! campaign begins with its pre-vote, and it is a leadership transfer if no timer has started it.
+//! The film describes the same turning points, with details from `view::milestone`. That file counts campaigns by
+//! itself, because there a campaign begins with its pre-vote, and here with its vote requests.
 
 mod messages;
 mod refusals;
@@ -17,6 +17,7 @@ mod refusals;
 use super::sentence::{OutlineRole, Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{describe_members, installs, node_names, steps_down};
+use crate::situations::{CampaignReason, StepDown};
 use crate::turning_point::TurningPoint;
 use messages::{Message, Messages};
 use raftbox_abi::note::{Body, Role};
@@ -148,13 +149,13 @@ impl Elections {
             TurningPoint::Stands { term } => self.begin_campaign(node, term, story.at),
             TurningPoint::Leads { term } => self.add_victory(node, term, story),
             TurningPoint::StepsDown { role, term, leader } => {
-                let text = if term == before.term && role == Role::Learner {
-                    steps_down(node, term, "is no longer a member", 0)
-                } else if term == before.term && leader == 0 {
+                let text = match StepDown::classify(before.term, role, term, leader) {
+                    StepDown::LosesVote => steps_down(node, term, "is no longer a member", 0),
                     // The node has just reported its reason as a refusal, which has a sentence.
-                    return;
-                } else {
-                    steps_down(node, before.term, &format!("discovers term {term}"), leader)
+                    StepDown::Resigns => return,
+                    StepDown::NewerTerm | StepDown::Irregular => {
+                        steps_down(node, before.term, &format!("discovers term {term}"), leader)
+                    }
                 };
                 add_leadership(story, node, term, text).outlined(OutlineRole::Reaction, format!("S{node} steps down"));
             }
@@ -199,7 +200,7 @@ impl Elections {
 
         // A node that is cut off tries again and again. The story has only its first pre-vote.
         if !self.pre_votes.contains_key(&node) && before.role != Some(Role::PreCandidate) {
-            let reason = self.describe_campaign_reason(node, before.leader, story.at);
+            let reason = self.describe_campaign_reason(node, before, story.at);
             let action = if is_pre_vote { "starts a pre-vote for" } else { "asks for votes in" };
             add_leadership(story, node, term, format!("S{node} {reason} and {action} term {term}"));
         }
@@ -223,18 +224,20 @@ impl Elections {
         }
     }
 
-    /// Says why a node asks for votes. `leader` is the one that it has known, or 0.
-    fn describe_campaign_reason(&self, node: NodeId, leader: NodeId, now: Micros) -> String {
-        if leader == 0 {
-            return "knows no leader".into();
-        }
-        // A campaign right after a message of the leader is a leadership transfer (thesis, 3.10).
-        if self.turn_message.is_some_and(|message| message.from == leader && message.to == node) {
-            return format!("gets a leadership transfer from S{leader}");
-        }
-        match self.messages.last_heard(node, leader) {
-            Some(heard) if heard <= now => format!("has not heard from leader S{leader} for {}", seconds(now - heard)),
-            _ => format!("does not hear from leader S{leader}"),
+    /// Says why a node asks for votes.
+    fn describe_campaign_reason(&self, node: NodeId, before: &Node, now: Micros) -> String {
+        // The story takes a campaign for a transfer only right after a message of the leader. The film is less strict.
+        let seems_requested =
+            self.turn_message.is_some_and(|message| message.from == before.leader && message.to == node);
+        match CampaignReason::find(before, seems_requested) {
+            CampaignReason::NoLeader => "knows no leader".into(),
+            CampaignReason::Transfer(leader) => format!("gets a leadership transfer from S{leader}"),
+            CampaignReason::Timeout(leader) => match self.messages.last_heard(node, leader) {
+                Some(heard) if heard <= now => {
+                    format!("has not heard from leader S{leader} for {}", seconds(now - heard))
+                }
+                _ => format!("does not hear from leader S{leader}"),
+            },
         }
     }
 

@@ -12,7 +12,7 @@
 
 use super::sentence::{Entry, OutlineRole, Sentence, Topic};
 use crate::marks::Tone;
-use crate::turning_point::Stop;
+use crate::situations::Stop;
 
 /// The mark of a fault that raftbox has injected.
 pub const FAULT: char = '↯';

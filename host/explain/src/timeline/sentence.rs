@@ -17,7 +17,7 @@
 //! an ordinary server on the simulated Linux, and the *operator* is the simulated person who changes its cluster.
 
 use crate::marks::Tone;
-use crate::turning_point::Stop;
+use crate::situations::Stop;
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, Signal};
 use raftbox_observe::EventRef;
 use std::collections::BTreeSet;

@@ -13,9 +13,9 @@ mod wait;
 pub use fault::{Band, Fault};
 
 use super::{EventRef, Seen, View};
-use crate::situations::Partition;
+use crate::situations::{Lifecycle, Partition};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Cause, DiskFault, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::links::Cuts;
 use wait::Waits;
 
@@ -117,7 +117,10 @@ impl Bands {
         if let Some(band) = self.waits.observe(seen) {
             self.add_wait(band);
         }
-        match seen.observed.event {
+
+        // Unlike in the story, a boot or a clock change at the same time also completes a group of link changes.
+        let event = seen.observed.event;
+        match event {
             Event::Cause(Cause::Link { .. }) => {
                 if self.link_changes.is_some_and(|first| first.at != moment.at) {
                     self.finish_link_changes(&before.cuts);
@@ -127,26 +130,40 @@ impl Bands {
             Event::Cause(cause) => {
                 self.finish_link_changes(&before.cuts);
                 // A moot cause is one that the simulator has ignored, such as the crash of a node that is down.
-                if seen.moot.is_none() {
-                    self.on_cause(cause, moment);
+                if seen.moot.is_some() {
+                    return;
                 }
+                self.on_disk_or_clock(cause, moment);
             }
-            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.go_down(*node, moment),
             Event::Effect(_) => {}
+        }
+
+        if let Some(change) = Lifecycle::find(event)
+            && let Some(node) = event.node()
+        {
+            self.on_lifecycle(node, change, moment);
         }
     }
 
-    fn on_cause(&mut self, cause: &Cause, moment: EventRef) {
+    fn on_lifecycle(&mut self, node: NodeId, change: Lifecycle, moment: EventRef) {
+        match change {
+            Lifecycle::Stop(_) => {
+                self.end(moment, |fault| *fault == Fault::Paused(node));
+                self.begin(Fault::Down(node), moment);
+            }
+            Lifecycle::Boot => self.end(moment, |fault| *fault == Fault::Down(node)),
+            Lifecycle::Pause => self.begin(Fault::Paused(node), moment),
+            Lifecycle::Resume => self.end(moment, |fault| *fault == Fault::Paused(node)),
+        }
+    }
+
+    fn on_disk_or_clock(&mut self, cause: &Cause, moment: EventRef) {
         match *cause {
-            Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. } => self.go_down(node, moment),
-            Cause::Boot { node, .. } => self.end(moment, |fault| *fault == Fault::Down(node)),
             Cause::Disk { node, fault: DiskFault::Lies { lies: true } } => self.begin(Fault::Lies(node), moment),
             Cause::Disk { node, fault: DiskFault::Lies { lies: false } } => {
                 self.end(moment, |fault| *fault == Fault::Lies(node));
             }
             Cause::Disk { node, fault: DiskFault::Wiped } => self.wipes.push((moment.event, node)),
-            Cause::Pause { node } => self.begin(Fault::Paused(node), moment),
-            Cause::Resume { node } => self.end(moment, |fault| *fault == Fault::Paused(node)),
             Cause::Clock { node, ppm, .. } => {
                 let same = Fault::Clock(node, ppm);
                 self.end(moment, |fault| matches!(fault, Fault::Clock(whose, _) if *whose == node) && *fault != same);
@@ -176,12 +193,6 @@ impl Bands {
         }
         self.last_waits.insert(band.fault.clone(), position);
         self.all.insert(position, band);
-    }
-
-    /// A node goes down, which also ends its pause.
-    fn go_down(&mut self, node: NodeId, moment: EventRef) {
-        self.end(moment, |fault| *fault == Fault::Paused(node));
-        self.begin(Fault::Down(node), moment);
     }
 
     /// Begins and ends the spans of a complete group of link changes, after which these links are cut.
@@ -217,7 +228,7 @@ impl Bands {
 mod tests {
     use super::*;
     use crate::view::entry::Entries;
-    use raftbox_event::MessageName;
+    use raftbox_event::{Effect, MessageName};
     use raftbox_observe::Observed;
 
     fn bands(causes: &[(Micros, Cause)]) -> Vec<(String, Micros, Option<Micros>)> {

@@ -9,6 +9,7 @@
 
 use super::tally::Tally;
 use super::{EventRef, Seen, View};
+use crate::situations::{CampaignReason, StepDown};
 use crate::turning_point::TurningPoint;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::Map;
@@ -221,15 +222,21 @@ impl Milestones {
                 self.campaigns.insert(node, Candidacy { since: at, tries });
 
                 let alarm_set_at = self.last_alarm.filter(|(owner, _)| *owner == node).map(|(_, set)| set);
-                // Without an alarm, only a request of its leader makes a node campaign.
-                let is_transfer = alarm_set_at.is_none() && old_state.leader != 0 && old_state.leader != node;
+                // Without an alarm, only a request of its leader makes a node campaign. Unlike the story, this table
+                // does not look for the leader's message.
+                let seems_requested = alarm_set_at.is_none() && old_state.leader != node;
+                let told_by = match CampaignReason::find(old_state, seems_requested) {
+                    CampaignReason::Transfer(leader) => Some(leader),
+                    CampaignReason::NoLeader | CampaignReason::Timeout(_) => None,
+                };
+
                 let Tally { members, nodes } = Tally::reached(node, before);
                 What::Asks {
                     term,
                     since: alarm_set_at.unwrap_or(at),
                     tries,
                     forced: self.is_forced(node, at) && old_state.leader != 0 && before.is_up(old_state.leader),
-                    told_by: if is_transfer { Some(old_state.leader) } else { None },
+                    told_by,
                     first: is_pre_vote,
                     reach: (nodes.len() as usize, members.voting().len() as usize),
                 }
@@ -241,9 +248,13 @@ impl Milestones {
                 rival: before.leader().filter(|rival| *rival != node),
                 after: self.leaderless_since.take().map(|lost| at.saturating_sub(lost)),
             },
-            TurningPoint::StepsDown { term, .. } => {
-                // A node notes a reason only if it hears no majority, or if its disk stalls.
-                let unnoted = if term > old_state.term { Reason::Newer } else { Reason::Removed };
+            TurningPoint::StepsDown { role, term, leader } => {
+                // A node notes a reason only if it hears no majority, or if its disk stalls. Unlike the story, this
+                // table takes each other step down without a newer term for a removal.
+                let unnoted = match StepDown::classify(old_state.term, role, term, leader) {
+                    StepDown::NewerTerm => Reason::Newer,
+                    StepDown::LosesVote | StepDown::Resigns | StepDown::Irregular => Reason::Removed,
+                };
                 What::StepsDown(self.step_down_reasons.remove(&node).unwrap_or(unnoted))
             }
             TurningPoint::Refuses { peer, refusal } => return self.observe_refusal(node, peer, *refusal),

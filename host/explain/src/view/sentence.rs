@@ -16,8 +16,9 @@ use crate::phrases::{
 };
 use crate::phrases::{installs, role, steps_down};
 use crate::refusals::refusal;
+use crate::situations::Stop;
 use crate::timeline::{Entry, dropped, seconds};
-use crate::turning_point::{Stop, TurningPoint};
+use crate::turning_point::TurningPoint;
 use crate::view::milestone::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;

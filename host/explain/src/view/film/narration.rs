@@ -13,8 +13,9 @@
 
 use super::line::{FilmLine, Weight, upper};
 use crate::marks::Tone;
+use crate::situations::Stop;
 use crate::timeline::{Details, Entry, Sentence, Topic};
-use crate::turning_point::{Stop, TurningPoint};
+use crate::turning_point::TurningPoint;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, names, printable};
 use raftbox_observe::EventRef;

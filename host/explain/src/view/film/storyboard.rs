@@ -170,18 +170,18 @@ fn add_retries<'a>(tables: &'a Tables, happenings: &mut Vec<(EventRef, Happening
 /// Adds the line of an event, if it gets one. The methods of the writer return that line, and add its claims.
 fn narrate(writer: &mut Writer<'_>, moment: EventRef, happening: Happening<'_>) {
     let (line, default_kind) = match happening {
-        Happening::Milestone(milestone) => (writer.milestone(milestone), kind::MILESTONE),
-        Happening::FaultBegins(band) => (writer.fault_begins(band), kind::FAULT),
-        Happening::FaultEnds(band) => (writer.fault_ends(band), kind::FAULT_ENDS),
-        Happening::LinksCut(links) => (Some(writer.links_cut(moment, &links)), kind::FAULT),
+        Happening::Milestone(milestone) => (writer.narrate_milestone(milestone), kind::MILESTONE),
+        Happening::FaultBegins(band) => (writer.narrate_fault_start(band), kind::FAULT),
+        Happening::FaultEnds(band) => (writer.narrate_fault_end(band), kind::FAULT_ENDS),
+        Happening::LinksCut(links) => (Some(writer.narrate_cut_links(moment, &links)), kind::FAULT),
         Happening::Retry { operation, timed_out, next_node } => {
             (Some(writer.retry(operation, timed_out, moment.at, next_node)), kind::RETRY)
         }
         Happening::StuckWrite { operation, leader } => {
-            (Some(writer.stuck_write(operation, leader, moment)), kind::STUCK)
+            (Some(writer.narrate_stuck_write(operation, leader, moment)), kind::STUCK)
         }
         Happening::Repair(repair) => (Some(writer.repair(&repair)), kind::NONE),
-        Happening::Violation(breach) => (Some(writer.violation(breach)), kind::VIOLATION),
+        Happening::Violation(breach) => (Some(writer.narrate_violation(breach)), kind::VIOLATION),
     };
     let Some(line) = line else { return };
 

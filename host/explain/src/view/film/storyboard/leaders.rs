@@ -8,18 +8,22 @@
 //! because   S2's timer ran out first. ...      the page shows this one on request
 //! ```
 //!
-//! The recording has found the events already, each as a [`Milestone`]. The [`Writer`] also slows the film down for
-//! them. A [`Tally`] counts voters, here those that a candidate can reach.
+//! The recording has found these events already, each as a [`Milestone`]. The methods of the [`Writer`] slow the
+//! film down or freeze it for a milestone, and choose its line. The `_line` functions below them have the words.
+//!
+//! The [`Weight`] of a line says how urgently the film must show it. A [`Tally`] is a set of voters with their
+//! configuration, here the voters that a candidate can reach.
 
 use super::writer::{Writer, screen_time};
 use crate::phrases::{self, INSTALLS, names, node_names};
 use crate::refusals;
 use crate::turning_point::TurningPoint;
+use crate::view::EventRef;
 use crate::view::film::line::{FilmLine, Weight, kind};
 use crate::view::message::Shape;
 use crate::view::milestone::{Milestone, Reason, What};
 use crate::view::tally::Tally;
-use raftbox_abi::note::EntryKind;
+use raftbox_abi::note::{EntryKind, Refusal};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
@@ -29,80 +33,112 @@ const SHOWN_ATTEMPTS: u32 = 2;
 /// The minimum time between two failed campaigns that are shown in slow motion.
 const FAILED_CAMPAIGN_GAP: Micros = 2_000_000;
 
+/// A node's attempt to be elected.
+#[derive(Clone, Copy)]
+struct Campaign {
+    candidate: NodeId,
+    started_at: Micros,
+    /// Counts from 1, since the candidate last knew a leader.
+    attempt: u32,
+}
+
 impl Writer<'_> {
-    /// Claims the time for a milestone, and returns its line if it gets one.
-    pub(super) fn milestone(&mut self, Milestone { moment, node, what }: &Milestone) -> Option<FilmLine> {
-        let node = *node;
-        let at = moment.at;
+    /// Slows the film down for a milestone, and returns its line if it gets one.
+    pub(super) fn narrate_milestone(&mut self, milestone: &Milestone) -> Option<FilmLine> {
+        let Milestone { moment, node, ref what } = *milestone;
         match *what {
-            What::Asks { since, tries, forced, told_by: transferred_by, first: is_pre_vote, .. } => {
+            What::Asks {
+                since: timer_set_at, tries: attempt, forced, told_by: old_leader, first: is_pre_vote, ..
+            } => {
                 let reachable = self.recording.tables().beats.tally(moment.event)?;
+                self.show_timeout(timer_set_at, moment.at, attempt, reachable);
 
-                // Show the timer run out, faster with each attempt. Freeze if the candidate has no chance.
-                self.slow_down(since, at, screen_time::SILENCE / Micros::from(tries));
-                if tries == 1 && !reachable.is_quorum() && at >= self.next_failed_campaign {
-                    self.next_failed_campaign = at + FAILED_CAMPAIGN_GAP;
-                    self.freeze(at, 3 * screen_time::FREEZE);
+                if let Some(old_leader) = old_leader {
+                    return Some(transfer_line(old_leader, node));
                 }
-
-                if let Some(leader) = transferred_by {
-                    return Some(transfers(leader, node));
+                if forced {
+                    return Some(early_timeout_line(node, reachable));
                 }
-                match tries {
-                    _ if forced => Some(forced_to_ask(node, reachable)),
-                    1 => Some(asks(node, is_pre_vote, reachable)),
-                    2 => Some(asks_again(node, reachable)),
+                match attempt {
+                    1 => Some(first_attempt_line(node, is_pre_vote, reachable)),
+                    2 => Some(second_attempt_line(node, reachable)),
                     _ => None,
                 }
             }
-            What::Leads { since, rival, after: time_without_leader, .. } => {
-                self.slow_down(since, at, screen_time::VOTES);
-                self.freeze(at, screen_time::FREEZE);
+            What::Leads { since: campaign_start, rival: stale_leader, after: time_without_leader, .. } => {
+                self.slow_down(campaign_start, moment.at, screen_time::VOTES);
+                self.freeze(moment.at, screen_time::FREEZE);
                 self.leader = Some(node);
 
-                // A rival is an older leader that has not stepped down.
-                let more = match (rival, time_without_leader) {
-                    (Some(rival), _) => format!("S{rival} doesn't know it yet."),
-                    (None, Some(time)) => format!("The change took {}.", seconds(time)),
-                    (None, None) => self.deciding_votes(node, since, moment.event)?,
+                let more = if let Some(stale_leader) = stale_leader {
+                    format!("S{stale_leader} doesn't know it yet.")
+                } else if let Some(time) = time_without_leader {
+                    format!("The change took {}.", seconds(time))
+                } else {
+                    self.describe_deciding_votes(node, campaign_start, moment.event)?
                 };
-                Some(leads(node, more))
+                Some(new_leader_line(node, more))
             }
-            What::Denies { candidate, since, tries, ref refusal } => {
-                // A denied vote does not matter if the candidate wins anyway.
-                if tries > SHOWN_ATTEMPTS
-                    || since < self.next_failed_campaign
-                    || self.winners.contains(&(candidate, since))
-                {
-                    return None;
-                }
-                self.next_failed_campaign = at + FAILED_CAMPAIGN_GAP;
-                self.slow_down(since, at, screen_time::DENIAL);
-                self.freeze(at, 2 * screen_time::FREEZE);
-
-                let (more, because) = refusals::caption(node, candidate, refusal)?;
-                let weight = if tries == 1 { Weight::Must } else { Weight::May };
-                Some(FilmLine::new(weight, format!("S{node} denies S{candidate} its vote."), more, because))
+            What::Denies { candidate, since: started_at, tries: attempt, ref refusal } => {
+                self.narrate_denied_vote(node, Campaign { candidate, started_at, attempt }, refusal, moment)
             }
             What::StepsDown(reason) => {
-                self.freeze(at, screen_time::FREEZE / 2);
+                self.freeze(moment.at, screen_time::FREEZE / 2);
                 if self.leader == Some(node) {
                     self.leader = None;
                 }
-                Some(steps_down(node, reason))
+                Some(step_down_line(node, reason))
             }
-            What::Drops { ref entries, count, committed } => Some(self.drops(node, entries, count, committed)),
-            What::Installs { index } => Some(installs(node, index)),
-            What::Members { ref voters, ref learners, joint } => Some(members(node, voters, learners, joint)),
+            What::Drops { ref entries, count, committed } => {
+                Some(deletion_line(node, &self.name_deleted_entries(entries, count), committed))
+            }
+            What::Installs { index } => Some(snapshot_line(node, index)),
+            What::Members { ref voters, ref learners, joint } => {
+                Some(member_change_line(node, voters, learners, joint))
+            }
         }
     }
 
+    /// Shows an election timer run out, faster with each attempt. Freezes the film if the candidate cannot win.
+    fn show_timeout(&mut self, timer_set_at: Micros, now: Micros, attempt: u32, reachable: Tally) {
+        self.slow_down(timer_set_at, now, screen_time::SILENCE / Micros::from(attempt));
+        if attempt == 1 && !reachable.is_quorum() && now >= self.next_failed_campaign {
+            self.next_failed_campaign = now + FAILED_CAMPAIGN_GAP;
+            self.freeze(now, 3 * screen_time::FREEZE);
+        }
+    }
+
+    fn narrate_denied_vote(
+        &mut self,
+        voter: NodeId,
+        campaign: Campaign,
+        refusal: &Refusal,
+        moment: EventRef,
+    ) -> Option<FilmLine> {
+        let Campaign { candidate, started_at, attempt } = campaign;
+        let is_repetitive = attempt > SHOWN_ATTEMPTS || started_at < self.next_failed_campaign;
+        let wins_anyway = self.winners.contains(&(candidate, started_at));
+        if is_repetitive || wins_anyway {
+            return None;
+        }
+
+        self.next_failed_campaign = moment.at + FAILED_CAMPAIGN_GAP;
+        self.slow_down(started_at, moment.at, screen_time::DENIAL);
+        self.freeze(moment.at, 2 * screen_time::FREEZE);
+
+        let (more, because) = refusals::caption(voter, candidate, refusal)?;
+        let weight = if attempt == 1 { Weight::Must } else { Weight::May };
+        Some(FilmLine::new(weight, format!("S{voter} denies S{candidate} its vote."), more, because))
+    }
+
     /// Names the votes that had arrived when a node won in this event. More may be on their way.
-    fn deciding_votes(&self, node: NodeId, since: Micros, event: u64) -> Option<String> {
-        let reachable = self.recording.tables().beats.tally(event)?;
-        let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
-        voted.retain(|voter| reachable.members.voting().has(*voter));
+    fn describe_deciding_votes(&self, winner: NodeId, campaign_start: Micros, event: u64) -> Option<String> {
+        let tables = self.recording.tables();
+        let voters = tables.beats.tally(event)?.members.voting();
+        let mut voted = tables.messages.granted(winner, Shape::VoteReply, campaign_start, event);
+        voted.retain(|node| voters.has(*node));
         voted.shared_sort();
+
         Some(match &voted[..] {
             [] => String::new(),
             [one] => format!("The vote of S{one} was enough."),
@@ -110,8 +146,8 @@ impl Writer<'_> {
         })
     }
 
-    /// A node deletes `count` entries. `first_entries` has the index and the term of the first few.
-    fn drops(&self, node: NodeId, first_entries: &[(u64, u64)], count: u64, committed: bool) -> FilmLine {
+    /// Names `count` deleted entries. `first_entries` has the index and the term of the first few.
+    fn name_deleted_entries(&self, first_entries: &[(u64, u64)], count: u64) -> String {
         // No-op entries mean nothing to the viewer, so only the others get their names.
         let entries = &self.recording.tables().entries;
         let mut labels = Vec::new();
@@ -120,29 +156,33 @@ impl Writer<'_> {
                 labels.push(entries.label(index, term));
             }
         }
-        let what = if labels.is_empty() {
+
+        if labels.is_empty() {
             "an entry".into()
         } else if count > first_entries.len() as u64 {
             format!("{} and {} more", labels.join(", "), count - labels.len() as u64)
         } else {
             names(labels)
-        };
-
-        let text = format!("S{node} deletes {what}.");
-        if committed {
-            let because = "A committed entry is on a majority of the servers, and each later leader must have it. Here \
-                           one did not.";
-            return FilmLine::new(Weight::Must, text, "But it was committed!", because).with_mark("deleted");
         }
-        let because = format!(
-            "The leader's log decides. S{node} replaces each entry that differs from the leader's. Only entries that \
-             were never committed can be lost like this (paper, 5.3)."
-        );
-        FilmLine::new(Weight::Must, text, "The leader has other entries there.", because)
     }
 }
 
-/// The votes that a candidate needs, and the voters that it reaches if they are too few.
+fn deletion_line(node: NodeId, entry_names: &str, was_committed: bool) -> FilmLine {
+    let text = format!("S{node} deletes {entry_names}.");
+    if was_committed {
+        let because = "A committed entry is on a majority of the servers, and each later leader must have it. Here one \
+                       did not.";
+        return FilmLine::new(Weight::Must, text, "But it was committed!", because).with_mark("deleted");
+    }
+
+    let because = format!(
+        "The leader's log decides. S{node} replaces each entry that differs from the leader's. Only entries that were \
+         never committed can be lost like this (paper, 5.3)."
+    );
+    FilmLine::new(Weight::Must, text, "The leader has other entries there.", because)
+}
+
+/// Says how many votes a candidate needs, and how many voters it reaches if they are too few.
 fn describe_needed_votes(node: NodeId, reachable: Tally) -> String {
     if reachable.is_quorum() {
         return format!("It asks for votes, and needs {}.", reachable.needed());
@@ -153,7 +193,7 @@ fn describe_needed_votes(node: NodeId, reachable: Tally) -> String {
     format!("It reaches only {} voters, and needs {}.", reachable.count(), reachable.needed())
 }
 
-fn asks(node: NodeId, is_pre_vote: bool, reachable: Tally) -> FilmLine {
+fn first_attempt_line(node: NodeId, is_pre_vote: bool, reachable: Tally) -> FilmLine {
     let how = if is_pre_vote {
         "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
     } else {
@@ -164,54 +204,48 @@ fn asks(node: NodeId, is_pre_vote: bool, reachable: Tally) -> FilmLine {
     FilmLine::new(Weight::Must, format!("S{node} hears no leader."), describe_needed_votes(node, reachable), because)
 }
 
-fn asks_again(node: NodeId, reachable: Tally) -> FilmLine {
-    let (weight, more) = if reachable.is_quorum() {
-        (Weight::Must, "Nobody got enough votes.".into())
-    } else {
-        (Weight::Once, describe_needed_votes(node, reachable))
-    };
+fn second_attempt_line(node: NodeId, reachable: Tally) -> FilmLine {
+    let can_win = reachable.is_quorum();
+    let weight = if can_win { Weight::Must } else { Weight::Once };
+    let more = if can_win { "Nobody got enough votes.".into() } else { describe_needed_votes(node, reachable) };
     let because =
         "Each attempt is for a new term. Timeouts are random, so two servers rarely keep asking at the same time.";
     FilmLine::new(weight, format!("S{node} asks again."), more, because).with_kind(kind::ASKS_AGAIN)
 }
 
 /// A node that has a leader campaigns, because its clock has been set ahead.
-fn forced_to_ask(node: NodeId, reachable: Tally) -> FilmLine {
+fn early_timeout_line(node: NodeId, reachable: Tally) -> FilmLine {
     let because = "Any server may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
-    FilmLine::new(
-        Weight::Now,
-        format!("S{node}'s timer runs out early."),
-        describe_needed_votes(node, reachable),
-        because,
-    )
+    let text = format!("S{node}'s timer runs out early.");
+    FilmLine::new(Weight::Now, text, describe_needed_votes(node, reachable), because)
 }
 
-fn leads(node: NodeId, more: String) -> FilmLine {
-    let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
-                   one leader (paper, 5.2).";
+fn new_leader_line(node: NodeId, more: String) -> FilmLine {
+    let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at \
+                   most one leader (paper, 5.2).";
     // With the term 0, the clause names no term.
     let text = TurningPoint::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
     FilmLine::new(Weight::Must, text, more, because).with_mark(format!("S{node} leads"))
 }
 
-fn installs(node: NodeId, index: u64) -> FilmLine {
+fn snapshot_line(node: NodeId, index: u64) -> FilmLine {
     let because = format!(
-        "A log can't grow forever. So a server saves its data as a snapshot, and deletes the entries behind it. A server \
-         that is too far behind gets the snapshot, here up to entry {index} (paper, 7)."
+        "A log can't grow forever. So a server saves its data as a snapshot, and deletes the entries behind it. A \
+         server that is too far behind gets the snapshot, here up to entry {index} (paper, 7)."
     );
     let more = "The log entries that it missed are gone.";
     FilmLine::new(Weight::May, format!("S{node} {INSTALLS}."), more, because).with_mark("snapshot")
 }
 
-fn transfers(leader: NodeId, node: NodeId) -> FilmLine {
+fn transfer_line(leader: NodeId, node: NodeId) -> FilmLine {
     let because = "A leader can choose its successor: it brings the log of that server up to date, and tells it to ask \
                    for votes at once (thesis, 3.10).";
     let text = format!("S{leader} transfers leadership to S{node}.");
     FilmLine::new(Weight::Must, text, format!("S{node} asks for votes at once."), because)
 }
 
-fn steps_down(node: NodeId, reason: Reason) -> FilmLine {
+fn step_down_line(node: NodeId, reason: Reason) -> FilmLine {
     let (more, because) = match reason {
         Reason::Newer => (
             "It discovers a newer term.",
@@ -235,7 +269,7 @@ fn steps_down(node: NodeId, reason: Reason) -> FilmLine {
     FilmLine::new(Weight::Must, format!("S{node} steps down."), more, because)
 }
 
-fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> FilmLine {
+fn member_change_line(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> FilmLine {
     let because = if joint {
         "While several members change, each decision needs a majority of the old voters and one of the new ones. So \
          the two groups can't decide apart (paper, 6)."

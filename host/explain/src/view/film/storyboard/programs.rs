@@ -40,7 +40,7 @@ impl Writer<'_> {
         for violation in self.recording.tables().ticks.violations() {
             let moment = violation.moment();
             self.slow_down(moment.at.saturating_sub(EXCHANGE_RUN_TIME), moment.at, EXCHANGE_SCREEN_TIME);
-            let line = self.wrong_answer(violation).unwrap_or_else(|| self.violation(violation));
+            let line = self.wrong_answer(violation).unwrap_or_else(|| self.narrate_violation(violation));
             self.lines.push(line.at(moment).with_kind(kind::VIOLATION));
         }
 
