@@ -1,11 +1,11 @@
-//! The command, tested by scripts: `tests/scripts/cli/*.txt`, one subject each, as one would type it.
+//! Runs the golden files in `tests/scripts/cli`. Each tests one subject of the command, as a user would type it.
 //!
-//! Each script starts in an empty folder. `UPDATE_GOLDENFILES=1` writes the outputs anew. What depends on the machine or on
-//! the build of the guest (wall time, digests, hashes of modules) is masked.
+//! Each file starts in an empty folder. `UPDATE_GOLDENFILES=1` writes the outputs anew. What depends on the machine or
+//! on the build of the guest (wall time, digests, hashes of modules) is masked.
 //!
 //! | command | meaning |
 //! |---|---|
-//! | `raftbox "run tour --seed 1"` | runs the command, and prints its output, its messages and, unless it is 0, its exit code |
+//! | `raftbox "run tour --seed 1"` | runs the command, and prints its stdout, its stderr and any exit code but 0 |
 //! | `lines 12 "run tour"`, `lines "12.." "run tour"` | the same, and only the first or the other lines of the output |
 //! | `keys "run tour --format json"` | the same, and only the names of the values in its JSON |
 //! | `share "run tour"` | runs the command with `--share`, and then `run --link` with the link that it printed |
@@ -34,17 +34,17 @@ use std::fmt::Write as _;
 use std::fs;
 use std::sync::RwLock;
 
-/// The scripts change the folder of the process, so tests that depend on that folder wait for this lock.
+/// The golden files change the folder of the process, so tests that depend on that folder wait for this lock.
 pub(crate) static CURRENT_FOLDER: RwLock<()> = RwLock::new(());
 
-/// The scripts run one after the other, since each has the process's folder for itself.
+/// The golden files run one after the other, since each has the process's folder for itself.
 #[test]
 fn scripts() {
     let _folder = CURRENT_FOLDER.write().unwrap();
-    for script in raftbox_test_support::scripts_in("cli", 1) {
+    for path in raftbox_test_support::golden_files_in("cli", 1) {
         let folder = tempfile::tempdir().unwrap();
         std::env::set_current_dir(folder.path()).unwrap();
-        goldenscript::run(&mut Shell, script).unwrap();
+        goldenscript::run(&mut Shell, path).unwrap();
         std::env::set_current_dir(env!("CARGO_MANIFEST_DIR")).unwrap();
     }
 }

@@ -1,8 +1,9 @@
-//! What `raftbox serve` answers, as goldenscripts: a request a line, with its status, headers and body.
+//! Tests `raftbox serve`. The golden files in `tests/scripts/serve` have requests, each with its response.
 //!
-//! Every request is written byte by byte over a connection of its own, so that a script can ask what no browser would.
+//! Every request is written byte by byte over a connection of its own, so that a test can send what no browser would.
 //!
-//! - `request METHOD PATH [Host=...] [If-None-Match=...] [Accept-Encoding=...]`: `HOST` stands for the server's own name.
+//! - `request METHOD PATH [Host=...] [If-None-Match=...] [Accept-Encoding=...]`: `HOST` stands for the server's own
+//!   name.
 //! - `status ...`: the same, and only the first line and the body of the answer.
 
 use goldenscript::{Command, Context, Runner};
@@ -36,8 +37,8 @@ fn scripts() {
         fs::write(folder.join(name), text).unwrap();
     }
     while_serving(Site::new(folder, Some(b"a run".to_vec())), |server| {
-        for script in raftbox_test_support::scripts_in("serve", 1) {
-            goldenscript::run(&mut Asker(Arc::clone(server)), script).unwrap();
+        for path in raftbox_test_support::golden_files_in("serve", 1) {
+            goldenscript::run(&mut Asker(Arc::clone(server)), path).unwrap();
         }
     });
 }
@@ -53,7 +54,8 @@ fn while_serving(site: Site, does: impl FnOnce(&Arc<Server>)) {
     thread.join().unwrap();
 }
 
-/// A browser opens several connections at once and keeps them, some of which it never uses. None of them may wait for another.
+/// A browser opens several connections at once and keeps them, some of which it never uses. None of them may wait for
+/// another.
 #[test]
 fn each_of_many_connections_is_answered_while_the_others_are_open() {
     while_serving(Site::new("nowhere".into(), Some(b"a run".to_vec())), |server| {

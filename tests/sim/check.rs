@@ -1,13 +1,16 @@
-//! The checkers, on traces written by hand: each is silent on good ones and speaks up on lies.
+//! Runs the golden files in `tests/scripts/check`. They test that the checkers accept correct traces and reject wrong
+//! ones.
 //!
-//! A script is a run of a cluster that is told by what its nodes note and its clients see. A command is an event, or a few
-//! in a row; its output are the properties that it violates. `UPDATE_GOLDENFILES=1` writes the outputs anew.
+//! A golden file is a handwritten run: the Raft state that its nodes report in notes, and the replies that its clients
+//! get. A command adds one event or a few, and prints the properties that they violate. `UPDATE_GOLDENFILES=1` rewrites
+//! the outputs. `3@1` is the entry with index 3 and term 1.
 //!
 //! | command | meaning |
 //! |---|---|
 //! | `cluster 3 clients=2` | a new run, of 3 nodes and 2 clients |
 //! | `S1/S2 start` | the nodes boot with an empty disk, and all nodes as voters (`all start`: all nodes) |
-//! | `S1 boot`, `S1 config 1/2/3 outgoing=3/4/5 index=2`, `S1 recovered term=2 vote=1 log=1@1/2@1 snapshot=1@1` | the same, in steps |
+//! | `S1 boot`, `S1 config 1/2/3 outgoing=3/4/5 index=2` | the same, in steps: a boot and its members |
+//! | `S1 recovered term=2 vote=1 log=1@1/2@1 snapshot=1@1` | the state that it finds on its disk |
 //! | `S1 crash`, `S1 crash-in-turn`, `S1 halt`, `S1 trap` | the end of a boot |
 //! | `S1 follower 2`, `S1 candidate 2`, `S1 leader 2` | the role and the term |
 //! | `S1 hard 2 vote=3` | term and vote are durable |
@@ -21,14 +24,16 @@
 //! | `wait 12s` | so much time passes |
 //! | `S1 truncate 2`, `S1 durable 2`, `S1 commit 2`, `S1 apply 1@1 as=x result=y` | as the notes |
 //! | `S1 snapshot log=1@1/2@1`, `S1 install log=1@1/2@1` | a snapshot of that log |
-//! | `S1 apply 1@1 of=C1.0 number=2`, `S1 answers C1 n=0 number=2` | the command returned that (or `length`, `swapped`); a node answers it |
+//! | `S1 apply 1@1 of=C1.0 number=2` | the command returns that number (or `length`, `swapped`) |
+//! | `S1 answers C1 n=0 number=2` | a node sends that result |
 //! | `S1 garbage 4`, `S1 garbage 0x80000000` | a note of that kind that cannot be read |
 //! | `settle 5s` | the scenario's time to settle |
 //! | `group 7` | the next notes are about that Raft group |
-//! | `S1 asks S2 term=2 last=3@1`, `S2 votes S1 term=2`, `S2 acks S1 3 term=2` | a request, a vote or an acknowledgement leaves a node |
+//! | `S1 asks S2 term=2 last=3@1`, `S2 votes S1 term=2`, `S2 acks S1 3 term=2` | a node sends that RPC |
 //! | `S1 hears-vote S2 term=2`, `S1 hears-ack S2 3 term=2` | it arrives |
 //! | `S2 sends S1 0`, `S1 gets S2 0` | the message with that number leaves, and arrives |
-//! | `S1 script`, `S2 hears-ask S1 term=2`, `S2 denies S1 term=2` | a node promises complete notes; a request arrives, and is denied |
+//! | `S1 script` | a node promises complete notes, as a Raft in JavaScript does |
+//! | `S2 hears-ask S1 term=2`, `S2 denies S1 term=2` | a request arrives, and is denied |
 //! | `warnings`, `duty` | the warnings; the duty that would explain a standstill now |
 //! | `S1 wakes` | a new turn begins |
 //! | `S1 recovered snapshot=9@2 last=9@2`, `S1 install last=9@2` | a log without a hash |
@@ -36,7 +41,7 @@
 //! | `C1 ok n=0`, `C1 value "x;" n=0`, `C1 redirect n=0`, `C1 undefined n=0` | and answered |
 //! | `verdicts`, `verdict notes` | all verdicts, or that of one property |
 
-use crate::script::{Failure, ids, key, number, position, span};
+use crate::golden::{BoxError, ids, key, number, position, span};
 use goldenscript::{ArgumentConsumer, Command, Context, Runner};
 use raftbox::check::{Checkers, Expected, Observed, Verdict};
 use raftbox::event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
@@ -52,7 +57,7 @@ use std::fmt::Write as _;
 
 #[test]
 fn scripts() {
-    crate::script::run_all("check", 38, || Trace::new(3, 2));
+    crate::golden::run_all("check", 38, || Trace::new(3, 2));
 }
 
 #[test]
@@ -63,7 +68,8 @@ fn a_verdict_is_a_word_or_an_object() {
     assert_eq!(serde_json::to_string(&Verdict::Pass).unwrap(), r#""pass""#);
 }
 
-/// Old ledgers and released functions have only the text of a violation. They must get the same cause and the same account from it.
+/// Old ledgers and released functions have only the text of a violation. They must get the same cause and the same
+/// account from it.
 fn assert_released_form_agrees(ruling: &Ruling) {
     assert_eq!(ruling.inconclusive(), ruling.verdict().1.inconclusive());
     let Some(breach) = ruling.breach() else { return };
@@ -81,11 +87,11 @@ struct Trace {
     all_checkers: Checkers,
     duties: Duties,
     events: u64,
-    /// How long it was waited beside, in microseconds.
+    /// The total of all `wait` commands, in microseconds. Each event takes another millisecond.
     waited: u64,
-    /// What is asked by each operation.
+    /// The correct answer to each operation, by its client and its number.
     operations: Vec<((u32, u64), Answer)>,
-    /// How long the keys are that were appended to, and what numbers the others are.
+    /// The current length of each key that gets appends, and the value of each that gets increments.
     lengths: BTreeMap<String, u64>,
     numbers: BTreeMap<String, i64>,
     /// The command of each operation, as its hash.
@@ -93,12 +99,12 @@ struct Trace {
     output: String,
 }
 
-/// What an operation is answered, when it is answered.
+/// How to compute the result of an operation when it completes.
 #[derive(Clone)]
 enum Answer {
-    /// How long a key is now, which grows by so much.
+    /// An append of this many bytes to a key returns the new length.
     Length(String, u64),
-    /// What number a key is now, to which that is added.
+    /// An increment of a key by this amount returns the new value.
     Number(String, i64),
     Done,
 }
@@ -106,7 +112,7 @@ enum Answer {
 impl Runner for Trace {
     type Command = Command;
 
-    fn run(&mut self, command: &Command, _: &Context) -> Result<String, Failure> {
+    fn run(&mut self, command: &Command, _: &Context) -> Result<String, BoxError> {
         let name = command.name.as_str();
         let mut args = command.consume_args();
         match name {
@@ -127,8 +133,8 @@ impl Runner for Trace {
                 Some(missed) => writeln!(self.output, "{}: {missed}", missed.duty.name())?,
                 None => writeln!(self.output, "no duty")?,
             },
-            "verdicts" => self.tell_verdicts(None)?,
-            "verdict" => self.tell_verdicts(Some(args.next_pos().ok_or("verdict of what?")?))?,
+            "verdicts" => self.print_verdicts(None)?,
+            "verdict" => self.print_verdicts(Some(args.next_pos().ok_or("verdict of what?")?))?,
             _ => match name.strip_prefix('C') {
                 Some(client) => self.client(client.parse()?, &mut args)?,
                 None => {
@@ -162,7 +168,7 @@ impl Trace {
         }
     }
 
-    fn tell_verdicts(&mut self, only: Option<&str>) -> Result<(), Failure> {
+    fn print_verdicts(&mut self, only: Option<&str>) -> Result<(), BoxError> {
         self.checkers.rulings().iter().for_each(assert_released_form_agrees);
         let mut verdicts = self.checkers.verdicts();
         verdicts.retain(|(name, _)| only.is_none_or(|only| only == *name));
@@ -184,13 +190,15 @@ impl Trace {
         Ok(())
     }
 
+    /// Gives an event to the checkers, and prints each property that it newly violates.
     fn event(&mut self, event: &Event<'_>) {
         let note = match event {
             Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
             _ => None,
         };
         let before = self.checkers.verdicts();
-        let (index, at) = (self.events, self.events * 1000 + self.waited);
+        let index = self.events;
+        let at = self.events * 1000 + self.waited;
         let observed = Observed { index, at, event, note: note.as_ref() };
         self.checkers.observe(&observed);
         self.all_checkers.observe(&observed);
@@ -201,6 +209,7 @@ impl Trace {
             "an event did not reach a checker: {event:?}"
         );
         self.events += 1;
+
         let first = self.checkers.first_violation().map(|(name, violation)| (name, violation.event));
         for (name, verdict) in self.checkers.verdicts() {
             let Verdict::Violated { event, what, .. } = verdict else { continue };
@@ -221,14 +230,15 @@ impl Trace {
         self.event(&Event::Effect(Effect::Note { node, kind, body: &bytes }));
     }
 
-    fn subjects(&self, names: &str) -> Result<Vec<u32>, Failure> {
+    /// Parses the nodes to which a command applies: `all`, or a list such as `S1/S2`.
+    fn subjects(&self, names: &str) -> Result<Vec<u32>, BoxError> {
         match names {
             "all" => Ok((1..=self.nodes).collect()),
             _ => ids(names),
         }
     }
 
-    fn node(&mut self, node: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
+    fn node(&mut self, node: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), BoxError> {
         let verb = args.next_pos().ok_or("what does it do?")?;
         match verb {
             "start" => {
@@ -307,7 +317,8 @@ impl Trace {
         Ok(())
     }
 
-    fn exchange(&mut self, node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
+    /// Runs a command about a message between two nodes.
+    fn exchange(&mut self, node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<(), BoxError> {
         let (peer, term) = (ids(args.next_pos().ok_or("with whom?")?)?[0], key(args, "term", 0)?);
         let name = |from, to, n| MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n };
         let rpc = match verb {
@@ -337,7 +348,7 @@ impl Trace {
         Ok(())
     }
 
-    fn entries(&mut self, node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
+    fn entries(&mut self, node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<(), BoxError> {
         let content = args.take_key("as");
         // `of=C1.0`: the command is what C1 asked first.
         let asked = match args.take_key("of").map(|of| of.trim_start_matches('C').split_once('.')) {
@@ -378,7 +389,7 @@ impl Trace {
         Ok(())
     }
 
-    fn client(&mut self, client: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
+    fn client(&mut self, client: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), BoxError> {
         let n = key(args, "n", 0)?;
         let attempt = key(args, "attempt", 0)?;
         let verb = args.next_pos().ok_or("what does it do?")?;
@@ -454,7 +465,7 @@ impl Trace {
 }
 
 /// What a command returned, if an argument says that.
-fn returned(args: &mut ArgumentConsumer<'_>) -> Result<Option<Outcome<'static>>, Failure> {
+fn returned(args: &mut ArgumentConsumer<'_>) -> Result<Option<Outcome<'static>>, BoxError> {
     Ok(match (args.take_key("number"), args.take_key("length"), args.take_key("swapped")) {
         (Some(number), ..) => Some(Outcome::Number(number.parse()?)),
         (_, Some(length), _) => Some(Outcome::Length(length.parse()?)),
@@ -470,7 +481,7 @@ fn encoded(reply: &Reply<'_>) -> Vec<u8> {
 }
 
 /// The notes that are one word and its arguments.
-fn body(node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, Failure> {
+fn body(node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, BoxError> {
     let role = |role, term| Body::Role { role, term, leader: if role == Role::Leader { node } else { 0 } };
     Ok(match verb {
         "config" => {
@@ -514,7 +525,7 @@ fn body(node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, 
     })
 }
 
-fn mode(word: &str) -> Result<ReadMode, Failure> {
+fn mode(word: &str) -> Result<ReadMode, BoxError> {
     let modes = [ReadMode::Log, ReadMode::Index, ReadMode::Lease, ReadMode::Local];
     modes.into_iter().find(|mode| mode.word() == word).ok_or_else(|| "there is no such way to read".into())
 }
@@ -538,7 +549,7 @@ fn prefix(log: &Log) -> u64 {
     log.iter().fold(0, |prefix, (_, term, hash)| chain(prefix, *term, EntryKind::Command, *hash))
 }
 
-fn log(args: &mut ArgumentConsumer<'_>) -> Result<Vec<(u64, u64, u64)>, Failure> {
+fn log(args: &mut ArgumentConsumer<'_>) -> Result<Vec<(u64, u64, u64)>, BoxError> {
     let content = args.take_key("as");
     let entries = args.take_key("log").unwrap_or("").split('/').filter(|entry| !entry.is_empty());
     entries.map(|entry| position(entry).map(|(index, term)| (index, term, command(index, term, content)))).collect()

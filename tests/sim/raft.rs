@@ -1,6 +1,6 @@
-//! The Raft core, tested by scripts: `tests/scripts/raft/*.txt`, one situation each.
+//! Runs the golden files in `tests/scripts/raft`. Each tests the Raft core in one situation.
 //!
-//! A script drives a cluster of cores by hand. Messages are held until delivered, syncs until completed, and time
+//! A golden file drives a cluster of cores by hand. Messages are held until delivered, syncs until completed, and time
 //! stands still until moved. What happens is printed, one change a line:
 //!
 //! ```text
@@ -12,21 +12,24 @@
 //! 1 apply 4@2 x                    it applies the entry of index 4 and term 2
 //! ```
 //!
-//! The machine of these nodes is a text: the commands one after the other. That is what is in a snapshot.
+//! The state machine of these nodes, and so a snapshot, is the concatenation of the applied commands.
 //!
 //! Entries are `index@term command`. A rejected delivery is a line with `no append from`, `no vote for` and so on.
-//! Whatever a script does, each message is checked against its sender's disk as it is sent.
+//! Each message is checked against its sender's disk as it is sent.
 //!
 //! | command | example | meaning |
 //! |---|---|---|
-//! | `cluster` | `cluster 3 pre_vote=false show=alarms` | boots nodes 1 to 3; knobs by name, `learners=4/5`, `spare=6` for nodes that are no members, `draws=0/900` for their first timeouts; alarms are shown on demand |
+//! | `cluster` | `cluster 3 pre_vote=false show=alarms` | boots nodes 1 to 3 with these settings; also prints alarms |
+//! | `cluster` | `cluster 3 learners=4/5 spare=6` | adds learners, and nodes that are no members |
+//! | `cluster` | `cluster 3 draws=0/900` | sets the first timeouts, as `draw` does |
 //! | `disk` | `disk 2 term=7 vote=1 log=1/1/4` | boots node 2 anew from a disk with entries of these terms |
 //! | `draw` | `draw 1 5000` | the next election timeout of node 1 is the minimum plus 5000 µs (else plus 0) |
 //! | `timeout` | `timeout 1` | the alarm of node 1 goes off now |
 //! | `wait` | `wait 50000` | time moves on by 50 ms; alarms that fall due go off |
 //! | `clock` | `clock 3 20000` | the clock of node 3 jumps ahead by 20 ms |
 //! | `propose` | `propose 1 x y` | proposes commands to node 1 |
-//! | `change` | `change 1 v4 l5 r2 how=joint` | asks node 1 for other members: voters, learners, and who goes; `how` is `simple` (if nothing is said), `joint`, `auto` (joint, and left by itself) or `leave` |
+//! | `change` | `change 1 v4 l5 r2` | asks node 1 to make 4 a voter, make 5 a learner, and remove 2 |
+//! | `change` | `change 1 v4 how=joint` | `simple` (default), `joint`, `auto` (joint, and left by itself) or `leave` |
 //! | `transfer` | `transfer 1 2` | asks node 1 to hand over to node 2 |
 //! | `compact` | `compact 1` | asks node 1 for a snapshot |
 //! | `read` | `read 1 lease` | asks node 1 for a read, with `lease` if its lease is enough |
@@ -50,8 +53,8 @@ use std::fmt::Write as _;
 use std::rc::Rc;
 
 use crate::disk::Disk;
+use crate::golden::number;
 use crate::raft_words::{numbers, show_entry, show_message};
-use crate::script::number;
 use goldenscript::{ArgumentConsumer, Command, Context};
 use raftbox_node::raft::{
     Config, Configuration, Entropy, Entry, HardState, Index, Input, Message, Micros, Mode, NodeId, Note, Outcome,
@@ -60,10 +63,10 @@ use raftbox_node::raft::{
 
 #[test]
 fn scripts() {
-    crate::script::run_all("raft", 1, Cluster::default);
+    crate::golden::run_all("raft", 1, Cluster::default);
 }
 
-/// The draws that a script wrote down; 0 otherwise.
+/// The random numbers that the golden file has set, and then 0.
 #[derive(Default)]
 struct Draws(VecDeque<u64>);
 

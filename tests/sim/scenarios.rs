@@ -1,14 +1,14 @@
-//! Scenarios through wasmtime, as scripts: `scripts/scenarios/*.txt`. Each shows one kind of fault, or one thing that a
-//! cluster must do, by the story or the events of a real run.
+//! Runs the golden files in `tests/scripts/scenarios`, in wasmtime. Each shows one kind of fault, or one thing that a
+//! cluster must do, by printing the events of a real run or their summary, the story.
 //!
 //! | command | example | meaning |
 //! |---|---|---|
 //! | `scenario` | `scenario nodes=3 for=4s` | begins a scenario; keys of the top level |
-//! | any section | `network loss=1/5 late=1` | keys of `[network]`, `[disk]`, `[clock]`, `[clients]`, `[node]`, `[faults]` |
+//! | any section | `network loss=1/5 late=1` | keys of `[network]`; also `disk`, `clock`, `clients`, `node`, `faults` |
 //! | `step` | `step at=2s do=isolate node=leader` | a `[[step]]` |
 //! | `act` | `act after=500 do=pause node=S1` | the same as an intervention, as a person makes it |
 //! | `run` | `run seed=7` | runs it, twice, and again from its causes, and tells its story, unless `quiet` |
-//! | `events` | `events S1 boots max=3` | the lines of those events that hold all the words, and how many more there are |
+//! | `events` | `events S1 boots max=3` | the event lines that contain all the words, and how many more there are |
 //! | `between` | `between 1 1.01 S1` | the lines from the one time to the other, in seconds, that hold all the words |
 //! | `expectations` | `expectations` | what was expected, and what is instead where it is not so |
 //! | `remarks` | `remarks` | what is told of steps that did nothing |
@@ -16,7 +16,7 @@
 //! | `verdicts` | `verdicts` | the properties that do not pass, or that all do |
 //! | `tally` | `tally` | what became of the clients' operations |
 
-use crate::script::{keys, words};
+use crate::golden::{keys, words};
 use goldenscript::{Command, Context};
 use raftbox::check::Verdict;
 use raftbox::event::trace::{Keep, causes};
@@ -35,10 +35,10 @@ use std::rc::Rc;
 
 #[test]
 fn scripts() {
-    crate::script::run_all("scenarios", 12, Runner::default);
+    crate::golden::run_all("scenarios", 12, Runner::default);
 }
 
-/// What a script has said and run so far.
+/// The state of one golden file.
 #[derive(Default)]
 struct Runner {
     scenario: String,

@@ -1,33 +1,35 @@
-//! The view, as scripts: `scripts/view/*.txt`. Each shows one claim about what is to be seen of a run, and why.
+//! Runs the golden files in `tests/scripts/view`. They test what the page shows of a run, which is a [`Recording`].
 //!
-//! A run is either a real one, by the native engine since its events are the same, or written by hand where a real cluster would not do what is to be shown.
+//! A golden file first makes a run. It either simulates one, or writes the events by hand if a real cluster would not
+//! produce them. Then it moves a cursor to an event, and prints parts of the state there.
 //!
 //! | command | example | meaning |
 //! |---|---|---|
 //! | `scenario`, any section, `step`, `run` | `run seed=7` | a run of a scenario, as in `scenarios.rs` |
 //! | `run` | `run tour seed=1` | a run of a built-in scenario |
-//! | `hand` | `hand 3` | begins a run by hand, of so many nodes |
+//! | `hand` | `hand 3` | begins a handwritten run with this number of nodes |
 //! | `S1`, `C1`, `link`, `tick`, `message` | `S1 append 1@1` | an event of a run by hand; see `view/hand.rs` |
-//! | `at` | `at "leads term" nth=2` | goes to the event whose sentence holds all the words; `time=2s`: to the last one then; `first`, `last` |
-//! | `on`, `back` | `on 3` | goes so many events on, or back |
+//! | `at` | `at "leads term" nth=2` | moves to the event whose sentence contains all the words |
+//! | `at` | `at time=2s`, `at first`, `at last` | moves to the last event up to a time, or to an end of the run |
+//! | `on`, `back` | `on 3` | moves forward or back by a number of events |
 //! | `show` | `show nodes` | `nodes`, `messages`, `links`, `clients`, `bands`, `values`, `syncs`, `progress` |
 //! | `log` | `log S1 from=3 to=9` | entries of a node |
-//! | `sentences` | `sentences 5` | of the event and of those after it |
-//! | `why` | `why`, `why 3` | of the event, or of an entry |
-//! | `ticks` | `ticks election` | all of a kind, and the next and the one before |
-//! | `cone` | `cone` | past and future of the event |
+//! | `sentences` | `sentences 5` | the descriptions of the event and of those after it |
+//! | `why` | `why`, `why 3` | explains the event, or the commit of an entry |
+//! | `ticks` | `ticks election` | the timeline's markers of one kind |
+//! | `cone` | `cone` | the causal past and future of the event |
 //! | `diff` | `diff` | what the event changed; `time=2s`: what changed since then |
 //! | `diagram` | `diagram from=1s to=2s most=5` | what a diagram of that window shows |
-//! | `story` | `story max=3` | the story |
-//! | `judge` | `judge` | checkers look at a run by hand |
+//! | `story` | `story max=3` | the run's main events |
+//! | `judge` | `judge` | runs the checkers on a handwritten run |
 
 mod hand;
 mod programs;
 mod show;
 
-use crate::script::{Failure, keys, words};
+use crate::golden::{BoxError, keys, words};
 use goldenscript::{Command, Context};
-use hand::Hand;
+use hand::HandwrittenRun;
 use raftbox::event::trace::Keep;
 use raftbox::event::units::Span;
 use raftbox::explain::view::Recording;
@@ -45,24 +47,26 @@ use std::rc::Rc;
 
 #[test]
 fn scripts() {
-    crate::script::run_all("view", 25, Runner::default);
+    crate::golden::run_all("view", 25, Runner::default);
 }
 
-/// What a script has said, run and looked at so far.
+/// The state of one golden file.
 #[derive(Default)]
 struct Runner {
+    /// The TOML that the commands have built so far.
     scenario: String,
-    hand: Option<Hand>,
+    hand: Option<HandwrittenRun>,
     recording: Option<Recording>,
     /// The sentence of each event.
     sentences: Vec<String>,
+    /// The cursor.
     event: u64,
 }
 
 impl goldenscript::Runner for Runner {
     type Command = Command;
 
-    fn run(&mut self, command: &Command, _: &Context) -> Result<String, Failure> {
+    fn run(&mut self, command: &Command, _: &Context) -> Result<String, BoxError> {
         let name = command.name.as_str();
         match name {
             "scenario" => {
@@ -72,7 +76,7 @@ impl goldenscript::Runner for Runner {
             "run" => self.simulate(command),
             "hand" => {
                 let nodes = words(command).first().ok_or("of how many nodes?")?.parse()?;
-                self.hand = Some(Hand::new(nodes));
+                self.hand = Some(HandwrittenRun::new(nodes));
                 Ok(String::new())
             }
             "judge" => {
@@ -80,15 +84,15 @@ impl goldenscript::Runner for Runner {
                 self.recording.as_mut().ok_or("nothing was run")?.judge(&verdicts);
                 Ok(String::new())
             }
-            "at" | "on" | "back" => self.go(command),
+            "at" | "on" | "back" => self.move_cursor(command),
             "show" | "log" | "sentences" | "why" | "ticks" | "cone" | "diff" | "diagram" | "story" => {
-                self.look(command)
+                self.print(command)
             }
             _ if name.starts_with(['S', 'C']) || ["link", "tick", "message"].contains(&name) => {
                 let hand = self.hand.as_mut().ok_or("no run was begun by hand")?;
                 hand.event(command)?;
                 let recording = hand.recording();
-                self.take(recording);
+                self.set_recording(recording);
                 Ok(String::new())
             }
             section => {
@@ -101,13 +105,14 @@ impl goldenscript::Runner for Runner {
 }
 
 impl Runner {
-    fn take(&mut self, recording: Recording) {
+    /// Replaces the run, and moves the cursor to its last event.
+    fn set_recording(&mut self, recording: Recording) {
         self.sentences = recording.sentences(0, usize::MAX).into_iter().map(|sentence| sentence.text).collect();
         self.event = recording.events().saturating_sub(1);
         self.recording = Some(recording);
     }
 
-    fn simulate(&mut self, command: &Command) -> Result<String, Failure> {
+    fn simulate(&mut self, command: &Command) -> Result<String, BoxError> {
         let mut arguments = command.consume_args();
         let seed = arguments.take_key("seed").map_or(Ok(1), str::parse)?;
         let mut scenario = match arguments.next_pos() {
@@ -117,12 +122,14 @@ impl Runner {
         if let Some(duration) = arguments.take_key("for") {
             scenario.duration = duration.parse::<Span>()?;
         }
+
         let engine = native();
         let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, sha256(BYTES));
         let mut describer = Engine::<Turn>::node(&*engine, 0)?;
         let mut recording = Recording::new(&header.plan.scenario);
         let mut simulation = Simulation::new(Rc::clone(&engine), &header, Keep::All)?;
-        // In pieces, as a page that goes on running while it shows.
+
+        // Record in pieces of an arbitrary size, as the page does while the simulation still runs.
         let mut steps: u64 = 0;
         while simulation.step(|_| ())? {
             steps += 1;
@@ -134,17 +141,18 @@ impl Runner {
         recording.follow(&simulation.record().trace, |datagram| Node::<Turn>::describe(&mut describer, datagram));
         recording.finish();
         recording.judge(&simulation.record().checkers.verdicts());
-        self.take(recording);
+        self.set_recording(recording);
         Ok(String::new())
     }
 
-    fn recording(&self) -> Result<&Recording, Failure> {
+    fn recording(&self) -> Result<&Recording, BoxError> {
         self.recording.as_ref().ok_or_else(|| "nothing was run".into())
     }
 
-    fn go(&mut self, command: &Command) -> Result<String, Failure> {
+    fn move_cursor(&mut self, command: &Command) -> Result<String, BoxError> {
         let mut arguments = command.consume_args();
-        let (nth, time) = (arguments.take_key("nth").map_or(Ok(1), str::parse::<usize>)?, arguments.take_key("time"));
+        let nth = arguments.take_key("nth").map_or(Ok(1), str::parse::<usize>)?;
+        let time = arguments.take_key("time");
         let words = words(command);
         let last = self.recording()?.events().saturating_sub(1);
         self.event = match (command.name.as_str(), time, words.first().map(String::as_str)) {
@@ -167,7 +175,7 @@ impl Runner {
         Ok(format!("{} {sentence}\n", show::time(moment.at)))
     }
 
-    fn look(&mut self, command: &Command) -> Result<String, Failure> {
+    fn print(&mut self, command: &Command) -> Result<String, BoxError> {
         let recording = self.recording()?;
         let event = self.event;
         let mut arguments = command.consume_args();
@@ -184,8 +192,8 @@ impl Runner {
             }
             "sentences" => {
                 let most = arguments.next_pos().unwrap_or("1").parse()?;
-                let told = recording.sentences(event, most).into_iter();
-                told.map(|told| format!("{} {} {}\n", show::time(told.at), told.mark, told.text)).collect()
+                let sentences = recording.sentences(event, most).into_iter();
+                sentences.map(|line| format!("{} {} {}\n", show::time(line.at), line.mark, line.text)).collect()
             }
             "why" => {
                 let why = match arguments.next_pos() {
@@ -216,8 +224,8 @@ impl Runner {
             }
             _ => {
                 let most = arguments.take_key("max").map_or(Ok(usize::MAX), str::parse)?;
-                let told = recording.story().iter().take(most);
-                told.map(|told| format!("{} {} {}\n", show::time(told.at), told.mark, told.text)).collect()
+                let sentences = recording.story().iter().take(most);
+                sentences.map(|line| format!("{} {} {}\n", show::time(line.at), line.mark, line.text)).collect()
             }
         })
     }

@@ -1,24 +1,29 @@
-//! Runs that are written by hand, an event a command.
+//! Builds a run from the commands of a golden file, with no simulation. `view.rs` uses it for situations that a real
+//! cluster would not reach. Most commands add one event.
+//!
+//! An event is a cause, which the simulator does to a node, or an effect, which a node does. A note is an effect in
+//! which a node reports its Raft state. `3@1` is the entry with index 3 and term 1.
 //!
 //! | command | meaning |
 //! |---|---|
-//! | `tick 5ms` | time goes on |
-//! | `S1 boot`, `S1 crash`, `S1 pause`, `S1 resume`, `S1 trap`, `S1 halt` | causes, and ends of a boot |
-//! | `S1 clock jump=5 ppm=20000`, `S1 synced 0 status=-1` | its clock is set, its disk answers |
-//! | `S1 follower 2 of=3`, `S1 candidate 2`, `S1 pre-candidate 2`, `S1 leader 2` | it notes its role, and its term |
-//! | `S1 hard 2 vote=3`, `S1 append 1@1 2@1 as=x`, `S1 durable 2`, `S1 commit 2`, `S1 apply 1@1` | notes |
-//! | `S1 recovered term=2 last=3@1`, `S1 install 4@1`, `S1 voters 1/2/3 outgoing=3/4/5` | notes |
-//! | `S1 refuses S2 vote-log mine=2@1 theirs=1@1` | a note that it turned S2 down; see [`refusal`] |
-//! | `S1 writes 100`, `S1 syncs 0`, `S1 alarm 5ms` | effects |
-//! | `S1 property always holds=true`, `S1 own 0x80000001` | a claim, a note of its own |
-//! | `C1 asks S2 append a x n=0 attempt=0`, `C1 answered redirect n=0` | a client |
-//! | `C1 waited n=0 attempt=0 last` | a client stops waiting |
-//! | `link S1 S2 cut`, `link S1 S2 heal` | a link, one way |
-//! | `message S1 S2 0 sent "append entries=1"`, `message S1 S2 0 arrives`, `... lost`, `keep` | a message |
+//! | `tick 5ms` | time passes |
+//! | `S1 boot`, `S1 crash`, `S1 pause`, `S1 resume`, `S1 trap`, `S1 halt` | S1 starts or stops |
+//! | `S1 clock jump=5 ppm=20000`, `S1 synced 0 status=-1` | its clock is set; its sync 0 completes |
+//! | `S1 follower 2 of=3`, `S1 candidate 2`, `S1 pre-candidate 2`, `S1 leader 2` | it notes its role and term |
+//! | `S1 hard 2 vote=3`, `S1 append 1@1 2@1 as=x`, `S1 durable 2`, `S1 commit 2`, `S1 apply 1@1` | other notes |
+//! | `S1 recovered term=2 last=3@1`, `S1 install 4@1`, `S1 voters 1/2/3 outgoing=3/4/5` | other notes |
+//! | `S1 refuses S2 vote-log mine=2@1 theirs=1@1` | it notes that it rejected a request; see [`refusal`] |
+//! | `S1 writes 100`, `S1 syncs 0`, `S1 alarm 5ms` | it writes 100 bytes, starts sync 0, or sets its timer |
+//! | `S1 property always holds=true`, `S1 own 0x80000001` | an assertion; a note of a custom kind |
+//! | `C1 asks S2 append a x n=0 attempt=0`, `C1 answered redirect n=0` | a client's request; the reply |
+//! | `C1 waited n=0 attempt=0 last` | a client's request times out |
+//! | `link S1 S2 cut`, `link S1 S2 heal` | one direction of a link changes |
+//! | `message S1 S2 0 sent "append entries=1"` | S1 sends its message 0 to S2 |
+//! | `message S1 S2 0 arrives`, `message S1 S2 0 lost` | with `keep`, a copy stays in flight |
 //!
-//! Any of them with `moot="the node is down"` is followed by that.
+//! With `moot="the node is down"`, any command also adds the effect that says why its event was ignored.
 
-use crate::script::{Failure, ids, key, number, position, span};
+use crate::golden::{BoxError, ids, key, number, position, span};
 use goldenscript::{ArgumentConsumer, Command};
 use raftbox::check::{Checkers, Observed, Verdict};
 use raftbox::event::trace::{Keep, Trace};
@@ -29,27 +34,27 @@ use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, PropertyKind, Refusal, Role};
 use raftbox_abi::{Note, hash};
 
-/// A run by hand.
-pub(crate) struct Hand {
+/// The events so far, and the current time.
+pub(crate) struct HandwrittenRun {
     nodes: u32,
     trace: Trace,
     at: Micros,
 }
 
-impl Hand {
-    /// Of so many nodes, before its first event.
+impl HandwrittenRun {
+    /// Starts a run of `nodes` nodes that has no events yet.
     pub(crate) fn new(nodes: u32) -> Self {
         Self { nodes, trace: Trace::new(b"by hand", Keep::All), at: 0 }
     }
 
-    /// The run so far.
+    /// Returns the run so far.
     pub(crate) fn recording(&self) -> Recording {
         let mut recording = Recording::new(&Scenario { nodes: self.nodes, ..Scenario::default() });
         recording.follow(&self.trace, |datagram| Some(String::from_utf8_lossy(datagram).into_owned()));
         recording
     }
 
-    /// What checkers say of it.
+    /// Runs the checkers on the events, and returns the verdict for each property.
     pub(crate) fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
         let mut checkers = Checkers::new(self.nodes, 1);
         for (index, (at, event)) in (0..).zip(self.trace.iter()) {
@@ -62,8 +67,8 @@ impl Hand {
         checkers.verdicts()
     }
 
-    /// One more event, or a few.
-    pub(crate) fn event(&mut self, command: &Command) -> Result<(), Failure> {
+    /// Adds the events of a command.
+    pub(crate) fn event(&mut self, command: &Command) -> Result<(), BoxError> {
         let mut args = command.consume_args();
         let moot = args.take_key("moot");
         let name = command.name.as_str();
@@ -71,47 +76,51 @@ impl Hand {
             self.at += span(&mut args)?;
             return Ok(());
         }
-        let mut step = Encoder::default();
-        let mut on = Step { later: self.at - self.trace.at(), step: &mut step };
+
+        let mut encoder = Encoder::default();
+        let mut writer = EventWriter { elapsed: self.at - self.trace.at(), encoder: &mut encoder };
         match name {
             "link" => {
-                let (from, to) = (endpoint(args.next_pos())?, endpoint(args.next_pos())?);
-                on.cause(&Cause::Link { from, to, up: args.next_pos() == Some("heal") });
+                let from = endpoint(args.next_pos())?;
+                let to = endpoint(args.next_pos())?;
+                writer.cause(&Cause::Link { from, to, up: args.next_pos() == Some("heal") });
             }
-            "message" => on.message(&mut args)?,
+            "message" => writer.message(&mut args)?,
             _ => match endpoint(Some(name))? {
-                Endpoint::Node(node) => on.node(node, &mut args)?,
-                Endpoint::Client(client) => on.client(client, &mut args)?,
+                Endpoint::Node(node) => writer.node(node, &mut args)?,
+                Endpoint::Client(client) => writer.client(client, &mut args)?,
             },
         }
         args.reject_next()?;
+
         if let Some(words) = moot {
             let reasons = [Moot::NodeDown, Moot::NodeUp, Moot::NodePaused, Moot::BootOver, Moot::NoSuchMessage];
             let reason = reasons.into_iter().find(|reason| reason.words() == words).ok_or("there is no such reason")?;
-            step.effect(&Effect::Moot { reason });
+            encoder.effect(&Effect::Moot { reason });
         }
-        self.trace.append(self.at, &step);
+        self.trace.append(self.at, &encoder);
         Ok(())
     }
 }
 
-/// The events of a command.
-struct Step<'a> {
-    later: Micros,
-    step: &'a mut Encoder,
+/// Parses one command, and encodes its events.
+struct EventWriter<'a> {
+    /// The time since the last event. The next cause records it.
+    elapsed: Micros,
+    encoder: &'a mut Encoder,
 }
 
-impl Step<'_> {
+impl EventWriter<'_> {
     fn cause(&mut self, cause: &Cause) {
-        self.step.cause(std::mem::take(&mut self.later), cause);
+        self.encoder.cause(std::mem::take(&mut self.elapsed), cause);
     }
 
-    /// An effect needs a cause before it, for the time.
+    /// Only causes carry a time. So if time has passed, this first adds a cause that changes nothing.
     fn effect(&mut self, effect: &Effect<'_>) {
-        if self.later > 0 {
+        if self.elapsed > 0 {
             self.cause(&Cause::Link { from: Endpoint::Node(0), to: Endpoint::Node(0), up: true });
         }
-        self.step.effect(effect);
+        self.encoder.effect(effect);
     }
 
     fn note(&mut self, node: u32, body: Body) {
@@ -120,26 +129,27 @@ impl Step<'_> {
         self.effect(&Effect::Note { node, kind, body: &bytes });
     }
 
-    fn message(&mut self, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
-        let (from, to) = (endpoint(args.next_pos())?, endpoint(args.next_pos())?);
+    fn message(&mut self, args: &mut ArgumentConsumer<'_>) -> Result<(), BoxError> {
+        let from = endpoint(args.next_pos())?;
+        let to = endpoint(args.next_pos())?;
         let message = MessageName { from, to, n: number(args)? };
         let copy = key(args, "copy", 0)?;
         let altered = key(args, "altered", 0)?;
-        let what = args.next_pos().ok_or("what becomes of it?")?;
-        let said = args.next_pos();
-        match what {
-            "sent" => self.effect(&Effect::Sent { message, operation: 0, bytes: said.unwrap_or("").as_bytes() }),
+        let verb = args.next_pos().ok_or("what becomes of it?")?;
+        let detail = args.next_pos();
+        match verb {
+            "sent" => self.effect(&Effect::Sent { message, operation: 0, bytes: detail.unwrap_or("").as_bytes() }),
             "arrives" => {
                 let alterations = (0..altered).map(|offset| Alteration { offset, xor: 1 }).collect();
-                self.cause(&Cause::Deliver { message, copy, keep: said == Some("keep"), alterations });
+                self.cause(&Cause::Deliver { message, copy, keep: detail == Some("keep"), alterations });
             }
-            "lost" => self.cause(&Cause::Lose { message, keep: said == Some("keep") }),
+            "lost" => self.cause(&Cause::Lose { message, keep: detail == Some("keep") }),
             _ => return Err("there is no such thing to become of a message".into()),
         }
         Ok(())
     }
 
-    fn client(&mut self, client: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
+    fn client(&mut self, client: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), BoxError> {
         let operation = key(args, "n", 0)?;
         let attempt = key(args, "attempt", 0)?;
         let packed = Attempt { operation, attempt }.pack();
@@ -147,14 +157,14 @@ impl Step<'_> {
             "asks" => {
                 let Endpoint::Node(to) = endpoint(args.next_pos())? else { return Err("it is no node".into()) };
                 let mut word = || args.next_pos().map(str::as_bytes).ok_or("a word is missing");
-                let asked = match word()? {
+                let requested = match word()? {
                     b"append" => Operation::Append(word()?, word()?),
                     b"put" => Operation::Put(word()?, word()?),
                     b"get" => Operation::Get(word()?),
                     _ => Operation::Register,
                 };
                 let mut body = Vec::new();
-                Request { session: 1, sequence: operation, operation: asked }.encode(&mut body);
+                Request { session: 1, sequence: operation, operation: requested }.encode(&mut body);
                 self.cause(&Cause::Request { client, operation, attempt, to, body });
             }
             "waited" => {
@@ -178,7 +188,7 @@ impl Step<'_> {
         Ok(())
     }
 
-    fn node(&mut self, node: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
+    fn node(&mut self, node: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), BoxError> {
         let verb = args.next_pos().ok_or("what does it do?")?;
         let role = |role, term, leader| Body::Role { role, term, leader };
         match verb {
@@ -235,7 +245,7 @@ impl Step<'_> {
             "pre-candidate" => self.note(node, role(Role::PreCandidate, number(args)?, 0)),
             "leader" => self.note(node, role(Role::Leader, number(args)?, node)),
             _ => {
-                let body = body(verb, args)?;
+                let body = note_body(verb, args)?;
                 self.note(node, body);
             }
         }
@@ -243,8 +253,8 @@ impl Step<'_> {
     }
 }
 
-/// The notes that are a word and its arguments.
-fn body(verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, Failure> {
+/// Parses the remaining kinds of notes.
+fn note_body(verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, BoxError> {
     Ok(match verb {
         "hard" => Body::HardState { vote: key(args, "vote", 0)?, term: number(args)? },
         "durable" => Body::Durable { last: number(args)? },
@@ -275,10 +285,11 @@ fn body(verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, Failure> {
     })
 }
 
-/// Why somebody is turned down: `vote-term mine=2 theirs=1`, `vote-once term=2 by=3`, `vote-log mine=2@1 theirs=1@1`,
+/// Parses why a node rejects a request. The forms are:
+/// `vote-term mine=2 theirs=1`, `vote-once term=2 by=3`, `vote-log mine=2@1 theirs=1@1`,
 /// `vote-alive leader=1 heard=5 minimum=9`, `append-term mine=2 theirs=1`, `append-gap previous=5 last=3`,
 /// `append-mismatch previous=5 mine=1 theirs=2`, `not-leader hint=3`, `full bytes=9 bound=8`.
-fn refusal(args: &mut ArgumentConsumer<'_>) -> Result<Refusal, Failure> {
+fn refusal(args: &mut ArgumentConsumer<'_>) -> Result<Refusal, BoxError> {
     let why = args.next_pos().ok_or("why?")?;
     let mut value = |name: &str| args.take_key(name).ok_or_else(|| format!("{name} is missing"));
     Ok(match why {
@@ -303,7 +314,8 @@ fn refusal(args: &mut ArgumentConsumer<'_>) -> Result<Refusal, Failure> {
     })
 }
 
-fn endpoint(name: Option<&str>) -> Result<Endpoint, Failure> {
+/// Parses `S1` or `C1`.
+fn endpoint(name: Option<&str>) -> Result<Endpoint, BoxError> {
     let name = name.ok_or("who?")?;
     match name.split_at_checked(1) {
         Some(("S", node)) => Ok(Endpoint::Node(node.parse()?)),

@@ -1,4 +1,9 @@
-//! Checks that each line of an account is true: of guests, of programs, and of a lab. Its picture must be legible.
+//! Checks accounts. An account is the explanation that raftbox prints for a failure: the broken rule, and the few
+//! events that led to it, each as a sentence.
+//!
+//! Each sentence must be true, so these modules compare it with the run itself, without the code that wrote it. There
+//! is one module for each kind of run: guests, programs, and the lab of a course. `pictures` checks that the drawing of
+//! an account is legible.
 
 mod guests;
 mod lab;

@@ -1,4 +1,4 @@
-//! The command `raftbox`, in the process of a test. Most tests look at details, so it runs with `--verbose`.
+//! Runs the command `raftbox` inside the test's process. Most tests look at details, so it runs with `--verbose`.
 
 use raftbox::cli::{Environment, main_with};
 
@@ -11,7 +11,7 @@ pub fn command(args: &[&str]) -> (String, u8) {
     joined(streams(&environment(), args))
 }
 
-/// Does the same for a command that needs the page or the broken nodes of this checkout.
+/// Like [`command()`], for a command that needs the page or the broken nodes of this checkout.
 ///
 /// # Panics
 /// If the output is not UTF-8.
@@ -35,13 +35,14 @@ pub fn streams(environment: &Environment, args: &[&str]) -> (String, String, u8)
     brief_streams(environment, &[&["--verbose"], args].concat())
 }
 
-/// Does the same without `--verbose`.
+/// Like [`streams`], without `--verbose`.
 ///
 /// # Panics
 /// If the output is not UTF-8.
 #[must_use]
 pub fn brief_streams(environment: &Environment, args: &[&str]) -> (String, String, u8) {
-    let (mut out, mut err) = (anstream::StripStream::new(Vec::new()), anstream::StripStream::new(Vec::new()));
+    let mut out = anstream::StripStream::new(Vec::new());
+    let mut err = anstream::StripStream::new(Vec::new());
     let code = main_with([&["raftbox"], args].concat(), environment, &mut out, &mut err);
     let [out, err] = [out, err].map(|stream| String::from_utf8(stream.into_inner()).expect("the output is UTF-8"));
 

@@ -1,4 +1,5 @@
-//! A temporary folder with one input of each kind, for tests that give them the same commands.
+//! A temporary folder for tests that run the same `raftbox` command on both kinds of input: a scenario of built-in Raft
+//! nodes (guests), and a cluster of server programs.
 
 use crate::command::command;
 use crate::wasi::module;
@@ -26,24 +27,31 @@ impl Folder {
         let folder = Self(tempfile::tempdir().unwrap());
         folder.write("guests.toml", format!("{GUESTS}{CRASHES}"));
         folder.write("servers.toml", format!("{SERVERS}{CRASHES}"));
+
+        // The server prints a valid history of a write and a read, and then panics.
         let entry = |kind, f| format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":1}}\n");
         let history = ["write", "read"].map(|f| entry("invoke", f) + &entry("ok", f)).concat();
         folder.server(&[&format!("{history}panic: planted\n")]);
         folder
     }
 
-    /// Writes `server.wasm`. It prints a random one of these texts, and then exits with code 2 unless the text is empty.
+    /// Writes `server.wasm`. It prints a random one of these texts, and then exits with code 2 unless the text is
+    /// empty.
     pub fn server(&self, texts: &[&str]) {
         self.server_with_codes(texts, |text| if text.is_empty() { 0 } else { 2 });
     }
 
-    /// Does the same with an exit code for each text.
+    /// Like [`Self::server`], with an exit code for each text.
     pub fn server_with_codes(&self, texts: &[&str], code_of: fn(&str) -> u8) {
-        let case = |(place, text): (usize, &&str)| {
-            let (at, len, code) = (4096 * (place + 1), text.len(), code_of(text));
-            let is_it = format!("(i32.eq (local.get $case) (i32.const {place}))");
-            let ends = format!("(call $print (i32.const {at}) (i32.const {len})) (call $exit (i32.const {code}))");
-            (format!("(data (i32.const {at}) {text:?})"), format!("(if {is_it} (then {ends}))"))
+        // Each text gets a data segment, and a branch that prints it.
+        let case = |(index, text): (usize, &&str)| {
+            let address = 4096 * (index + 1);
+            let len = text.len();
+            let code = code_of(text);
+            let is_chosen = format!("(i32.eq (local.get $case) (i32.const {index}))");
+            let print_and_exit =
+                format!("(call $print (i32.const {address}) (i32.const {len})) (call $exit (i32.const {code}))");
+            (format!("(data (i32.const {address}) {text:?})"), format!("(if {is_chosen} (then {print_and_exit}))"))
         };
         let (data, cases): (String, String) = texts.iter().enumerate().map(case).unzip();
         let start = format!(
@@ -72,14 +80,14 @@ impl Folder {
     /// Runs a command, in which `@` stands for this folder. The output has `@` too.
     pub fn command(&self, line: &str) -> (String, u8) {
         let words: Vec<String> = line.split(' ').map(|word| word.replace('@', &self.path(""))).collect();
-        let (said, code) = command(&words.iter().map(String::as_str).collect::<Vec<_>>());
-        (said.replace(&self.path(""), "@"), code)
+        let (output, code) = command(&words.iter().map(String::as_str).collect::<Vec<_>>());
+        (output.replace(&self.path(""), "@"), code)
     }
 
     /// Runs a command that prints lines of JSON, and returns the last one.
     pub fn json(&self, line: &str) -> serde_json::Value {
-        let (said, _) = self.command(&format!("{line} --format json"));
-        let last = said.lines().rfind(|line| line.starts_with('{')).unwrap_or_default();
-        serde_json::from_str(last).unwrap_or_else(|error| panic!("{line}: {error}: {said}"))
+        let (output, _) = self.command(&format!("{line} --format json"));
+        let last = output.lines().rfind(|line| line.starts_with('{')).unwrap_or_default();
+        serde_json::from_str(last).unwrap_or_else(|error| panic!("{line}: {error}: {output}"))
     }
 }

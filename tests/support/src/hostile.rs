@@ -1,4 +1,5 @@
-//! Foreign guests, written in WebAssembly text, that do what they should not.
+//! Guests that misbehave on purpose, for testing the host's checks. A guest is a node in WebAssembly; these are written
+//! in its text format.
 
 use crate::header;
 use raftbox::event::units::{Size, Span};

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 
 /// Returns the path and the type of each value in some JSON texts. The elements of a list have the path of the list.
 ///
+/// For example, `{"a": [{"b": 1}]}` gives `("", "object")`, `("a", "list")`, `("a", "object")` and `("a.b", "number")`.
+///
 /// # Errors
 /// If the text is not JSON.
 pub fn fields(text: &str) -> serde_json::Result<BTreeSet<(String, &'static str)>> {
@@ -15,7 +17,9 @@ pub fn fields(text: &str) -> serde_json::Result<BTreeSet<(String, &'static str)>
             Value::Number(_) => "number",
             Value::String(_) => "string",
             Value::Array(values) => {
-                values.iter().for_each(|value| gather(value, path, found));
+                for value in values {
+                    gather(value, path, found);
+                }
                 "list"
             }
             Value::Object(values) => {
@@ -46,7 +50,8 @@ pub fn lost_fields(released: &str, today: &str) -> Vec<(String, &'static str)> {
     released.difference(&today).cloned().collect()
 }
 
-/// Checks the output of `raftbox replay --format json` for a run of programs: it is the recorded run, and nothing failed.
+/// Checks the output of `raftbox replay --format json` for a run of programs: it is the recorded run, and nothing
+/// failed.
 ///
 /// # Panics
 /// If it is not.

@@ -1,4 +1,8 @@
-//! How soon broken nodes are found, by what, and how little is left of a run that shows them.
+//! Runs mutants, to test that raftbox finds their bugs and shrinks the failing runs.
+//!
+//! A [`Mutant`], or broken node, is the built-in Raft with a patch that plants one bug. The patch names a scenario, a
+//! known seed that exposes the bug, and the property that is then violated. Shrinking removes steps from a failing run
+//! for as long as it still fails. Each result has a control: the correct built-in node must pass the same run.
 
 use crate::accounts::true_account;
 use crate::{on_all_cores, wasmtime, wasmtime_of};
@@ -15,18 +19,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
-/// How many seeds are tried where the one that was known to show it does so no more.
-const SEEDS: u64 = 3_000;
+/// The number of seeds to search for a replacement if the known seed no longer exposes the bug.
+const FALLBACK_SEEDS: u64 = 3_000;
 
 /// A shrunk run has fewer steps than this.
 const STEPS_MAX: usize = 40;
 
-/// Whether a property was violated: what was expected of another node does not count.
+/// Whether a failure violates a property at some event. A scenario's unmet expectation does not count.
 fn is_violation(broken: &Violation) -> bool {
     broken.event.is_some() && broken.property != EXPECTATION
 }
 
-/// A built-in scenario by its name, or one of `host/tools/reports` by its path from the root.
+/// Loads a built-in scenario by its name, or a file in `host/tools/reports` by its path in the checkout.
 fn scenario(name: &str) -> Result<Scenario, String> {
     let scenario = if name.contains('/') {
         let text = std::fs::read_to_string(here().join(name)).map_err(|error| format!("{name}: {error}"))?;
@@ -39,7 +43,7 @@ fn scenario(name: &str) -> Result<Scenario, String> {
 
 /// A broken node, ready to run.
 pub struct Broken<'a> {
-    /// What is broken.
+    /// The planted bug.
     pub mutant: &'a Mutant,
     engine: Rc<Wasmtime<Turn>>,
     sha256: String,
@@ -49,15 +53,15 @@ pub struct Broken<'a> {
 /// A run in which a broken node violates a property.
 #[derive(Clone, Debug)]
 pub struct Found {
-    /// What was run.
+    /// The inputs of the run.
     pub header: Header,
-    /// The property that was broken first there.
+    /// The first property that the run violates.
     pub first: String,
 }
 
 impl Found {
     /// Checks that the built-in node violates nothing in this run.
-    fn controlled(self) -> Result<Self, String> {
+    fn check_control(self) -> Result<Self, String> {
         let broken = judge(wasmtime(), &self.header).map_err(|abort| abort.to_string())?.broken;
         match broken.iter().find(|broken| is_violation(broken)) {
             Some(broken) => Err(format!("the built-in node breaks {} as well", broken.property)),
@@ -70,10 +74,10 @@ impl<'a> Broken<'a> {
     /// Compiles its guest.
     ///
     /// # Errors
-    /// If the guest is not admitted, or there is no such scenario.
+    /// If the guest fails validation, or there is no such scenario.
     pub fn new(mutant: &'a Mutant, guest: &[u8]) -> Result<Self, String> {
         let mut scenario = scenario(&mutant.scenario)?;
-        // What a scenario expects of a broken node is what is looked for here.
+        // A violation must show as a failure, even if the scenario expects one.
         scenario.expect = None;
         // The known seeds are those with the default settings, and without bursts of faults.
         scenario.draw.clear();
@@ -81,7 +85,8 @@ impl<'a> Broken<'a> {
         Ok(Self { mutant, engine: wasmtime_of(guest, scenario.arena)?, sha256: sha256(guest), scenario })
     }
 
-    /// The first of these seeds by which it breaks its property. What else was broken on the way is noted.
+    /// Returns the first of these seeds that violates the mutant's property. Adds the properties that earlier seeds
+    /// violate to `others`.
     ///
     /// # Errors
     /// If the engine failed.
@@ -90,44 +95,46 @@ impl<'a> Broken<'a> {
             let plan = Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() };
             let header = Header::new(plan, self.sha256.clone());
             let broken = judge(Rc::clone(&self.engine), &header).map_err(|abort| abort.to_string())?.broken;
-            let told: Vec<_> = broken.into_iter().filter(is_violation).collect();
-            if told.iter().any(|broken| broken.property == self.mutant.property) {
-                return Ok(Some(Found { header, first: told[0].property.clone() }));
+            let violations: Vec<_> = broken.into_iter().filter(is_violation).collect();
+            if violations.iter().any(|broken| broken.property == self.mutant.property) {
+                return Ok(Some(Found { header, first: violations[0].property.clone() }));
             }
-            others.extend(told.into_iter().map(|broken| broken.property));
+            others.extend(violations.into_iter().map(|broken| broken.property));
         }
         Ok(None)
     }
 
-    /// The run of the seed that is known to show it; the built-in node breaks nothing there.
+    /// Runs the known seed.
     ///
     /// # Errors
-    /// If it shows it no more, and which seed does; or if the built-in node breaks something; or if the engine failed.
+    /// If it no longer exposes the bug, the built-in node fails it too, or the engine failed. In the first case, the
+    /// message suggests another seed.
     pub fn known(&self) -> Result<Found, String> {
-        let (property, known) = (&self.mutant.property, self.mutant.seed);
+        let property = &self.mutant.property;
+        let known = self.mutant.seed;
         let mut others = BTreeSet::new();
         let Some(found) = self.find(known..known + 1, &mut others)? else {
-            let found = self.find(0..SEEDS, &mut others)?;
+            let found = self.find(0..FALLBACK_SEEDS, &mut others)?;
             let seed = found.map(|found| found.header.plan.seed);
             return Err(format!(
-                "seed {known} breaks {property} no more; of 0 to {SEEDS}, {seed:?} does, and {others:?} is broken"
+                "seed {known} breaks {property} no more; of 0 to {FALLBACK_SEEDS}, {seed:?} does, and {others:?} is broken"
             ));
         };
-        found.controlled()
+        found.check_control()
     }
 
-    /// The account of the known run. `change` can falsify it.
+    /// Returns the explanation of the known run's failure. `change` can falsify it before it is checked.
     ///
     /// # Errors
-    /// As [`known`](Self::known) has them; and if a line of the account is not true.
+    /// Those of [`known`](Self::known), or if a line of the explanation is not true.
     pub fn account(&self, change: impl FnOnce(&mut FailureAccount)) -> Result<FailureAccount, String> {
         true_account(Rc::clone(&self.engine), &self.known()?.header.load(), change)
     }
 
-    /// How many steps are left of that run when it is shrunk.
+    /// Shrinks the known run, and returns the number of steps that are left.
     ///
     /// # Errors
-    /// As [`known`](Self::known) has them; and if too many steps are left, or the built-in node breaks the property in them.
+    /// Those of [`known`](Self::known), or if too many steps are left, or the built-in node also fails the shrunk run.
     pub fn small(&self) -> Result<usize, String> {
         let found = self.known()?;
         let shrunk = self.shrink(&found)?;
@@ -141,17 +148,17 @@ impl<'a> Broken<'a> {
         }
     }
 
-    /// The number of steps that are left of a failing walk when it is shrunk. The built-in node passes them.
+    /// Shrinks a failing seed of the scenario `deep`, and returns the number of steps that are left.
     ///
     /// # Errors
-    /// If the walk passes, or the engine failed.
+    /// If the seed passes, or the engine failed.
     pub fn shrunk_walk(&self, seed: u64) -> Result<usize, String> {
         let header = Header { guests: vec![self.sha256.clone()], ..crate::header("deep", seed, |_| ()) };
         let shrunk = shrink(Rc::clone(&self.engine), Some(wasmtime()), &header, None, &mut |_, _| ());
         shrunk.map(|shrunk| shrunk.len()).map_err(|failure| failure.to_string())
     }
 
-    /// Shrinks a run in which it breaks its property to what the built-in node does not break.
+    /// Shrinks a failing run to one that the mutant still fails, and the built-in node passes.
     ///
     /// # Errors
     /// If the engine failed.
@@ -162,23 +169,24 @@ impl<'a> Broken<'a> {
     }
 }
 
-/// Does something with each mutant that is broken, on as many threads as there are processors; what came of it, by name.
+/// Calls `function` for each broken mutant, on all cores. Returns the results by the mutant's name.
 ///
 /// # Panics
-/// If one of the threads does.
+/// If `function` panics.
 pub fn each<T: Send>(
     mutants: &[Mutant],
     guests: &BTreeMap<String, Vec<u8>>,
-    does: impl Fn(&Broken<'_>) -> Result<T, String> + Sync,
+    function: impl Fn(&Broken<'_>) -> Result<T, String> + Sync,
 ) -> BTreeMap<String, Result<T, String>> {
-    let one = |mutant: &Mutant| {
-        let result = Broken::new(mutant, &guests[&mutant.name]).and_then(|broken| does(&broken));
+    let run_one = |mutant: &Mutant| {
+        let result = Broken::new(mutant, &guests[&mutant.name]).and_then(|broken| function(&broken));
         (mutant.name.clone(), result)
     };
-    on_all_cores(mutants.iter().filter(|mutant| mutant.is_broken()), one).into_iter().collect()
+    on_all_cores(mutants.iter().filter(|mutant| mutant.is_broken()), run_one).into_iter().collect()
 }
 
-/// Builds the broken nodes with these names, or all of them, and checks each. Returns the names of those that it checked.
+/// Builds the broken nodes with these names, or all of them, and checks each. Returns the names of those that it
+/// checked.
 ///
 /// # Panics
 /// If a node does not build, or fails its check.

@@ -10,11 +10,14 @@ pub fn missing_line<'a>(shown: &'a str, output: &str) -> Option<&'a str> {
     shown.find(|shown| !output.any(|line| matches(shown.trim_end(), line.trim_end())))
 }
 
-/// Whether a shown line stands for the whole of this line.
+/// Whether a shown line stands for the whole of this line. For example, `seed ... failed` matches `seed 12 failed`.
 fn matches(shown: &str, line: &str) -> bool {
-    let Some((start, shown)) = shown.split_once("...") else { return shown == line };
-    let (middle, end) = shown.rsplit_once("...").unwrap_or(("", shown));
-    let rest = line.strip_prefix(start).and_then(|rest| rest.strip_suffix(end));
-    let after = |rest| middle.split("...").try_fold(rest, |rest: &str, part| Some(rest.split_once(part)?.1));
-    rest.and_then(after).is_some()
+    let Some((prefix, after_prefix)) = shown.split_once("...") else { return shown == line };
+    let (middle, suffix) = after_prefix.rsplit_once("...").unwrap_or(("", after_prefix));
+    let Some(mut rest) = line.strip_prefix(prefix).and_then(|rest| rest.strip_suffix(suffix)) else { return false };
+    for part in middle.split("...") {
+        let Some((_, after_part)) = rest.split_once(part) else { return false };
+        rest = after_part;
+    }
+    true
 }

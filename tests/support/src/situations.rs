@@ -1,4 +1,7 @@
-//! The situations that teach Raft, and all of their variants, ready to run.
+//! Runs the situations: the built-in scenarios that teach Raft, such as Figure 8 of the paper.
+//!
+//! Each situation has an `expect` section, which says what its run must show. A variant is the same scenario with a
+//! change, such as a guest with a planted bug. A guest is a Raft node compiled to WebAssembly.
 
 use crate::{finished, on_all_cores, wasmtime_by, wasmtime_with};
 use raftbox::event::trace::Keep;
@@ -15,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
-/// The seeds of each situation. Its steps are scripted, and seeds decide only the rest.
+/// The seeds of each situation. Its steps are fixed, and a seed decides only the rest.
 pub const SEEDS: Range<u64> = 1..6;
 
 /// Returns the name of each file, and those of its variants.
@@ -26,7 +29,7 @@ pub fn with_variants(files: &[(&str, &str)]) -> impl Iterator<Item = String> {
     })
 }
 
-/// Every scenario that says what is to be seen, and each of its variants, by name.
+/// Returns all situations and their variants, each with its name.
 ///
 /// # Panics
 /// If one of them cannot be read.
@@ -39,19 +42,19 @@ pub fn told() -> Vec<(String, Scenario)> {
     with_variants(LIBRARY).map(read).filter(|(_, scenario)| scenario.expect.is_some()).collect()
 }
 
-/// The broken nodes that any of them names, built.
+/// Builds the guests with planted bugs that these situations name.
 ///
 /// # Panics
-/// If one does not apply, or does not build.
+/// If the patch of a bug does not apply, or its guest does not build.
 #[must_use]
-pub fn guests(told: &[(String, Scenario)]) -> BTreeMap<String, Vec<u8>> {
-    let names: BTreeSet<&str> = told.iter().flat_map(|(_, scenario)| scenario.guests()).flatten().collect();
+pub fn guests(situations: &[(String, Scenario)]) -> BTreeMap<String, Vec<u8>> {
+    let names: BTreeSet<&str> = situations.iter().flat_map(|(_, scenario)| scenario.guests()).flatten().collect();
     let names: Vec<&str> = names.into_iter().collect();
-    let mutants = all(here()).unwrap_or_else(|wrong| panic!("a patch does not apply any more: {wrong}"));
-    build(here(), &mutants, Some(&names)).unwrap_or_else(|wrong| panic!("{wrong}"))
+    let mutants = all(here()).unwrap_or_else(|error| panic!("a patch does not apply any more: {error}"));
+    build(here(), &mutants, Some(&names)).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// A scenario with what runs it.
+/// A scenario with the engine that runs it.
 pub struct Ready {
     scenario: Scenario,
     hashes: Vec<String>,
@@ -63,29 +66,29 @@ impl Ready {
     /// Compiles the guests that a scenario names.
     ///
     /// # Panics
-    /// If one of them is not admitted, or wasmtime does not work here.
+    /// If one of them fails validation, or wasmtime does not work here.
     #[must_use]
     pub fn new(scenario: &Scenario, guests: &BTreeMap<String, Vec<u8>>) -> Self {
         let bytes = |name: &Option<&str>| name.map_or(BYTES, |name| &guests[name]);
         let used: Vec<&[u8]> = scenario.guests().iter().map(bytes).collect();
         let arena = scenario.arena;
         let engine = if used == [BYTES] { Ok(wasmtime_with(arena)) } else { wasmtime_by(&used, arena) };
-        let engine = engine.unwrap_or_else(|wrong| panic!("{}: {wrong}", scenario.name));
+        let engine = engine.unwrap_or_else(|error| panic!("{}: {error}", scenario.name));
         Self { scenario: scenario.clone(), hashes: used.iter().map(|guest| sha256(guest)).collect(), engine }
     }
 
-    /// Its header under a seed.
+    /// Returns the inputs of its run with a seed.
     #[must_use]
     pub fn header(&self, seed: u64) -> Header {
         let plan = Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() };
         Header::by(plan, self.hashes.clone())
     }
 
-    /// Runs it to its end under a seed, with the acts of a reader.
+    /// Runs it to its end with a seed. `interventions` are the steps that a user would add in the page.
     #[must_use]
-    pub fn run(&self, seed: u64, acts: &[Step]) -> Simulation<Wasmtime<Turn>> {
+    pub fn run(&self, seed: u64, interventions: &[Step]) -> Simulation<Wasmtime<Turn>> {
         let mut header = self.header(seed);
-        header.plan.interventions = acts.to_vec();
+        header.plan.interventions = interventions.to_vec();
         finished(Rc::clone(&self.engine), &header, Keep::Nothing)
     }
 }
@@ -112,10 +115,10 @@ pub fn unmet(scenario: &Scenario, seeds: Range<u64>, guests: &BTreeMap<String, V
 ///
 /// # Panics
 /// If there is no scenario, or a seed does not meet an expectation.
-pub fn assert_met(told: &[(String, Scenario)], seeds: Range<u64>, guests: &BTreeMap<String, Vec<u8>>) {
-    assert!(!told.is_empty());
-    let all = on_all_cores(told, |(name, scenario)| (name, unmet(scenario, seeds.clone(), guests)));
-    let wrong = all.into_iter().filter(|(_, unmet)| !unmet.is_empty());
-    let wrong: Vec<_> = wrong.map(|(name, unmet)| format!("{name}:\n  {}", unmet.join("\n  "))).collect();
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+pub fn assert_met(situations: &[(String, Scenario)], seeds: Range<u64>, guests: &BTreeMap<String, Vec<u8>>) {
+    assert!(!situations.is_empty());
+    let all = on_all_cores(situations, |(name, scenario)| (name, unmet(scenario, seeds.clone(), guests)));
+    let failed = all.into_iter().filter(|(_, unmet)| !unmet.is_empty());
+    let messages: Vec<_> = failed.map(|(name, unmet)| format!("{name}:\n  {}", unmet.join("\n  "))).collect();
+    assert!(messages.is_empty(), "{}", messages.join("\n"));
 }

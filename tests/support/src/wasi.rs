@@ -1,4 +1,7 @@
-//! Parts of small WASI commands, as WebAssembly text.
+//! Builds tiny WASI programs from WebAssembly text, so that tests of the simulated machine need no compiler.
+//!
+//! The snippets use fixed addresses: 0 has an `iovec`, 8 and 16 receive results, 100 has a path, 200 and 300 have data,
+//! and 1024 and 2048 are the input and the output of `poll_oneoff`. Descriptor 3 is the preopened folder.
 
 /// The imports of all programs, and two functions: one prints some bytes of the memory, the other sleeps.
 pub const HEAD: &str = r#"
@@ -32,7 +35,7 @@ pub fn module(body: &str) -> Vec<u8> {
     module_with("", body)
 }
 
-/// Does the same, with more imports.
+/// Like [`module`], with more imports.
 ///
 /// # Panics
 /// If the text has a mistake.
@@ -41,14 +44,16 @@ pub fn module_with(imports: &str, body: &str) -> Vec<u8> {
     wat::parse_str(format!("(module {imports} {HEAD} {body})")).expect("it is a module")
 }
 
-/// Opens `path` with the flags of `how`, runs `then` with the descriptor in `$fd`, and prints the error code if it fails.
+/// Returns a `_start` function that opens `path` with WASI's `oflags`, and runs `then` with the descriptor in `$fd`.
+///
+/// If the open fails, the program exits with the errno.
 #[must_use]
-pub fn with_file(path: &str, how: u32, then: &str) -> String {
+pub fn with_file(path: &str, oflags: u32, then: &str) -> String {
     format!(
         r#"(data (i32.const 100) "{path}")
         (data (i32.const 200) "new")
         (func (export "_start") (local $fd i32) (local $errno i32)
-            (local.set $errno (call $open (i32.const 3) (i32.const 1) (i32.const 100) (i32.const {}) (i32.const {how})
+            (local.set $errno (call $open (i32.const 3) (i32.const 1) (i32.const 100) (i32.const {}) (i32.const {oflags})
                 (i64.const 0x1fffffff) (i64.const 0) (i32.const 0) (i32.const 16)))
             (if (local.get $errno) (then (call $exit (local.get $errno))))
             (local.set $fd (i32.load (i32.const 16)))
@@ -57,11 +62,12 @@ pub fn with_file(path: &str, how: u32, then: &str) -> String {
     )
 }
 
-/// A server that cannot restart. It creates `wal`, writes to it without a sync, prints a line, and waits. If the file exists, it ends with
-/// exit code 20.
+/// A server that cannot restart. It creates `wal`, writes to it without a sync, prints a line, and waits. If the file
+/// exists, it ends with exit code 20.
 #[must_use]
 pub fn fails_after_a_restart() -> String {
-    let (create_new, hour) = (5, 3_600_000_000_000_u64);
+    let create_new = 5; // O_CREAT | O_EXCL
+    let hour = 3_600_000_000_000_u64;
     let serves = format!(
         "(drop (call $sync (local.get $fd)))
         (i32.store (i32.const 0) (i32.const 200)) (i32.store (i32.const 4) (i32.const 3))

@@ -1,6 +1,15 @@
-//! Checks the account of programs against the events that `raftbox run --events --format json` prints.
+//! Checks that an account, the explanation that raftbox prints for a failure, is true for a run of real servers.
 //!
-//! A line must be a sentence of the story, or fit a pattern here. So must each of its clauses.
+//! The evidence is the list of events that `raftbox run --events --format json` prints. Each line of an account names
+//! one event, and has clauses that are separated by `; `. Each clause must match a pattern in this file, in which `*`
+//! is any text, and the events must confirm it. For example:
+//!
+//! ```text
+//! S1 writes to wal, but no sync saves that; its turn began with a timer
+//! ```
+//!
+//! Here the line's event must be `writes`, by S1, with `wal` in its detail. And the last of the [`INPUTS`] before it
+//! must be S1's `wakes`. The checks return `None` for a clause that matches no pattern, which also fails the test.
 
 use super::patterns::{check_sources, fits, millis};
 use serde_json::Value;
@@ -9,14 +18,16 @@ use std::path::Path;
 
 struct Event<'a> {
     at_us: u64,
+    /// A machine such as `S1`, or the two ends of a message such as `C1→S1`.
     who: &'a str,
+    /// A verb such as `writes` or `arrives`.
     what: &'a str,
     detail: &'a str,
 }
 
-/// The events that begin a turn.
+/// The events that begin a turn, which is the work of a machine on one input.
 const INPUTS: [&str; 4] = ["boots", "arrives", "wakes", "synced"];
-/// The sentences about faults and roles, each with a word of the event at its place.
+/// The patterns of sentences about faults and roles, each with a word that its event must contain.
 const STORY: [(&str, &str); 17] = [
     ("S* crashes*", "crash"),
     ("S* restarts", "boots"),
@@ -36,8 +47,8 @@ const STORY: [(&str, &str); 17] = [
     ("S* leads *", "prints"),
     ("S* follows *", "prints"),
 ];
-/// The ends of operations, each with the words of its line in the history.
-const ENDS: [(&str, &str); 4] = [
+/// The patterns of sentences that end an operation, each with a word that the client's history line must contain.
+const OPERATION_ENDS: [(&str, &str); 4] = [
     ("* acknowledges *", "\"ok\""),
     ("* answers *", "\"type\""),
     ("* rejects *", "\"fail\""),
@@ -48,92 +59,110 @@ struct Run<'a> {
     events: Vec<Event<'a>>,
 }
 
-/// The operation of a line, and the machines that its answer has passed.
+/// The client operation that a line is about.
 struct Operation {
+    /// The events from its invocation to its end.
     events: Range<usize>,
+    /// The machines that its reply has passed, from the server to the client.
     hops: Vec<String>,
 }
 
 impl Run<'_> {
+    /// Returns the first event in a range that matches the pattern `who`, has the verb `what`, and contains `detail`.
     fn find(&self, events: Range<usize>, who: &str, what: &str, detail: &str) -> Option<usize> {
-        let is_it =
+        let is_match =
             |event: &Event<'_>| event.what == what && event.detail.contains(detail) && fits(event.who, who).is_some();
-        events.into_iter().find(|place| is_it(&self.events[*place]))
+        events.into_iter().find(|index| is_match(&self.events[*index]))
     }
 
-    /// Returns the operation that ends in an event, if its line has these words.
-    fn operation(&self, place: usize, server: &str, words: &str) -> Option<Operation> {
-        let entry = |place: usize| serde_json::from_str::<Value>(self.events[place].detail).ok();
-        let own = entry(place)?;
-        let start = (0..place).rfind(|other| entry(*other).is_some_and(|other| other["process"] == own["process"]))?;
-        let values = own["value"].as_array().cloned().unwrap_or_else(|| vec![own["value"].clone()]);
-        let is_shown = |value: &Value| !value.is_number() || words.contains(&format!("\"{value}"));
-        let has_key = own["key"].as_str().is_none_or(|key| words.contains(key));
-        let is_sent =
-            fits(words, "*(sent at *)*").is_none_or(|parts| millis(parts[1]) == Some(self.events[start].at_us / 1_000));
-        let hops = server.trim_end_matches(',').split(", through ").filter(|hop| !hop.is_empty());
-        let hops = Vec::from_iter(hops.chain([self.events[place].who]).map(str::to_owned));
+    /// Whether the event at this index matches, in the sense of [`Self::find`].
+    fn matches(&self, index: usize, who: &str, what: &str, detail: &str) -> bool {
+        self.find(index..index + 1, who, what, detail).is_some()
+    }
+
+    /// Returns the operation that ends in the event `end`, if `description` is true of it.
+    ///
+    /// `route` names the machines that are said to have replied, such as `S1, through S2`.
+    fn operation(&self, end: usize, route: &str, description: &str) -> Option<Operation> {
+        // The client prints a history line at both ends of an operation.
+        let history_line = |index: usize| serde_json::from_str::<Value>(self.events[index].detail).ok();
+        let result = history_line(end)?;
+        let start =
+            (0..end).rfind(|index| history_line(*index).is_some_and(|line| line["process"] == result["process"]))?;
+
+        let values = result["value"].as_array().cloned().unwrap_or_else(|| vec![result["value"].clone()]);
+        let has_process = description.contains(&format!("P{}'s ", result["process"]));
+        let has_values = values.iter().all(|value| !value.is_number() || description.contains(&format!("\"{value}")));
+        let has_key = result["key"].as_str().is_none_or(|key| description.contains(key));
+        let has_right_time = fits(description, "*(sent at *)*")
+            .is_none_or(|captures| millis(captures[1]) == Some(self.events[start].at_us / 1_000));
+
+        let servers = route.trim_end_matches(',').split(", through ").filter(|hop| !hop.is_empty());
+        let hops = Vec::from_iter(servers.chain([self.events[end].who]).map(str::to_owned));
         let has_replied =
-            hops.windows(2).all(|pair| self.find(start..place, &pair.join("→"), "arrives", "bytes").is_some());
-        (words.contains(&format!("P{}'s ", own["process"]))
-            && values.iter().all(is_shown)
-            && has_key
-            && is_sent
-            && has_replied)
-            .then_some(Operation { events: start..place, hops })
+            hops.windows(2).all(|pair| self.find(start..end, &pair.join("→"), "arrives", "bytes").is_some());
+
+        let is_true = has_process && has_values && has_key && has_right_time && has_replied;
+        is_true.then_some(Operation { events: start..end, hops })
     }
 
     /// Whether the first clause of a line is true. Sets the operation that it is about.
-    fn is_main(&self, place: usize, text: &str, operation: &mut Option<Operation>) -> Option<bool> {
-        let event = &self.events[place];
+    fn is_main_clause_true(&self, index: usize, text: &str, operation: &mut Option<Operation>) -> Option<bool> {
+        let event = &self.events[index];
         let text =
             text.strip_prefix("the last success: ").or(text.strip_prefix("the last operation: ")).unwrap_or(text);
-        let is = |who: &str, what: &str, detail: &str| self.find(place..place + 1, who, what, detail).is_some();
+        let event_is = |who: &str, what: &str, detail: &str| self.matches(index, who, what, detail);
+
         Some(match () {
-            () if let Some(parts) = fits(text, "*: *").filter(|parts| parts[0].len() == 2) => {
-                parts[1].split('…').all(|piece| is(parts[0], "prints", piece))
+            // A quoted log line, such as `S1: disk full`.
+            () if let Some(captures) = fits(text, "*: *").filter(|captures| captures[0].len() == 2) => {
+                captures[1].split('…').all(|piece| event_is(captures[0], "prints", piece))
             }
-            () if let Some(parts) = fits(text, "* gets the request of * from *") => {
-                is(&format!("{}→{}", &parts[2][..2], parts[0]), "arrives", "bytes")
+            () if let Some(captures) = fits(text, "* gets the request of * from *") => {
+                event_is(&format!("{}→{}", &captures[2][..2], captures[0]), "arrives", "bytes")
             }
-            () if let Some(parts) = fits(text, "* gets a message from *, and answers at once: *") => {
-                is(&format!("{}→{}", parts[1], parts[0]), "arrives", parts[2])
+            () if let Some(captures) = fits(text, "* gets a message from *, and answers at once: *") => {
+                event_is(&format!("{}→{}", captures[1], captures[0]), "arrives", captures[2])
             }
-            () if let Some(parts) = fits(text, "* gets a message that * sent * earlier, *, and answers at once: *") => {
-                is(&format!("{}→{}", parts[1], parts[0]), "arrives", parts[4])
-            }
-            () if let Some(parts) = fits(text, "* begins a sync, and its disk stalls*") => is(parts[0], "syncs", ""),
-            () if let Some(parts) = fits(text, "* gets *, and replies *") => {
-                let request = self.find(0..place, &format!("*→{}", parts[0]), "arrives", parts[1]);
-                is(&format!("{}→*", parts[0]), "sent", parts[2]) && request.is_some()
-            }
-            () if let Some((parts, kind)) =
-                ENDS.iter().find_map(|(pattern, kind)| Some((fits(text, pattern)?, kind))) =>
+            () if let Some(captures) =
+                fits(text, "* gets a message that * sent * earlier, *, and answers at once: *") =>
             {
-                *operation = self.operation(place, parts[0], parts[1]);
+                event_is(&format!("{}→{}", captures[1], captures[0]), "arrives", captures[4])
+            }
+            () if let Some(captures) = fits(text, "* begins a sync, and its disk stalls*") => {
+                event_is(captures[0], "syncs", "")
+            }
+            () if let Some(captures) = fits(text, "* gets *, and replies *") => {
+                let request = self.find(0..index, &format!("*→{}", captures[0]), "arrives", captures[1]);
+                event_is(&format!("{}→*", captures[0]), "sent", captures[2]) && request.is_some()
+            }
+            () if let Some((captures, kind)) =
+                OPERATION_ENDS.iter().find_map(|(pattern, kind)| Some((fits(text, pattern)?, kind))) =>
+            {
+                *operation = self.operation(index, captures[0], captures[1]);
                 operation.is_some() && event.detail.contains(kind)
             }
             () if text.starts_with('P') => {
-                *operation = self.operation(place, "", text);
+                *operation = self.operation(index, "", text);
                 operation.is_some()
             }
-            () if let Some(parts) = fits(text, "* sends a message to *") => is(
-                &format!("{}→{}", parts[0], &parts[1][..2]),
+            () if let Some(captures) = fits(text, "* sends a message to *") => event_is(
+                &format!("{}→{}", captures[0], &captures[1][..2]),
                 "sent",
-                parts[1][2..].strip_prefix(": ").unwrap_or("bytes"),
+                captures[1][2..].strip_prefix(": ").unwrap_or("bytes"),
             ),
-            () if let Some(parts) = fits(text, "* writes to *, but no sync saves that") => {
-                is(parts[0], "writes", parts[1])
+            () if let Some(captures) = fits(text, "* writes to *, but no sync saves that") => {
+                event_is(captures[0], "writes", captures[1])
             }
-            () if let Some(parts) = fits(text, "* truncates *, but no sync saves the new content") => {
-                is(parts[0], "cuts", parts[1])
+            () if let Some(captures) = fits(text, "* truncates *, but no sync saves the new content") => {
+                event_is(captures[0], "cuts", captures[1])
             }
-            () if let Some(parts) = fits(text, "* creates *, but no sync of the folder saves that") => {
-                is(parts[0], "notes", &format!("a file at {},", parts[1]))
+            () if let Some(captures) = fits(text, "* creates *, but no sync of the folder saves that") => {
+                event_is(captures[0], "notes", &format!("a file at {},", captures[1]))
             }
-            () if let Some(parts) = fits(text, "* renames a file to *, but no sync of the folder saves that") => {
-                is(parts[0], "notes", &format!("a file at {},", parts[1]))
-                    && self.events[place - 1].detail.contains("no longer has")
+            () if let Some(captures) = fits(text, "* renames a file to *, but no sync of the folder saves that") => {
+                event_is(captures[0], "notes", &format!("a file at {},", captures[1]))
+                    && self.events[index - 1].detail.contains("no longer has")
             }
             () => {
                 let (_, word) = STORY.iter().find(|(pattern, _)| fits(text, pattern).is_some())?;
@@ -144,95 +173,101 @@ impl Run<'_> {
     }
 
     /// Whether a clause about the work of a server for an operation is true.
-    fn is_work(&self, Operation { events, hops }: &Operation, text: &str) -> Option<bool> {
+    fn is_work_clause_true(&self, Operation { events, hops }: &Operation, text: &str) -> Option<bool> {
         let server = &hops[0];
         let written = |path: &str| self.find(events.clone(), server, "writes", &format!("of {path}"));
-        let began = |path: &str| self.find(written(path)?..events.end, server, "syncs", path);
+        let sync_start = |path: &str| self.find(written(path)?..events.end, server, "syncs", path);
         let data = |who: String, what: &str| self.find(events.clone(), &who, what, "bytes");
+
         // Its reply is the last one before the end of the operation.
-        let reply = events.clone().rfind(|place| {
-            self.find(*place..place + 1, &hops[..hops.len().min(2)].join("→"), "sent", "bytes").is_some()
+        let reply =
+            events.clone().rfind(|index| self.matches(*index, &hops[..hops.len().min(2)].join("→"), "sent", "bytes"));
+        let request = events.clone().rfind(|index| {
+            Some(*index) < reply && self.events[*index].what == "arrives" && self.events[*index].who.ends_with(server)
         });
-        let request = events.clone().rfind(|place| {
-            Some(*place) < reply && self.events[*place].what == "arrives" && self.events[*place].who.ends_with(server)
-        });
-        let work = || Some(request?..reply?);
+        let request_to_reply = || Some(request?..reply?);
+
         Some(match () {
-            () if let Some(parts) = fits(text, "it had written and synced *") => {
-                began(parts[0]).and_then(|began| self.find(began..events.end, server, "synced", "")).is_some()
+            () if let Some(captures) = fits(text, "it had written and synced *") => {
+                sync_start(captures[0]).and_then(|start| self.find(start..events.end, server, "synced", "")).is_some()
             }
-            () if let Some(parts) = fits(text, "it had written *, and no sync of that had succeeded yet") => {
-                began(parts[0]).is_some()
+            () if let Some(captures) = fits(text, "it had written *, and no sync of that had succeeded yet") => {
+                sync_start(captures[0]).is_some()
             }
-            () if let Some(parts) = fits(text, "it had written *, and begun no sync of that") => {
-                written(parts[0]).is_some() && began(parts[0]).is_none()
+            () if let Some(captures) = fits(text, "it had written *, and begun no sync of that") => {
+                written(captures[0]).is_some() && sync_start(captures[0]).is_none()
             }
             () if text == "it had written nothing since the request" => {
-                self.find(work()?, server, "writes", "").is_none()
+                self.find(request_to_reply()?, server, "writes", "").is_none()
             }
-            () if let Some(parts) = fits(text, "* had sent to *, and got no data back in *") => {
-                self.find(events.clone(), &format!("{}→{}", parts[0], &parts[1][..2]), "sent", "").is_some()
+            () if let Some(captures) = fits(text, "* had sent to *, and got no data back in *") => {
+                self.find(events.clone(), &format!("{}→{}", captures[0], &captures[1][..2]), "sent", "").is_some()
             }
-            () if let Some(parts) = fits(text, "* consulted no other server") => {
-                parts[0] == server && self.find(work()?, &format!("S*→{server}"), "arrives", "bytes").is_none()
+            () if let Some(captures) = fits(text, "* consulted no other server") => {
+                captures[0] == server
+                    && self.find(request_to_reply()?, &format!("S*→{server}"), "arrives", "bytes").is_none()
             }
-            () if let Some(parts) = fits(text, "* got no data from another server meanwhile") => {
-                data(format!("S*→{}", parts[0]), "arrives").is_none()
+            () if let Some(captures) = fits(text, "* got no data from another server meanwhile") => {
+                data(format!("S*→{}", captures[0]), "arrives").is_none()
             }
-            () if let Some(parts) = fits(text, "* was down") => data(format!("{}→*", parts[0]), "sent").is_none(),
+            () if let Some(captures) = fits(text, "* was down") => data(format!("{}→*", captures[0]), "sent").is_none(),
             () => return None,
         })
     }
 
     /// Whether a further clause of a line is true.
-    fn is_clause(&self, place: usize, text: &str, operation: Option<&Operation>) -> Option<bool> {
-        let own = self.events[place].who.split('→').next()?;
-        let input = self.events[..=place].iter().rposition(|event| INPUTS.contains(&event.what))?;
-        let began = |who: &str, what: &str, detail: &str| self.find(input..input + 1, who, what, detail).is_some();
+    fn is_later_clause_true(&self, index: usize, text: &str, operation: Option<&Operation>) -> Option<bool> {
+        let machine = self.events[index].who.split('→').next()?;
+        let input = self.events[..=index].iter().rposition(|event| INPUTS.contains(&event.what))?;
+        let input_is = |who: &str, what: &str, detail: &str| self.matches(input, who, what, detail);
+
         Some(match text {
-            "it leads" => self.events[..place]
+            "it leads" => self.events[..index]
                 .iter()
-                .any(|event| event.who == own && event.what == "prints" && event.detail.contains("lead")),
-            "it has just started" => began(own, "boots", ""),
-            "its turn began with a timer" => began(own, "wakes", ""),
-            "its turn began with the end of a sync" => began(own, "synced", ""),
-            "its turn began with a failed sync" => began(own, "synced", "fail"),
-            _ if let Some(parts) = fits(text, "its turn began with a message from *") => began(
-                &format!("{}→{own}", &parts[0][..2]),
+                .any(|event| event.who == machine && event.what == "prints" && event.detail.contains("lead")),
+            "it has just started" => input_is(machine, "boots", ""),
+            "its turn began with a timer" => input_is(machine, "wakes", ""),
+            "its turn began with the end of a sync" => input_is(machine, "synced", ""),
+            "its turn began with a failed sync" => input_is(machine, "synced", "fail"),
+            _ if let Some(captures) = fits(text, "its turn began with a message from *") => input_is(
+                &format!("{}→{machine}", &captures[0][..2]),
                 "arrives",
-                parts[0][2..].strip_prefix(": ").unwrap_or("bytes"),
+                captures[0][2..].strip_prefix(": ").unwrap_or("bytes"),
             ),
-            _ if let Some(parts) = fits(text, "in the end it has got no data from * since its last message") => {
-                let peer = &parts[0][..2];
-                let last = |who: String| {
-                    (0..self.events.len()).rfind(|at| self.find(*at..at + 1, &who, "arrives", "bytes").is_some())
-                };
-                last(format!("{peer}→{own}")) < last(format!("{own}→{peer}"))
+            _ if let Some(captures) = fits(text, "in the end it has got no data from * since its last message") => {
+                let peer = &captures[0][..2];
+                let last = |who: String| (0..self.events.len()).rfind(|at| self.matches(*at, &who, "arrives", "bytes"));
+                last(format!("{peer}→{machine}")) < last(format!("{machine}→{peer}"))
             }
-            _ => self.is_work(operation?, text)?,
+            _ => self.is_work_clause_true(operation?, text)?,
         })
     }
 
     fn check(&self, line: &Value) -> Result<(), String> {
-        let (place, text) =
-            (line["event"].to_string().parse().unwrap_or(usize::MAX), line["text"].as_str().unwrap_or_default());
-        self.events.get(place).filter(|event| line["at_us"] == event.at_us).ok_or("its event has another time")?;
-        let (mut clauses, mut operation) = (text.split("; "), None);
+        let index = line["event"].to_string().parse().unwrap_or(usize::MAX);
+        let text = line["text"].as_str().unwrap_or_default();
+        self.events.get(index).filter(|event| line["at_us"] == event.at_us).ok_or("its event has another time")?;
+
+        let mut clauses = text.split("; ");
         let main = clauses.next().unwrap_or_default();
+        let mut operation = None;
         let judge = |clause: &str, is_true: Option<bool>| match is_true {
             Some(true) => Ok(()),
             Some(false) => {
-                Err(format!("{clause:?} is false at \"{} {}\"", self.events[place].what, self.events[place].detail))
+                Err(format!("{clause:?} is false at \"{} {}\"", self.events[index].what, self.events[index].detail))
             }
             None => Err(format!("the test does not know {clause:?}")),
         };
-        judge(main, self.is_main(place, main, &mut operation))?;
-        // The story has tests of its own for the losses in a crash.
+        judge(main, self.is_main_clause_true(index, main, &mut operation))?;
+
+        // Skip most clauses after a fault. They list the losses in a crash, which have their own tests.
         let is_story = STORY.iter().any(|(pattern, _)| fits(main, pattern).is_some());
-        let is_own = |clause: &&str| {
-            !is_story || ["its turn ", "in the end ", "it has just"].iter().any(|own| clause.starts_with(own))
+        let needs_check = |clause: &&str| {
+            !is_story || ["its turn ", "in the end ", "it has just"].iter().any(|start| clause.starts_with(start))
         };
-        clauses.filter(is_own).try_for_each(|clause| judge(clause, self.is_clause(place, clause, operation.as_ref())))
+        clauses
+            .filter(needs_check)
+            .try_for_each(|clause| judge(clause, self.is_later_clause_true(index, clause, operation.as_ref())))
     }
 }
 
@@ -242,7 +277,7 @@ impl Run<'_> {
 /// If a line is not true, or the picture is not legible.
 pub fn check_program_account(account: &Value, output: &str, folder: &Path) -> Result<(), String> {
     let output: Value = serde_json::from_str(output).map_err(|_| output)?;
-    // An operation of the account can end after the breach.
+    // An operation of the account can end after the violation.
     let lines = account["chain"].as_array().into_iter().flatten();
     let last = lines.chain([account]).filter_map(|line| line["event"].as_u64()).max();
     let events = output["event_list"].as_array().into_iter().flatten().filter(|event| event["event"].as_u64() <= last);
@@ -250,6 +285,7 @@ pub fn check_program_account(account: &Value, output: &str, folder: &Path) -> Re
         let [who, what, detail] = ["who", "what", "detail"].map(|key| event[key].as_str().unwrap_or_default());
         Event { at_us: event["at_us"].as_u64().unwrap_or_default(), who, what, detail }
     });
+
     let run = Run { events: events.collect() };
     for line in account["chain"].as_array().filter(|chain| !chain.is_empty()).ok_or("the run has no account")? {
         run.check(line).and_then(|()| check_sources(line, folder)).map_err(|why| format!("{why}: {line}"))?;
