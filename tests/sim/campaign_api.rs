@@ -1,5 +1,5 @@
-//! Campaigns as a user writes them, for a guest of their own: what holds is silent, what breaks is told with all that it takes
-//! to see it again, and what a guest says of itself is judged.
+//! Tests the API for campaigns, which run a user's own node with many seeds. A passing campaign is silent, a failure is
+//! reported with all that reproduces it, and the node's own assertions are checked.
 
 use crate::hooked::{HookedEngine, Hooks};
 use raftbox::scenario::Setting;

@@ -1,5 +1,7 @@
-//! The disk of a node under test: it keeps what was synced, loses the rest in a crash, and judges every message by
-//! what its sender could still forget.
+//! A fake disk for the tests of the Raft core, `raft.rs` and `raft_random.rs`.
+//!
+//! It keeps the synced writes, and loses the rest in a crash. [`Disk::check_send`] asserts that a node sends no message
+//! that depends on unsynced state. In this file, `machine` is the serialised state machine in a snapshot.
 
 use raftbox_node::raft::{
     Body, Chunk, Entry, HardState, Image, Index, Log, Message, NodeId, Position, Raft, Record, Restored, Snapshot,
@@ -10,14 +12,14 @@ use raftbox_node::raft::{
 #[derive(Default)]
 pub(crate) struct Disk {
     hard_state: HardState,
-    /// What a snapshot is of, and the machine in it.
+    /// The durable snapshot: its metadata, and its state machine.
     snapshot: Option<(Snapshot, Vec<u8>)>,
     entries: Vec<Entry>,
     /// Written, but not durable.
     pending: Vec<Write>,
     /// The newest snapshot, durable or not.
     newest: Option<(Snapshot, Vec<u8>)>,
-    /// What is here of a snapshot that a leader sends.
+    /// The bytes received so far of a leader's snapshot.
     incoming: Vec<u8>,
     /// The sync under way, and how many of the pending writes it covers.
     syncing: Option<(Ticket, usize)>,
@@ -26,7 +28,7 @@ pub(crate) struct Disk {
 /// A write.
 enum Write {
     Record(Record),
-    /// In place of all that was written.
+    /// Replaces the whole content of the disk.
     Checkpoint(HardState, (Snapshot, Vec<u8>), Vec<Entry>),
 }
 
@@ -36,7 +38,7 @@ impl Disk {
         Self { hard_state, entries, ..Self::default() }
     }
 
-    /// What a node that boots now finds.
+    /// Returns the state that a node would recover if it booted now.
     pub(crate) fn restored(&self) -> Restored {
         let snapshot = self.snapshot.as_ref().map(|(snapshot, _)| snapshot.clone());
         let mut log = Log::new(self.base());
@@ -46,7 +48,7 @@ impl Disk {
         Restored { term: self.hard_state.term, vote: self.hard_state.vote, snapshot, log }
     }
 
-    /// The machine that a node begins with that boots now, and the last index that went into it.
+    /// Returns the state machine that a node would recover, and the last index applied to it.
     pub(crate) fn machine(&self) -> (Vec<u8>, Index) {
         self.snapshot.clone().map_or((Vec::new(), 0), |(snapshot, machine)| (machine, snapshot.last.index))
     }
@@ -55,21 +57,22 @@ impl Disk {
         self.snapshot.as_ref().map_or(Position::default(), |(snapshot, _)| snapshot.last)
     }
 
-    /// Writes down the machine, with the log of a node behind it.
+    /// Writes a snapshot, together with the node's term, vote and later entries.
     pub(crate) fn checkpoint(&mut self, core: &Raft, snapshot: Snapshot, machine: &[u8]) {
-        let behind = core.log().iter().filter(|(index, _)| *index > snapshot.last.index);
-        let entries = behind.map(|(_, entry)| entry.clone()).collect();
+        let later = core.log().iter().filter(|(index, _)| *index > snapshot.last.index);
+        let entries = later.map(|(_, entry)| entry.clone()).collect();
         self.newest = Some((snapshot.clone(), machine.to_vec()));
         let hard_state = HardState { term: core.term(), vote: core.vote() };
         self.pending.push(Write::Checkpoint(hard_state, (snapshot, machine.to_vec()), entries));
     }
 
-    /// A part of the newest snapshot, of so many bytes as far as there are.
-    pub(crate) fn chunk(&self, (term, round): (Term, u64), offset: u64, most: u64) -> Message {
+    /// Returns an `InstallSnapshot` message with at most `max_len` bytes of the newest snapshot.
+    pub(crate) fn chunk(&self, (term, round): (Term, u64), offset: u64, max_len: u64) -> Message {
         let (snapshot, machine) = self.newest.clone().expect("who sends a snapshot has one");
         let bytes = machine.len() as u64;
         let image = Image { bytes, state: 0, prefix: 0 };
-        let (from, to) = (offset.min(bytes), (offset + most).min(bytes));
+        let from = offset.min(bytes);
+        let to = (offset + max_len).min(bytes);
         let data = machine[usize::try_from(from).unwrap()..usize::try_from(to).unwrap()].into();
         Message { term, body: Body::InstallSnapshot(Box::new(Chunk { snapshot, image, offset: from, data, round })) }
     }
@@ -81,7 +84,7 @@ impl Disk {
         self.incoming.extend(data);
     }
 
-    /// What was stored.
+    /// Takes the received snapshot.
     pub(crate) fn stored(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.incoming)
     }
@@ -95,7 +98,7 @@ impl Disk {
         self.syncing = Some((ticket, self.pending.len()));
     }
 
-    /// The sync under way ends well: its ticket.
+    /// Completes the pending sync, and returns its ticket.
     pub(crate) fn synced(&mut self) -> Option<Ticket> {
         let (ticket, covered) = self.syncing.take()?;
         for write in self.pending.drain(..covered) {
@@ -123,7 +126,7 @@ impl Disk {
         Some(ticket)
     }
 
-    /// The sync under way fails: its ticket.
+    /// Fails the pending sync, and returns its ticket.
     pub(crate) fn failed(&mut self) -> Option<Ticket> {
         self.syncing.take().map(|(ticket, _)| ticket)
     }
@@ -135,12 +138,13 @@ impl Disk {
         self.incoming.clear();
     }
 
-    /// Asserts that a crash right now would not make a liar of the sender (Figure 2: "updated on stable storage
-    /// before responding to RPCs").
+    /// Asserts that the state on which a message relies is durable (Figure 2: "updated on stable storage before
+    /// responding to RPCs").
     pub(crate) fn check_send(&self, from: NodeId, to: NodeId, message: &Message) {
         let HardState { term, vote } = self.hard_state;
-        let asked = u64::from(matches!(message.body, Body::PreVote { .. }));
-        assert_eq!(message.term - asked, term, "{from} speaks of a term not on its disk");
+        // A pre-vote names the next term, which the sender has not entered.
+        let term_offset = u64::from(matches!(message.body, Body::PreVote { .. }));
+        assert_eq!(message.term - term_offset, term, "{from} speaks of a term not on its disk");
         match &message.body {
             Body::RequestVote { .. } | Body::AppendEntries { .. } | Body::InstallSnapshot(_) => {
                 assert_eq!(vote, Some(from), "{from} campaigns or leads without its own vote");

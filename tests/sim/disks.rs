@@ -51,7 +51,8 @@ struct Seen {
     all: Fate,
 }
 
-/// Runs a plan. After each step, the fold has the same writes in doubt as the real disks, and after each boot the same fate.
+/// Runs a plan. After each step, the fold has the same writes in doubt as the real disks, and after each boot the same
+/// fate.
 fn compare(header: &Header) -> Seen {
     let mut simulation = Simulation::new(native(), header, Keep::All).unwrap();
     let mut disks = vec![Unsynced::default(); header.plan.scenario.nodes as usize];

@@ -1,4 +1,4 @@
-//! What guests may do to their host: foreign guests, written in WebAssembly text, that do what they should not.
+//! Tests that the host contains guests that misbehave. The guests are written in WebAssembly text.
 
 use raftbox::check::Verdict;
 use raftbox::event::trace::Keep;

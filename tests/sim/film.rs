@@ -27,8 +27,8 @@ fn said(recording: &Recording) -> Vec<String> {
     film(recording).script.iter().map(|told| format!("{} {}", told.text, told.more)).collect()
 }
 
-/// How long each election is on the screen: from when the winner begins to ask for votes until it leads. That its timer runs out
-/// before takes 1.7 seconds more.
+/// How long each election is on the screen: from when the winner begins to ask for votes until it leads. That its timer
+/// runs out before takes 1.7 seconds more.
 fn elections(recording: &Recording, film: &Film) -> Vec<Micros> {
     let took = recording.tables().beats.all().iter().filter_map(|beat| match beat.what {
         What::Leads { since, .. } => Some(film.pace.film(beat.moment.at) - film.pace.film(since)),

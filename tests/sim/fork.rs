@@ -1,4 +1,4 @@
-//! A run can be saved, taken up again, and forked, at any moment; what follows is what would have followed.
+//! Tests that a run can be saved, restored and forked at any moment, and then continues exactly as the original does.
 
 use raftbox::event::trace::{Keep, difference};
 use raftbox::event::units::Span;

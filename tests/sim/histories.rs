@@ -35,8 +35,9 @@ fn the_history_of_a_run_is_written_and_read_again_and_a_lie_in_it_is_found() {
     }
 }
 
-/// Reads and writes of 20 processes, drawn with a seed. Each takes effect at its end. If `is_stale`, one read after nine
-/// tenths of them gets a value that was overwritten 30 writes before. Returns the history and the place of that read.
+/// Reads and writes of 20 processes, drawn with a seed. Each takes effect at its end. If `is_stale`, one read after
+/// nine tenths of them gets a value that was overwritten 30 writes before. Returns the history and the place of that
+/// read.
 fn long(count: u64, keys: usize, is_stale: bool) -> (History, Option<usize>) {
     let (mut state, mut place, mut written, mut done) = (1_u64, 0, 0_u64, 0);
     let mut draw = |below: usize| {
@@ -99,7 +100,8 @@ fn the_cost_grows_with_the_history_and_the_old_read_is_blamed_at_any_length() {
     }
 }
 
-/// One operation after the other, in today's `history.edn`: a nemesis, an increment, a failed compare-and-set, several keys.
+/// One operation after the other, in today's `history.edn`: a nemesis, an increment, a failed compare-and-set, several
+/// keys.
 const EDN: &str = r#"; Two keys, one after the other.
 {:process 0, :type :invoke, :f :write, :value ["a b" 47]}
 {:process 0, :type :ok, :f :write, :value ["a b" 47]}

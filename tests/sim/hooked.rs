@@ -1,4 +1,6 @@
-//! The built-in node, with more code that runs before its turns.
+//! Wraps the built-in Raft node so that a test can run its own code before the node boots, gets a message or wakes up.
+//!
+//! A test implements [`Hooks`], and simulates a cluster with [`HookedEngine`].
 
 use raftbox::sim::engine::native::Native;
 use raftbox_abi::{Boot, Guest, Imports};

@@ -146,7 +146,8 @@ fn what_is_found_does_not_depend_on_the_number_of_threads() {
 #[test]
 fn every_kind_of_fault_that_chaos_has_is_drawn_and_bites() {
     let mut tally = Tally::default();
-    // In the last two seeds, the cluster stands still while a sync is due to fail. It must not fail after the fault window.
+    // In the last two seeds, the cluster stands still while a sync is due to fail. It must not fail after the fault
+    // window.
     for seed in (0..30).chain([1323, 1495]) {
         let header = header("chaos", seed, |_| ());
         let outcome = judge(wasmtime(), &header).unwrap();

@@ -25,8 +25,8 @@ fn nodes() -> Engine {
     wasmtime_by(&guests, Size(ARENA)).unwrap()
 }
 
-/// Plays a chapter until its answer is shown, and presses the buttons as soon as the question can be asked. Returns the answer, the
-/// sentences, and the seconds that it took.
+/// Plays a chapter until its answer is shown, and presses the buttons as soon as the question can be asked. Returns the
+/// answer, the sentences, and the seconds that it took.
 fn play(nodes: &Engine, chapter: Chapter, acts: &[&str]) -> (Option<&'static str>, Vec<String>, u64) {
     let mut tale = Tale::new(Rc::clone(nodes), chapter, "banana", true).unwrap();
     let mut acts = acts.iter();
@@ -163,7 +163,8 @@ fn the_larger_side_elects_a_leader_whenever_the_cable_is_cut() {
     }
 }
 
-/// Whatever somebody does, the correct nodes never lose a write after "done", and the sentence counts the copies that are there.
+/// Whatever somebody does, the correct nodes never lose a write after "done", and the sentence counts the copies that
+/// are there.
 #[test]
 fn no_act_loses_a_confirmed_write() {
     let nodes = nodes();

@@ -192,7 +192,8 @@ fn the_steps_of_a_walk_in_a_file_give_the_same_effects() {
     assert!(verbs.len() >= 11, "{verbs:?}");
 }
 
-/// Returns whether the walks of some seeds stop a snapshot between its parts, and whether they repeat a read across a restart.
+/// Returns whether the walks of some seeds stop a snapshot between its parts, and whether they repeat a read across a
+/// restart.
 fn interruptions(without: &str) -> [bool; 2] {
     let scenario = Scenario::read("a", &format!("profile = 'deep'\nfaults.without = [{without}]"), None).unwrap();
     let mut found = [false; 2];

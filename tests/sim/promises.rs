@@ -1,5 +1,6 @@
-//! What the boundary promises, to guests that take it at its word: a node that keeps many syncs under way, counts on their order
-//! and on what they cover, sets its alarm again and again, and is paused and crashed meanwhile.
+//! Tests the guarantees that the host gives to guests, the Raft nodes that it runs. The test's node has many syncs
+//! pending, relies on their order and on the writes that they cover, and keeps resetting its timer. Meanwhile it is
+//! paused and crashed.
 
 use raftbox::event::trace::Keep;
 use raftbox::event::{Cause, Event};

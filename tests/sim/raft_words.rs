@@ -1,9 +1,9 @@
-//! Words of the scripts for the core of Raft: what they say of members, entries and messages.
+//! Parses the arguments, and formats the entries and messages, in the golden files of the Raft core. See `raft.rs`.
 
 use raftbox_node::raft::{Body, Change, Chunk, Entry, Index, Message, Payload, Term, Verdict};
 use std::error::Error;
 
-/// A change of one member: `v4` for a voter, `l4` for a learner, `r4` for nobody.
+/// Parses a membership change: `v4` makes node 4 a voter, `l4` makes it a learner, and `r4` removes it.
 pub(crate) fn change(text: &str) -> Result<Change, Box<dyn Error>> {
     let (kind, id) = text.split_at_checked(1).ok_or("no change")?;
     let id = id.parse()?;
@@ -15,13 +15,13 @@ pub(crate) fn change(text: &str) -> Result<Change, Box<dyn Error>> {
     }
 }
 
-/// Numbers with `/` between them.
+/// Parses a list such as `1/1/4`.
 pub(crate) fn numbers(list: &str) -> Result<Vec<Term>, Box<dyn Error>> {
     let numbers = list.split('/').filter(|n| !n.is_empty()).map(str::parse);
     Ok(numbers.collect::<Result<_, _>>()?)
 }
 
-/// An entry of a log in a few words.
+/// Formats an entry as `index@term payload`.
 pub(crate) fn show_entry(index: Index, entry: &Entry) -> String {
     let term = entry.term;
     match &entry.payload {
@@ -34,7 +34,7 @@ pub(crate) fn show_entry(index: Index, entry: &Entry) -> String {
     }
 }
 
-/// A message in a few words.
+/// Formats a message on one line.
 pub(crate) fn show_message(message: &Message) -> String {
     let term = message.term;
     let answer = |granted| if granted { "yes" } else { "no" };

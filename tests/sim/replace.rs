@@ -1,4 +1,5 @@
-//! A number that is used again can split the built-in node. Random faults reach that case, and each violation names the wipe.
+//! A number that is used again can split the built-in node. Random faults reach that case, and each violation names the
+//! wipe.
 
 use raftbox_check::Caveat;
 use raftbox_event::trace::Keep;
@@ -15,7 +16,8 @@ fn header(text: &str, seed: u64) -> Header {
     header_of(text, seed).load()
 }
 
-/// Returns the fault that the first violation of a run names, or `None` without a violation. Each violation must name one.
+/// Returns the fault that the first violation of a run names, or `None` without a violation. Each violation must name
+/// one.
 fn named(header: &Header) -> Option<String> {
     let mut simulation = Simulation::start(wasmtime(), header, Keep::Nothing).unwrap();
     while simulation.step(|_| ()).unwrap() {}

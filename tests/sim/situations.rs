@@ -1,5 +1,5 @@
-//! The situations that teach Raft: each run of the built-in node shows what its file says. `tests/system/situations.rs` runs the
-//! variants with broken nodes.
+//! The situations that teach Raft: each run of the built-in node shows what its file says. `tests/system/situations.rs`
+//! runs the variants with broken nodes.
 
 use raftbox::scenario::{Scenario, parted};
 use raftbox_test_support::situations::{SEEDS, assert_met, told, unmet};

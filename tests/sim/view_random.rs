@@ -1,5 +1,5 @@
-//! The view of real runs, with every fault: whatever way an event is reached, the same is shown there, and it is what the
-//! world holds and what the nodes say.
+//! Tests the page's view of random runs with every fault. Seeking to an event must give the same state from any
+//! direction, and that state must agree with the simulator and with the nodes' own reports.
 
 use raftbox::check::Observed;
 use raftbox::event::trace::{Keep, Trace};

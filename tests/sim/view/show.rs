@@ -1,4 +1,5 @@
-//! What scripts of the view print.
+//! Formats parts of a [`Recording`] as text. This is the output of the golden files in `tests/scripts/view`, whose
+//! commands are listed in `view.rs`. A parameter `event` is the number of the event after which the state is shown.
 
 use raftbox::event::{Endpoint, Micros, NodeId};
 use raftbox::explain::event_lines::seconds;
@@ -13,48 +14,58 @@ use raftbox::explain::view::{Recording, View};
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
-/// A time in seconds.
+/// Formats a time in seconds.
 pub(crate) fn time(at: Micros) -> String {
     seconds(at).trim().to_owned()
 }
 
-/// A part of the state after an event.
-pub(crate) fn state(recording: &Recording, event: u64, what: &str) -> Result<String, String> {
-    let (view, tables) = (recording.view(event), recording.tables());
-    let at = view.at();
-    Ok(match what {
-        "nodes" => view.nodes().map(|(id, shown)| node(id, shown, at)).collect(),
-        "messages" => messages(recording, &view, event),
+/// Formats a part of the cluster's state, for the command `show`.
+pub(crate) fn state(recording: &Recording, event: u64, part: &str) -> Result<String, String> {
+    let view = recording.view(event);
+    let tables = recording.tables();
+    let now = view.at();
+    let mut text = String::new();
+    match part {
+        "nodes" => text.extend(view.nodes().map(|(id, state)| node(id, state, now))),
+        "messages" => text = messages(recording, &view, event),
         "links" => {
-            let cuts = view.cuts.iter().map(|(from, to)| format!("{from}→{to} is cut\n"));
-            let sides = view.cuts.sides().map(|sides| format!("sides: {sides}\n"));
-            cuts.chain(sides).collect()
+            text.extend(view.cuts.iter().map(|(from, to)| format!("{from}→{to} is cut\n")));
+            if let Some(sides) = view.cuts.sides() {
+                writeln!(text, "sides: {sides}").unwrap();
+            }
         }
-        "clients" => clients(recording, event),
+        "clients" => text = clients(recording, event),
+        // A band is the period of a fault on the timeline.
         "bands" => {
-            tables.bands.at(event).map(|band| format!("{} since {}\n", band.fault.name(), time(band.from.at))).collect()
+            for band in tables.bands.at(event) {
+                writeln!(text, "{} since {}", band.fault.name(), time(band.from.at)).unwrap();
+            }
         }
-        "values" => view.nodes().map(|(id, shown)| values(id, shown)).collect(),
+        "values" => text.extend(view.nodes().map(|(id, state)| values(id, state))),
         "progress" => {
-            let one = |known: Progress| {
-                let Progress { mode, leader, term, follower, matched, next } = known;
-                format!("S{leader}, leader of term {term}, of S{follower}: match {matched}, next {next}, {mode}\n")
-            };
-            tables.replications.at(&view).into_iter().map(one).collect()
+            for Progress { mode, leader, term, follower, matched, next } in tables.replications.at(&view) {
+                writeln!(
+                    text,
+                    "S{leader}, leader of term {term}, of S{follower}: match {matched}, next {next}, {mode}"
+                )
+                .unwrap();
+            }
         }
-        "syncs" => {
-            let one = |(id, node): (NodeId, &Node)| {
-                let syncs: Vec<_> =
-                    node.syncs.iter().map(|sync| format!("{} for {} µs", sync.number, at - sync.asked)).collect();
-                let (count, bytes) = (node.unsynced.operations(), node.unsynced.bytes());
-                format!("S{id}: {count} operations of {bytes} bytes; syncs: {}\n", syncs.join(", "))
-            };
-            view.nodes().map(one).collect()
-        }
-        _ => return Err(format!("{what} is nothing to show")),
-    })
+        "syncs" => text.extend(view.nodes().map(|(id, state)| syncs(id, state, now))),
+        _ => return Err(format!("{part} is nothing to show")),
+    }
+    Ok(text)
 }
 
+/// Formats the unsynced writes of a node, and the age of each pending sync.
+fn syncs(id: NodeId, node: &Node, now: Micros) -> String {
+    let syncs: Vec<_> = node.syncs.iter().map(|sync| format!("{} for {} µs", sync.number, now - sync.asked)).collect();
+    let count = node.unsynced.operations();
+    let bytes = node.unsynced.bytes();
+    format!("S{id}: {count} operations of {bytes} bytes; syncs: {}\n", syncs.join(", "))
+}
+
+/// Formats a node, for example as `S1 up leader term=2 vote=S1 log=1..3 durable=3 commit=2 ...`.
 fn node(id: NodeId, node: &Node, at: Micros) -> String {
     let noted = &node.noted;
     let role = noted.role.map_or("-", raftbox_abi::note::Role::word);
@@ -81,47 +92,56 @@ fn node(id: NodeId, node: &Node, at: Micros) -> String {
     line + &format!(" boots={} crashes={}\n", noted.boots, noted.crashes)
 }
 
+/// Formats each message in flight: how far it has travelled, and what happens to it next.
 fn messages(recording: &Recording, view: &View, event: u64) -> String {
-    let mut told = String::new();
+    let mut text = String::new();
     for name in &view.mail {
         let message = recording.tables().messages.get(*name).expect("it was sent");
-        let place = message.progress(event, view.at());
-        let place = place.map_or("arrival not known".to_owned(), |(done, whole)| format!("{done}/{whole} µs"));
-        let fate = message.next(event).map_or("not known".to_owned(), |fate| format!("{:?}", fate.what));
-        writeln!(told, "{name} {:?} {:?}: {place}, then {fate}", message.shape(), &*message.words).unwrap();
+        let progress = match message.progress(event, view.at()) {
+            Some((elapsed, latency)) => format!("{elapsed}/{latency} µs"),
+            None => "arrival not known".to_owned(),
+        };
+        let fate = match message.next(event) {
+            Some(fate) => format!("{:?}", fate.what),
+            None => "not known".to_owned(),
+        };
+        writeln!(text, "{name} {:?} {:?}: {progress}, then {fate}", message.shape(), &*message.words).unwrap();
     }
-    told
+    text
 }
 
+/// Formats the current operation of each client.
 fn clients(recording: &Recording, event: u64) -> String {
     let operations = &recording.tables().operations;
-    let mut told = String::new();
+    let mut text = String::new();
     for (client, _) in operations.clients() {
         let Some(operation) = operations.current(client, event) else { continue };
         let outcome = operation.outcome(event).map_or("waits".to_owned(), |(_, outcome)| format!("{outcome:?}"));
         let attempts: Vec<_> = operation.attempts(event).map(|attempt| format!("S{}", attempt.to)).collect();
-        let (number, words) = (operation.number, &operation.words);
-        write!(told, "C{client} #{number} {words}: {outcome}; asked {}", attempts.join(", ")).unwrap();
+        let number = operation.number;
+        let words = &operation.words;
+        write!(text, "C{client} #{number} {words}: {outcome}; asked {}", attempts.join(", ")).unwrap();
         for read in operation.reads.iter().filter(|read| read.moment.event <= event) {
-            write!(told, "; S{} read at {} ({})", read.node, read.index, read.mode.word()).unwrap();
+            write!(text, "; S{} read at {} ({})", read.node, read.index, read.mode.word()).unwrap();
         }
-        told.push('\n');
+        text.push('\n');
     }
-    told
+    text
 }
 
+/// Formats the key-value store of a node.
 fn values(id: NodeId, node: &Node) -> String {
     match node.machine.values() {
         None => format!("S{id}: not known from entry {} on\n", node.machine.lost().unwrap()),
         Some(values) => {
-            let one = |(key, value): (&[u8], &[u8])| format!("{}={}", key.escape_ascii(), value.escape_ascii());
-            let values: Vec<_> = values.map(one).collect();
+            let format_pair = |(key, value): (&[u8], &[u8])| format!("{}={}", key.escape_ascii(), value.escape_ascii());
+            let values: Vec<_> = values.map(format_pair).collect();
             format!("S{id}: {} sessions; {}\n", node.machine.sessions(), values.join(" "))
         }
     }
 }
 
-/// Entries of a node.
+/// Formats the entries of a node's log that have these indexes.
 pub(crate) fn log(
     recording: &Recording,
     event: u64,
@@ -131,86 +151,91 @@ pub(crate) fn log(
     let view = recording.view(event);
     let entries = &recording.tables().entries;
     let cells = view.cells(node, entries, range);
-    let mut told = String::new();
+    let mut text = String::new();
     for cell in cells {
         let mut marks = Vec::new();
         marks.push(if cell.durable { "on disk" } else { "in memory" });
         marks.extend(cell.committed.then_some("committed"));
         marks.extend(cell.applied.then_some("applied"));
         marks.extend(cell.differs.then_some("other nodes have another"));
-        writeln!(told, "{}@{} {}: {}", cell.index, cell.term, entries.words(cell.index, cell.term), marks.join(", "))
+        writeln!(text, "{}@{} {}: {}", cell.index, cell.term, entries.words(cell.index, cell.term), marks.join(", "))
             .unwrap();
     }
-    Ok(told)
+    Ok(text)
 }
 
-/// Why something is as it is.
+/// Formats the explanation of a node's decision, with the rule of the Raft paper behind it.
 pub(crate) fn why(why: Option<&Why>) -> String {
     let Some(Why { headline, rows, rule }) = why else { return "nothing was decided\n".into() };
     let rows: String = rows.iter().map(|(name, value)| format!("  {name}: {value}\n")).collect();
     format!("{headline}\n{rows}  rule: {} ({})\n", rule.text, rule.section)
 }
 
-/// The ticks of a kind, and those around an event.
+/// Formats the timeline's markers of one kind, and names the two nearest to an event.
 pub(crate) fn ticks(recording: &Recording, event: u64, kind: Kind) -> String {
     let ticks = &recording.tables().ticks;
-    let told = ticks.of(kind).iter().map(|tick| format!("{} {}\n", time(tick.moment.at), tick.text));
-    let mut told: String = told.collect();
+    let text = ticks.of(kind).iter().map(|tick| format!("{} {}\n", time(tick.moment.at), tick.text));
+    let mut text: String = text.collect();
     for (word, tick) in [("previous", ticks.previous(kind, event)), ("next", ticks.next(kind, event))] {
-        writeln!(told, "{word}: {}", tick.map_or("none", |tick| &tick.text)).unwrap();
+        writeln!(text, "{word}: {}", tick.map_or("none", |tick| &tick.text)).unwrap();
     }
-    told
+    text
 }
 
-/// Past and future of an event: in each lane how many of its events, and the last or the first of them.
+/// Formats the causal past and future of an event, in the sense of happens-before.
+///
+/// For each node or client, a line counts its events in the past, and names the last one. Likewise for the future, with
+/// the first one.
 pub(crate) fn cone(recording: &Recording, event: u64) -> Result<String, String> {
     let cone = recording.cone(event).ok_or("it is in nobody's lane")?;
-    let mut told = String::new();
+    let mut text = String::new();
     for (word, bounds) in [("past", &cone.past), ("future", &cone.future)] {
-        for (of, bound) in bounds {
+        for (endpoint, bound) in bounds {
             let inside = |other: Endpoint, event: u64| match word {
                 "past" => cone.is_past(other, event),
                 _ => cone.is_future(other, event),
             };
-            let count =
-                recording.iter(0).filter(|(moment, body)| lane(body) == Some(*of) && inside(*of, moment.event)).count();
+            let count = recording
+                .iter(0)
+                .filter(|(moment, body)| lane(body) == Some(*endpoint) && inside(*endpoint, moment.event))
+                .count();
             let sentence = recording.sentence(*bound).expect("it is there");
             let end = if word == "past" { "up to" } else { "from" };
-            writeln!(told, "{word} {of}: {count} events, {end} {} {}", time(sentence.at), sentence.text).unwrap();
+            writeln!(text, "{word} {endpoint}: {count} events, {end} {} {}", time(sentence.at), sentence.text).unwrap();
         }
     }
-    Ok(told)
+    Ok(text)
 }
 
-/// What differs.
+/// Formats the differences between two states.
 pub(crate) fn rows(rows: &[Row]) -> String {
-    let one = |Row { of, field, before, after }: &Row| format!("{of} {field}: {before} → {after}\n");
-    if rows.is_empty() { "nothing\n".into() } else { rows.iter().map(one).collect() }
+    let format_row = |Row { of, field, before, after }: &Row| format!("{of} {field}: {before} → {after}\n");
+    if rows.is_empty() { "nothing\n".into() } else { rows.iter().map(format_row).collect() }
 }
 
-/// What a diagram shows.
+/// Formats a sequence diagram, which has one lane for each node or client.
 pub(crate) fn diagram(diagram: &Diagram) -> String {
-    let mut told = String::new();
+    let mut text = String::new();
     let lanes: Vec<_> = diagram.lanes.iter().map(ToString::to_string).collect();
-    writeln!(told, "lanes: {}", lanes.join(" ")).unwrap();
+    writeln!(text, "lanes: {}", lanes.join(" ")).unwrap();
     for mark in &diagram.marks {
-        writeln!(told, "{} {} {} {}", time(mark.moment.at), mark.lane, mark.mark, mark.what).unwrap();
+        writeln!(text, "{} {} {} {}", time(mark.moment.at), mark.lane, mark.mark, mark.what).unwrap();
     }
     for line in &diagram.lines {
         let ends = line.ends.map_or("?".to_owned(), |ends| time(ends.at));
         let what = line.what.map_or("not known".to_owned(), |what| format!("{what:?}"));
-        writeln!(told, "{} to {ends} {}: {what}", time(line.sent.at), line.message).unwrap();
+        writeln!(text, "{} to {ends} {}: {what}", time(line.sent.at), line.message).unwrap();
     }
     for band in &diagram.bands {
         let until = band.until.map_or("?".to_owned(), |until| time(until.at));
-        writeln!(told, "{} to {until} {}", time(band.from.at), band.fault.name()).unwrap();
+        writeln!(text, "{} to {until} {}", time(band.from.at), band.fault.name()).unwrap();
     }
     for (client, operation) in &diagram.operations {
         let ended = operation.ended.as_ref().map_or("?".to_owned(), |(ended, _)| time(ended.at));
-        writeln!(told, "{} to {ended} C{client} #{} {}", time(operation.asked.at), operation.number, operation.words)
+        writeln!(text, "{} to {ended} C{client} #{} {}", time(operation.asked.at), operation.number, operation.words)
             .unwrap();
     }
     let [marks, lines, operations] = diagram.left_out;
-    writeln!(told, "left out: {marks} marks, {lines} lines, {operations} operations").unwrap();
-    told
+    writeln!(text, "left out: {marks} marks, {lines} lines, {operations} operations").unwrap();
+    text
 }
