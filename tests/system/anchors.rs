@@ -1,7 +1,8 @@
-//! A new version of Go, of Rust or of a crate can lose the *anchor* of an edit: the text or the declaration that it looks for.
+//! A new version of Go, of Rust or of a crate can lose the *anchor* of an edit: the text or the declaration that it
+//! looks for.
 //!
-//! These tests remove one anchor of each group of edits in turn, by a change that leaves the sources correct. The user must then
-//! get a working build whose result names the loss, or the remedy.
+//! These tests remove one anchor of each group of edits in turn, by a change that leaves the sources correct. The user
+//! must then get a working build whose result names the loss, or the remedy.
 
 #![cfg(unix)]
 

@@ -1,5 +1,5 @@
-//! No caption outlives its fact. This test reads each caption as a person does, and compares it with the picture of the same frame.
-//! It counts the voters itself, from the configurations that the nodes have noted.
+//! No caption outlives its fact. This test reads each caption as a person does, and compares it with the picture of the
+//! same frame. It counts the voters itself, from the configurations that the nodes have noted.
 
 use raftbox::event::units::Span;
 use raftbox::event::{Cause, DiskFault, Endpoint, Event, Micros, NodeId};
@@ -149,7 +149,8 @@ fn claims(told: &Told, recording: &Recording, view: &View) -> Vec<(String, bool)
     sentences.into_iter().filter_map(|text| Some((text.to_owned(), judge(text)?))).collect()
 }
 
-/// Plays a film. Returns the number of claims, the false ones, and those that would be false if each caption stayed until the next.
+/// Plays a film. Returns the number of claims, the false ones, and those that would be false if each caption stayed
+/// until the next.
 fn play(recording: &Recording) -> (usize, BTreeSet<String>, BTreeSet<String>) {
     let film = Film::new(recording, Speed::Detail(0), Vec::new());
     let (mut view, mut found) = (recording.start().clone(), (0, BTreeSet::new(), BTreeSet::new()));

@@ -1,4 +1,5 @@
-//! Solutions of the challenges: the verdicts of the command on their links, and the two things that clash in their runs.
+//! Solutions of the challenges: the verdicts of the command on their links, and the two things that clash in their
+//! runs.
 
 use raftbox::event::trace::Keep;
 use raftbox::explain::view::Recording;

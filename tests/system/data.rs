@@ -1,4 +1,5 @@
-//! Tests on data that others made. The data is no part of this repository, so these tests run only with `--include-ignored`.
+//! Tests on data that others made. The data is no part of this repository, so these tests run only with
+//! `--include-ignored`.
 
 mod etcd;
 mod histories;

@@ -1,4 +1,9 @@
-//! `raftbox debug`, on the programs in `tests/programs/debugger`.
+//! The fixture for the tests of `raftbox debug`, which are in the submodules.
+//!
+//! A test copies a program from `tests/programs/debugger`, lets it fail, and then queries the debugger about that run.
+//! Lines of these programs are marked with comments such as `// stop: NAME`, and a parameter `stop` is such a name. A
+//! visit is one execution of a line, and a moment is a point in the run. Probes are the instrumentation that raftbox
+//! adds to the user's code.
 
 #![cfg(unix)]
 
@@ -31,8 +36,8 @@ impl Project {
         fs::create_dir_all(&folder).unwrap();
 
         let original = in_checkout("tests/programs/debugger").join(program).join(".");
-        let (said, code) = output(Command::new("cp").arg("-Rp").arg(original).arg(&folder));
-        assert_eq!(code, 0, "{said}");
+        let (printed, code) = output(Command::new("cp").arg("-Rp").arg(original).arg(&folder));
+        assert_eq!(code, 0, "{printed}");
         Self { folder, main_file }
     }
 
@@ -52,9 +57,9 @@ impl Project {
 
     /// Runs a command that finds a failure, and returns its output.
     fn fail(&self, args: &[&str]) -> String {
-        let (said, code) = output(&mut self.command(args));
-        assert_eq!(code, 1, "{said}");
-        said
+        let (printed, code) = output(&mut self.command(args));
+        assert_eq!(code, 1, "{printed}");
+        printed
     }
 
     /// Returns the number of a marked line.
@@ -75,9 +80,9 @@ impl Project {
     }
 
     fn ask(&self, question: &[&str]) -> Value {
-        let (said, code) = self.ask_for_text(&[question, &["--format=json"]].concat());
-        assert_eq!(code, 0, "{question:?}: {said}");
-        serde_json::from_str(said.lines().next().unwrap()).unwrap_or_else(|error| panic!("{error}: {said}"))
+        let (printed, code) = self.ask_for_text(&[question, &["--format=json"]].concat());
+        assert_eq!(code, 0, "{question:?}: {printed}");
+        serde_json::from_str(printed.lines().next().unwrap()).unwrap_or_else(|error| panic!("{error}: {printed}"))
     }
 
     /// Returns the texts of some values at the last visit of a marked line. A missing one has its reason in brackets.

@@ -44,7 +44,8 @@ fn the_account_has_the_exit_that_violated_the_property() {
     assert!(code == 1 && account.contains("the index is corrupt") && !account.contains("no seed node"), "{said}");
 }
 
-/// Each of the following programs appends a durable byte to a file in each folder of its arguments, and prints the size.
+/// Each of the following programs appends a durable byte to a file in each folder of its arguments, and prints the
+/// size.
 const GO_APPENDER: [(&str, &str); 2] = [
     ("go.mod", "module appender\n\ngo 1.25\n"),
     (

@@ -1,4 +1,5 @@
-//! Each ending of a search looks the same in all outputs, for guests, clusters and tests. `docs/failures.md` has this table.
+//! Each ending of a search looks the same in all outputs, for guests, clusters and tests. `docs/failures.md` has this
+//! table.
 
 use crate::tools::{needs_go, output, raftbox};
 use raftbox_test_support::wasi::HEAD;

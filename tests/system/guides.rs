@@ -3,7 +3,7 @@
 //! | a block | does |
 //! |---|---|
 //! | `console` | runs each command behind `$ `. Its output must have the lines below it, in which `...` skips text |
-//! | `go`, `rust,ignore`, `c`, `toml`, `yaml` or `dockerfile`, whose first line is a comment with only a path | is written to that file, with the comment |
+//! | `go`, `rust,ignore`, `c`, `toml`, `yaml`, `dockerfile` | is written to the path that a comment in line 1 names |
 //! | `diff`, whose first line is `--- PATH` | edits that file; it has one hunk, without `@@` |
 //!
 //! Other blocks are only for the reader.
@@ -18,10 +18,12 @@ use std::path::PathBuf;
 use std::process::Command;
 use tempfile::TempDir;
 
-/// The Go that made the output in the guides. With any other release a seed gives another run, so Go downloads this one if necessary.
+/// The Go that made the output in the guides. With any other release a seed gives another run, so Go downloads this one
+/// if necessary.
 const GO: &str = "go1.26.8";
 
-/// A reader's terminal. Its folder is outside the checkout, or cargo would take each crate for a member of our workspace.
+/// A reader's terminal. Its folder is outside the checkout, or cargo would take each crate for a member of our
+/// workspace.
 pub(crate) struct Session {
     _root: TempDir,
     folder: PathBuf,

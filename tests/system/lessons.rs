@@ -1,5 +1,5 @@
-//! The lessons of release 0.1.3 still hold, and their steps are beats. The figure shows the evidence of each decision. The build of the
-//! page checks the beats of today's lessons.
+//! The lessons of release 0.1.3 still hold, and their steps are beats. The figure shows the evidence of each decision.
+//! The build of the page checks the beats of today's lessons.
 
 use raftbox::explain::view::board::Board;
 use raftbox::scenario::lesson::challenge::{CHALLENGES, Challenge};

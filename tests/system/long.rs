@@ -1,4 +1,5 @@
-//! Searches of many seeds, and tests that build a crate with a node. They need only Rust, but take too long for `cargo test`.
+//! Searches of many seeds, and tests that build a crate with a node. They need only Rust, but take too long for
+//! `cargo test`.
 
 mod acts;
 mod campaign;

@@ -1,4 +1,5 @@
-//! Tests that need more than Rust, or minutes of compilers: Go, tokio, a browser, real servers, long searches, and all broken nodes.
+//! Tests that need more than Rust, or minutes of compilers: Go, tokio, a browser, real servers, long searches, and all
+//! broken nodes.
 //!
 //! `cargo test-system` runs them. A test that lacks a tool fails and names it.
 

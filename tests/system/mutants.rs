@@ -1,5 +1,5 @@
-//! Each broken node is found by a seed that is known to show it, and such runs shrink to a few steps. The built-in node breaks
-//! nothing in them. Each line of their accounts is true.
+//! Each broken node is found by a seed that is known to show it, and such runs shrink to a few steps. The built-in node
+//! breaks nothing in them. Each line of their accounts is true.
 
 use raftbox::event::units::Span;
 use raftbox::explain::failure::FailureAccount;

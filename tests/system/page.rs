@@ -69,7 +69,8 @@ impl Page<'_> {
         }
     }
 
-    /// The middle of an element on the screen: the one of a CSS selector, the button with a text, or the field of a label.
+    /// The middle of an element on the screen: the one of a CSS selector, the button with a text, or the field of a
+    /// label.
     fn middle(&self, what: &str) -> (Value, Value) {
         let script = "
             if (found(args).closest('.side')?.checkVisibility() === false) $('#drawer').click();
@@ -261,8 +262,8 @@ fn a_link_leads_to_the_same_branch_and_event() {
     });
 }
 
-/// Plays the run to its end by a clock of so many frames a second; how far it is after half a second of that clock, how many
-/// frames there were, and what is shown then.
+/// Plays the run to its end by a clock of so many frames a second; how far it is after half a second of that clock, how
+/// many frames there were, and what is shown then.
 fn played(page: &Page<'_>, hertz: u32) -> Value {
     let script = "
         await over();
@@ -450,7 +451,7 @@ fn a_link_whose_digest_is_another_says_so() {
 fn a_link_to_a_late_moment_checks_its_digest_too() {
     with_browser(|page| {
         // The page simulates 5,000 steps at a time, so this moment needs several rounds.
-        let header = raftbox_test_support::header("lossy", 1, |_| ());
+        let header = header("lossy", 1, |_| ());
         let (record, _) = run(raftbox_test_support::wasmtime(), &header, Keep::Nothing).unwrap();
         let last_event = record.trace.events() - 1;
         assert!(last_event > 50_000, "the run has only {last_event} events");

@@ -1,4 +1,5 @@
-//! A seed of a cluster gives the same run in any folder and on any machine. The tests set variables, so they start the real command.
+//! A seed of a cluster gives the same run in any folder and on any machine. The tests set variables, so they start the
+//! real command.
 
 #![cfg(target_os = "linux")]
 

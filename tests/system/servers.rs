@@ -1,4 +1,5 @@
-//! Two of the real servers of `raftbox new --servers` run. `.ci/servers` runs all six, and `.ci/scoreboard` hunts more bugs.
+//! Two of the real servers of `raftbox new --servers` run. `.ci/servers` runs all six, and `.ci/scoreboard` hunts more
+//! bugs.
 
 #![cfg(unix)]
 

@@ -11,8 +11,8 @@ fn each_variant_with_a_broken_node_shows_what_it_says() {
     assert_met(&told, SEEDS, &guests(&told));
 }
 
-/// Leaders of most implementations append an entry of their own, and know no setting that prevents it. That is correct, so no situation and
-/// no course test may fail for it.
+/// Leaders of most implementations append an entry of their own, and know no setting that prevents it. That is correct,
+/// so no situation and no course test may fail for it.
 #[test]
 fn leaders_with_entries_of_their_own_fail_nothing() {
     let usual = told().into_iter().filter(|(_, scenario)| scenario.guests() == [None]);

@@ -1,4 +1,5 @@
-//! A harmless edit keeps the runs of a cluster, and `replay` says where another edit changes them. `.ci/drift` measures more edits.
+//! A harmless edit keeps the runs of a cluster, and `replay` says where another edit changes them. `.ci/drift` measures
+//! more edits.
 
 #![cfg(unix)]
 

@@ -1,5 +1,5 @@
-//! Rust programs and their tests, from `tests/programs/tokio`. Cargo calls the command again as a wrapper of rustc, so these tests
-//! start the real command.
+//! Rust programs and their tests, from `tests/programs/tokio`. Cargo calls the command again as a wrapper of rustc, so
+//! these tests start the real command.
 
 #![cfg(target_os = "linux")]
 

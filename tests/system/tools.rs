@@ -1,4 +1,5 @@
-//! The programs that these tests start. If one is missing, the test fails and names it.
+//! Starts external programs for the system tests: the `raftbox` binary, Go, the shell and others. If a program is
+//! missing, the test fails and names it.
 
 use raftbox_test_support::in_checkout;
 use std::fs;
@@ -7,7 +8,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 use tempfile::TempDir;
 
-/// Runs a program, and returns its output, followed by its errors, and its exit code.
+/// Runs a program. Returns its stdout followed by its stderr, and its exit code.
 pub(crate) fn output(command: &mut Command) -> (String, i32) {
     let name = command.get_program().display().to_string();
     let output =
@@ -44,40 +45,41 @@ pub(crate) fn with_caches(mut command: Command) -> Command {
     command
 }
 
-/// Returns `RAFTBOX_ZIG` for a test with C code: the zig that `.ci/run` installs, or an empty path, which selects the user's.
+/// Returns `RAFTBOX_ZIG` for a test with C code: the zig that `.ci/run` installs, or an empty path, which selects the
+/// user's.
 pub(crate) fn zig() -> PathBuf {
     let installed = in_checkout("target/tools/zig/bin/python-zig");
     if installed.exists() { installed } else { PathBuf::new() }
 }
 
-/// The path of the real command.
+/// The path of the `raftbox` binary.
 pub(crate) const RAFTBOX: &str = env!("CARGO_BIN_EXE_raftbox-under-test");
 
-/// Prepares the real command with `--verbose`, because most tests look at details.
+/// Prepares `raftbox --verbose`, because most tests look at details.
 pub(crate) fn raftbox(args: &[&str]) -> Command {
     brief_raftbox(&[&["--verbose"], args].concat())
 }
 
-/// Prepares the real command. It chooses its compiler itself, as it does for users.
+/// Prepares `raftbox` with only these arguments. It chooses its WebAssembly compiler itself, as it does for users.
 pub(crate) fn brief_raftbox(args: &[&str]) -> Command {
     let mut command = with_caches(Command::new(RAFTBOX));
     command.args(args).env_remove("RAFTBOX_COMPILER");
     command
 }
 
-/// Prepares the real command in a folder. No word of the line has a space.
+/// Like [`raftbox()`], in a folder. `line` is split into arguments at each space.
 pub(crate) fn raftbox_in(folder: impl AsRef<Path>, line: &str) -> Command {
     let mut command = raftbox(&Vec::from_iter(line.split_whitespace()));
     command.current_dir(folder);
     command
 }
 
-/// Runs that command, and returns its output with its exit code.
+/// Runs [`raftbox_in`], and returns its output and its exit code.
 pub(crate) fn command_in(folder: impl AsRef<Path>, line: &str) -> (String, i32) {
     output(&mut raftbox_in(folder, line))
 }
 
-/// Does the same in a new folder, whose file `c.toml` has this text.
+/// Like [`command_in`], in a new folder whose cluster file `c.toml` has this text.
 pub(crate) fn on_cluster(text: &str, line: &str) -> (String, i32) {
     let folder = folder_with(&[("c.toml", text)]);
     command_in(&folder, line)
@@ -101,7 +103,7 @@ pub(crate) fn write_files(folder: &Path, files: &[(&str, &str)]) {
     }
 }
 
-/// Scripts that stand before some programs in `PATH`.
+/// A folder of shell wrappers that shadow programs on the `PATH`, so that a test can observe or change their calls.
 #[cfg(unix)]
 pub(crate) struct Shims(TempDir);
 
@@ -111,7 +113,7 @@ impl Shims {
         Self(tempfile::tempdir().unwrap())
     }
 
-    /// Adds a script that runs a line of the shell, and then the program itself, whose path is in `$real`.
+    /// Adds a wrapper that runs a line of shell code, and then the program itself, whose path is in `$real`.
     pub(crate) fn add(&self, program: &str, line: &str) {
         let (real, _) = output(Command::new("sh").args(["-c", &format!("command -v {program}")]));
         let script = format!("#!/bin/sh\nreal='{}'\n{line}\nexec \"$real\" \"$@\"\n", real.trim());
@@ -119,12 +121,12 @@ impl Shims {
         assert_eq!(output(Command::new("chmod").arg("+x").arg(self.path_of(program))).1, 0);
     }
 
-    /// Returns the path of one of them, or of a file beside them.
+    /// Returns the path of a wrapper, or of another file in their folder.
     pub(crate) fn path_of(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }
 
-    /// Returns the value of `PATH` in which they come first.
+    /// Returns a value for `PATH` in which the wrappers come first.
     #[allow(clippy::disallowed_methods, reason = "the other programs are those of the user")]
     pub(crate) fn path_variable(&self) -> String {
         format!("{}:{}", self.0.path().display(), std::env::var("PATH").unwrap())
@@ -136,7 +138,7 @@ pub(crate) fn plain_target(name: &str) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("plain").join(name)
 }
 
-/// Runs the real command, and returns its output with its exit code.
+/// Runs `raftbox --verbose`, and returns its output and its exit code.
 pub(crate) fn command(args: &[&str]) -> (String, i32) {
     output(&mut raftbox(args))
 }

@@ -1,7 +1,7 @@
 //! Quorums and changes of membership, held against the test data of etcd's Raft.
 //!
-//! A file is a list of cases: a command with arguments, more lines of input, `----`, and what is expected, up to an empty line.
-//! All of it is compared, to the last space.
+//! A file is a list of cases: a command with arguments, more lines of input, `----`, and what is expected, up to an
+//! empty line. All of it is compared, to the last space.
 
 use raftbox_node::raft::{Change, ChangeError, Configuration, Tally, committed, tally};
 use std::collections::BTreeMap;

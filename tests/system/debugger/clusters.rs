@@ -88,7 +88,8 @@ fn printed_totals(said: &str) -> Vec<(String, String)> {
     totals
 }
 
-/// Each replay compares its events with the run, and a difference is an error. So each answer shows that they are the same.
+/// Each replay compares its events with the run, and a difference is an error. So each answer shows that they are the
+/// same.
 #[test]
 fn random_questions_leave_runs_with_crashes_and_paused_loops_as_they_are() {
     let project = cluster("cluster-random");

@@ -121,7 +121,8 @@ fn each_rule_fires_and_names_its_place() {
     }
 }
 
-/// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true and have a legible picture.
+/// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true and have
+/// a legible picture.
 ///
 /// It uses a released schedule, in which each seed keeps its run.
 fn traced(bug: &str, seed: &str, width: u16) -> (String, String) {

@@ -101,7 +101,8 @@ fn build(folder: &Path, source: &str) -> (Vec<u8>, Settings) {
     (module, Settings { hashes: true, ..settings })
 }
 
-/// Returns the same program with a second, unreadable section of names. wasmtime ignores that, but raftbox then compiles it whole.
+/// Returns the same program with a second, unreadable section of names. wasmtime ignores that, but raftbox then
+/// compiles it whole.
 fn unsplittable(module: &[u8]) -> Vec<u8> {
     [module, b"\0\x06\x04name\x01"].concat()
 }

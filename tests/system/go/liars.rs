@@ -42,8 +42,8 @@ fn run(client: &str, workload: &str, operation: &str, reply: &str) -> (String, i
     on_cluster(&text, "cluster c.toml --seeds=0..3 --quiet")
 }
 
-/// Tries each lie that a protocol can tell, and the true replies as controls. `client` returns `None` for a workload that
-/// the protocol lacks.
+/// Tries each lie that a protocol can tell, and the true replies as controls. `client` returns `None` for a workload
+/// that the protocol lacks.
 fn check_protocol(can_reject: bool, client: impl Fn(&str) -> Option<String>) {
     let mut wrong_verdicts = String::new();
     for (workload, operations) in LIES {

@@ -1,5 +1,5 @@
-//! Go programs see the same machine in raftbox as on Linux. One program prints all that it can see, in plain Go and in raftbox.
-//! The differences that remain stand in a table of docs/machine.md.
+//! Go programs see the same machine in raftbox as on Linux. One program prints all that it can see, in plain Go and in
+//! raftbox. The differences that remain stand in a table of docs/machine.md.
 
 #![cfg(target_os = "linux")]
 

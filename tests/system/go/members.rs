@@ -1,4 +1,5 @@
-//! The operator changes, replaces and upgrades servers, and the checks know the members. S1 of these servers takes all requests.
+//! The operator changes, replaces and upgrades servers, and the checks know the members. S1 of these servers takes all
+//! requests.
 
 use crate::tools::{folder_with, needs_go, output, raftbox};
 use raftbox_test_support::in_checkout;

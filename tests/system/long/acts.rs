@@ -1,5 +1,6 @@
-//! Whatever somebody does to a run, at whatever moment: it is one run, its causes make it again, and nothing breaks that
-//! Raft holds. What each act does is shown by the scripts in `scripts/scenarios`.
+//! Tests interventions, such as a crash that a user triggers in the page. With any of them at any moment, the run stays
+//! deterministic, can be replayed, and violates no property of Raft. The golden files in `tests/scripts/scenarios` show
+//! the effect of each one.
 
 use raftbox::event::trace::{Keep, causes, difference};
 use raftbox::event::units::Span;

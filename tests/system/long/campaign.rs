@@ -118,9 +118,9 @@ fn wishes(seed: u64, nodes: u32) -> Vec<Step> {
     (0..37).map(step).collect()
 }
 
-/// Five to seven nodes under chaos, with snapshots of small logs, every way to read, sessions that expire, other members,
-/// other leaders, snapshots on demand, and nodes of two versions. What a lease rests on are clocks that differ by less than was promised, so where
-/// there are leases, clocks drift within that and do not jump.
+/// Five to seven nodes under chaos, with snapshots of small logs, every way to read, sessions that expire, other
+/// members, other leaders, snapshots on demand, and nodes of two versions. What a lease rests on are clocks that differ
+/// by less than was promised, so where there are leases, clocks drift within that and do not jump.
 fn everything(number: u64) -> Header {
     header("chaos", number, |scenario| {
         scenario.nodes = 5 + u32::try_from(number % 3).unwrap();
@@ -148,8 +148,8 @@ fn everything(number: u64) -> Header {
     })
 }
 
-/// S1 to S3 are of an older version until they boot for the second time: they campaign without asking, lead without a quorum,
-/// leave no request unread, and take no snapshots.
+/// S1 to S3 are of an older version until they boot for the second time: they campaign without asking, lead without a
+/// quorum, leave no request unread, and take no snapshots.
 fn mixed() -> Vec<Version> {
     let old = ["pre_vote", "check_quorum", "sticky_leader"];
     let set = |value: bool| old.map(|name| (name.to_owned(), Setting::Switch(value)));

@@ -1,8 +1,9 @@
-//! A crash after every call that a node makes to its host, wherever it writes: each is a run of its own, and each must recover.
+//! A crash after every call that a node makes to its host, wherever it writes: each is a run of its own, and each must
+//! recover.
 //!
-//! The cluster takes snapshots all the time; S3 is cut off for a while and gets one from the leader, in chunks. Of all turns of
-//! all nodes in which the disk is used, from then on for a while, each effect is the last before a crash, in three runs: what
-//! was not synced is lost, survives, or is torn in the middle of the last write.
+//! The cluster takes snapshots all the time; S3 is cut off for a while and gets one from the leader, in chunks. Of all
+//! turns of all nodes in which the disk is used, from then on for a while, each effect is the last before a crash, in
+//! three runs: what was not synced is lost, survives, or is torn in the middle of the last write.
 
 use raftbox::check::Verdict;
 use raftbox::event::trace::Keep;

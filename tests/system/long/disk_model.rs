@@ -1,12 +1,13 @@
 //! Compares the disk of a program with a separate statement of what Linux promises.
 //!
-//! A case is a program that makes some calls in each of its boots, while syncs fail, and the program ends or the machine crashes. The
-//! model checks each result. It also notes what the crashes lose, because a disk that keeps too much hides bugs.
+//! A case is a list of file system calls for each boot of a program. Some syncs fail, and each boot ends with a kill of
+//! the program or a crash of the machine. The model checks the result of each call. It also notes what the crashes
+//! lose, because a disk that keeps too much hides bugs.
 //!
 //! | module | job |
 //! |---|---|
 //! | [`case`] | the calls of a case, and random cases. `RAFTBOX_SEEDS` sets their number |
-//! | [`script`] | the program that makes the calls |
+//! | [`program`] | the program that makes the calls |
 //! | [`run`] | runs it on a version of the machine |
 //! | [`file`], [`model`] | the promises about one file, and about all of them |
 //! | [`known`] | cases that went wrong once |
@@ -15,8 +16,8 @@ mod case;
 mod file;
 mod known;
 mod model;
+mod program;
 mod run;
-mod script;
 
 use case::Case;
 use model::Loss;
@@ -27,11 +28,18 @@ use std::collections::BTreeMap;
 #[test]
 fn a_crash_keeps_what_linux_promises_and_can_lose_the_rest() {
     let cases = raftbox_test_support::seed_count(400);
-    let (mut broken, mut losses) = (BTreeMap::new(), BTreeMap::new());
+    let mut broken = BTreeMap::new();
+    let mut losses = BTreeMap::new();
     for findings in on_all_cores(0..cases, |seed| run::judge(&Case::random(seed), seed, Version::CURRENT)) {
-        findings.broken.into_iter().for_each(|(promise, text)| broken.entry(promise).or_insert((0, text)).0 += 1);
-        findings.losses.into_iter().for_each(|loss| *losses.entry(loss).or_insert(0) += 1);
+        for (promise, example) in findings.broken {
+            let (count, _first_example) = broken.entry(promise).or_insert((0, example));
+            *count += 1;
+        }
+        for loss in findings.losses {
+            *losses.entry(loss).or_insert(0) += 1;
+        }
     }
+
     println!("losses in {cases} cases: {losses:?}");
     assert!(broken.is_empty(), "the number of cases that break each promise, and the first one: {broken:#?}");
     assert_eq!(Vec::from_iter(losses.into_keys()), Loss::ALL);

@@ -1,4 +1,4 @@
-//! A run is its causes: feeding them into a fresh world reproduces every byte.
+//! Tests that a run is fully determined by its recorded inputs: replaying them reproduces every byte.
 
 use raftbox::event::trace::Keep;
 use raftbox::event::units::Span;

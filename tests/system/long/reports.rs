@@ -1,5 +1,5 @@
-//! Situations in which other implementations of Raft have failed, and faults that real use has shown: each file of `host/tools/reports`
-//! says what is right, and the built-in node shows it under several seeds.
+//! Situations in which other implementations of Raft have failed, and faults that real use has shown: each file of
+//! `host/tools/reports` says what is right, and the built-in node shows it under several seeds.
 
 use raftbox::tools::conformance::{REPORTS, scenario};
 use raftbox_test_support::in_checkout;

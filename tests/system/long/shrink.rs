@@ -1,4 +1,4 @@
-//! Shrinking leaves the same violation, with nothing in it that could go.
+//! Tests that a shrunk run has the same violation, and no step that could be removed.
 
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Span, Spans};

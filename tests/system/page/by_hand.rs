@@ -1,4 +1,5 @@
-//! What people do to a run by keys, by mouse and by touch, and what comes of it: steps, branches, and how branches differ.
+//! What people do to a run by keys, by mouse and by touch, and what comes of it: steps, branches, and how branches
+//! differ.
 
 use super::eyes::prefer;
 use super::stage::{Page, with_browser, with_page};
@@ -78,8 +79,8 @@ fn a_key_does_the_step_that_it_says() {
     });
 }
 
-/// The selected message: its name, a place on the stage where it can be taken, one a little nearer to who sent it, and the place of who
-/// gets it.
+/// The selected message: its name, a place on the stage where it can be taken, one a little nearer to who sent it, and
+/// the place of who gets it.
 pub(super) fn way(page: &Page<'_>) -> Value {
     let script = "
         if (!$('#more')) $('#open-more').click();

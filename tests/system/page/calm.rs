@@ -1,4 +1,5 @@
-//! The sandbox and the lessons stay calm: nothing moves by itself or gives the story away, and a disabled button says why.
+//! The sandbox and the lessons stay calm: nothing moves by itself or gives the story away, and a disabled button says
+//! why.
 
 use super::eyes::{prefer, set_size};
 use super::lessons::at;

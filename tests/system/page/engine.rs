@@ -1,5 +1,5 @@
-//! The engine of the page, in a real browser: it makes the same runs as wasmtime, event for event. What people see and do
-//! is tested in `page.rs`.
+//! The engine of the page, in a real browser: it makes the same runs as wasmtime, event for event. What people see and
+//! do is tested in `page.rs`.
 
 use super::browser::Browser;
 use raftbox::event::trace::{Keep, Trace};

@@ -1,5 +1,5 @@
-//! Each action on a run, by mouse, touch or keyboard: it is the step that its button names, with the same digest as in the
-//! command.
+//! Each action on a run, by mouse, touch or keyboard: it is the step that its button names, with the same digest as in
+//! the command.
 
 use super::by_hand::way;
 use super::stage::{Page, with_browser};

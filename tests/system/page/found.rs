@@ -1,4 +1,5 @@
-//! What was found: a run opens at its first violation, what contradicts an answer is marked, and the whole is one document.
+//! What was found: a run opens at its first violation, what contradicts an answer is marked, and the whole is one
+//! document.
 
 use super::guests::usurper;
 use super::read::{Truth, confirm_at};

@@ -1,4 +1,5 @@
-//! The site as a whole: its one header, the manual with its search, the links between all pages, and the page "Test your Raft".
+//! The site as a whole: its one header, the manual with its search, the links between all pages, and the page "Test
+//! your Raft".
 
 use super::eyes::{axe, prefer, set_size, with_axe};
 use super::lessons::at;
@@ -24,7 +25,8 @@ const PAGES: [(&str, &str, &str); 10] = [
     ("manual/reports/findings.html", "h1", "Manual"),
 ];
 
-/// Follows all links from the pages in `args`. Returns the pages that it has read, and each link or picture that leads nowhere.
+/// Follows all links from the pages in `args`. Returns the pages that it has read, and each link or picture that leads
+/// nowhere.
 const CRAWL: &str = "
     const pages = new Map();
     const read = async (address) => {

@@ -237,8 +237,8 @@ fn opening() -> (BTreeSet<Vec<String>>, BTreeSet<String>) {
     (shown.iter().map(states).collect(), said)
 }
 
-/// Reads each frame of the first picture for some seconds: the state and role of each node, the caption, and the label for screen
-/// readers.
+/// Reads each frame of the first picture for some seconds: the state and role of each node, the caption, and the label
+/// for screen readers.
 const FIRST: &str = "
     const frames = [];
     for (const start = performance.now(); performance.now() - start < (frames.length ? 3000 : 20000);) {

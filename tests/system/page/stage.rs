@@ -1,6 +1,7 @@
-//! The page in a browser: built once, served by the product's own server, and opened anew for each test.
+//! The fixture of the browser tests. A test calls [`with_page`] or one of its variants, and gets a [`Page`] to drive.
 //!
-//! Tests take turns at two browsers.
+//! The site is built once, and served by raftbox's own server. All tests share a pool of two browsers. The sandbox is
+//! the site's main page, which simulates a cluster; the fragment of its URL selects the run.
 
 use super::browser::Browser;
 use raftbox::cli::serve::{Server, Site};
@@ -12,7 +13,7 @@ use raftbox_test_support::{header, run};
 use serde_json::{Value, json};
 use std::sync::{Arc, Condvar, LazyLock, Mutex, PoisonError};
 
-/// How many browsers there are: a page mostly waits, and a test for the page.
+/// The size of the pool. More than one pays off, because pages and tests mostly wait.
 const BROWSERS: usize = 2;
 
 /// A short run over a bad network.
@@ -20,23 +21,23 @@ pub(crate) fn short() -> Header {
     header("lossy", 11, |scenario| scenario.duration = Span(2_000_000))
 }
 
-/// Its run file, which is served beside the page.
+/// Returns the run file of [`short`], which is served beside the page.
 pub(crate) fn given() -> Vec<u8> {
     let (record, _) = run(raftbox_test_support::wasmtime(), &short(), Keep::All).unwrap();
     RunFile::of(short(), &record.trace).write()
 }
 
 /// Browsers, and the server of the page.
-struct Stage {
-    /// Those that no test has.
+struct Fixture {
+    /// The browsers that no test is using.
     free: Mutex<Vec<Browser>>,
     freed: Condvar,
     server: Arc<Server>,
 }
 
-/// The stage of all tests, or what is missing for it. A browser takes seconds to start, so it stays until the process ends.
-static STAGE: LazyLock<Result<Stage, String>> = LazyLock::new(|| {
-    let browsers = (0..BROWSERS).map(|_| reader()).collect::<Result<_, _>>()?;
+/// The shared fixture, or why it could not start. A browser takes seconds to start, so it stays until the process ends.
+static FIXTURE: LazyLock<Result<Fixture, String>> = LazyLock::new(|| {
+    let browsers = (0..BROWSERS).map(|_| start_browser()).collect::<Result<_, _>>()?;
     // `.ci/run` has built the page with `cargo web`, which checks the budget too.
     if std::env::var_os("RAFTBOX_PAGE_IS_BUILT").is_none() {
         let files = raftbox_web_bundler::build(&raftbox_web_bundler::dist_folder());
@@ -46,48 +47,48 @@ static STAGE: LazyLock<Result<Stage, String>> = LazyLock::new(|| {
     let serving = Arc::clone(&server);
     #[allow(clippy::disallowed_methods, reason = "a server and who asks it are two threads; neither makes a run")]
     std::thread::spawn(move || serving.serve());
-    Ok(Stage { free: Mutex::new(browsers), freed: Condvar::new(), server })
+    Ok(Fixture { free: Mutex::new(browsers), freed: Condvar::new(), server })
 });
 
-/// A browser that one test has; it is free again in the end, however that is.
-struct Taken {
-    stage: &'static Stage,
+/// A browser that one test is using. It returns to the pool on drop, even if the test panics.
+struct BrowserLease {
+    fixture: &'static Fixture,
     browser: Option<Browser>,
 }
 
-impl Taken {
-    fn from(stage: &'static Stage) -> Self {
-        let free = stage.free.lock().unwrap_or_else(PoisonError::into_inner);
-        let waited = stage.freed.wait_while(free, |free| free.is_empty());
+impl BrowserLease {
+    fn acquire(fixture: &'static Fixture) -> Self {
+        let free = fixture.free.lock().unwrap_or_else(PoisonError::into_inner);
+        let waited = fixture.freed.wait_while(free, |free| free.is_empty());
         let browser = waited.unwrap_or_else(PoisonError::into_inner).pop();
-        Self { stage, browser }
+        Self { fixture, browser }
     }
 }
 
-impl Drop for Taken {
+impl Drop for BrowserLease {
     fn drop(&mut self) {
         // A page that still plays would take time from other tests.
         if let Some(browser) = &self.browser {
             drop(browser.run(CLEAR, &json!(null)).and_then(|_| browser.leave()));
         }
-        self.stage.free.lock().unwrap_or_else(PoisonError::into_inner).extend(self.browser.take());
-        self.stage.freed.notify_one();
+        self.fixture.free.lock().unwrap_or_else(PoisonError::into_inner).extend(self.browser.take());
+        self.fixture.freed.notify_one();
     }
 }
 
-/// What reads a canvas, since the tests read the page as a person does.
-const EYES: &str = include_str!("eyes.js");
+/// JavaScript that records the texts drawn on a canvas, so that tests can read them.
+const CANVAS_READER: &str = include_str!("eyes.js");
 
-/// A browser in which all that is written on a canvas can be read.
-fn reader() -> Result<Browser, String> {
+/// Starts a browser that runs [`CANVAS_READER`] in each document.
+fn start_browser() -> Result<Browser, String> {
     let browser = Browser::start()?;
     browser.devtools("Page.enable", &json!({}))?;
-    browser.devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": EYES }))?;
+    browser.devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": CANVAS_READER }))?;
     Ok(browser)
 }
 
-/// What scripts in the page have at hand.
-const HELP: &str = "
+/// The functions that are in scope for the JavaScript of [`Page::js`].
+const JS_HELPERS: &str = "
     const $ = (what) => document.querySelector(what);
     const buttonOf = (text) => [...document.querySelectorAll('button')].find((one) => one.textContent === text && one.checkVisibility());
     const fieldOf = (label) => [...document.querySelectorAll('label')].find((one) => one.textContent.startsWith(label))?.querySelector('input');
@@ -134,7 +135,7 @@ const HELP: &str = "
 /// Removes what the page has stored.
 const CLEAR: &str = "try { sessionStorage.clear(); localStorage.clear() } catch {}";
 
-/// What is shown where a test asks for nothing else.
+/// The default URL fragment: the scenario `tour`, at its start.
 const TOUR: &str = "scenario=tour&seed=1&at=0";
 
 /// The page, open in the browser.
@@ -145,14 +146,15 @@ pub(crate) struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Opens the sandbox as in a new tab, with something behind the `#` of its address, or else with the tour at its start, and waits
-    /// until it has its run and its list of scenarios, or says why not.
+    /// Opens the sandbox with this URL fragment and empty storage, as in a new tab. An empty fragment means [`TOUR`].
+    ///
+    /// Waits until the page has its run and its list of scenarios, or shows an error.
     pub(crate) fn open(&self, fragment: &str) {
         self.browser.run(CLEAR, &json!(null)).unwrap();
         self.open_again(fragment);
     }
 
-    /// The same in the tab as it is, with what it has kept.
+    /// Like [`Self::open`], but keeps the storage.
     pub(crate) fn open_again(&self, fragment: &str) {
         let fragment = if fragment.is_empty() { TOUR } else { fragment };
         self.visit(&format!("sandbox.html#{fragment}"));
@@ -161,7 +163,8 @@ impl Page<'_> {
         self.eval(ready);
     }
 
-    /// Opens a run that goes on for as long as somebody watches, such as a challenge, and waits until its first seconds are known.
+    /// Opens a run that goes on for as long as somebody watches, such as a challenge, and waits until its first seconds
+    /// are known.
     pub(crate) fn open_endless(&self, fragment: &str) {
         self.browser.run(CLEAR, &json!(null)).unwrap();
         self.visit(&format!("sandbox.html#{fragment}"));
@@ -179,23 +182,23 @@ impl Page<'_> {
         self.browser.devtools(command, params).unwrap()
     }
 
-    /// Runs a script that has no arguments.
+    /// Like [`Self::js`], without arguments.
     pub(crate) fn eval(&self, body: &str) -> Value {
         self.js(body, &Value::Null)
     }
 
     /// Runs the body of an async function in the page.
     pub(crate) fn js(&self, body: &str, args: &Value) -> Value {
-        self.browser.run(&[HELP, body].concat(), args).unwrap()
+        self.browser.run(&[JS_HELPERS, body].concat(), args).unwrap()
     }
 
-    /// The text of the first element of a CSS selector, as it is when the run is known to its end.
+    /// Waits until the run is simulated to its end, and returns the text of the first match of a CSS selector.
     pub(crate) fn text(&self, what: &str) -> String {
         let text = self.js("await over(); return $(args)?.textContent ?? ''", &json!(what));
         text.as_str().unwrap().to_owned()
     }
 
-    /// Whoever looks at it wants nothing to move, so that what is done does not play on.
+    /// Restores the window size, and turns animations off, so that the run does not play on after a test's action.
     fn reset(&self) {
         let still = json!({ "features": [{ "name": "prefers-reduced-motion", "value": "reduce" }] });
         self.devtools("Emulation.setEmulatedMedia", &still);
@@ -204,16 +207,16 @@ impl Page<'_> {
 
     /// Checks that the open document has loaded files, and only from the page's folder.
     fn check_sources(&self) {
-        let from = self.eval("return performance.getEntriesByType('resource').map((entry) => entry.name)");
-        let from = from.as_array().unwrap();
+        let urls = self.eval("return performance.getEntriesByType('resource').map((entry) => entry.name)");
+        let urls = urls.as_array().unwrap();
         assert!(
-            !from.is_empty() && from.iter().all(|name| name.as_str().unwrap().starts_with(&self.address)),
-            "{from:?}"
+            !urls.is_empty() && urls.iter().all(|name| name.as_str().unwrap().starts_with(&self.address)),
+            "{urls:?}"
         );
     }
 }
 
-/// Does the same as [`with_browser`], with the tour open in the sandbox.
+/// Like [`with_browser`], with the tour open in the sandbox.
 pub(crate) fn with_page(test: impl FnOnce(&Page<'_>)) {
     with_browser(|page| {
         page.open("");
@@ -221,7 +224,7 @@ pub(crate) fn with_page(test: impl FnOnce(&Page<'_>)) {
     });
 }
 
-/// Does the same as [`with_any_document`]. The test must end in the served page, which must have loaded nothing from elsewhere.
+/// Like [`with_any_document`]. The test must end in the served page, which must have loaded nothing from elsewhere.
 pub(crate) fn with_browser(test: impl FnOnce(&Page<'_>)) {
     with_any_document(|page| {
         test(page);
@@ -231,10 +234,10 @@ pub(crate) fn with_browser(test: impl FnOnce(&Page<'_>)) {
 
 /// Hands a blank page to `test`, as soon as a browser is free. In the end, the console must have no error.
 pub(crate) fn with_any_document(test: impl FnOnce(&Page<'_>)) {
-    let stage = STAGE.as_ref().unwrap_or_else(|why| panic!("{why}"));
-    let address = format!("http://{}/", stage.server.address());
-    let taken = Taken::from(stage);
-    let page = Page { browser: taken.browser.as_ref().expect("one was free"), address };
+    let fixture = FIXTURE.as_ref().unwrap_or_else(|why| panic!("{why}"));
+    let address = format!("http://{}/", fixture.server.address());
+    let lease = BrowserLease::acquire(fixture);
+    let page = Page { browser: lease.browser.as_ref().expect("one was free"), address };
     drop(page.browser.console());
     page.reset();
     test(&page);

@@ -11,7 +11,8 @@ fn wished(page: &Page<'_>, feature: &str, value: &str, body: &str) -> Value {
     page.eval(body)
 }
 
-/// Plays slowly for a second of a clock with 60 frames, and tells how many pictures were drawn, and after how many events.
+/// Plays slowly for a second of a clock with 60 frames, and tells how many pictures were drawn, and after how many
+/// events.
 const PICTURES: &str = "
     await over();
     key('ArrowRight', { shiftKey: true });

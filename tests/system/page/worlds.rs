@@ -1,5 +1,5 @@
-//! The sandbox goes on as long as somebody watches, computers can join it, and a broken promise is shown beside the rule that would have
-//! kept it.
+//! The sandbox goes on as long as somebody watches, computers can join it, and a broken promise is shown beside the
+//! rule that would have kept it.
 
 use super::stage::{Page, with_browser};
 use serde_json::Value;

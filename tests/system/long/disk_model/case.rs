@@ -1,4 +1,7 @@
-//! The calls of a case, and random cases.
+//! The test cases of the disk model, and a generator of random ones.
+//!
+//! A [`Case`] is a list of boots, and each boot is a list of file system calls. The cases are tiny, so that calls often
+//! collide: there are four files, three descriptors, two memory mappings, and six observed bytes in each file.
 
 use raftbox::event::draw::{Concern, Draw};
 use std::ops::Range;
@@ -31,46 +34,56 @@ pub(super) enum Flag {
     Sync,
 }
 
-/// A call. Its first number is a descriptor, unless its text says otherwise.
+/// A descriptor, below [`DESCRIPTORS`].
+type Fd = usize;
+/// A memory mapping, below [`MAPPINGS`].
+type MappingIndex = usize;
+/// An index into [`PATHS`].
+type PathIndex = usize;
+/// An index into [`BYTES`].
+type ByteIndex = usize;
+/// The permission bits of a file.
+type Mode = u64;
+/// The value of a written byte. Successive writes use different ones, so a read shows which write it sees.
+type Letter = u8;
+
+/// A file system call.
 #[derive(Clone, Debug)]
 pub(super) enum Call {
-    /// Closes the descriptor, and opens a path with it. A missing file is created with these rights.
-    Open(usize, usize, Flag, u64),
-    Close(usize),
+    /// Closes the descriptor, and opens a path with it. A missing file is created with this mode.
+    Open(Fd, PathIndex, Flag, Mode),
+    Close(Fd),
     /// Writes the same letter to one or two bytes. Every third letter uses `write`, and the others `pwrite`.
-    Write(usize, usize, u64, u8),
-    Truncate(usize, u64),
-    Allocate(usize),
-    SetTime(usize, u64),
-    Sync(usize),
-    DataSync(usize),
-    /// Ends the mapping with the second number, and maps the file there, from a page up to the end of the second one.
-    Map(usize, usize, u64),
-    /// Stores a letter in a mapping, or else the one that the byte has.
-    Store(usize, usize, Option<u8>),
-    /// Reads a byte of a mapping.
-    Load(usize, usize),
-    /// Syncs some pages of a mapping.
-    SyncMapped(usize, Range<u64>),
-    /// Ends a mapping.
-    Unmap(usize),
-    /// Gives a path other rights.
-    Chmod(usize, u64),
-    /// Renames a path.
-    Rename(usize, usize),
-    /// Removes a path.
-    Remove(usize),
-    /// Syncs the path of a folder.
-    SyncFolder(usize),
+    Write(Fd, ByteIndex, u64, Letter),
+    /// Sets the length of the file.
+    Truncate(Fd, u64),
+    /// Calls `fallocate`.
+    Allocate(Fd),
+    /// Sets the modification time.
+    SetTime(Fd, u64),
+    Sync(Fd),
+    DataSync(Fd),
+    /// Replaces the mapping by one of the file, from this page (0 or 1) to the end of page 1.
+    Map(Fd, MappingIndex, u64),
+    /// Stores a letter through a mapping. `None` stores the byte's current value again.
+    Store(MappingIndex, ByteIndex, Option<Letter>),
+    Load(MappingIndex, ByteIndex),
+    /// Calls `msync` for these pages.
+    SyncMapped(MappingIndex, Range<u64>),
+    Unmap(MappingIndex),
+    Chmod(PathIndex, Mode),
+    Rename(PathIndex, PathIndex),
+    Remove(PathIndex),
+    SyncFolder(PathIndex),
     /// Reads the status and the bytes of a path.
-    Look(usize),
-    /// Asks for the free room.
+    Look(PathIndex),
+    /// Asks for the free space of the disk.
     Room,
-    /// The disk fails the next sync.
+    /// Makes the disk fail the next sync.
     Fail,
 }
 
-/// The life of a program, and its end.
+/// The calls of one boot, and how it ends: the machine crashes, or only the program is killed.
 #[derive(Clone, Debug)]
 pub(super) enum Boot {
     Crash(Vec<Call>),
@@ -90,10 +103,12 @@ pub(super) struct Case {
 /// Draws the calls of one boot. It uses only open descriptors, and only mapped bytes that their file has.
 struct Generator<'a> {
     draw: &'a mut Draw,
+    /// The last letter that was written.
     letter: &'a mut u8,
-    /// The paths that it uses. With few of them, descriptors and mappings share a file.
+    /// The number of files that it uses. With few of them, descriptors and mappings share a file.
     paths: usize,
     is_open: [bool; DESCRIPTORS],
+    /// The offsets that each mapping may access.
     mapped: [Option<Range<u64>>; MAPPINGS],
 }
 
@@ -111,20 +126,24 @@ impl Generator<'_> {
         *self.letter
     }
 
-    /// Any mapping can be one of the file that gets this length.
+    /// Notes that some file now has at most `len` bytes. Any mapping may belong to that file, so all are cut.
     fn shrink(&mut self, len: u64) {
         self.mapped.iter_mut().flatten().for_each(|bytes| bytes.end = bytes.end.min(len));
     }
 
+    /// Draws the next call, or a few that belong together. The width of each range is its weight.
     fn calls(&mut self) -> Vec<Call> {
-        let (fd, mapping, path) = (self.below(DESCRIPTORS), self.below(MAPPINGS), self.below(self.paths));
+        let fd = self.below(DESCRIPTORS);
+        let mapping = self.below(MAPPINGS);
+        let path = self.below(self.paths);
+        let folder = FILES + path / 2;
         let mode = self.pick(&[0o700, 0o750, 0o770]);
         vec![match self.below(40) {
             0 => Call::Rename(path, self.below(FILES)),
-            1 => self.pick(&[Call::Remove(path), Call::Chmod(FILES + path / 2, mode)]),
+            1 => self.pick(&[Call::Remove(path), Call::Chmod(folder, mode)]),
             2 => Call::Chmod(path, mode),
-            3..5 => Call::SyncFolder(FILES + path / 2),
-            5 => Call::Look(self.pick(&[path, FILES + path / 2])),
+            3..5 => Call::SyncFolder(folder),
+            5 => Call::Look(self.pick(&[path, folder])),
             6 => Call::Room,
             7..9 => Call::Fail,
             9..12 if self.mapped.iter().all(Option::is_some) => {
@@ -197,8 +216,10 @@ impl Generator<'_> {
 
 impl Case {
     pub(super) fn random(seed: u64) -> Self {
-        let (mut draw, mut letter) = (Draw::new(seed, Concern::Tie, [0; 3]), 0);
-        let (has_survivors, has_stale_cache) = (draw.below(3) > 0, draw.below(2) == 0);
+        let mut draw = Draw::new(seed, Concern::Tie, [0; 3]);
+        let mut letter = 0;
+        let has_survivors = draw.below(3) > 0;
+        let has_stale_cache = draw.below(2) == 0;
         let paths = [1, 2, FILES][usize::try_from(draw.below(3)).unwrap()];
         let boot = |_| {
             let (is_open, mapped) = Default::default();

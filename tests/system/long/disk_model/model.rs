@@ -1,20 +1,27 @@
-//! What Linux promises about names, descriptors and mappings. It knows nothing of how raftbox keeps them.
+//! A model of Linux's file names, descriptors and memory mappings. It knows nothing of how raftbox implements them.
+//!
+//! `run.rs` gives the [`Model`] each call of a test case, with the [`Outcome`] that it had on raftbox's disk. The model
+//! records each [`Promise`] of Linux that an outcome breaks, and each [`Loss`] that a crash causes. `file.rs` models
+//! the content of one file.
 //!
 //! - A sync of a folder saves its names.
 //! - All descriptors and mappings of a file show the same bytes.
-//! - If the disk fails a sync, each description of the file that is open then gets `EIO` once. A mapping shares that of its descriptor.
-//! - A file frees its room when its last name, descriptor and mapping are gone.
+//! - If the disk fails a sync, each description of the file that is open then gets `EIO` once. A mapping shares the
+//!   description of its descriptor.
+//! - A file frees its space when its last name, descriptor and mapping are gone.
 
 use super::case::{BYTES, Call, DESCRIPTORS, DISK, FILES, Flag, MAPPINGS, PATHS};
-use super::file::{File, History, Seen};
+use super::file::{File, History, Seen, When};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
 /// The errors of WASI.
 const EIO: u64 = 5;
 const ENOENT: u64 = 2;
-const ALL: Range<u64> = 0..u64::MAX;
 
+const ALL_PAGES: Range<u64> = 0..u64::MAX;
+
+/// A kind of guarantee. After `Result`, each says that this part of the file system has a value that Linux allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Promise {
     /// A call succeeds, or fails with the right error.
@@ -27,7 +34,7 @@ pub(super) enum Promise {
     Room,
 }
 
-/// Something that a crash may take, and sometimes must.
+/// A kind of change that a crash may lose. The test demands that each kind is lost in some case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Loss {
     NameOfSyncedFile,
@@ -59,7 +66,7 @@ impl Loss {
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {
-    /// Each with its first place.
+    /// Each broken promise, with a description of its first violation.
     pub(super) broken: BTreeMap<Promise, String>,
     pub(super) losses: BTreeSet<Loss>,
 }
@@ -93,14 +100,15 @@ struct Description {
 
 #[derive(Default)]
 pub(super) struct Model {
-    /// The file at each path.
+    /// For each path, the index of its file in `files`.
     names: Vec<History<Option<usize>>>,
     files: Vec<File>,
     descriptions: Vec<Description>,
+    /// For each descriptor and each mapping, its index in `descriptions`.
     descriptors: [Option<usize>; DESCRIPTORS],
     mappings: [Option<usize>; MAPPINGS],
     date: u64,
-    /// The place in the case, for a broken promise.
+    /// The seed, boot and call that are being checked, for messages.
     pub(super) place: String,
     pub(super) findings: Findings,
 }
@@ -114,9 +122,10 @@ impl Model {
 
     /// Begins with the files that the first calls of a boot have seen.
     pub(super) fn begin(&mut self, looks: &[Outcome]) {
-        let (names, files) = (std::mem::take(&mut self.names), std::mem::take(&mut self.files));
+        let names = std::mem::take(&mut self.names);
+        let files = std::mem::take(&mut self.files);
         for (path, look) in looks[..PATHS.len()].iter().enumerate() {
-            let before = names.get(path).into_iter().flat_map(|name| name.possible(true)).flatten();
+            let before = names.get(path).into_iter().flat_map(|name| name.possible(When::AfterCrash)).flatten();
             let before = Vec::from_iter(before.map(|file| &files[*file]));
             let file = look.seen(path).map(|seen| self.add(File::new(seen, seen.time..=seen.time, &before)));
             self.names.push(History::new(file));
@@ -126,23 +135,32 @@ impl Model {
 
     /// Checks the files that the first calls after a crash have seen, and goes on with them.
     pub(super) fn crash(&mut self, looks: &[Outcome]) {
-        self.files.iter_mut().for_each(|file| file.pass(self.date..=looks[0].date));
+        for file in &mut self.files {
+            file.time_passes(self.date..=looks[0].date);
+        }
+
         for (path, look) in looks[..PATHS.len()].iter().enumerate() {
-            let (seen, name) = (look.seen(path), &self.names[path]);
+            let seen = look.seen(path);
+            let name = &self.names[path];
+
+            // The path may lead to any file that it has named since its last sync. Compare with the one that fits best.
             let broken = |file: &Option<usize>| match (file, &seen) {
-                (Some(file), Some(seen)) => Some(self.files[*file].broken(seen, true)),
+                (Some(file), Some(seen)) => Some(self.files[*file].broken(seen, When::AfterCrash)),
                 (None, None) => Some(Vec::new()),
                 _ => None,
             };
-            let nearest = name.possible(true).iter().filter_map(broken).min_by_key(Vec::len);
-            let is_certain = name.possible(true).iter().flatten().all(|file| Some(*file) == *name.now());
+            let fewest_broken = name.possible(When::AfterCrash).iter().filter_map(broken).min_by_key(Vec::len);
+
+            // A loss can only be classified if the path has named no other file.
+            let is_certain = name.possible(When::AfterCrash).iter().flatten().all(|file| Some(*file) == *name.now());
             match (name.now().map(|file| &self.files[file]), seen) {
                 (Some(file), None) if file.is_synced => self.findings.losses.extend([Loss::NameOfSyncedFile]),
                 (None, Some(_)) => self.findings.losses.extend([Loss::Removal]),
                 (Some(file), Some(seen)) if is_certain => self.findings.losses.extend(file.losses(&seen)),
                 _ => {}
             }
-            for promise in nearest.unwrap_or(vec![Promise::Name]) {
+
+            for promise in fewest_broken.unwrap_or(vec![Promise::Name]) {
                 self.demand(promise, false, &(PATHS[path], seen));
             }
         }
@@ -151,7 +169,11 @@ impl Model {
 
     /// The end of a program loses nothing.
     pub(super) fn kill(&mut self, has_stale_cache: bool) {
-        self.files.iter_mut().filter(|_| !has_stale_cache).for_each(File::make_dirty);
+        if !has_stale_cache {
+            for file in &mut self.files {
+                file.make_dirty();
+            }
+        }
         (self.descriptors, self.mappings) = Default::default();
     }
 
@@ -179,7 +201,9 @@ impl Model {
         } else {
             file.sync(pages, outside);
         }
-        if std::mem::replace(&mut description.errors, file.errors) < file.errors { EIO } else { 0 }
+        let has_new_error = description.errors < file.errors;
+        description.errors = file.errors;
+        if has_new_error { EIO } else { 0 }
     }
 
     fn sync_inode(&mut self, description: Option<usize>, errno: u64) -> u64 {
@@ -192,20 +216,25 @@ impl Model {
     /// Checks the outcome of a call, and follows its effect.
     pub(super) fn apply(&mut self, call: &Call, outcome: &Outcome) {
         let now = std::mem::replace(&mut self.date, outcome.date)..=outcome.date;
-        self.files.iter_mut().for_each(|file| file.pass(now.clone()));
+        for file in &mut self.files {
+            file.time_passes(now.clone());
+        }
         let errno = self.on_file(call, now.clone(), outcome).unwrap_or_else(|| self.on_path(call, &now, outcome));
         self.demand(Promise::Result, errno == outcome.errno, &outcome.errno);
     }
 
-    /// Follows a call with a descriptor or a mapping, and returns its error.
+    /// Applies a call on a descriptor or a mapping, and returns its expected errno. Returns `None` for other calls.
     fn on_file(&mut self, call: &Call, now: RangeInclusive<u64>, outcome: &Outcome) -> Option<u64> {
-        let (descriptors, mappings, disk_fails) = (self.descriptors, self.mappings, outcome.disk_fails);
+        let descriptors = self.descriptors;
+        let mappings = self.mappings;
+        let disk_fails = outcome.disk_fails;
         match *call {
             Call::Close(fd) => self.descriptors[fd] = None,
             Call::Write(fd, byte, len, letter) => {
-                let (flag, file) = (self.descriptions[descriptors[fd]?].flag, self.file(descriptors[fd]));
-                let at = if flag == Flag::Append { file.size } else { BYTES[byte] };
-                let pages = file.write(at..at + len, letter.into(), Loss::Write);
+                let flag = self.descriptions[descriptors[fd]?].flag;
+                let file = self.file(descriptors[fd]);
+                let offset = if flag == Flag::Append { file.size } else { BYTES[byte] };
+                let pages = file.write(offset..offset + len, letter.into(), Loss::Write);
                 file.time.set(now);
                 if matches!(flag, Flag::DataSync | Flag::Sync) {
                     let errno = self.sync(descriptors[fd], &pages, Loss::BesideSyncedWrite, disk_fails);
@@ -219,15 +248,15 @@ impl Model {
             Call::Allocate(fd) => self.file(descriptors[fd]).allocate(now),
             Call::SetTime(fd, time) => self.file(descriptors[fd]).time.set(time..=time),
             Call::Sync(fd) => {
-                let errno = self.sync(descriptors[fd], &ALL, Loss::Write, disk_fails);
+                let errno = self.sync(descriptors[fd], &ALL_PAGES, Loss::Write, disk_fails);
                 return Some(self.sync_inode(descriptors[fd], errno));
             }
-            Call::DataSync(fd) => return Some(self.sync(descriptors[fd], &ALL, Loss::Write, disk_fails)),
+            Call::DataSync(fd) => return Some(self.sync(descriptors[fd], &ALL_PAGES, Loss::Write, disk_fails)),
             Call::Map(fd, mapping, _) => self.mappings[mapping] = descriptors[fd],
             Call::Store(mapping, byte, letter) => {
                 let file = self.file(mappings[mapping]);
                 file.write(BYTES[byte]..BYTES[byte] + 1, letter.map_or(file.byte(byte), u64::from), Loss::Store);
-                file.pass(now);
+                file.time_passes(now);
             }
             Call::Load(mapping, byte) => {
                 let is_right = outcome.values == [self.file(mappings[mapping]).byte(byte)];
@@ -242,18 +271,18 @@ impl Model {
         Some(0)
     }
 
-    /// Follows any other call, and returns its error.
+    /// Applies any other call, and returns its expected errno.
     fn on_path(&mut self, call: &Call, now: &RangeInclusive<u64>, outcome: &Outcome) -> u64 {
         let names = Vec::from_iter(self.names.iter().map(|name| *name.now()));
-        let at = |path: usize| names[path];
+        let file_at = |path: usize| names[path];
         match *call {
             Call::Chmod(path, _) | Call::Rename(path, _) | Call::Remove(path) | Call::Look(path)
-                if at(path).is_none() =>
+                if file_at(path).is_none() =>
             {
                 return ENOENT;
             }
             Call::Open(fd, path, flag, rights) => {
-                let file = at(path).unwrap_or_else(|| {
+                let file = file_at(path).unwrap_or_else(|| {
                     let file = self.add(File::new(Seen { rights, ..Seen::default() }, now.clone(), &[]));
                     self.set_name(path, Some(file), now);
                     file
@@ -265,20 +294,22 @@ impl Model {
                 self.descriptors[fd] = Some(self.descriptions.len());
                 self.descriptions.push(Description { file, flag, errors: self.files[file].errors });
             }
-            Call::Chmod(path, rights) => self.files[at(path).unwrap()].rights.set(rights),
+            Call::Chmod(path, rights) => self.files[file_at(path).unwrap()].rights.set(rights),
             Call::Rename(from, to) if from != to => {
-                self.set_name(to, at(from), now);
+                self.set_name(to, file_at(from), now);
                 self.set_name(from, None, now);
             }
             Call::Remove(path) => self.set_name(path, None, now),
             Call::SyncFolder(_) if outcome.disk_fails => return EIO,
             Call::SyncFolder(path) => {
-                self.files[at(path).unwrap()].sync_inode();
+                self.files[file_at(path).unwrap()].sync_inode();
+                // Each folder has two files.
                 self.names[2 * (path - FILES)..][..2].iter_mut().for_each(History::save);
             }
             Call::Look(path) => {
-                let (file, seen) = (at(path).unwrap(), outcome.seen(path));
-                for promise in seen.map(|seen| self.files[file].broken(&seen, false)).unwrap_or_default() {
+                let file = file_at(path).unwrap();
+                let seen = outcome.seen(path);
+                for promise in seen.map(|seen| self.files[file].broken(&seen, When::Running)).unwrap_or_default() {
                     self.demand(promise, false, &seen);
                 }
             }
@@ -291,7 +322,7 @@ impl Model {
     fn check_room(&mut self, used: u64) {
         let open = self.descriptors.iter().chain(&self.mappings).flatten().map(|open| self.descriptions[*open].file);
         let alive = BTreeSet::from_iter(self.names.iter().filter_map(|name| *name.now()).chain(open));
-        let (least, most): (Vec<u64>, Vec<u64>) = alive.into_iter().map(|file| self.files[file].room()).unzip();
+        let (least, most): (Vec<u64>, Vec<u64>) = alive.into_iter().map(|file| self.files[file].space_bounds()).unzip();
         let allowed = least.iter().sum::<u64>()..=most.iter().sum();
         self.demand(Promise::Room, allowed.contains(&used), &(used, &allowed));
     }

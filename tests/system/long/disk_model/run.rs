@@ -1,8 +1,8 @@
-//! Runs a case on a version of the machine, and gives its results to the model.
+//! Simulates a test case on one version of raftbox's machine, and gives the result of each call to the model of Linux.
 
 use super::case::{Boot, Call, Case, DISK, PATHS};
 use super::model::{Findings, Model, Outcome};
-use super::script::{self, PAUSE, PROGRAM};
+use super::program::{self, PAUSE, PROGRAM};
 use raftbox::event::trace::Keep;
 use raftbox::event::{Cause, Effect, Event};
 use raftbox::observe::unsynced::{Unsynced, follow};
@@ -14,10 +14,16 @@ use raftbox_programs::Settings;
 use raftbox_programs::compat::Version;
 use std::rc::Rc;
 
-/// Returns the calls of each boot, with one more boot at the end. Each begins with a look at all paths and at the room.
+/// Returns the calls of each boot, with one more boot at the end. Each begins by reading all paths and the free space,
+/// which shows what has survived.
 fn calls_of(case: &Case) -> Vec<Vec<Call>> {
-    let own = case.boots.iter().map(|(Boot::Crash(calls) | Boot::Kill(calls))| calls.clone()).chain([Vec::new()]);
-    own.map(|calls| (0..PATHS.len()).map(Call::Look).chain([Call::Room]).chain(calls).collect()).collect()
+    let inspection = Vec::from_iter((0..PATHS.len()).map(Call::Look).chain([Call::Room]));
+    let mut boots = Vec::new();
+    for Boot::Crash(calls) | Boot::Kill(calls) in &case.boots {
+        boots.push([inspection.as_slice(), calls.as_slice()].concat());
+    }
+    boots.push(inspection);
+    boots
 }
 
 /// Returns a scenario in which each boot takes a second.
@@ -26,10 +32,12 @@ fn scenario(case: &Case, calls: &[Vec<Call>]) -> Scenario {
     for (number, (boot, calls)) in case.boots.iter().zip(calls).enumerate() {
         let fails = calls.iter().enumerate().filter(|(_, call)| matches!(call, Call::Fail));
         let end = if matches!(boot, Boot::Crash(_)) { "crash" } else { "kill" };
-        for (at, verb) in fails.map(|(place, _)| (place * PAUSE, "fail")).chain([(900, end), (1000, "restart")]) {
+        for (at, verb) in fails.map(|(index, _)| (index * PAUSE, "fail")).chain([(900, end), (1000, "restart")]) {
             steps.push(format!("{{ at = '{}ms', do = '{verb}', node = 'S1' }}", number * 1000 + at));
         }
     }
+
+    // Each boot runs another program of the scenario, because it needs other arguments.
     let others = Vec::from_iter((1..=calls.len()).map(|n| format!("{{ wasm = '{n}', nodes = ['S1'], boot = {n} }}")));
     let text = format!(
         "nodes = 1\nfor = '{}s'\nstep = [{}]\nprogram = {{ wasm = 'a', other = [{}] }}
@@ -49,25 +57,30 @@ fn run(case: &Case, calls: &[Vec<Call>], seed: u64, version: Version) -> Vec<Vec
     let scenario = scenario(case, calls);
     let kind = |(boot, calls): (usize, &Vec<Call>)| {
         let mut settings = Settings { version, ..Settings::new("program".into()) };
-        settings.args.push(script::of(calls, case.home, boot == 0));
+        settings.args.push(program::encode_boot(calls, case.home, boot == 0));
         Kind { program: PROGRAM.clone(), settings }
     };
     let mut kinds = Vec::from_iter(calls.iter().enumerate().map(kind));
     kinds.insert(0, kinds[0].clone());
     let header = Header::by(Plan { scenario, seed, interventions: Vec::new() }, vec![String::new(); kinds.len()]);
     let mut simulation = Simulation::new(Rc::new(Programs::new(kinds)), &header, Keep::All).unwrap();
-    // The story and the page know the writes in doubt only from the events.
+
+    // The page derives the unsynced writes from the events. Check that it counts as many as the disk has.
     let mut followed = [Unsynced::default()];
     while simulation.step(|observed| follow(&mut followed, |disk| disk, observed.event)).unwrap() {
         assert_eq!(followed[0].operations(), simulation.world().disk(1).unwrap().unsynced().0, "seed {seed}");
     }
-    let (mut boots, mut disk_fails) = (Vec::<Vec<Outcome>>::new(), false);
+
+    let mut boots = Vec::<Vec<Outcome>>::new();
+    let mut disk_fails = false;
     for (_, event) in simulation.record().trace.iter() {
         match event {
             Event::Cause(Cause::Boot { .. }) => boots.push(Vec::new()),
             Event::Cause(Cause::Synced { status, .. }) => disk_fails = status != 0,
             Event::Effect(Effect::Printed { line, .. }) => {
-                let [ref values @ .., errno, date] = script::words(line)[..] else { panic!("seed {seed}: {line:?}") };
+                let [ref values @ .., errno, date] = program::parse_numbers(line)[..] else {
+                    panic!("seed {seed}: {line:?}")
+                };
                 let disk_fails = std::mem::take(&mut disk_fails);
                 boots.last_mut().unwrap().push(Outcome { values: values.to_vec(), errno, date, disk_fails });
             }

@@ -1,7 +1,17 @@
-//! The program that makes the calls of a case. It is compiled once, and reads them from its argument.
+//! The WebAssembly program that makes the file system calls of a test case.
 //!
-//! That script has numbers, each followed by a space, and then the letter of the function that gets them. `@` after a number loads the 8 bytes
-//! at this address.
+//! Compiling a program for each case would be slow. So [`PROGRAM`] is a small interpreter, and [`encode_boot`] turns
+//! the calls into its command-line argument. An instruction is a list of numbers, each followed by a space, and then a
+//! letter that selects one of the [`FUNCTIONS`]. `@` after a number loads the 8 bytes at this address.
+//!
+//! ```text
+//! source                encoded      effect
+//! fd_close 10           10 C         calls the third function with 10
+//! fd_renumber 232@ 10   232@ 10 I    its first argument is the number at address 232
+//! ```
+//!
+//! The program prints a line of numbers for each call of the case. A number is hexadecimal with the digits `a` to `p`,
+//! lowest digit first. So 0x21 is `bc`.
 
 use super::case::{BYTES, Call, FILES, Flag, PAGE, PATHS, RESERVED};
 use raftbox_programs::{Compiler, Program};
@@ -12,22 +22,41 @@ use std::sync::LazyLock;
 /// The time between two calls, in milliseconds.
 pub(super) const PAUSE: usize = 10;
 
-/// Addresses: the result of the last function, that of the call, the vector and the buffer of a transfer, and other outputs.
+/// The address of the result of the last function.
 const RESULT: u32 = 200;
+/// The address of the result of the current [`Call`], which can take several functions.
 const ERRNO: u32 = 208;
+/// The addresses of the `iovec` and of the data of a read or a write.
 const VECTOR: u32 = 216;
 const BUFFER: u32 = 224;
+/// The address for any other output of a function.
 const OUT: u32 = 232;
+/// The address of a WASI `filestat`, and those of three of its fields.
 const STATUS: u32 = 240;
-/// The descriptor with which a call opens a path for itself.
-const OWN: usize = 9;
+const INODE: u32 = STATUS + 8;
+const SIZE: u32 = STATUS + 32;
+const MODIFIED: u32 = STATUS + 48;
+
+/// Descriptor `n` of a case is descriptor `FIRST_FD + n` of the program.
+const FIRST_FD: usize = 10;
+/// The descriptor of a case that a call uses if it must open a path for itself.
+const SCRATCH_FD: usize = 9;
+
+/// The `oflags` and `fdflags` of WASI's `path_open`.
+const O_CREAT: u32 = 1;
+const O_DIRECTORY: u32 = 2;
+const O_TRUNC: u32 = 8;
+const O_APPEND: u32 = 1;
+const O_DSYNC: u32 = 2;
+const O_SYNC: u32 = 16;
 
 /// The descriptor of the folder in which the program works, and the address of its path.
 const HOME: usize = 8;
 const HOME_PATH: usize = 600;
 
 const WASI: &str = "wasi_snapshot_preview1";
-/// The module, the name, the parameters and the result of each function. `i` has 32 bits, and `I` 64. Those without a module follow below.
+/// The module, name, parameter types and result type of each function. `i` is `i32`, and `I` is `i64`. Those without a
+/// module are in [`LOCAL_FUNCTIONS`].
 const FUNCTIONS: [(&str, &str, &str, &str); 33] = [
     (WASI, "clock_time_get", "iIi", "i"),
     (WASI, "fd_allocate", "iII", "i"),
@@ -64,8 +93,9 @@ const FUNCTIONS: [(&str, &str, &str, &str); 33] = [
     ("", "sleep", "I", ""),
 ];
 
-/// `await` waits for the answer to a sync of a mapping, and `say` adds a word to the line, with a letter for each 4 bits.
-const OURS: &str = "
+/// `await` waits for the result of a sync of a mapping. `say` adds a number to the output line, and `end_line` prints
+/// it.
+const LOCAL_FUNCTIONS: &str = "
 (global $end (mut i32) (i32.const 3000))
 (func $await (param $fd i32) (result i32) (call $sleep (i64.const 50000)) (call $synced (local.get $fd)) (drop (call $fd_close (local.get $fd))))
 (func $get_byte (param i32) (result i32) (i32.load8_u (local.get 0)))
@@ -82,7 +112,10 @@ const OURS: &str = "
 
 pub(super) static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
     let types = |letters: &str| String::from_iter(letters.chars().map(|one| if one == 'i' { " i32" } else { " i64" }));
-    let (mut imports, mut calls) = (String::new(), String::new());
+
+    // Each function gets an import, and a branch that calls it. Its arguments are 8 bytes apart, from address 400 on.
+    let mut imports = String::new();
+    let mut calls = String::new();
     for (letter, (module, name, parameters, result)) in (b'A'..).zip(FUNCTIONS) {
         if !module.is_empty() {
             let (parameters, result) = (types(parameters), types(result));
@@ -99,9 +132,12 @@ pub(super) static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
         };
         write!(calls, "(if (i32.eq (local.get $letter) (i32.const {letter})) (then {call} (br $called)))").unwrap();
     }
+
+    // The loop reads one character at a time: a space (32) ends an argument, `@` (64) loads, a lower one is a digit,
+    // and a higher one calls a function. The paths are 10 bytes apart, from address 100 on.
     let paths = String::from_iter(PATHS.map(|path| format!("{path:10}")));
     let text = format!(
-        r#"(module {imports} (import "{WASI}" "args_get" (func $args (param i32 i32) (result i32))) {HEAD} {OURS}
+        r#"(module {imports} (import "{WASI}" "args_get" (func $args (param i32 i32) (result i32))) {HEAD} {LOCAL_FUNCTIONS}
         (data (i32.const 100) "{paths}")
         (func (export "_start") (local $at i32) (local $letter i32) (local $number i64) (local $count i32)
           (drop (memory.grow (i32.const 1)))
@@ -126,8 +162,8 @@ pub(super) static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
     Program::with_compiler(&wat::parse_str(text).unwrap(), None, Compiler::Baseline).unwrap()
 });
 
-/// Returns the words of a printed line.
-pub(super) fn words(line: &[u8]) -> Vec<u64> {
+/// Parses a line that the program has printed.
+pub(super) fn parse_numbers(line: &[u8]) -> Vec<u64> {
     let number = |word: &[u8]| word.iter().rev().fold(0, |number, letter| number << 4 | u64::from(letter - b'a'));
     line.trim_ascii().split(|byte| *byte == b' ').map(number).collect()
 }
@@ -142,69 +178,72 @@ fn address(mapping: usize, offset: u64) -> u64 {
     (4 + 2 * mapping as u64) * PAGE + offset
 }
 
+/// The encoded instructions for one boot.
 #[derive(Default)]
-struct Script(String);
+struct Instructions(String);
 
-/// Adds a function with its arguments.
+/// Adds an instruction, whose source is given as for `format!`.
 macro_rules! add {
-    ($script:expr, $($text:tt)*) => { $script.add(&format!($($text)*)) };
+    ($code:expr, $($text:tt)*) => { $code.add(&format!($($text)*)) };
 }
 
-impl Script {
+impl Instructions {
     fn add(&mut self, text: &str) {
         let (name, arguments) = text.split_once(' ').unwrap_or((text, ""));
         let (letter, _) = (b'A'..).zip(FUNCTIONS).find(|(_, function)| function.1 == name).unwrap();
         write!(self.0, "{arguments}{}{}", if arguments.is_empty() { "" } else { " " }, char::from(letter)).unwrap();
     }
 
-    /// Opens a path. `how` and `flags` are those of WASI. The result is that of the last step, so it fails if the first one does.
-    fn open(&mut self, fd: usize, place: usize, how: u32, flags: u32) {
-        let rights = if place < FILES { 0x1fff_ffff } else { 2 };
-        add!(self, "fd_close {}", 10 + fd);
+    /// Opens a path as `fd`. If the open fails, the renumbering fails too, so its result stands for both.
+    fn open(&mut self, fd: usize, path_index: usize, oflags: u32, flags: u32) {
+        // A file gets all rights of WASI, and a folder only the right to read.
+        let rights = if path_index < FILES { 0x1fff_ffff } else { 2 };
+        add!(self, "fd_close {}", FIRST_FD + fd);
         add!(self, "put {OUT} 99");
-        add!(self, "path_open {HOME} 1 {} {how} {rights} 0 {flags} {OUT}", path(place));
-        add!(self, "fd_renumber {OUT}@ {}", 10 + fd);
+        add!(self, "path_open {HOME} 1 {} {oflags} {rights} 0 {flags} {OUT}", path(path_index));
+        add!(self, "fd_renumber {OUT}@ {}", FIRST_FD + fd);
     }
 
-    fn status(&mut self, place: usize) {
-        add!(self, "put {} 0", STATUS + 8);
-        add!(self, "path_filestat_get {HOME} 1 {} {STATUS}", path(place));
+    fn stat(&mut self, path_index: usize) {
+        add!(self, "put {} 0", INODE);
+        add!(self, "path_filestat_get {HOME} 1 {} {STATUS}", path(path_index));
     }
 
     /// Adds the functions of a call. The last one gives its result.
-    fn act(&mut self, call: &Call) {
+    fn add_call(&mut self, call: &Call) {
         match *call {
-            Call::Open(fd, place, flag, mode) => {
+            Call::Open(fd, path_index, flag, mode) => {
                 add!(self, "create_mode {mode}");
-                let (how, flags) = match flag {
-                    Flag::Plain => (1, 0),
-                    Flag::Truncate => (9, 0),
-                    Flag::Append => (1, 1),
-                    Flag::DataSync => (1, 2),
-                    Flag::Sync => (1, 16),
+                let (oflags, flags) = match flag {
+                    Flag::Plain => (O_CREAT, 0),
+                    Flag::Truncate => (O_CREAT | O_TRUNC, 0),
+                    Flag::Append => (O_CREAT, O_APPEND),
+                    Flag::DataSync => (O_CREAT, O_DSYNC),
+                    Flag::Sync => (O_CREAT, O_SYNC),
                 };
-                self.open(fd, place, how, flags);
+                self.open(fd, path_index, oflags, flags);
             }
-            Call::Close(fd) => add!(self, "fd_close {}", 10 + fd),
+            Call::Close(fd) => add!(self, "fd_close {}", FIRST_FD + fd),
             Call::Write(fd, byte, len, letter) => {
                 add!(self, "put {BUFFER} {}", 0x101 * u64::from(letter));
                 add!(self, "put {VECTOR} {}", len << 32 | u64::from(BUFFER));
                 if letter.is_multiple_of(3) {
-                    add!(self, "fd_seek {} {} 0 {OUT}", 10 + fd, BYTES[byte]);
-                    add!(self, "fd_write {} {VECTOR} 1 {OUT}", 10 + fd);
+                    add!(self, "fd_seek {} {} 0 {OUT}", FIRST_FD + fd, BYTES[byte]);
+                    add!(self, "fd_write {} {VECTOR} 1 {OUT}", FIRST_FD + fd);
                 } else {
-                    add!(self, "fd_pwrite {} {VECTOR} 1 {} {OUT}", 10 + fd, BYTES[byte]);
+                    add!(self, "fd_pwrite {} {VECTOR} 1 {} {OUT}", FIRST_FD + fd, BYTES[byte]);
                 }
             }
-            Call::Truncate(fd, len) => add!(self, "fd_filestat_set_size {} {len}", 10 + fd),
-            Call::Allocate(fd) => add!(self, "fd_allocate {} 0 {RESERVED}", 10 + fd),
-            Call::SetTime(fd, time) => add!(self, "fd_filestat_set_times {} 0 {time} 4", 10 + fd),
-            Call::Sync(fd) => add!(self, "fd_sync {}", 10 + fd),
-            Call::DataSync(fd) => add!(self, "fd_datasync {}", 10 + fd),
+            Call::Truncate(fd, len) => add!(self, "fd_filestat_set_size {} {len}", FIRST_FD + fd),
+            Call::Allocate(fd) => add!(self, "fd_allocate {} 0 {RESERVED}", FIRST_FD + fd),
+            Call::SetTime(fd, time) => add!(self, "fd_filestat_set_times {} 0 {time} 4", FIRST_FD + fd),
+            Call::Sync(fd) => add!(self, "fd_sync {}", FIRST_FD + fd),
+            Call::DataSync(fd) => add!(self, "fd_datasync {}", FIRST_FD + fd),
             Call::Map(fd, mapping, page) => {
-                self.act(&Call::Unmap(mapping));
-                let (start, len) = (page * PAGE, (2 - page) * PAGE);
-                add!(self, "map {} {} {len} {len} {start} 1 1", 10 + fd, address(mapping, start));
+                self.add_call(&Call::Unmap(mapping));
+                let start = page * PAGE;
+                let len = (2 - page) * PAGE;
+                add!(self, "map {} {} {len} {len} {start} 1 1", FIRST_FD + fd, address(mapping, start));
             }
             Call::Store(mapping, byte, Some(letter)) => {
                 add!(self, "put_byte {} {letter}", address(mapping, BYTES[byte]));
@@ -215,39 +254,39 @@ impl Script {
                 add!(self, "await {RESULT}@");
             }
             Call::Unmap(mapping) => add!(self, "unmap {} {}", address(mapping, 0), 2 * PAGE),
-            Call::Chmod(place, mode) => {
-                self.status(place);
-                add!(self, "set_mode {}@ {mode}", STATUS + 8);
+            Call::Chmod(path_index, mode) => {
+                self.stat(path_index);
+                add!(self, "set_mode {}@ {mode}", INODE);
             }
             Call::Rename(from, to) => add!(self, "path_rename {HOME} {} {HOME} {}", path(from), path(to)),
-            Call::Remove(place) => add!(self, "path_unlink_file {HOME} {}", path(place)),
-            Call::SyncFolder(place) => {
-                self.open(OWN, place, 2, 0);
-                self.act(&Call::Sync(OWN));
+            Call::Remove(path_index) => add!(self, "path_unlink_file {HOME} {}", path(path_index)),
+            Call::SyncFolder(path_index) => {
+                self.open(SCRATCH_FD, path_index, O_DIRECTORY, 0);
+                self.add_call(&Call::Sync(SCRATCH_FD));
             }
-            Call::Look(place) => self.status(place),
+            Call::Look(path_index) => self.stat(path_index),
             Call::Load(..) | Call::Room | Call::Fail => {}
         }
     }
 
     /// Prints the values that a call reads. Those of a path are its size, its time, its rights and its bytes.
-    fn report(&mut self, call: &Call) {
+    fn print_values(&mut self, call: &Call) {
         match *call {
             Call::Load(mapping, byte) => add!(self, "get_byte {}", address(mapping, BYTES[byte])),
             Call::Room => add!(self, "room 1"),
-            Call::Look(place) => {
-                add!(self, "say {}@", STATUS + 32);
-                add!(self, "say {}@", STATUS + 48);
-                add!(self, "mode {}@", STATUS + 8);
+            Call::Look(path_index) => {
+                add!(self, "say {}@", SIZE);
+                add!(self, "say {}@", MODIFIED);
+                add!(self, "mode {}@", INODE);
                 add!(self, "say {RESULT}@");
-                self.open(OWN, place, 0, 0);
+                self.open(SCRATCH_FD, path_index, 0, 0);
                 add!(self, "put {VECTOR} {}", 1 << 32 | u64::from(BUFFER));
                 for offset in BYTES {
                     add!(self, "put {BUFFER} 0");
-                    add!(self, "fd_pread {} {VECTOR} 1 {offset} {OUT}", 10 + OWN);
+                    add!(self, "fd_pread {} {VECTOR} 1 {offset} {OUT}", FIRST_FD + SCRATCH_FD);
                     add!(self, "say {BUFFER}@");
                 }
-                return self.act(&Call::Close(OWN));
+                return self.add_call(&Call::Close(SCRATCH_FD));
             }
             _ => return,
         }
@@ -255,33 +294,39 @@ impl Script {
     }
 }
 
-/// Returns the script of a boot. Each of its lines has the values of a call, its result and the date. The first boot creates the folders.
-pub(super) fn of(calls: &[Call], home: &str, is_first: bool) -> String {
-    let mut script = Script::default();
+/// Returns the program's argument for one boot. The first boot also creates the folders.
+///
+/// For each call, the program will print the values that it read, its errno and the time.
+pub(super) fn encode_boot(calls: &[Call], home: &str, is_first: bool) -> String {
+    let mut code = Instructions::default();
 
     // The libraries of Go and Rust begin with this call, which adds the folders of Linux.
-    add!(script, "as_linux");
+    add!(code, "as_linux");
     for (address, byte) in (HOME_PATH..).zip(home.bytes()) {
-        add!(script, "put_byte {address} {byte}");
+        add!(code, "put_byte {address} {byte}");
     }
-    add!(script, "path_open 3 1 {HOME_PATH} {} 2 2 0 0 {OUT}", home.len());
-    add!(script, "fd_renumber {OUT}@ {HOME}");
+    add!(code, "path_open 3 1 {HOME_PATH} {} 2 2 0 0 {OUT}", home.len());
+    add!(code, "fd_renumber {OUT}@ {HOME}");
 
     if is_first {
-        (FILES..PATHS.len()).for_each(|folder| add!(script, "path_create_directory {HOME} {}", path(folder)));
-        add!(script, "fd_sync {HOME}");
+        for folder in FILES..PATHS.len() {
+            add!(code, "path_create_directory {HOME} {}", path(folder));
+        }
+        add!(code, "fd_sync {HOME}");
     }
     for call in calls {
-        add!(script, "put {RESULT} 0");
-        script.act(call);
-        add!(script, "put {ERRNO} {RESULT}@");
-        script.report(call);
-        add!(script, "say {ERRNO}@");
-        add!(script, "clock_time_get 0 0 {OUT}");
-        add!(script, "say {OUT}@");
-        add!(script, "end_line");
-        add!(script, "sleep {}", PAUSE * 1_000_000);
+        add!(code, "put {RESULT} 0");
+        code.add_call(call);
+        add!(code, "put {ERRNO} {RESULT}@");
+        code.print_values(call);
+        add!(code, "say {ERRNO}@");
+        add!(code, "clock_time_get 0 0 {OUT}");
+        add!(code, "say {OUT}@");
+        add!(code, "end_line");
+        add!(code, "sleep {}", PAUSE * 1_000_000);
     }
-    add!(script, "sleep 3600000000000");
-    script.0
+
+    // Wait for the crash or the kill.
+    add!(code, "sleep 3600000000000");
+    code.0
 }
