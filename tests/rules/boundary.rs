@@ -1,5 +1,5 @@
-//! The boundary is one list: `raftbox_abi::boundary`, the trait that hosts implement, the trait that guests call, and the
-//! import and export sections of the guest that was built are compared name by name.
+//! The boundary is one list: `raftbox_abi::boundary`, the trait that hosts implement, the trait that guests call, and
+//! the import and export sections of the guest that was built are compared name by name.
 
 use raftbox::sim::gate;
 use raftbox_abi::boundary::{EXPORTS, IMPORTS, OPTIONAL_EXPORTS};

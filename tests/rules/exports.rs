@@ -1,5 +1,5 @@
-//! Nothing becomes a promise by accident: `raftbox` exports single names, and `tests/released/api` lists each documented one, with
-//! each documented method. The exported layers get no new names at all.
+//! Nothing becomes a promise by accident: `raftbox` exports single names, and `tests/released/api` lists each
+//! documented one, with each documented method. The exported layers get no new names at all.
 
 use super::outline::{Name, Outline};
 use super::tidy::{code, sources};

@@ -1,4 +1,4 @@
-//! Generates the tables of docs/commands.md from the definitions of the command.
+//! Generates the Markdown tables of docs/commands.md from the command's clap definitions. `generated.rs` inserts them.
 
 use crate::docs::read;
 use crate::generated::{BEGIN, table};
@@ -12,7 +12,7 @@ const GROUPS: [(&str, &[&str]); 2] = [
     ("tests", &["test", "go test", "cargo test"]),
 ];
 
-/// Turns a text of the help into Markdown.
+/// Turns help text into Markdown: `see --seed [default: 1]` gets backticks around the flag, and ends in `. Default: 1`.
 fn markdown(help: Option<&impl ToString>) -> String {
     let help = help.map(ToString::to_string).unwrap_or_default();
     let word = |word: &str| match word.trim_end_matches([',', ';', '.']) {
@@ -34,7 +34,8 @@ pub(crate) fn commands() -> String {
         for argument in command.get_positionals() {
             let default =
                 argument.get_default_values().first().map(|value| format!(". Default: `{}`", value.display()));
-            let (name, help) = (&argument.get_value_names().unwrap()[0], markdown(argument.get_help()));
+            let name = &argument.get_value_names().unwrap()[0];
+            let help = markdown(argument.get_help());
             arguments.push(format!("`{name}`: {help}{}", default.unwrap_or_default()));
         }
         rows.push([format!("`{}`", command.get_name()), arguments.join(". "), markdown(command.get_about())]);
@@ -42,10 +43,13 @@ pub(crate) fn commands() -> String {
     table(["command", "arguments", "purpose"], rows)
 }
 
-/// Returns the table of the flags below a heading of the help. Without a heading, it has all flags that no other table has.
+/// Returns the table of the flags below a heading of the help. Without a heading, it has all flags that no other table
+/// has.
 pub(crate) fn flags(heading: &str) -> String {
     let page = read("docs/commands.md");
-    let mut takers = BTreeMap::<(String, String), Vec<String>>::new();
+
+    // Commands share a row if their flag has the same usage and the same help.
+    let mut commands_by_flag = BTreeMap::<(String, String), Vec<String>>::new();
     for command in definitions() {
         for flag in command.get_arguments().filter(|flag| !flag.is_hide_set()) {
             let Some(name) = flag.get_long() else { continue };
@@ -53,7 +57,9 @@ pub(crate) fn flags(heading: &str) -> String {
             if own_table.unwrap_or_default() != heading {
                 continue;
             }
-            let (mut usage, mut help) = (format!("--{name}"), markdown(flag.get_help()));
+
+            let mut usage = format!("--{name}");
+            let mut help = markdown(flag.get_help());
             if flag.get_action().takes_values() {
                 let values = Vec::from_iter(flag.get_possible_values().iter().map(|one| one.get_name().to_owned()));
                 let value =
@@ -61,10 +67,10 @@ pub(crate) fn flags(heading: &str) -> String {
                 usage += &format!(" {value}");
                 help.extend(flag.get_default_values().iter().map(|value| format!(". Default: `{}`", value.display())));
             }
-            takers.entry((format!("`{usage}`"), help)).or_default().push(command.get_name().into());
+            commands_by_flag.entry((format!("`{usage}`"), help)).or_default().push(command.get_name().into());
         }
     }
-    let rows = takers.into_iter().map(|((usage, help), commands)| [usage, grouped(commands), help]);
+    let rows = commands_by_flag.into_iter().map(|((usage, help), commands)| [usage, grouped(commands), help]);
     table(["flag", "commands", "effect"], rows)
 }
 

@@ -1,7 +1,8 @@
 //! Generates the references of scenarios, cluster files and lessons, and checks that each key of a parser has one row.
 //!
-//! The part `keys TABLE` has a row for each comment in the definition of a table. A comment that begins with `For GROUP: ` is in the
-//! part `keys TABLE for GROUP` instead. The default is that of [`Scenario::default`], unless the comment ends with `Default: VALUE.`
+//! The part `keys TABLE` has a row for each comment in the definition of a table. A comment that begins with
+//! `For GROUP: ` is in the part `keys TABLE for GROUP` instead. The default is that of [`Scenario::default`], unless
+//! the comment ends with `Default: VALUE.`
 
 use crate::docs::read;
 use crate::generated::{BEGIN, table};

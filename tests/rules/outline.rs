@@ -1,6 +1,10 @@
-//! The names in Rust sources, and where each is defined. This relies on rustfmt's layout, and does not expand macros.
+//! A small name resolver for Rust sources. `exports.rs` uses it to find the items that the crate `raftbox` exports.
 //!
-//! Rustdoc's JSON has the same facts, but it needs a nightly compiler and another build.
+//! For example, if the module `a` has `pub use crate::b::Thing;`, the definition of `my_crate::a::Thing` is
+//! `my_crate::b::Thing`.
+//!
+//! The parser relies on rustfmt's layout, and does not expand macros. Rustdoc's JSON has the same facts, but it needs a
+//! nightly compiler and another build.
 
 use super::tidy::code;
 use std::collections::BTreeMap;
@@ -9,11 +13,12 @@ use std::collections::BTreeMap;
 pub(crate) struct Name {
     pub(crate) name: String,
     pub(crate) is_public: bool,
+    /// Whether it has `#[doc(hidden)]`.
     pub(crate) is_hidden: bool,
     origin: Origin,
 }
 
-/// In this order, an origin is less and less likely to be a module.
+/// How a name gets into a module. [`Outline::resolve`] relies on the order: from most to least likely to be a module.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Origin {
     Module,
@@ -92,22 +97,22 @@ impl Outline {
     /// Returns the definition of a path that is written in a module.
     fn resolve(&self, module: &str, path: &str) -> String {
         let mut segments = path.split("::").enumerate().peekable();
-        let mut at = module.to_owned();
-        while let Some((place, segment)) = segments.next() {
+        let mut resolved = module.to_owned();
+        while let Some((index, segment)) = segments.next() {
             // A module and a function can have one name. Only the last segment can mean the function.
-            let named = self.names(&at).filter(|name| name.name == segment);
+            let named = self.names(&resolved).filter(|name| name.name == segment);
             let origins = named.map(|name| &name.origin);
             let origin = if segments.peek().is_none() { origins.max() } else { origins.min() };
-            at = match (segment, origin) {
-                ("self", _) => at,
-                ("super", _) => at.rsplit_once("::").unwrap().0.into(),
-                ("crate", _) => at.split("::").next().unwrap().into(),
-                (_, Some(Origin::Import(path))) if path != segment => self.resolve(&at, path),
-                (_, None) if place == 0 => segment.into(),
-                _ => format!("{at}::{segment}"),
+            resolved = match (segment, origin) {
+                ("self", _) => resolved,
+                ("super", _) => resolved.rsplit_once("::").unwrap().0.into(),
+                ("crate", _) => resolved.split("::").next().unwrap().into(),
+                (_, Some(Origin::Import(path))) if path != segment => self.resolve(&resolved, path),
+                (_, None) if index == 0 => segment.into(),
+                _ => format!("{resolved}::{segment}"),
             };
         }
-        at
+        resolved
     }
 }
 
@@ -121,8 +126,10 @@ struct Item {
     is_hidden: bool,
 }
 
+/// Splits source text into its items. Each begins at a line without indentation.
 fn items(text: &str) -> Vec<Item> {
-    let (mut items, mut is_hidden) = (Vec::<Item>::new(), false);
+    let mut items = Vec::<Item>::new();
+    let mut is_hidden = false;
     let mut is_in_attribute = false;
     for (_, line) in code(text) {
         if line.starts_with('#') {
@@ -132,8 +139,12 @@ fn items(text: &str) -> Vec<Item> {
             let head = if line.starts_with("pub") { line.split_once(' ').unwrap_or_default().1 } else { line };
             let head = head.replace("const fn ", "fn ");
             items.push(Item { head, body: String::new(), is_public: line.starts_with("pub "), is_hidden });
-            (is_hidden, is_in_attribute) = (false, false);
-        } else if let (Some(item), Some(line), false) = (items.last_mut(), line.strip_prefix("    "), is_in_attribute) {
+            is_hidden = false;
+            is_in_attribute = false;
+        } else if !is_in_attribute
+            && let Some(item) = items.last_mut()
+            && let Some(line) = line.strip_prefix("    ")
+        {
             item.body.extend([line, "\n"]);
         }
     }
@@ -145,6 +156,7 @@ fn name_in(head: &str) -> &str {
     head.split([' ', '<', '(', ':', ';']).nth(1).unwrap()
 }
 
+/// Turns `impl<T> Foo<T> {` into `impl Foo {`.
 fn without_generics(head: &str) -> String {
     let mut depth = 0;
     let is_outside = |letter: &char| {
@@ -156,7 +168,8 @@ fn without_generics(head: &str) -> String {
 
 /// Turns `a::{self, b as c};` into `a` and `a::b as c`.
 fn imports(tree: &str) -> Vec<String> {
-    let (mut found, mut prefixes) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut prefixes = Vec::new();
     for part in tree.split_inclusive(['{', '}', ',', ';']) {
         let path = part.trim_end_matches(['{', '}', ',', ';']).trim();
         if part.ends_with('{') {

@@ -1,7 +1,7 @@
 //! Generates the tables of docs/checkers.md.
 //!
-//! The header of its file describes a property of guests, and the comment of its name any other one. The first paragraph says what
-//! must hold. Items such as "- Inconclusive without: a commit" fill the other columns.
+//! The header of its file describes a property of guests, and the comment of its name any other one. The first
+//! paragraph says what must hold. Items such as "- Inconclusive without: a commit" fill the other columns.
 
 use crate::docs::read;
 use crate::generated::table;

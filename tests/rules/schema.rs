@@ -1,7 +1,7 @@
 //! Generates the JSON Schema of scenarios and cluster files, from the same comments as their reference.
 //!
-//! The schema names each key, and the type of its value if that is a plain one. It requires no key, because a profile or
-//! a variant can complete any table. The parser checks the rest.
+//! The schema names each key, and the type of its value if that is a plain one. It requires no key, because a profile
+//! or a variant can complete any table. The parser checks the rest.
 
 use crate::docs::read;
 use crate::keys::{fault_fields, keys, scenario_tables, source, words};

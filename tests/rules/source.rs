@@ -1,4 +1,7 @@
 //! Reads definitions and their doc comments from Rust source. It relies on the indentation that rustfmt gives them.
+//!
+//! The generators of the manual use this to turn the fields of a struct into the rows of a table. The test at the end
+//! has an example.
 
 /// A field of a struct, a variant of an enum, or an entry of a macro or list.
 #[derive(Clone, Debug, Default)]
@@ -13,7 +16,8 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// Returns the value of an option in its attributes, such as `rename`. An option without a value, such as `skip`, has "".
+    /// Returns the value of an option in its attributes, such as `rename`. An option without a value, such as `skip`,
+    /// has "".
     pub(crate) fn option(&self, name: &str) -> Option<&str> {
         self.attributes.split(['(', ')', ',']).find_map(|option| {
             let (key, value) = option.split_once('=').unwrap_or((option, ""));
@@ -23,24 +27,27 @@ impl Member {
 
     /// Returns the type of a field, without a value behind it.
     pub(crate) fn type_name(&self) -> &str {
-        self.code
-            .split_once(": ")
-            .map_or("", |(_, rest)| rest.split(" = ").next().unwrap_or(rest).trim_end().trim_end_matches(','))
+        let Some((_, after_name)) = self.code.split_once(": ") else { return "" };
+        let before_value = after_name.split(" = ").next().unwrap_or(after_name);
+        before_value.trim_end().trim_end_matches(',')
     }
 }
 
 /// Returns the members of the first block that begins with `opening`, such as `struct Disk {` or `faults! {`.
 pub(crate) fn members(source: &str, opening: &str) -> Vec<Member> {
-    let depth = |line: &str| line.len() - line.trim_start().len();
+    let indent = |line: &str| line.len() - line.trim_start().len();
     let mut lines = source.lines().skip_while(|line| !line.contains(opening) || line.trim_start().starts_with("//"));
-    let outer = depth(lines.next().unwrap_or_else(|| panic!("the source has no `{opening}`")));
-    let (mut found, mut next) = (Vec::<Member>::new(), Member::default());
-    for line in lines.filter(|line| !line.is_empty()).take_while(|line| depth(line) > outer) {
+    let block_indent = indent(lines.next().unwrap_or_else(|| panic!("the source has no `{opening}`")));
+
+    // `next` collects comments and attributes until the first line of its code.
+    let mut found = Vec::<Member>::new();
+    let mut next = Member::default();
+    for line in lines.filter(|line| !line.is_empty()).take_while(|line| indent(line) > block_indent) {
         let text = line.trim();
         let is_in_attribute = next.attributes.matches('[').count() > next.attributes.matches(']').count();
         if is_in_attribute {
             next.attributes += text;
-        } else if depth(line) > outer + 4 || text.starts_with([')', ']', '}']) {
+        } else if indent(line) > block_indent + 4 || text.starts_with([')', ']', '}']) {
             found.last_mut().expect("a member has begun").code += &format!("{line}\n");
         } else if let Some(doc) = text.strip_prefix("///") {
             next.doc += if doc.is_empty() { "\n" } else { doc };
@@ -52,6 +59,7 @@ pub(crate) fn members(source: &str, opening: &str) -> Vec<Member> {
             found.push(std::mem::take(&mut next));
         }
     }
+
     for member in &mut found {
         let words = member.code.split(|c: char| !c.is_alphanumeric() && !"_-".contains(c));
         let mut words = words.filter(|word| !["", "pub", "crate", "super", "r"].contains(word));

@@ -186,7 +186,8 @@ fn nothing_that_makes_a_run_reads_the_machine() {
     // The gate and the rewrite of Rust name floats, to rewrite them. Programs with floats test this.
     let gate =
         ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli", "host/programs/src/rewrite/lower"];
-    // serde demands methods for floats of each reader. This one refuses all floats. `unix.rs` declares the integer `off64_t`.
+    // serde demands methods for floats of each reader. This one refuses all floats. `unix.rs` declares the integer
+    // `off64_t`.
     let allowed = [&gate[..], &values, &["host/scenarios/src/reader.rs", "host/toolchain/rust/unix.rs"]].concat();
     absent("host", &words[7..], &allowed, "a float differs between engines");
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
