@@ -4,7 +4,8 @@ use raftbox_test_support::folder::Folder;
 use raftbox_test_support::manual::toml_blocks;
 use raftbox_test_support::wasi::{module, with_file};
 
-/// Returns the stories of six seeds. Each server syncs the file `a.blk`, and prints "ready". Then it prints "tick" each second.
+/// Returns the stories of six seeds. Each server syncs the file `a.blk`, and prints "ready". Then it prints "tick" each
+/// second.
 fn stories(keys: &str) -> Vec<String> {
     let serves = "(i32.store (i32.const 0) (i32.const 200)) (i32.store (i32.const 4) (i32.const 3))
         (drop (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8))) (drop (call $sync (local.get $fd)))

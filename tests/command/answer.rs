@@ -1,4 +1,5 @@
-//! The output without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs` has the commands that depend on their folder.
+//! The output without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs` has the commands that depend
+//! on their folder.
 
 use raftbox::cli::{Environment, definitions};
 use raftbox_test_support::command::{brief_streams, environment};

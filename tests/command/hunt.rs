@@ -1,4 +1,5 @@
-//! The command `hunt` in everyday use: budgets, full disks, and output for programs. `host/tests/signals.rs` interrupts it.
+//! The command `hunt` in everyday use: budgets, full disks, and output for programs. `host/tests/signals.rs` interrupts
+//! it.
 
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;

@@ -64,7 +64,8 @@ const TABLE: &[(&str, [Expected; 3])] = &[
     ("merge @a.jsonl", [(1, "3 of 3 seeds"); 3]),
 ];
 
-/// `serve` is not in the table, because it does not end: `page::programs` in `tests/system` opens both kinds of clusters.
+/// `serve` is not in the table, because it does not end: `page::programs` in `tests/system` opens both kinds of
+/// clusters.
 #[test]
 fn each_command_works_for_each_kind_or_says_why_not() {
     let mut wrong = Vec::new();

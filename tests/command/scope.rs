@@ -6,7 +6,8 @@ use raftbox_test_support::wasi::{module, with_file};
 
 const CRASH: &str = "faults.crash = { every = '1s', lasts = '10ms' }";
 
-/// Returns a folder with the cluster `c.toml`. Its servers print "ready in term 7", and then "tick" each second. They never use their disks.
+/// Returns a folder with the cluster `c.toml`. Its servers print "ready in term 7", and then "tick" each second. They
+/// never use their disks.
 fn cluster(keys: &str) -> Folder {
     let start = r#"(data (i32.const 300) "ready in term 7\ntick\n") (func (export "_start") (call $print (i32.const 300) (i32.const 16))
         (loop (call $sleep (i64.const 1000000000)) (call $print (i32.const 316) (i32.const 5)) (br 0)))"#;

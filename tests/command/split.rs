@@ -1,9 +1,11 @@
-//! The reuse of machine code and the choice of a compiler, on small modules in Go's layout. `tests/system/go/edits.rs` uses real Go.
+//! The reuse of machine code and the choice of a compiler, on small modules in Go's layout. `tests/system/go/edits.rs`
+//! uses real Go.
 
 use raftbox_programs::{Compiler, Ending, Outcome, Program, Schedule, Settings};
 use std::path::Path;
 
-/// A module whose `_start` has this code. It also has an unused function of 50 KB, so that optimising it is not negligible.
+/// A module whose `_start` has this code. It also has an unused function of 50 KB, so that optimising it is not
+/// negligible.
 fn go_module(imports: &str, start: &str, functions: &[&str]) -> Vec<u8> {
     let import_count = 1 + imports.matches("(import").count();
     let function_count = 2 + functions.len();
