@@ -1,6 +1,7 @@
-//! What a fork and a restore of a five-node world cost, whose guests have one MiB of memory each.
+//! Benchmarks saving, restoring and forking a run of five nodes, each with one MiB of memory. It measures the simulated
+//! machines alone (the world), and then the whole simulation.
 //!
-//! `cargo bench -p raftbox-benches --bench fork`. Divide by five for microseconds a MiB.
+//! Run it with `cargo bench -p raftbox-benches --bench fork`. Divide a time by five to get the cost of one MiB.
 
 use criterion::{Criterion, criterion_group, criterion_main};
 use raftbox::event::trace::Keep;

@@ -1,4 +1,4 @@
-//! The speed of the page: its frames, its first load, and its engine compared with wasmtime.
+//! Benchmarks the web page: its frame times, its load time, and its speed of simulation compared with wasmtime.
 //!
 //! `cargo bench -p raftbox-benches --bench page` prints the figures. It needs Chromium and its driver.
 
@@ -28,8 +28,8 @@ fn rounds(measured: usize) -> usize {
     if browser::is_benchmark() { measured } else { 1 }
 }
 
-/// How many messages are on their way at a time of a run.
-fn flying(header: &Header, at: Micros) -> usize {
+/// Returns the number of messages in flight at a time of a run.
+fn messages_in_flight(header: &Header, at: Micros) -> usize {
     let recording = recorded(header);
     let mut view = recording.start().clone();
     recording.seek(&mut view, recording.event_at(at).unwrap());
@@ -38,7 +38,7 @@ fn flying(header: &Header, at: Micros) -> usize {
 
 fn frames_with_seven_nodes_and_two_hundred_messages() {
     with_page(|page| {
-        // Half a second on the way, and a heartbeat every 20 ms: each link is full.
+        // A latency of half a second, and a heartbeat every 20 ms: each link is full.
         let header = header("calm", 1, |scenario| {
             scenario.nodes = 7;
             scenario.duration = Span(20_000_000);
@@ -47,9 +47,9 @@ fn frames_with_seven_nodes_and_two_hundred_messages() {
                 scenario.node.insert(name.into(), Setting::Text(value.into()));
             }
         });
-        let flying = flying(&header, 15_000_000);
+        let flying = messages_in_flight(&header, 15_000_000);
         page.open(&ShareLink::new(header.plan, &header.guests[0]).encode());
-        let script = "
+        let javascript = "
             await over();
             await go(15);
             $('#speed').value = 1000;
@@ -68,8 +68,8 @@ fn frames_with_seven_nodes_and_two_hundred_messages() {
             const at = (part) => frames[Math.floor(frames.length * part)];
             const late = frames.filter((frame) => frame > 20).length;
             return { frames: frames.length, median: at(0.5), p95: at(0.95), most: at(0.999), late };";
-        let told = page.eval(script);
-        println!("frames in ms, with 7 nodes and {flying} messages: {told}");
+        let measured = page.eval(javascript);
+        println!("frames in ms, with 7 nodes and {flying} messages: {measured}");
         assert!(flying >= 200, "{flying}");
     });
 }
@@ -79,13 +79,13 @@ fn time_until_the_first_step_can_be_taken() {
         for rate in [1, 4] {
             page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }));
             page.open("scenario=tour&seed=2");
-            // From the beginning of the navigation: the page's own clock tells.
-            let script = "
+            // The page's own clock counts from the start of the navigation.
+            let javascript = "
                 const [opened] = performance.getEntriesByType('navigation');
                 const [there] = performance.getEntriesByName('interactive');
                 return { loaded: Math.round(opened.loadEventEnd), interactive: Math.round(there.startTime) };";
-            let told = page.eval(script);
-            println!("CPU slowed {rate} times, ms from the navigation: {told}");
+            let measured = page.eval(javascript);
+            println!("CPU slowed {rate} times, ms from the navigation: {measured}");
         }
         page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": 1 }));
     });
@@ -97,7 +97,7 @@ fn speed_of_both_engines() {
         let arena = Size(16 << 20);
         let header = load(Span(4_000_000), arena);
         let plan = RunFile::of(header.clone(), &Trace::new(&header.bytes(), Keep::Nothing)).write();
-        let script = "
+        let javascript = "
             const { Plan, Run } = await import('/raftbox.js');
             const run = new Run(Plan.read(new Uint8Array(args)));
             const start = performance.now();
@@ -107,23 +107,27 @@ fn speed_of_both_engines() {
             run.free();
             return { turns, micros };";
         let engine = wasmtime_with(arena);
-        let (mut turns, mut browser, mut wasmtime) = (0, u128::MAX, u128::MAX);
+
+        let mut turns = 0;
+        let mut browser_micros = u128::MAX;
+        let mut wasmtime_micros = u128::MAX;
         // The engines alternate, so that other work on the machine slows both alike.
         for _ in 0..rounds(7) {
-            let result = page.browser.run(script, &json!(plan)).unwrap();
+            let result = page.browser.run(javascript, &json!(plan)).unwrap();
             turns = result["turns"].as_u64().unwrap();
-            browser = browser.min(result["micros"].as_u64().unwrap().into());
+            browser_micros = browser_micros.min(result["micros"].as_u64().unwrap().into());
             let start = Instant::now();
             run(Rc::clone(&engine), &header, Keep::All).unwrap();
-            wasmtime = wasmtime.min(start.elapsed().as_micros());
+            wasmtime_micros = wasmtime_micros.min(start.elapsed().as_micros());
         }
-        let share = 100 * wasmtime / browser.max(1);
-        println!("{turns} turns: the page {browser} us, wasmtime {wasmtime} us, {share} % of its speed");
+
+        let share = 100 * wasmtime_micros / browser_micros.max(1);
+        println!("{turns} turns: the page {browser_micros} us, wasmtime {wasmtime_micros} us, {share} % of its speed");
         assert!(turns > 1000);
     });
 }
 
-/// How quick the first page and the first beat of a lesson are on a slow phone.
+/// Measures how soon the home page and a lesson start to play on a slow phone.
 fn time_until_the_first_picture_moves() {
     with_page(|page| {
         page.devtools("Network.enable", &json!({}));
@@ -131,7 +135,7 @@ fn time_until_the_first_picture_moves() {
         page.devtools("Network.emulateNetworkConditions", &speed(500_000));
         page.devtools("Network.setCacheDisabled", &json!({ "cacheDisabled": true }));
         page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": 4 }));
-        let script = "
+        let javascript = "
             await until('moved', () => performance.getEntriesByName('interactive').length);
             const at = (name) => Math.round(performance.getEntriesByName(name)[0].startTime);
             const bytes = performance.getEntriesByType('resource').reduce((sum, { transferSize }) => sum + transferSize, 0);
@@ -139,7 +143,7 @@ fn time_until_the_first_picture_moves() {
             return { text, drawn: at('drawn'), interactive: at('interactive'), bytes };";
         for address in ["index.html", "lesson.html#lesson=figure-8"].repeat(rounds(5)) {
             page.visit(address);
-            println!("{address} at 4 Mbit/s, CPU slowed 4 times, ms: {}", page.eval(script));
+            println!("{address} at 4 Mbit/s, CPU slowed 4 times, ms: {}", page.eval(javascript));
         }
         page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": 1 }));
         page.devtools("Network.emulateNetworkConditions", &speed(-1));

@@ -1,8 +1,14 @@
-//! Prints the scoreboard of broken nodes: how soon `raftbox hunt deep` and `raftbox hunt chaos` find each, on one thread.
+//! Measures how soon `raftbox hunt` finds each mutant, on one thread, and prints a Markdown table.
 //!
-//! `cargo run --release -p raftbox-benches --bin scoreboard` tries all of them. Arguments can name some, or other modules by their
-//! paths, and a number gives each hunt that many seconds. `known` instead shrinks the run that each patch names, and fails if 40 steps
-//! or more are left.
+//! A mutant, or broken node, is the built-in Raft with one planted bug. A hunt runs a scenario with one seed after
+//! another until a property is violated. Each mutant is hunted with two scenarios, `deep` and `chaos`, in three ranges
+//! of seeds.
+//!
+//! `cargo run --release -p raftbox-benches --bin scoreboard` tries all mutants. The optional arguments are:
+//!
+//! - the names of mutants, or the paths of other WebAssembly nodes, to try only those;
+//! - a number, which is the time limit of each hunt in seconds;
+//! - `known`, to shrink each mutant's known failing run instead. That fails if 40 steps or more are left.
 
 use raftbox::Cluster;
 use raftbox_mutants::{Mutant, all, build, here};
@@ -14,8 +20,16 @@ use std::time::Duration;
 
 /// The first seed of each range.
 const RANGES: [u64; 3] = [0, 1_000_000, 2_000_000];
-/// The seconds of each hunt, and those of `chaos` if `deep` has found the node.
-const SECONDS: [u64; 2] = [30, 5];
+
+/// The time limits of the hunts, in seconds.
+#[derive(Clone, Copy)]
+struct Limits {
+    usual: u64,
+    /// The limit of `chaos` if `deep` has already found the bug.
+    after_find: u64,
+}
+
+const DEFAULT_LIMITS: Limits = Limits { usual: 30, after_find: 5 };
 
 /// The result of one hunt.
 struct Attempt {
@@ -25,11 +39,14 @@ struct Attempt {
 }
 
 impl Attempt {
+    /// Hunts from the seed `first` on.
     fn new(scenario: &str, guest: &Path, first: u64, seconds: u64) -> Result<Self, raftbox::Error> {
         let cluster = Cluster::built_in(scenario)?.guest(guest);
         let search = cluster.search(first..first + RANGES[1]).jobs(1).fail_fast();
         let summary = search.budget(Duration::from_secs(seconds)).run()?;
         let found = summary.failed.first_key_value().map(|(seed, broken)| (*seed, broken[0].property.clone()));
+
+        // A failure only counts if the correct node passes the same seed.
         if let Some((seed, property)) = &found {
             let control = Cluster::built_in(scenario)?.run(*seed)?;
             assert!(
@@ -44,52 +61,79 @@ impl Attempt {
         self.found.as_ref().map(|_| self.time)
     }
 
+    /// Formats the seconds for the table: `0.25`, or `>30` if the hunt found nothing.
     fn cell(&self) -> String {
-        self.time_to_find()
-            .map_or_else(|| format!(">{}", self.time.as_secs()), |time| format!("{:.2}", time.as_secs_f64()))
+        match self.time_to_find() {
+            Some(time) => format!("{:.2}", time.as_secs_f64()),
+            None => format!(">{}", self.time.as_secs()),
+        }
     }
 }
 
-/// The attempts of `deep` and `chaos` in each range, and the steps of the first shrunk walk.
+/// The results for one mutant.
 struct Score {
+    /// For each range of seeds, the hunt with `deep` and the one with `chaos`.
     attempts: Vec<[Attempt; 2]>,
+    /// The number of steps in the first failure of `deep`, after shrinking.
     steps: Option<usize>,
 }
 
-fn score(guest: &Path, [long, short]: [u64; 2]) -> Result<Score, raftbox::Error> {
+fn score(guest: &Path, limits: Limits) -> Result<Score, raftbox::Error> {
     let mut attempts = Vec::new();
     for first in RANGES {
-        let deep = Attempt::new("deep", guest, first, long)?;
-        let chaos = Attempt::new("chaos", guest, first, if deep.found.is_some() { short } else { long })?;
+        let deep = Attempt::new("deep", guest, first, limits.usual)?;
+        let chaos_seconds = if deep.found.is_some() { limits.after_find } else { limits.usual };
+        let chaos = Attempt::new("chaos", guest, first, chaos_seconds)?;
         attempts.push([deep, chaos]);
     }
-    let shrink = |(seed, _): &(u64, String)| {
-        Cluster::built_in("deep")?.guest(guest).shrink(*seed, guest.with_extension("shrunk.toml"))
+
+    let shrunk_scenario = match attempts.iter().find_map(|[deep, _]| deep.found.as_ref()) {
+        Some((seed, _)) => {
+            Cluster::built_in("deep")?.guest(guest).shrink(*seed, guest.with_extension("shrunk.toml"))?
+        }
+        None => None,
     };
-    let text = attempts.iter().find_map(|[deep, _]| deep.found.as_ref()).map(shrink).transpose()?.flatten();
-    Ok(Score { attempts, steps: text.map(|text| text.matches("{ do = ").count()) })
+    Ok(Score { attempts, steps: shrunk_scenario.map(|toml| toml.matches("{ do = ").count()) })
 }
 
-/// Prints the table, and for each range the number of nodes that each hunt has found, with the median and the longest time.
-fn print(scores: &[(&PathBuf, Score)]) {
+/// Prints one row for each mutant.
+fn print_table(scores: &[(&PathBuf, Score)]) {
     println!("| node | `deep` (s) | `chaos` (s) | first violation | steps |\n|---|---|---|---|---|");
     for (guest, Score { attempts, steps }) in scores {
-        let cells = |hunt: usize| Vec::from_iter(attempts.iter().map(|both| both[hunt].cell())).join(" / ");
-        let property = attempts.iter().flatten().find_map(|one| one.found.as_ref()).map_or("", |(_, name)| name);
-        let (name, steps) = (guest.file_stem().unwrap_or_default().display(), steps.map(|steps| steps.to_string()));
-        println!("| `{name}` | {} | {} | {property} | {} |", cells(0), cells(1), steps.unwrap_or_default());
+        let name = guest.file_stem().unwrap_or_default().display();
+        let deep = Vec::from_iter(attempts.iter().map(|[deep, _]| deep.cell())).join(" / ");
+        let chaos = Vec::from_iter(attempts.iter().map(|[_, chaos]| chaos.cell())).join(" / ");
+        let first_find = attempts.iter().flatten().find_map(|attempt| attempt.found.as_ref());
+        let property = first_find.map_or("", |(_, property)| property);
+        let steps = steps.map(|steps| steps.to_string()).unwrap_or_default();
+        println!("| `{name}` | {deep} | {chaos} | {property} | {steps} |");
     }
+}
+
+/// Returns the time to the first find if these hunts share one thread. Two hunts need twice the time of the quicker
+/// one.
+fn shared_time_to_find(hunts: &[Attempt]) -> Option<Duration> {
+    let quickest = hunts.iter().filter_map(Attempt::time_to_find).min()?;
+    Some(quickest * u32::try_from(hunts.len()).ok()?)
+}
+
+/// Prints, for each range of seeds, how many mutants each hunt has found, with the median and the longest time.
+fn print_totals(scores: &[(&PathBuf, Score)]) {
+    let format_time = |time: Option<&Duration>| match time {
+        Some(time) => format!("{:.2} s", time.as_secs_f64()),
+        None => "none".into(),
+    };
     for (range, first) in RANGES.into_iter().enumerate() {
         for (name, hunts) in [("deep", 0..1), ("chaos", 1..2), ("together", 0..2)] {
-            // Two hunts that run side by side need twice the time of the quicker one.
-            let time = |both: &[Attempt]| {
-                Some(both.iter().filter_map(Attempt::time_to_find).min()? * u32::try_from(both.len()).ok()?)
-            };
-            let mut times =
-                Vec::from_iter(scores.iter().filter_map(|(_, score)| time(&score.attempts[range][hunts.clone()])));
+            let mut times = Vec::new();
+            for (_, score) in scores {
+                times.extend(shared_time_to_find(&score.attempts[range][hunts.clone()]));
+            }
             times.sort();
-            let [median, longest] = [times.get(scores.len() / 2), times.last()]
-                .map(|time| time.map_or("none".into(), |time| format!("{:.2} s", time.as_secs_f64())));
+
+            // The median is that of all mutants. One that was not found counts as slowest.
+            let median = format_time(times.get(scores.len() / 2));
+            let longest = format_time(times.last());
             println!(
                 "from seed {first}, {name}: {} of {}, median {median}, longest {longest}",
                 times.len(),
@@ -99,8 +143,8 @@ fn print(scores: &[(&PathBuf, Score)]) {
     }
 }
 
-/// Shrinks the run that each patch names.
-fn small(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>) {
+/// Shrinks the known failing run of each mutant, and prints how many steps are left.
+fn shrink_known_runs(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>) {
     let mut wrong = 0;
     for (name, steps) in each(mutants, guests, |broken: &Broken<'_>| broken.small()) {
         wrong += usize::from(steps.is_err());
@@ -115,9 +159,14 @@ fn small(mutants: &[Mutant], guests: &BTreeMap<String, Vec<u8>>) {
 #[allow(clippy::disallowed_methods, reason = "what is to be tried is the caller's choice; a run is not")]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();
-    let seconds = arguments.iter().find_map(|argument| argument.parse().ok()).map_or(SECONDS, |seconds| [seconds; 2]);
+    let limits = match arguments.iter().find_map(|argument| argument.parse().ok()) {
+        Some(seconds) => Limits { usual: seconds, after_find: seconds },
+        None => DEFAULT_LIMITS,
+    };
     let is_known = arguments.iter().any(|argument| argument == "known");
     arguments.retain(|argument| argument != "known" && argument.parse::<u64>().is_err());
+
+    // Each remaining argument is a file or the name of a mutant.
     let mut modules = Vec::from_iter(arguments.iter().map(PathBuf::from).filter(|path| path.is_file()));
     let all = all(here())?;
     let mut mutants = all.clone();
@@ -125,11 +174,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     if mutants.len() + modules.len() < arguments.len() {
         return Err("an argument is neither a broken node nor a file".into());
     }
+
     let guests = build(here(), &all, Some(&Vec::from_iter(mutants.iter().map(|mutant| mutant.name.as_str()))))?;
     if is_known {
-        small(&mutants, &guests);
+        shrink_known_runs(&mutants, &guests);
         return Ok(());
     }
+
+    // A hunt loads its node from a file.
     let folder = here().join("target/scoreboard");
     std::fs::create_dir_all(&folder)?;
     for Mutant { name, .. } in &mutants {
@@ -137,7 +189,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         std::fs::write(&module, &guests[name])?;
         modules.push(module);
     }
-    let scores = on_all_cores(modules.iter(), |module| score(module, seconds).map(|score| (module, score)));
-    print(&scores.into_iter().collect::<Result<Vec<_>, _>>()?);
+    let scores = on_all_cores(modules.iter(), |module| score(module, limits).map(|score| (module, score)));
+    let scores = scores.into_iter().collect::<Result<Vec<_>, _>>()?;
+    print_table(&scores);
+    print_totals(&scores);
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! The time in the workshop from "Run" to the marked line, for the edit of each invitation.
+//! Benchmarks the workshop, the page in which a visitor edits a Raft in JavaScript. The page suggests several edits
+//! that break the Raft (invitations). For each, this measures the time from "Run" until the faulty line is marked.
 //!
 //! `cargo bench -p raftbox-benches --bench workshop` prints the figures. It needs zig, and Chromium with its driver.
 

@@ -10,7 +10,8 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 const NODES: usize = 5;
-/// The times between two ticks of a node and between two writes, and the shortest and the longest latency, in microseconds.
+/// The times between two ticks of a node and between two writes, and the shortest and the longest latency, in
+/// microseconds.
 const TICK: u64 = 10_000;
 const WRITE: u64 = 5_000;
 const LATENCY: [u64; 2] = [1_000, 5_000];

@@ -1,5 +1,5 @@
-//! Prints the turns per second of a command `raftbox`, as a share of those of raft-rs in a bare loop. Both run in turns, so that
-//! noise hits them alike.
+//! Prints the turns per second of a command `raftbox`, as a share of those of raft-rs in a bare loop. Both run in
+//! turns, so that noise hits them alike.
 //!
 //! `cargo run --release --manifest-path benches/bare/Cargo.toml -- target/release/raftbox`
 
