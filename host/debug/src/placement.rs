@@ -1,9 +1,9 @@
-//! Chooses the places of the debugger's probes in a program.
+//! Chooses where the debugger instruments a Go or Rust program that is compiled to WebAssembly.
 //!
-//! A *probe* is a call of the host that is inserted into the WebAssembly. It passes its number, which selects its
-//! [`Site`], and three *operands*. The places of statements come from the *rows* of DWARF's line table, each of which
-//! marks the first instruction of some line. Only the user's code and its Raft library get those. The other probes are
-//! in the runtime.
+//! A *probe* is an inserted call to the debugger. It passes three operands, and a number that selects its meaning: its
+//! [`Site`]. The user's code and its Raft library get a probe before each statement. DWARF's line table shows where
+//! those begin: each of its *rows* marks the first instruction of some code of one line. A few functions of the runtime
+//! get probes too, so that the debugger can follow allocations, failures and tasks.
 //!
 //! | [`Site`] | place | operands in Rust | last operand in Go |
 //! |---|---|---|---|
@@ -29,6 +29,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use wasmparser::Operator;
 
+// The globals of WebAssembly in which the compilers keep the stack pointer, and Go its running goroutine.
 const STACK_POINTER: Operand = Operand::Global(0);
 const GOROUTINE: Operand = Operand::Global(2);
 /// The first argument of each function in Go. It is 0 for a new call.
@@ -50,18 +51,19 @@ pub(crate) enum Site {
     TaskDrop,
 }
 
-/// The start of some code of one line.
+/// An instruction at which some code of one source line begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Statement {
     pub(crate) address: u64,
     pub(crate) function: EntryId,
-    /// The function of the line, which can be inlined into `function`, and the number of inlined calls down to it.
+    /// The function that has the line in the source: `function` itself, or one that is inlined into it.
     pub(crate) instance: EntryId,
+    /// The number of inlined calls from `function` down to `instance`.
     pub(crate) inline_depth: usize,
     /// An index into [`Sites::files`].
     pub(crate) file: usize,
     pub(crate) line: u32,
-    /// The locals that hold variables there.
+    /// The WebAssembly locals that hold variables there.
     pub(crate) locals: Vec<u32>,
     /// Whether it only precedes a write that the optimiser has moved behind the start of another line.
     pub(crate) is_late_store: bool,
@@ -223,7 +225,20 @@ impl<'a> Placement<'a> {
         Ok(())
     }
 
-    /// Returns the statements of a function, each with the offset of its instruction.
+    /// Returns the statements of a function that get a probe, each with the offset of its instruction.
+    ///
+    /// A line often has several rows, but the user should stop there only once. The optimiser also moves stores away
+    /// from their line. Such a *late store* gets a probe too, so that the debugger knows which line has written:
+    ///
+    /// ```text
+    /// row                  instruction   probe
+    /// line 7, statement    local.get     yes
+    /// line 7, statement    i32.add       no: it repeats the line of the last probe
+    /// line 8, statement    block         not yet: a branch could skip a probe here
+    ///                      local.get     yes, for the row of line 8
+    /// line 7               i32.store     yes, as a late store
+    /// line 7, statement    local.get     yes: the probe of the late store does not stand for this statement
+    /// ```
     fn find_statements(
         &mut self,
         function: &Function,
@@ -233,7 +248,7 @@ impl<'a> Placement<'a> {
         let mut found = Vec::<(usize, Statement)>::new();
         let mut rows = rows.iter().peekable();
         // The row that still waits for an instruction before which a probe can stand.
-        let mut pending: Option<Row> = None;
+        let mut pending_row: Option<Row> = None;
         // Whether a branch can lead here without passing the last probe.
         let mut follows_label = false;
         // The line of the current instruction, and that of the last probe.
@@ -241,32 +256,38 @@ impl<'a> Placement<'a> {
         let mut probed_line = None;
 
         for (index, instruction) in instructions.iter().enumerate() {
+            // Catch up with the line table. A later row of the same line must not cancel a pending statement.
             while let Some(row) = rows.next_if(|row| row.address <= instruction.address) {
-                let continues_statement = pending.is_some_and(|last| last.is_statement && last.line == row.line);
-                pending = Some(Row { is_statement: row.is_statement || continues_statement, ..row.clone() });
+                let continues_statement = pending_row.is_some_and(|last| last.is_statement && last.line == row.line);
+                pending_row = Some(Row { is_statement: row.is_statement || continues_statement, ..row.clone() });
                 current_line = Some(&row.line);
             }
             follows_label |= is_label(&instruction.operator);
-            let row = pending.take_if(|_| can_precede(&instructions[..=index], self.code.language));
+
+            // Only two kinds of instruction can get a probe: the first possible one of a row, and a store.
+            let row = pending_row.take_if(|_| can_precede(&instructions[..=index], self.code.language));
             let may_be_late_store = is_store(&instruction.operator) && current_line != probed_line;
             if row.is_none() && !may_be_late_store {
                 continue;
             }
             let Some(statement) = self.statement_at(function, instruction.address) else { continue };
 
-            // The rest of a line after an inlined call is no statement, but it can store the result.
-            let last = found.last().map(|(_, last)| last);
-            let ends_inlined_call = last.is_some_and(|last| last.inline_depth > statement.inline_depth);
-            let repeats_line =
-                last.is_some_and(|last| (last.instance, last.line) == (statement.instance, statement.line));
+            let previous = found.last().map(|(_, previous)| previous);
+            let repeats_line = previous
+                .is_some_and(|previous| previous.instance == statement.instance && previous.line == statement.line);
+            let follows_late_store = previous.is_some_and(|previous| previous.is_late_store);
+            let is_redundant = repeats_line && !follows_label && !follows_late_store;
+
+            // DWARF does not mark the rest of a line after an inlined call as a statement, but it can store the result.
+            let ends_inlined_call = previous.is_some_and(|previous| previous.inline_depth > statement.inline_depth);
             let begins_statement = row.is_some_and(|row| row.is_statement || ends_inlined_call);
-            let follows_late_store = last.is_some_and(|last| last.is_late_store);
-            if begins_statement && (follows_label || follows_late_store || !repeats_line) {
+
+            if begins_statement && !is_redundant {
                 found.push((instruction.position, statement));
                 follows_label = false;
                 probed_line = current_line;
             } else if may_be_late_store && !repeats_line {
-                // Without this probe, `why` would name the other line as the writer.
+                // Without this probe, the debugger would name the line of the previous probe as the writer.
                 found.push((instruction.position, Statement { is_late_store: true, ..statement }));
                 probed_line = current_line;
             }
@@ -274,13 +295,19 @@ impl<'a> Placement<'a> {
         found
     }
 
-    /// Describes an instruction by its innermost call in a file with probes. Calls below that one count as its line.
+    /// Returns the statement that an instruction belongs to. Code that is inlined from a file without probes, such as
+    /// `Vec::push`, counts as the line that calls it.
     fn statement_at(&mut self, function: &Function, address: u64) -> Option<Statement> {
         let calls = self.dwarf.calls_at(function, address);
         let inline_depth =
             calls.iter().rposition(|call| self.sources.has_probes(&self.sources.file(&call.line.file)))?;
-        let call = Some(&calls[inline_depth]).filter(|call| call.line.number > 0)?;
+        let call = &calls[inline_depth];
+        // In DWARF, the line 0 marks code that has no line in the source.
+        if call.line.number == 0 {
+            return None;
+        }
 
+        // The host cannot read locals, so the probe must pass those that hold variables.
         let variables = calls[..=inline_depth].iter().flat_map(|call| &call.variables);
         let locals: BTreeSet<u32> = variables.flat_map(|one| self.dwarf.locals_of(&one.locations, address)).collect();
 

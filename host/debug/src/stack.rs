@@ -8,12 +8,14 @@
 //!                                                  ^ the frame base of f, and the stack pointer of its caller
 //! ```
 //!
-//! Rust keeps its stacks in the engine. So only the calls with *probes*, the debugger's hooks in the user's code, are
-//! known: the tracker has an [`Activation`] for each. A waiting task of tokio has no stack, and its frames are the
-//! futures that await each other.
+//! Rust's return addresses are inside the WebAssembly engine, where the debugger cannot read them. But the user's
+//! functions have *probes*: inserted calls to the debugger, at their start and end and before each statement. From
+//! those, the debugger keeps a shadow stack, with an [`Activation`] for each call. A waiting task of tokio has no
+//! stack, and its frames are the futures that await each other.
 //!
-//! A call destroys the *locals*, the registers of WebAssembly, in Go, and hides them in Rust. So a caller has only the
-//! variables in its frame.
+//! With inlining, one physical frame holds several calls of the source, and each of them becomes a [`Frame`]. Only the
+//! innermost physical frame has its *locals*, the registers of WebAssembly, because its probe passes them. Its callers
+//! show only the variables that are in memory.
 
 use crate::code::Language;
 use crate::declarations;
@@ -33,9 +35,9 @@ const GO_WORD_BYTES: u64 = 8;
 /// A call as the source has it.
 #[derive(Clone, Debug)]
 pub(crate) struct Frame {
-    /// Its function. A task of tokio has none in DWARF.
+    /// The DWARF entry of its function. The frames of a waiting task of tokio have none.
     pub(crate) function: Option<EntryId>,
-    /// The function whose frame it has. That is another one if it is inlined.
+    /// The function of the physical frame. It differs from `function` if the call is inlined.
     pub(crate) outer_function: Option<EntryId>,
     pub(crate) line: Line,
     /// Its variables, those of the innermost block last.
@@ -45,6 +47,7 @@ pub(crate) struct Frame {
 #[derive(Clone, Debug)]
 pub(crate) struct FrameVariable {
     pub(crate) name: String,
+    /// Its type and location, or the reason why it cannot be read.
     pub(crate) place: ReadResult<Place>,
     /// Whether it lies on the heap, and so can outlive the call.
     pub(crate) is_on_heap: bool,
@@ -100,11 +103,13 @@ impl<'a> Paused<'a> {
 
     /// Returns the calls of the running task, the innermost first. It can stop after the first `frames_needed` of them.
     pub(crate) fn frames(&self, frames_needed: usize) -> Vec<Frame> {
+        // The task is paused in the probe of a statement, which is the latest one of its innermost call.
         let calls = self.state.calls.get(&self.state.task).map_or(&[][..], Vec::as_slice);
         let Some((innermost, callers)) = calls.split_last() else { return Vec::new() };
         let Some((_, site)) = innermost.latest else { return Vec::new() };
         let statement = self.image.statement(site);
 
+        // The first operand of that probe is the stack pointer in Go. In Rust, it is the frame base, or 0 for none.
         let [stack_pointer, ..] = self.state.operands;
         let frame_base = match self.image.language() {
             Language::Go => self.go_frame_base(statement.function, stack_pointer),
@@ -114,19 +119,24 @@ impl<'a> Paused<'a> {
         let mut frames =
             self.frames_at(statement.function, statement.address, &Registers { frame_base, locals }, Some(innermost));
 
-        // The calls that are inlined into the statement count as its line.
-        frames.drain(..frames.len().saturating_sub(statement.inline_depth + 1));
+        // Hide the calls that are inlined into the statement from files without probes.
+        let hidden_count = frames.len().saturating_sub(statement.inline_depth + 1);
+        frames.drain(..hidden_count);
+
         match (self.image.language(), frame_base) {
             _ if frames.len() >= frames_needed => {}
             (Language::Go, Some(base)) => {
-                self.add_go_frames(read_word(self.memory, base - GO_WORD_BYTES), base, &mut frames);
+                let return_address = read_word(self.memory, base - GO_WORD_BYTES);
+                self.add_go_frames(return_address, base, &mut frames);
             }
             _ => frames.extend(self.rust_frames(callers)),
         }
         frames
     }
 
-    /// Returns the calls in one frame of the machine, the innermost first. The tracker may have its `activation`.
+    /// Returns the calls in one physical frame, the innermost first.
+    ///
+    /// `activation` is its entry in the shadow stack. In Rust, that helps to decide whether a variable is still alive.
     fn frames_at(
         &self,
         function: EntryId,
@@ -137,7 +147,7 @@ impl<'a> Paused<'a> {
         let Some(function) = self.image.dwarf.function(function) else { return Vec::new() };
         let mut frames = Vec::new();
         for mut call in self.image.dwarf.calls_at(&function, address).into_iter().rev() {
-            // Go sorts its variables by their places in the frame.
+            // Go lists variables by their offsets in the frame. Put the arguments first, and the others by their lines.
             if self.image.language() == Language::Go {
                 call.variables.sort_by_key(|variable| variable.declared_in.filter(|_| !variable.is_argument));
             }
@@ -168,7 +178,8 @@ impl<'a> Paused<'a> {
             return None;
         }
 
-        // The blocks of Go's variables begin before their declarations, and those of Rust's after them.
+        // In Go's DWARF, the scope of a variable begins before its declaration, so compare the lines. The variable has
+        // a value only after the last line of that declaration. In Rust, the scope begins after it anyway.
         let mut is_set = true;
         if self.image.language() == Language::Go
             && !variable.is_argument
@@ -199,7 +210,9 @@ impl<'a> Paused<'a> {
         stack_pointer.checked_add(self.image.code.frame_size(number) + GO_WORD_BYTES)
     }
 
-    /// Adds the frame that continues at a pc with this stack pointer, and its callers.
+    /// Unwinds a stack of Go: adds the frame that continues at `pc` with this stack pointer, and then its callers.
+    ///
+    /// The outermost function of each goroutine returns to `runtime.goexit`.
     fn add_go_frames(&self, mut pc: u64, mut stack_pointer: u64, frames: &mut Vec<Frame>) {
         while frames.len() < FRAMES_MAX
             && let Some(function) = self.image.go_function(pc)
@@ -219,6 +232,7 @@ impl<'a> Paused<'a> {
         }
     }
 
+    /// Returns the frames of a shadow stack, the innermost first. Each call is at the statement of its latest probe.
     fn rust_frames(&self, calls: &[Activation]) -> Vec<Frame> {
         let mut frames = Vec::new();
         for call in calls.iter().rev().take(FRAMES_MAX) {
@@ -227,8 +241,8 @@ impl<'a> Paused<'a> {
             let frame_base = if call.frame.is_empty() { None } else { Some(call.frame.start) };
             let registers = Registers { frame_base, locals: Vec::new() };
             let own_frames = self.frames_at(statement.function, statement.address, &registers, Some(call));
-            let inlined_into_line = own_frames.len().saturating_sub(statement.inline_depth + 1);
-            frames.extend(own_frames.into_iter().skip(inlined_into_line));
+            let hidden_count = own_frames.len().saturating_sub(statement.inline_depth + 1);
+            frames.extend(own_frames.into_iter().skip(hidden_count));
         }
         frames
     }
@@ -243,6 +257,7 @@ impl<'a> Paused<'a> {
         for (thread, calls) in self.state.calls.iter().filter(|(thread, _)| **thread != self.state.task) {
             waiting.push(TaskStack { id: *thread, is_async: false, reason: None, frames: self.rust_frames(calls) });
         }
+
         // A task that a thread polls is on the stack of that thread.
         let is_polled = |address: &u64| self.state.polled.values().any(|polled| polled == address);
         for (address, cell) in self.state.async_tasks.iter().filter(|(address, _)| !is_polled(address)) {
@@ -251,6 +266,7 @@ impl<'a> Paused<'a> {
         waiting
     }
 
+    /// Returns the goroutines that are ready or waiting, from the list `allgs` of Go's runtime.
     fn goroutines(&self) -> ReadResult<Vec<TaskStack>> {
         /// The values of `atomicstatus` for a goroutine that is ready to run, and for one that waits.
         const RUNNABLE: u64 = 1;
@@ -273,6 +289,7 @@ impl<'a> Paused<'a> {
                 _ => continue,
             };
 
+            // The runtime has saved these registers when the goroutine stopped running.
             let pc = reader.raw_word(&goroutine, "sched.pc")?;
             let stack_pointer = reader.raw_word(&goroutine, "sched.sp")?;
             let mut frames = Vec::new();
@@ -285,6 +302,14 @@ impl<'a> Paused<'a> {
     }
 
     /// Follows the future of a task through the futures that it awaits. Each `async` function is a frame.
+    ///
+    /// `cell` is the type of tokio's allocation at `address`. The compiler turns an `async` function into an enum with
+    /// a variant for each `.await`. The fields are the live variables, and `__awaitee` is the awaited future:
+    ///
+    /// ```text
+    /// cell.core.stage ─▶ async fn serve ─__awaitee─▶ async fn tick ─__awaitee─▶ Sleep
+    ///                    the second frame            the first frame            the reason
+    /// ```
     fn async_task(&self, address: u64, cell: EntryId) -> ReadResult<TaskStack> {
         let reader = self.reader();
         let core = reader.raw_field(&reader.at(address, cell)?, "core")?;

@@ -1,7 +1,15 @@
-//! Answers the debugger's question `why`: the lines that have changed a value.
+//! Answers the debugger's question `why`: which lines have changed a value?
 //!
-//! A *probe* before each statement calls the debugger, and each such call is a *moment*. The *trace* lists them all.
-//! The result here is a [`Timeline`]: each value that an expression has had, with the statement that wrote it.
+//! The program has a *probe* before each statement: an inserted call to the debugger. A [`Moment`] is one execution of
+//! a probe, and the *trace* lists all moments of the run. Runs are deterministic, so a replay can look at any
+//! earlier moment. The result is a [`Timeline`] of *sightings*: each new value, with the statement that wrote it.
+//!
+//! ```text
+//! moment  next statement   `n` before it   sighting
+//!   40    n += 1           3               3, the first value
+//!   41    print(n)         4               4, written at moment 40
+//!   42    return n         4               none: it has not changed
+//! ```
 //!
 //! A first replay evaluates the expression at the moment of the question, and finds out where its value lives:
 //!
@@ -9,6 +17,9 @@
 //! |---|---|
 //! | is a variable of the call, or a part of one | evaluates it at each statement of that call |
 //! | lies behind a pointer, or is global | [watches](super::watch) the memory of the whole process |
+//!
+//! For a watch, the variables of the expression are *pinned*: they keep their values from the moment of the question.
+//! So `r.term` means the term of that one `r`, in whichever function it changes.
 
 use super::Focus;
 use super::watch::{Pinned, Sighting, Timeline, Watch};
@@ -26,9 +37,10 @@ use crate::tracker::{Activation, GO_STACK_TOP, Paused, read_word};
 use crate::value::{Missing, Place};
 use std::collections::BTreeMap;
 
-/// A call with probes, as the trace knows it.
+/// One call of a function with probes.
 #[derive(Clone, Copy)]
 struct Call {
+    /// The moment of its first statement.
     first: Moment,
     /// The number of such calls on the stack of its task, with this one.
     depth: usize,
@@ -36,15 +48,16 @@ struct Call {
 
 /// The place in which a value lives.
 enum Storage {
-    /// A variable of this function, which is that call or is inlined into it.
+    /// A local variable of `function`, which is the function of `call` or is inlined into it.
     Variable { call: Call, function: Option<EntryId> },
-    /// Memory, of which the address `anchor` is read first. If that lies in a frame, it exists only during the call
-    /// `owner`.
+    /// Memory. `anchor` is the first address that the expression reads. If that is on a stack, `owner` is the call
+    /// whose frame has it, and the value exists only during that call.
     Memory { pinned: Pinned, anchor: u64, owner: Option<Call> },
 }
 
 impl Session {
-    /// Returns the last `most` changes of a value up to a moment.
+    /// Returns the last `most` changes of a value up to a moment. `focus` selects the task and the frame in which the
+    /// expression is evaluated, and the levels of the value that count.
     ///
     /// # Errors
     /// If the expression is wrong, or has no value at that moment.
@@ -68,11 +81,13 @@ impl Session {
     /// # Errors
     /// As for [`why`](Self::why).
     pub fn change_moments(&self, moment: Moment, expression: &Expression, focus: Focus) -> Result<Vec<Moment>> {
+        // Follow the value until its process ends. A stretch is a run of consecutive moments in one process.
         let process = self.trace.stretch(moment).process;
         let mut moments_of_process = self.trace.moments_where(move |stretch| stretch.process == process);
         let last = moments_of_process.next_back().map_or(moment, |(last, _)| last);
         let (_, timeline) = self.timeline(moment, expression, focus, last)?;
 
+        // The first sighting is no change. Code without probes has no statement, so take the last moment before it.
         let writer = |sighting: &Sighting| sighting.writers.first().copied().unwrap_or(sighting.seen_after);
         let mut moments = Vec::from_iter(timeline.sightings.iter().skip(1).map(writer));
         moments.sort_unstable();
@@ -102,14 +117,16 @@ impl Session {
         focus: Focus,
         end: Moment,
     ) -> Result<(NamedValue, Timeline)> {
-        let own_expression = expression.clone();
-        let (value, storage) = self.look_once(moment, move |paused| paused.find_storage(&own_expression, focus))??;
+        let owned_expression = expression.clone();
+        let (value, storage) =
+            self.look_once(moment, move |paused| paused.find_storage(&owned_expression, focus))??;
 
         let timeline = match storage {
             Storage::Variable { call, function } => {
                 self.follow_variable(expression, call, function, focus.depth, end)?
             }
             Storage::Memory { pinned, anchor, owner } => {
+                // Watch a value on a stack only during its call, and any other one from the start.
                 let start = owner.map_or(Moment(0), |call| call.first);
                 let end = match owner.and_then(|call| self.moments_within(call).last()) {
                     Some(end_of_call) => end_of_call.max(moment).min(end),
@@ -119,7 +136,7 @@ impl Session {
                 let watch = Watch::new(pinned, focus.depth, process, start..=end, moment, anchor);
                 let mut timeline = self.observe(watch)?.timeline;
 
-                // A new frame still has the bytes of earlier calls.
+                // A new frame still has the bytes of earlier calls, so the value before the first change is garbage.
                 if owner.is_some()
                     && let [first, _, ..] = &mut timeline.sightings[..]
                 {
@@ -132,7 +149,8 @@ impl Session {
         Ok((value, timeline))
     }
 
-    /// Returns the moments of a call and of the calls below it.
+    /// Returns the moments of a call and of its callees. They end when the stack is shallower, or when another call
+    /// begins at the same depth.
     fn moments_within(&self, call: Call) -> impl Iterator<Item = Moment> {
         let later = self.trace.moments_of_task(call.first).filter(move |moment| *moment >= call.first);
         later.take_while(move |moment| {
@@ -151,9 +169,11 @@ impl Session {
         depth: u32,
         end: Moment,
     ) -> Result<Timeline> {
-        let is_own = |moment: &Moment| usize::from(self.trace.point(*moment).depth) == call.depth;
-        let moments = Vec::from_iter(self.moments_within(call).take_while(|moment| *moment <= end).filter(is_own));
+        let is_outside_callees = |moment: &Moment| usize::from(self.trace.point(*moment).depth) == call.depth;
+        let moments =
+            Vec::from_iter(self.moments_within(call).take_while(|moment| *moment <= end).filter(is_outside_callees));
 
+        // At each of them, take the value if it exists, and the statements at which the callers are.
         let expression = expression.clone();
         let values = self.look_at(&moments, move |paused| {
             let callers = Vec::from_iter(paused.state.current_moments(paused.state.task).skip(1));
@@ -162,11 +182,12 @@ impl Session {
             value.value.is_some().then_some((value, callers))
         })?;
 
-        // A value is the work of the statement before the one that sees it. An argument is that of the caller.
+        // The previous statement has written each value. At the first statement, the value comes from the caller.
         let mut timeline = Timeline { origin: Origin::Call, sightings: Vec::new() };
         for (index, seen) in values.into_iter().enumerate() {
             let Some((value, callers)) = seen else { continue };
-            let writers = Vec::from_iter(moments[..index].last().copied().into_iter().chain(callers));
+            let previous_statement = moments[..index].last().copied();
+            let writers = Vec::from_iter(previous_statement.into_iter().chain(callers));
             let seen_after = writers.first().copied().unwrap_or(call.first);
             timeline.add(Sighting { value, writers, other_writer: None, seen_after });
         }
@@ -195,7 +216,8 @@ impl Paused<'_> {
         let mut pinned = self.pin(expression, frame).map_err(|missing| refusal(&missing))?;
         let reader = self.reader();
         let own_address = if let Ok(Value::Stored(place)) = pinned.evaluate(&reader) { place.address() } else { None };
-        let Some(anchor) = reader.reads.borrow().first().map(|first| first.start).or(own_address) else {
+        let first_read = reader.reads.borrow().first().map(|range| range.start);
+        let Some(anchor) = first_read.or(own_address) else {
             let call = self.call_of(task.id, &task.frames[..=index]).filter(|_| !task.is_async);
             let call = call.ok_or_else(|| {
                 Error::Question(format!("`{}` is a variable of a call without probes", expression.text))
@@ -206,6 +228,7 @@ impl Paused<'_> {
         // Find the call whose frame has the value, if it lies on a stack.
         let owner = match self.image.language() {
             Language::Go => {
+                // Go moves a stack when it grows, so its frames are known by their distances from the top.
                 pinned.go_stack = self.go_stack(task.id).filter(|(_, stack)| stack.contains(&anchor));
                 let distance = pinned.go_stack.as_ref().map(|(_, stack)| stack.end - anchor);
                 distance.and_then(|distance| self.find_call(task.id, |call| call.frame.end >= distance))
@@ -246,7 +269,9 @@ impl Paused<'_> {
         Some(Call { first: call.first?, depth: index + 1 })
     }
 
-    /// Returns the call that has the last of these frames. A recursive function has several.
+    /// Returns the call that has the last of these frames, which are listed from the innermost outwards.
+    ///
+    /// A recursive function is on the stack several times, so skip as many of its calls as the inner frames have.
     fn call_of(&self, task: u64, frames: &[Frame]) -> Option<Call> {
         let (frame, inner_frames) = frames.split_last()?;
         let inner_call_count = inner_frames.iter().filter(|inner| inner.function == frame.outer_function).count();
