@@ -63,7 +63,7 @@ impl Answers {
 }
 
 impl Writes {
-    /// `retries` has the last time at which a client had to try again: within the fault window, and in the whole run.
+    /// `retries` has the last time at which a client had to try again: within the fault window, and after it.
     pub(super) fn of_guests(recorder: &Recorder, retries: [Option<Micros>; 2], end: Micros) -> (Self, Answers) {
         let [last_retry_at, last_vain_attempt] = retries;
         let mut writes = Self { last_trouble_at: last_retry_at, end, ..Self::default() };
