@@ -1,8 +1,17 @@
 //! Draws the distributions of several series as SVG, in the way of figure 16 of the Raft paper.
 //!
-//! A *series* has the seeds of one scenario, and gives one curve. Each run is a dot. Its height is the share of the
-//! runs that were at most as bad. A value is *open* if the run ended before its outage did. Such a run is an arrow
-//! instead, and does not raise its curve. So if 48 of 100 runs never recover, the curve ends at 52%.
+//! A *series* has the runs of one scenario, and gives one curve: the cumulative distribution of a quantity, such as the
+//! time without a leader. Each run is a dot. A value is *open* if the run ended before its outage did. Such a run is an
+//! arrow instead, and does not raise its curve. So if 48 of 100 runs never recover, the curve ends at 52%:
+//!
+//! ```text
+//!                 TOP
+//!      100% ┌──────────────┐
+//! LEFT  50% │     ·····──→ │ RIGHT     the area between the axes is the `Frame`
+//!        0% └··────────────┘
+//!                BOTTOM                with the labels and the title of the axis
+//!           ── name of a series        the legend, and the key for the arrows
+//! ```
 //!
 //! The picture has no style sheet, which the page would refuse. It has classes, so a page can recolour it.
 
@@ -22,17 +31,37 @@ const COLOURS: [&str; 6] = ["#2a63d4", "#a85c07", "#0e7a60", "#b0308a", "#6a48c9
 /// The most runs that a series shows. A longer one shows runs at even distances in its order.
 const DOTS_MAX: usize = 1_000;
 
-// The margins and other lengths, in pixels.
+// The margins around the frame. These and the following lengths are in pixels.
 const LEFT: u64 = 48;
 const RIGHT: u64 = 26;
 const TOP: u64 = 30;
 const BOTTOM: u64 = 48;
+
+/// The distance from the middle of a text down to its baseline, by which SVG places it.
+const BASELINE_OFFSET: u64 = 4;
+/// The distances from the horizontal axis down to the baselines of its labels and of its title.
+const X_LABEL_OFFSET: u64 = 18;
+const X_TITLE_OFFSET: u64 = 39;
+/// The gap between the vertical axis and its labels.
+const Y_LABEL_GAP: u64 = 6;
+/// The position of the vertical axis' title, in the top left corner.
+const Y_TITLE_LEFT: u64 = 6;
+const Y_TITLE_BASELINE: u64 = 16;
+
+/// The height of a row in a legend, and the margin below the full legend.
 const LEGEND_ROW: u64 = 20;
+const LEGEND_MARGIN: u64 = 8;
+/// The distance from the start of a row to its text: behind a long sample of a line, or behind a short one or an arrow.
+const LONG_SAMPLE_INDENT: u64 = 32;
+const SHORT_SAMPLE_INDENT: u64 = 21;
+
+/// The least distance between two labels of the horizontal axis, and between two arrows.
 const MARK_DISTANCE_MIN: u64 = 70;
 const ARROW_DISTANCE_MIN: u64 = 16;
 /// A narrower plot has no room for names between its curves.
 const LABELS_WIDTH_MIN: u64 = 520;
-/// Coordinates count tenths of a pixel.
+
+/// One pixel in the coordinates of curves, which count tenths of a pixel.
 const PIXEL: u64 = 10;
 /// The path of an arrow, from its tail.
 const ARROW: &str = "h13m-5 -4l5 4l-5 4";
@@ -82,6 +111,7 @@ impl Frame {
         LEFT * PIXEL + self.axis.position(value, self.width * PIXEL)
     }
 
+    /// Returns the coordinate of the share `part / whole`. In SVG, it grows downwards.
     fn y(&self, part: usize, whole: usize) -> u64 {
         (TOP + self.height) * PIXEL - self.height * PIXEL * part as u64 / whole as u64
     }
@@ -99,6 +129,8 @@ pub fn draw(all_series: &[Series], quantity: Quantity, layout: Layout) -> Plot {
     // An empty plot, or one with only zeros, still needs an axis.
     let high = high.filter(|high| *high > 0).unwrap_or(if quantity.is_time() { 500_000 } else { 5_000 });
     let axis = Axis::new(low.unwrap_or(0), high, quantity.step_min(), inner_width / MARK_DISTANCE_MIN);
+
+    // The height follows the width, within limits that keep the plot readable.
     let inner_height = if layout.has_legend { (width * 2 / 5).clamp(190, 330) } else { (width / 3).clamp(220, 300) };
     let frame = Frame { axis, width: inner_width, height: inner_height };
 
@@ -141,6 +173,7 @@ pub fn draw(all_series: &[Series], quantity: Quantity, layout: Layout) -> Plot {
     Plot { svg, dots }
 }
 
+/// Draws the grid, the labels and the titles of both axes.
 fn draw_axes(frame: &Frame, quantity: Quantity, svg: &mut String) {
     let bottom = TOP + frame.height;
     let mut grid = String::new();
@@ -153,12 +186,12 @@ fn draw_axes(frame: &Frame, quantity: Quantity, svg: &mut String) {
 
     for &mark in &frame.axis.marks {
         grid += &format!("M{} {TOP}V{bottom}", pixels(frame.x(mark)));
-        label(frame.x(mark), (bottom + 18) * PIXEL, "middle", &quantity.format(mark));
+        label(frame.x(mark), (bottom + X_LABEL_OFFSET) * PIXEL, "middle", &quantity.format(mark));
     }
     for percent in [0, 25, 50, 75, 100] {
         let y = frame.y(percent, 100);
         grid += &format!("M{LEFT} {}h{}", pixels(y), frame.width);
-        label((LEFT - 6) * PIXEL, y + 4 * PIXEL, "end", &format!("{percent}%"));
+        label((LEFT - Y_LABEL_GAP) * PIXEL, y + BASELINE_OFFSET * PIXEL, "end", &format!("{percent}%"));
     }
 
     let remark = match (quantity.is_time(), frame.axis.is_logarithmic) {
@@ -167,16 +200,18 @@ fn draw_axes(frame: &Frame, quantity: Quantity, svg: &mut String) {
         (false, true) => " (log scale)",
         (false, false) => "",
     };
-    label(6 * PIXEL, 16 * PIXEL, "start", "share of runs with at most this value");
+    label(Y_TITLE_LEFT * PIXEL, Y_TITLE_BASELINE * PIXEL, "start", "share of runs with at most this value");
     let middle = (LEFT + frame.width + RIGHT) / 2;
-    label(middle * PIXEL, (bottom + 39) * PIXEL, "middle", &format!("{}{remark}", quantity.title()));
+    label(middle * PIXEL, (bottom + X_TITLE_OFFSET) * PIXEL, "middle", &format!("{}{remark}", quantity.title()));
 
     *svg += &format!("<path class=\"grid\" d=\"{grid}\" stroke=\"#dde2e9\"/>\n");
     *svg += &format!("<g class=\"labels\" fill=\"#566171\">\n{labels}</g>\n");
 }
 
+/// Returns the dots of a series, from its best run to its worst.
 fn place_dots(series: usize, distribution: &Distribution, frame: &Frame) -> Vec<Dot> {
     let points = distribution.points();
+    // The height of a run is the number of runs up to it whose value is not open.
     let mut finished_counts = Vec::new();
     let mut finished_count = 0;
     for point in points {
@@ -220,6 +255,7 @@ fn draw_curve(index: usize, corners: &[[u64; 2]], dots: &[Dot], svg: &mut String
     for dot in dots.iter().rev() {
         let [x, y] = dot.position.map(pixels);
         if !dot.point.is_open {
+            // A line of length 0 with round caps is a dot.
             dots_path += &format!("M{x} {y}h0");
         } else if last_arrow_x - dot.position[0] >= ARROW_DISTANCE_MIN * PIXEL {
             arrows_path += &format!("M{x} {y}{ARROW}");
@@ -249,7 +285,7 @@ fn draw_labels(all_series: &[Series], lines: &[Vec<[u64; 2]>], frame: &Frame, sv
             "<g {group}><path d=\"M{curve_x} {curve_y}L{text_x} {y}\" stroke-width=\"1\"/>\
              <circle cx=\"{curve_x}\" cy=\"{curve_y}\" r=\"3.5\" fill=\"#fff\"/>\
              <text x=\"{x}\" y=\"{}\" text-anchor=\"{anchor}\" fill=\"{colour}\" stroke=\"none\">{}</text></g>\n",
-            y + 4,
+            y + BASELINE_OFFSET,
             escaped(&printable(&text))
         );
     }
@@ -268,12 +304,12 @@ fn draw_legend(all_series: &[Series], top: u64, svg: &mut String) -> u64 {
         *svg += &format!("<g {group}><path d=\"M{LEFT} {y}h24\" stroke-width=\"3\"{dashes}/></g>");
         *svg += &format!(
             "<text x=\"{}\" y=\"{}\" fill=\"#14181f\">{}</text>\n",
-            LEFT + 32,
-            y + 4,
+            LEFT + LONG_SAMPLE_INDENT,
+            y + BASELINE_OFFSET,
             escaped(&printable(&text))
         );
     }
-    all_series.len() as u64 * LEGEND_ROW + 8
+    all_series.len() as u64 * LEGEND_ROW + LEGEND_MARGIN
 }
 
 /// Writes the names of the series in as many columns as fit, and returns their height.
@@ -295,8 +331,8 @@ fn draw_compact_legend(all_series: &[Series], top: u64, width: u64, svg: &mut St
         *svg += &format!(
             "<g {group}><path d=\"M{x} {y}h13\" stroke-width=\"3\"{dashes}/>\
              <text x=\"{}\" y=\"{}\" fill=\"{}\" stroke=\"none\">{}</text></g>\n",
-            x + 21,
-            y + 4,
+            x + SHORT_SAMPLE_INDENT,
+            y + BASELINE_OFFSET,
             COLOURS[index % COLOURS.len()],
             escaped(&printable(&name))
         );
@@ -321,8 +357,8 @@ fn draw_arrow_key(meaning: &str, left: u64, top: u64, svg: &mut String) -> u64 {
     *svg += &format!(
         "<g class=\"key\" fill=\"#566171\"><path d=\"M{left} {y}{ARROW}\" fill=\"none\" stroke=\"#566171\" stroke-width=\"2\" \
          stroke-linecap=\"round\"/><text x=\"{}\" y=\"{}\">{meaning}</text></g>\n",
-        left + 21,
-        y + 4
+        left + SHORT_SAMPLE_INDENT,
+        y + BASELINE_OFFSET
     );
     LEGEND_ROW + PADDING
 }
@@ -338,6 +374,7 @@ fn style_of(index: usize) -> (String, &'static str) {
     (group, if index < COLOURS.len() { "" } else { " stroke-dasharray=\"3 6\"" })
 }
 
+/// Formats a coordinate for SVG: 125 becomes `12.5`.
 fn pixels(coordinate: u64) -> String {
     decimal(coordinate, PIXEL)
 }

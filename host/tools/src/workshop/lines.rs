@@ -1,4 +1,8 @@
-//! Finds the line of a student's script that a failure marks. Each result is a call stack, the innermost call first.
+//! Finds the line to highlight in a student's Raft, a script in JavaScript, after a run has failed. Each result is a
+//! call stack, the innermost call first.
+//!
+//! A failure is one of three things: a violated property of Raft, a *wrong step* that breaks a rule of the paper, or a
+//! missed [`Duty`]: a step that a server should have taken, such as a reply to a request.
 //!
 //! A wrong step has a line of its own, but that can be in a helper such as `becomeLeader`. A missing step has none. So
 //! the run is repeated, and the interpreter notes each line that reads a message, `log` or `commitIndex`, or starts a
@@ -39,7 +43,7 @@ pub(super) struct Lines<'a> {
 }
 
 impl<'a> Lines<'a> {
-    /// Repeats the run of a trace.
+    /// Repeats the run of a trace, this time with notes of all accesses.
     pub(super) fn record<E: Engine<Turn>>(engine: &Rc<E>, header: &Header, trace: &'a Trace) -> Result<Self, Abort> {
         let mut header = header.clone();
         header.plan.scenario.pin_setting("note_accesses", Setting::Switch(true));
@@ -150,32 +154,45 @@ impl<'a> Lines<'a> {
     }
 
     /// Returns the calls of the function in which a missing step belongs. The list is empty if no line of it has run.
+    ///
+    /// It looks for a step that the node did take, and beside which the missing one belongs. For example, if a
+    /// candidate never asks for votes, it returns the calls that have made it a candidate.
     pub(super) fn of_duty(&self, missed: &MissedDuty) -> Vec<Frame> {
         let steps = self.steps_around(missed.node, missed.moment);
         let is_send_to_peer = |action: &Action| matches!(action, Action::Send { peer, .. } if *peer == missed.peer);
         let sets_alarm = |action: &Action| matches!(action, Action::SetAlarm);
 
         let record = match missed.duty {
+            // The node has denied a vote that it owed. Mark the function that has decided so.
             Duty::GrantVote => {
-                let denial = steps.first_after(is_send_to_peer);
-                return denial.map(|denial| self.deciding_calls(&denial.stack())).unwrap_or_default();
+                let Some(denial) = steps.first_after(is_send_to_peer) else { return Vec::new() };
+                return self.deciding_calls(&denial.stack());
             }
+            Duty::Heartbeat => return steps.heartbeat_loop(missed.peer),
+            // No step shows a line, so the caller falls back on `entry_point`.
+            Duty::AppendCommand => None,
+
+            // These steps belong to a change of the role.
             Duty::ElectionTimer => steps.last_role_change_with_stack(),
-            Duty::StartElection | Duty::EndSplitVotes => steps.last_before(sets_alarm),
             Duty::NewTerm | Duty::OwnVote | Duty::RequestVotes | Duty::StopTimer => {
                 steps.last_before(Action::is_role_change)
             }
+
+            // These belong beside the last related step: a timer, a message, a new entry or a commit.
+            Duty::StartElection | Duty::EndSplitVotes => steps.last_before(sets_alarm),
             Duty::BecomeCandidate | Duty::StopHeartbeats | Duty::SendEntries | Duty::AnnounceCommit | Duty::Rest => {
                 steps.last_before(|action| matches!(action, Action::Send { .. }))
             }
-            Duty::Heartbeat => return steps.heartbeat_loop(missed.peer),
+            Duty::SaveEntries => steps.last_before(|action| matches!(action, Action::Append)),
+            Duty::KeepCommit | Duty::Apply => steps.last_before(|action| matches!(action, Action::Commit)),
+
+            // A higher term must be handled before all else, so at the first read of the message.
             Duty::AdoptTerm => steps.reads().next(),
             Duty::StepDown if missed.term > steps.term_before_message() => {
                 steps.first_after(Action::is_role_change).or(steps.reads().next())
             }
-            Duty::AppendCommand => None,
-            Duty::SaveEntries => steps.last_before(|action| matches!(action, Action::Append)),
-            Duty::KeepCommit | Duty::Apply => steps.last_before(|action| matches!(action, Action::Commit)),
+
+            // The rest belongs in the handler of the last message. Its last read shows how far that handler has got.
             Duty::Commit => steps.first_in_handler(Access::CommitIndex).or(steps.last_read()),
             Duty::ResetTimer => steps.timer_start_in_handler().or(steps.last_read()),
             Duty::AnswerVote
@@ -200,6 +217,7 @@ impl<'a> Lines<'a> {
         own_request.or(requests.next()).map(Record::stack).unwrap_or_default()
     }
 
+    /// Returns the steps of a node, to search before and after a moment.
     fn steps_around(&self, node: NodeId, moment: EventRef) -> NodeSteps<'_> {
         NodeSteps::new(&self.records, node, turn_of(self.trace, moment.event))
     }
@@ -214,7 +232,8 @@ pub(super) fn entry_point(duty: Duty) -> &'static str {
     }
 }
 
-/// Returns the number of causes up to an event.
+/// Returns the number of turns up to an event. Each input of a node, such as a message or a timer, begins a *turn*, and
+/// the trace calls it a cause.
 fn turn_of(trace: &Trace, event: u64) -> u64 {
     let events = (0..=event).zip(trace.iter());
     events.map(|(_, (_, event))| u64::from(matches!(event, Event::Cause(_)))).sum()
