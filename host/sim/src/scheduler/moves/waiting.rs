@@ -1,11 +1,20 @@
-//! Decides whether the state for which a move waits is true.
+//! Decides whether the cluster has reached the state for which a scripted sequence of faults waits.
 //!
-//! A *move* is a sequence of faults for a cluster of ordinary servers, with waits between them. [`State`] lists and
-//! explains the states. They name servers by their part in the move, such as "the leader" or "its successor", and the
-//! [`Cast`] resolves these names. A wait can also change the cast: `Elected` makes the new leader the successor.
+//! Such a sequence is a *move*, such as: cut a follower off, wait until the leader has a snapshot, heal, and wait until
+//! the follower has installed it. [`State`] lists the states. They name servers by their role in the move, and the
+//! [`Cast`] has the actual servers: the `leader` at the start, the `chosen` followers that the faults aim at, and the
+//! `successor`, a later leader.
 //!
-//! Some states compare with the beginning of their wait, such as "it has a new entry". A [`Wait`] keeps what they need:
-//! a few numbers from that moment, and the events since.
+//! Some states compare with the beginning of their wait. A [`Wait`] keeps what they need: a few numbers from that
+//! moment, and the events since. For `Commits(Leader)`, with S1 as the leader:
+//!
+//! ```text
+//! Wait::begin   S1's log ends at 10   remembers 10
+//! Wait::check   S1 has committed 10   NotYet
+//! Wait::check   S1 has committed 11   True
+//! ```
+//!
+//! A wait can also change the cast: `Elected` makes the new leader the successor.
 
 use super::{Cast, Servers};
 use raftbox_abi::note::Role;
@@ -15,7 +24,14 @@ use raftbox_observe::facts;
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::moves::{State, Who};
 
-/// The result of one look at a state.
+/// `OldEntriesCommitted` waits for this many entries, and for those that it asks for in addition.
+const OLD_ENTRIES_MIN: u64 = 3;
+/// It leaves this many entries at the end of the first leader's log, if it can.
+const OLD_ENTRIES_LEFT: u64 = 2;
+/// `Overtaken` waits for more than this many commits beyond the first leader's log.
+const OVERTAKING_MARGIN: u64 = 2;
+
+/// Whether the cluster is in the awaited state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outlook {
     True,
@@ -48,7 +64,7 @@ struct ServerSince {
 pub(super) struct Context<'a> {
     /// The servers that have sent a client something in reaction to the last input.
     pub(super) answering: NodeSet,
-    /// The number of the move's requests that have no answer yet.
+    /// The number of client requests that the move has sent, and that have no answer yet.
     pub(super) open_orders: usize,
     /// Whether the time limit of the wait has passed.
     pub(super) is_patience_over: bool,
@@ -88,6 +104,7 @@ impl Wait {
         }
     }
 
+    /// Records the parts of an event that a later check needs.
     pub(super) fn observe(&mut self, event: &Event<'_>) {
         let needs_packets = matches!(self.state, State::ReplyIsHeld(_) | State::GetsRequest(_));
         if let Event::Effect(Effect::Sent { message, bytes, .. }) = *event
@@ -98,7 +115,7 @@ impl Wait {
         }
 
         let Some(since) = event.node().and_then(|node| self.servers.get_mut(node_index(node))) else { return };
-        // A fact is a report of the server about its Raft.
+        // A fact is a line in which a server reports a step of its Raft, such as the installation of a snapshot.
         let kind_of_fact = facts::text(event).and_then(|(_, text)| facts::kind_of(text));
         match (event, kind_of_fact) {
             (_, Some("install")) => since.has_installed_snapshot = true,
@@ -114,15 +131,17 @@ impl Wait {
         &self.servers[node_index(id)]
     }
 
-    /// Looks at the state. If that finds a server, it joins the cast.
+    /// Checks whether the cluster is in the awaited state. Some states also update the cast.
     pub(super) fn check(&self, servers: &Servers, cast: &mut Cast, context: &Context<'_>) -> Outlook {
         let for_all = |who: Who, is_true: &dyn Fn(NodeId) -> bool| Outlook::from(cast.servers(who).iter().all(is_true));
         let is_idle = |id| servers.machine(id).open_syncs == 0;
         match self.state {
+            // Elections.
             State::Elected => find_successor(servers, cast).into(),
             State::Leads(who) => for_all(who, &|id| servers.leader() == Some(id)),
             State::Campaign => find_campaign(servers, cast).into(),
 
+            // Logs. The first three are about an entry that was not in the log when the wait began.
             State::Appends(who) => for_all(who, &|id| servers.node(id).log.last() > self.since(id).initial_log_end),
             State::Commits(who) => for_all(who, &|id| servers.node(id).commit > self.since(id).initial_log_end),
             State::Applies(who) => {
@@ -132,20 +151,25 @@ impl Wait {
             State::CaughtUp(who) => for_all(who, &|id| self.has_caught_up(id, servers)),
             State::Installs(who) => for_all(who, &|id| self.since(id).has_installed_snapshot),
 
+            // Disks. A move can also stall a server's work through a hook in its Raft library, or ask for a snapshot.
             State::Syncs(who, count) => for_all(who, &|id| is_idle(id) || self.since(id).ended_syncs >= count),
             State::DiskIsIdle(who) => for_all(who, &is_idle),
             State::Waits(who) => for_all(who, &|id| servers.machine(id).is_stalled),
             State::HasSnapshot(who) => for_all(who, &|id| servers.machine(id).has_snapshot),
 
+            // Messages and requests.
             State::ReplyIsHeld(who) => for_all(who, &|id| self.has_held_packet(id, cast.leader, context)),
             State::GetsRequest(who) => for_all(who, &|id| self.since(id).has_request),
             State::Answers(who) => for_all(who, &|id| context.answering.has(id)),
             State::RequestsEnd => (context.open_orders == 0).into(),
+            // Fewer requests are open than at the beginning, or none.
             State::RequestEnds => (context.open_orders < self.initial_open_orders.max(1)).into(),
+            // A request has reached the leader if the leader stalls while that request is open.
             State::Forwarded if context.open_orders == 0 => Outlook::Never,
             State::Forwarded => servers.machine(cast.leader).is_stalled.into(),
             State::LongTime => context.is_patience_over.into(),
 
+            // The steps by which a search turns a broken rule of Raft into a failure that a client can see.
             State::SuccessorSavesOwnEntry => {
                 let successor = servers.node(cast.successor);
                 (successor.log.term(successor.durable) == cast.term).into()
@@ -156,17 +180,20 @@ impl Wait {
         }
     }
 
+    /// Whether a server has applied an entry during the wait. One that is down counts too, as it never will.
     fn has_applied_more(&self, id: NodeId, servers: &Servers) -> bool {
         let node = servers.node(id);
         !node.state.is_up() || node.applied > self.since(id).initial_applied
     }
 
+    /// Whether a server is in the leader's term, and knows of all commits from before the wait.
     fn has_caught_up(&self, id: NodeId, servers: &Servers) -> bool {
         let node = servers.node(id);
         let Some(leader) = servers.leader() else { return false };
         node.role.is_some() && node.term == servers.node(leader).term && node.commit >= self.initial_commit
     }
 
+    /// Whether the network holds back a packet with data that was sent on this link during the wait.
     fn has_held_packet(&self, from: NodeId, to: NodeId, context: &Context<'_>) -> bool {
         let is_on_link = |name: &&MessageName| (name.from, name.to) == (Endpoint::Node(from), Endpoint::Node(to));
         self.packets.iter().filter(is_on_link).any(|name| (context.is_held)(*name))
@@ -181,7 +208,9 @@ impl Wait {
 
         // A follower learns of a commit with the next entries, which must be old ones too.
         let last_old_entry = self.since(cast.leader).initial_log_end;
-        let wanted = (shared_end + 3 + more).min(last_old_entry.saturating_sub(2)).max(shared_end + 1);
+        let wanted = (shared_end + OLD_ENTRIES_MIN + more)
+            .min(last_old_entry.saturating_sub(OLD_ENTRIES_LEFT))
+            .max(shared_end + 1);
         servers.highest(cast.followers, |node| node.commit) >= wanted
     }
 
@@ -220,7 +249,8 @@ fn find_campaign(servers: &Servers, cast: &mut Cast) -> bool {
 /// That server becomes the successor. The cast keeps its term, which is that of the overtaken one.
 fn find_overtaker(servers: &Servers, cast: &mut Cast) -> bool {
     let others = servers.running() - NodeSet::only(cast.successor);
-    let Some(overtaker) = others.iter().find(|id| servers.node(*id).commit > cast.leader_log_end + 2) else {
+    let Some(overtaker) = others.iter().find(|id| servers.node(*id).commit > cast.leader_log_end + OVERTAKING_MARGIN)
+    else {
         return false;
     };
     cast.successor = overtaker;

@@ -1,8 +1,16 @@
-//! Draws one step of a walk, which fits the state of the cluster.
+//! Draws the next step of a random test of a Raft cluster, so that the step fits the state of the cluster.
 //!
-//! A *walk* is a sequence of random large steps, in *episodes* that each have a few kinds of steps and perhaps a
-//! *victim* node. In most steps one node acts, and then some nodes *talk* for some rounds of messages. The step `calm`
-//! lets the cluster run without faults, so that the checkers can demand progress.
+//! Such a test is a *walk*. In most of its steps one node acts, and then some nodes *talk*: they exchange messages for
+//! some rounds, and all other messages are lost. A walk consists of *episodes*. Each has only a few kinds of steps, and
+//! perhaps a *victim*: a node that the steps favour. For example:
+//!
+//! ```text
+//! Lead(S1, among S1 S2)       S1 times out until it leads. S3 hears nothing
+//! Ask(S1, Write, 1 round)     the entry reaches the followers, but their replies are lost
+//! Reboot(S2, no writes)       S2 restarts, and loses its unsynced writes
+//! Redeliver(an old message)   a message of an earlier step arrives, perhaps for the second time
+//! Calm                        the cluster runs without faults, so that the checkers can demand progress
+//! ```
 //!
 //! A function returns `None` if it finds nothing to act on, or if the dice decide against it. The walk then draws
 //! again. Each use of the dice shifts all later ones, so the order of the conditions here is part of every walk.
@@ -26,11 +34,62 @@ const RECENT_MESSAGES: usize = 12;
 const SAMPLE_MAX: usize = 8;
 /// The most unsynced writes among which a reboot chooses. Each needs a bit of [`Kept::Listed`].
 const LISTED_WRITES_MAX: usize = 31;
+/// The most candidates that an election draws to find one that can win.
+const CANDIDATES_MAX: u32 = 6;
 
 // The indexes of the sets in `Request::Members`.
 const VOTERS: usize = 0;
 const LEARNERS: usize = 1;
 const REMOVED: usize = 2;
+
+/// A probability: `Odds(3, 8)` means 3 times out of 8. Each one below applies only where the cluster allows its event.
+struct Odds(u64, u64);
+
+/// An episode does not end with `Calm` now.
+const SKIP_CALM: Odds = Odds(5, 8);
+/// One node is down during `Calm`.
+const CRASH_DURING_CALM: Odds = Odds(1, 2);
+/// A removed node gets an empty disk.
+const REPLACE_DISK: Odds = Odds(1, 2);
+/// A crashed node restarts.
+const RESTART_CRASHED: Odds = Odds(1, 2);
+/// The messages that the last step has left in flight go on.
+const DELIVER_HELD: Odds = Odds(1, 2);
+/// An old message follows a restart or a membership change.
+const REDELIVER_AFTER_CHANGE: Odds = Odds(1, 2);
+/// `Calm` follows that message.
+const CALM_AFTER_REDELIVERY: Odds = Odds(3, 8);
+/// A node gets a *flood* of old messages: in an episode that redelivers, and in any other.
+const FLOOD: Odds = Odds(1, 6);
+const RARE_FLOOD: Odds = Odds(1, 12);
+/// An election follows a restart or a membership change.
+const ELECT_AFTER_CHANGE: Odds = Odds(1, 2);
+/// Nodes with empty logs become voters.
+const ADD_BLANK_NODES: Odds = Odds(1, 2);
+/// The leader that was just elected gets the next request.
+const USE_NEW_LEADER: Odds = Odds(3, 4);
+/// A drawn step `Rot` really corrupts a disk.
+const CORRUPT_DISK: Odds = Odds(1, 4);
+/// A read uses the lease.
+const READ_BY_LEASE: Odds = Odds(1, 2);
+/// A leader's timeout repeats several times.
+const REPEAT_HEARTBEATS: Odds = Odds(1, 2);
+/// An election looks for a candidate that can win.
+const SEEK_WINNER: Odds = Odds(3, 4);
+/// The messages after the last round stay in flight.
+const HOLD_LEFTOVERS: Odds = Odds(3, 4);
+/// The nodes that talk are a bare quorum with the victim.
+const QUORUM_WITH_VICTIM: Odds = Odds(3, 4);
+/// All nodes talk, except those that were just restarted, added or removed.
+const LEAVE_OUT_CHANGED: Odds = Odds(3, 8);
+/// A node is in a random set of nodes that talk.
+const JOIN_TALK: Odds = Odds(1, 2);
+/// A flood has only the newest messages.
+const FLOOD_WITH_NEWEST: Odds = Odds(1, 2);
+/// A redelivery prefers a message that has never arrived.
+const PREFER_LOST: Odds = Odds(1, 2);
+/// A redelivery prefers a message to a leader.
+const PREFER_LEADERS: Odds = Odds(1, 2);
 
 /// A walk, with the state of the cluster that its next step must fit.
 pub(super) struct Chooser<'a> {
@@ -53,9 +112,13 @@ impl Chooser<'_> {
         self.draw_repair().or_else(|| self.draw_follow_up()).or_else(|| self.draw_from_episode())
     }
 
-    /// Draws the last step of an episode. Only `calm` lets the checkers judge that elections end and members catch up.
+    fn happens(&mut self, Odds(times, cases): Odds) -> bool {
+        self.dice.chance(times, cases)
+    }
+
+    /// Draws the last step of an episode. Only `Calm` lets the checkers judge that elections end and members catch up.
     fn draw_end_of_episode(&mut self) -> Option<Act> {
-        if self.dice.chance(5, 8) {
+        if self.happens(SKIP_CALM) {
             // End a stall, if there is one, and then draw the last step again.
             let node = self.dice.node(self.stalled_nodes())?;
             self.walk.episode.steps_left = 1;
@@ -64,7 +127,9 @@ impl Chooser<'_> {
 
         let dispensable = self.raft.started().filter(|node| self.can_recover_without(node));
         let healthy_nodes = match self.dice.node(dispensable) {
-            Some(node) if self.walk.may_crash && self.dice.chance(1, 2) => self.raft.started() - NodeSet::only(node),
+            Some(node) if self.walk.may_crash && self.happens(CRASH_DURING_CALM) => {
+                self.raft.started() - NodeSet::only(node)
+            }
             // The empty set stands for all nodes.
             _ => NodeSet::EMPTY,
         };
@@ -86,13 +151,13 @@ impl Chooser<'_> {
     fn draw_repair(&mut self) -> Option<Act> {
         let replaceable = self.raft.started().filter(|node| self.is_replaceable(node));
         if let Some(node) = self.dice.node(replaceable)
-            && self.dice.chance(1, 2)
+            && self.happens(REPLACE_DISK)
         {
             return Some(Act::Large(Large::Replace(Target::Node(node))));
         }
 
         let node = self.dice.node(self.raft.started() - self.raft.up() - self.walk.damaged)?;
-        if self.dice.chance(1, 2) { Some(self.draw_reboot(node)) } else { None }
+        if self.happens(RESTART_CRASHED) { Some(self.draw_reboot(node)) } else { None }
     }
 
     fn is_replaceable(&self, node: NodeId) -> bool {
@@ -106,34 +171,35 @@ impl Chooser<'_> {
         let changed = self.walk.last_changed;
 
         // The last step may have left messages in flight.
-        if !self.rounds.held_messages().is_empty() && self.dice.chance(1, 2) {
+        if !self.rounds.held_messages().is_empty() && self.happens(DELIVER_HELD) {
             let node = self.dice.node(raft.up())?;
             return Some(Act::Large(Large::Talk(None, self.draw_talk(node))));
         }
 
         // An old message does most harm right after a change.
         let redelivers = self.walk.episode.kinds.contains(&Kind::Redeliver);
-        if !changed.is_empty() && redelivers && self.dice.chance(1, 2) {
-            // The harm may show in no note. `calm` lets the checkers judge progress before later steps hide it.
-            if self.dice.chance(3, 8) {
+        if !changed.is_empty() && redelivers && self.happens(REDELIVER_AFTER_CHANGE) {
+            // The harm may break no rule at once. `Calm` lets the checkers judge progress before later steps hide it.
+            if self.happens(CALM_AFTER_REDELIVERY) {
                 self.walk.planned.push(Large::Calm(NodeSet::EMPTY));
             }
             return self.draw_redelivery(changed);
         }
-        if self.rounds.history().keeps_all() && self.dice.chance(1, if redelivers { 6 } else { 12 }) {
+        if self.rounds.history().keeps_all() && self.happens(if redelivers { FLOOD } else { RARE_FLOOD }) {
             let node = self.dice.node_favouring(raft.up(), self.walk.last_actor)?;
             return self.draw_flood(node);
         }
 
         // A voter that has just restarted may have forgotten a promise.
-        if !changed.is_empty() && self.walk.episode.is_victim_pivot && self.dice.chance(1, 2) {
+        if !changed.is_empty() && self.walk.episode.is_victim_pivot && self.happens(ELECT_AFTER_CHANGE) {
             return self.draw_election();
         }
 
         // A node with a new disk is often added again.
         let leader = raft.newest_leader()?;
         let blank_nodes = (changed - raft.members(leader).all()).filter(|node| raft.node(node).log.last() == 0);
-        if self.walk.episode.kinds.contains(&Kind::Members) && !blank_nodes.is_empty() && self.dice.chance(1, 2) {
+        if self.walk.episode.kinds.contains(&Kind::Members) && !blank_nodes.is_empty() && self.happens(ADD_BLANK_NODES)
+        {
             return Some(self.ask(leader, Request::Members([blank_nodes, NodeSet::EMPTY, NodeSet::EMPTY])));
         }
         None
@@ -146,7 +212,7 @@ impl Chooser<'_> {
 
         // A new leader mostly gets its request before it is deposed.
         let new_leader = std::mem::take(&mut self.walk.last_candidate) & leaders;
-        if !new_leader.is_empty() && self.dice.chance(3, 4) {
+        if !new_leader.is_empty() && self.happens(USE_NEW_LEADER) {
             leaders = new_leader;
             if kind == Kind::Lead {
                 kind = self.dice.pick(&self.walk.episode.kinds);
@@ -183,7 +249,7 @@ impl Chooser<'_> {
             Kind::WriteFails => Some(Act::Disk(Target::Node(self.dice.node_favouring(up, victim)?), Damage::FailWrite)),
             Kind::Rot => {
                 let node = self.dice.node(up)?;
-                if !self.walk.damaged.is_empty() || !self.dice.chance(1, 4) {
+                if !self.walk.damaged.is_empty() || !self.happens(CORRUPT_DISK) {
                     return None;
                 }
                 self.walk.damaged = NodeSet::only(node);
@@ -199,7 +265,7 @@ impl Chooser<'_> {
                 let leader = self.dice.node(leaders)?;
                 if self.workload.can_retry() { Some(self.ask(leader, Request::Retry)) } else { None }
             }
-            Kind::Read if self.walk.has_leases && self.dice.chance(1, 2) => {
+            Kind::Read if self.walk.has_leases && self.happens(READ_BY_LEASE) => {
                 let leader = self.dice.node(leaders)?;
                 Some(self.ask(leader, Request::LeaseRead))
             }
@@ -234,7 +300,8 @@ impl Chooser<'_> {
     fn draw_reboot(&mut self, node: NodeId) -> Act {
         let write_count = self.disks.unsynced(node).operations().min(LISTED_WRITES_MAX);
         let last_survivor = self.dice.below(write_count + 1);
-        // The writes count from 1 here. `Listed` has a bit for each write that survives.
+        // The writes count from 1 here. `Listed` has a bit for each write that survives, the oldest in bit 0.
+        // Of 8 rolls, 1 tears the last write, 3 keep a single write, and 4 keep a prefix.
         let kept = match self.dice.below(8) {
             _ if last_survivor == 0 => Kept::Named(Survive::None),
             0 => Kept::Named(Survive::Torn),
@@ -250,7 +317,7 @@ impl Chooser<'_> {
         let mut talk = self.draw_talk(node);
 
         // A leader keeps a few followers with heartbeats, until the timers of the others have run out.
-        if leaders.has(node) && self.dice.chance(1, 2) {
+        if leaders.has(node) && self.happens(REPEAT_HEARTBEATS) {
             talk = Talk { among: talk.among, ..Talk::default() };
             self.walk.planned = vec![Large::Talk(Some(Target::Node(node)), talk); self.dice.pick(&[3, 6, 9])];
         }
@@ -260,7 +327,7 @@ impl Chooser<'_> {
     /// Draws an election. It prefers a candidate that can win and is not the leader yet.
     fn draw_election(&mut self) -> Option<Act> {
         let voters = self.raft.up().filter(|node| self.raft.is_voter(node));
-        let mut tries_left = if self.dice.chance(3, 4) { 6 } else { 1 };
+        let mut tries_left = if self.happens(SEEK_WINNER) { CANDIDATES_MAX } else { 1 };
         loop {
             let candidate = self.dice.node(voters)?;
             let talk = self.draw_talk(candidate);
@@ -284,6 +351,7 @@ impl Chooser<'_> {
             victim => victim,
         };
 
+        // `pick` draws uniformly, so an item that is listed three times is three times as likely.
         let mut change = [NodeSet::EMPTY; 3];
         let mut unchanged = self.raft.servers();
         for _ in 0..self.dice.pick(&[1, 1, 1, 2]) {
@@ -309,7 +377,7 @@ impl Chooser<'_> {
 
     // The nodes that talk.
 
-    /// Draws the nodes that talk with an actor, and the limit of their rounds.
+    /// Draws the nodes that talk with an *actor*, the node that the step is about, and the limit of their rounds.
     fn draw_talk(&mut self, actor: NodeId) -> Talk {
         self.draw_talk_under(self.raft.members(actor), actor)
     }
@@ -326,7 +394,7 @@ impl Chooser<'_> {
         }
         if self.dice.chance(self.walk.episode.limit_eighths, 8) {
             talk.rounds = Some(self.dice.pick(&[0, 0, 1, 1, 2, 3, 4, 6]));
-            talk.holds = self.walk.episode.may_keep_leftovers && self.dice.chance(3, 4);
+            talk.holds = self.walk.episode.may_keep_leftovers && self.happens(HOLD_LEFTOVERS);
         }
         talk
     }
@@ -337,10 +405,11 @@ impl Chooser<'_> {
         let victim = self.walk.episode.victim;
         let roll = self.dice.below(8);
 
-        if self.walk.episode.is_victim_pivot && self.dice.chance(3, 4) {
+        // Two bare quorums may share only the victim. Safety then depends on what that one node remembers.
+        if self.walk.episode.is_victim_pivot && self.happens(QUORUM_WITH_VICTIM) {
             return self.grow_to_quorum(NodeSet::only(actor) | victim, members);
         }
-        if !self.walk.last_changed.is_empty() && self.dice.chance(3, 8) {
+        if !self.walk.last_changed.is_empty() && self.happens(LEAVE_OUT_CHANGED) {
             return servers - self.walk.last_changed;
         }
         if self.dice.chance(self.walk.episode.all_talk_eighths, 8) {
@@ -348,12 +417,14 @@ impl Chooser<'_> {
         }
 
         match roll {
+            // All but the victim, or the nodes of the last step, or the actor alone.
             0 | 1 if !victim.is_empty() => servers - victim,
             2 if self.walk.last_participants.has(actor) => self.walk.last_participants,
             3 => NodeSet::only(actor),
             // A smallest majority leaves the most nodes behind.
             5.. => self.grow_to_quorum(NodeSet::only(actor), members),
-            _ => servers.filter(|_| self.dice.chance(1, 2)),
+            // Any other roll gives a random set.
+            _ => servers.filter(|_| self.happens(JOIN_TALK)),
         }
     }
 
@@ -373,7 +444,7 @@ impl Chooser<'_> {
     fn draw_flood(&mut self, node: NodeId) -> Option<Act> {
         let newest_first = self.rounds.history().kept().iter().rev();
         let deliverable = newest_first.filter(|message| message.id.to == node && message.may_arrive());
-        let pool_size = if self.dice.chance(1, 2) { FLOOD_MAX } else { 8 * FLOOD_MAX };
+        let pool_size = if self.happens(FLOOD_WITH_NEWEST) { FLOOD_MAX } else { 8 * FLOOD_MAX };
         let mut messages = Vec::from_iter(deliverable.take(pool_size));
 
         // Of two random messages, drop the one whose size is more common. So rare kinds tend to stay.
@@ -396,8 +467,8 @@ impl Chooser<'_> {
         let start = self.dice.pick(&[0, episode_start, episode_start, kept.len().saturating_sub(RECENT_MESSAGES)]);
         let pool = &kept[start..];
 
-        let prefers_lost = self.dice.chance(1, 2);
-        let preferred_receivers = if self.dice.chance(1, 2) { self.raft.leaders() } else { NodeSet::EMPTY };
+        let prefers_lost = self.happens(PREFER_LOST);
+        let preferred_receivers = if self.happens(PREFER_LEADERS) { self.raft.leaders() } else { NodeSet::EMPTY };
         let rank = |KeptMessage { id, deliveries, .. }: &KeptMessage| {
             let concerns_victim = victims.has(id.from) || victims.has(id.to);
             (concerns_victim, preferred_receivers.has(id.to), prefers_lost && *deliveries == 0)
