@@ -1,8 +1,16 @@
-//! Converts the arguments and results of system calls between wasmtime and the host. All files of `calls` use it.
+//! The glue between wasmtime and the simulated system calls: it converts their arguments and results.
 //!
-//! A system call is a function that the program's module imports. It gets only numbers, and returns one: an errno, or
-//! a value with errors as negative numbers. It can also end the program, with a trap. The macros [`with_memory`] and
-//! [`with_process`] define such functions in one line each.
+//! A program runs as WebAssembly, and each system call is a function that its module imports. Such a function gets only
+//! numbers, and returns one. The host's code returns a [`SyscallResult`], which one of three functions converts:
+//!
+//! | function | success | error |
+//! |---|---|---|
+//! | [`to_errno`] | 0 | the errno |
+//! | [`to_value_or_errno`] | the value, such as a count of bytes | the errno, negated |
+//! | [`to_sync_fd`] | a descriptor on which to wait for the disk, or 0 | the errno, negated |
+//!
+//! A call such as `exit` ends the program instead. It stores the reason in the process, and unwinds with a trap. The
+//! macros [`with_memory`] and [`with_process`] define imports in one line each.
 //!
 //! To explain a failure, raftbox replays the run, and records the call stacks behind its important events. Only in
 //! such a replay does a process have a `witness`, the recorder of those stacks.
@@ -18,7 +26,7 @@ use std::convert::identity;
 use wasmparser::Payload;
 use wasmtime::WasmBacktrace;
 
-/// The instance that makes a call.
+/// wasmtime's handle for the program that makes a system call. Its data is the simulated process.
 pub(crate) type Caller<'a> = wasmtime::Caller<'a, Process>;
 
 /// The module name of WASI preview 1.
@@ -47,7 +55,7 @@ pub(super) trait Argument {
 /// The number that WebAssembly passes for a parameter of type `T`.
 pub(super) type Raw<T> = <T as Argument>::Raw;
 
-/// Implements [`Argument`] for types, each with its raw type and the function that converts that.
+/// Implements [`Argument`] for each line `TYPE: RAW_TYPE => CONVERSION;`.
 macro_rules! arguments {
     ($($kind:ty: $raw:ty => $convert:expr;)*) => {$(
         impl Argument for $kind {
@@ -72,6 +80,7 @@ arguments! {
 /// Records the stack of a call, if the explanation of a failure needs it.
 #[inline]
 pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
+    // Each system call passes through here, so the rare work stays out of line.
     #[cold]
     fn record(caller: &mut Caller<'_>, kind: CallKind) {
         let Process { witness: Some(witness), kernel, .. } = caller.data() else { return };
@@ -80,6 +89,7 @@ pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
         witness.record(caller, event_count, kind);
         witness.stacks.note_thread(caller.data().threads.running());
     }
+
     if wants_stacks(caller) {
         record(caller, kind);
     }
@@ -91,7 +101,7 @@ pub(super) fn wants_stacks(caller: &Caller<'_>) -> bool {
     caller.data().witness.as_ref().is_some_and(|witness| witness.stacks.are_wanted())
 }
 
-/// Returns the memory and the process of a call.
+/// Borrows the memory of the calling program together with its process. It also records the stack, if that is wanted.
 pub(crate) fn memory_and_process<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Process) {
     record_stack(caller, CallKind::Direct);
     match caller.data().memory {
@@ -107,6 +117,8 @@ pub(crate) fn memory_and_process<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>,
 pub(super) fn to_errno(result: SyscallResult, process: &mut Process) -> wasmtime::Result<u32> {
     // Any call can make a descriptor ready for a waiting thread.
     process.threads.needs_poll = true;
+
+    // An error returns to the program. An exit, or the cancellation of the whole run, does not.
     let ending = match result {
         _ if process.kernel.is_cancelled() => Ending::Interrupted,
         Ok(()) => {
@@ -120,6 +132,8 @@ pub(super) fn to_errno(result: SyscallResult, process: &mut Process) -> wasmtime
         Err(SyscallError::Exit(code)) => Ending::Exit(code),
         Err(SyscallError::Ended(ending)) => ending,
     };
+
+    // The trap only unwinds the program. The process keeps the reason.
     process.ending = Some(ending);
     Err(wasmtime::Error::msg("the program has ended"))
 }
@@ -128,12 +142,14 @@ pub(super) fn to_errno(result: SyscallResult, process: &mut Process) -> wasmtime
 pub(super) fn to_value_or_errno(result: SyscallResult<u32>, process: &mut Process) -> wasmtime::Result<i32> {
     let value = *result.as_ref().unwrap_or(&0);
     let errno = to_errno(result.map(drop), process)?;
+    // A number that does not fit becomes -1, so that it cannot look like a success.
     let number = if errno == 0 { i32::try_from(value) } else { i32::try_from(errno).map(|errno| -errno) };
     Ok(number.unwrap_or(-1))
 }
 
 /// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
 pub(super) fn to_sync_fd(pending_sync: SyscallResult<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
+    // 0 means "nothing to wait for", so it must be no descriptor. A quirk keeps the behaviour of an old release.
     let min_fd = if process.kernel.quirks.sync_can_take_fd_0 { 0 } else { 1 };
     let fd = pending_sync.map(|sync_id| match sync_id {
         Some(sync_id) => process.descriptors.add_from(min_fd, Descriptor::Sync(sync_id)),
@@ -144,9 +160,10 @@ pub(super) fn to_sync_fd(pending_sync: SyscallResult<Option<u64>>, process: &mut
 
 /// Returns the name of the Go test that makes the current call, if the stack shows it.
 pub(super) fn running_test(caller: &Caller<'_>) -> Option<String> {
+    // A function has a name such as `raft.TestElection.func1`.
     let stack = WasmBacktrace::force_capture(caller);
     let names = stack.frames().iter().filter_map(wasmtime::FrameInfo::func_name);
-    let mut tests = names.filter_map(|name| name.split('.').find(|part| part.starts_with("Test") && part.len() > 4));
+    let mut tests = names.filter_map(|name| name.split('.').find(|part| part.starts_with("Test") && *part != "Test"));
     tests.next().map(str::to_owned)
 }
 

@@ -1,10 +1,18 @@
-//! The Unix domain sockets of a machine, with the results and errors of Linux (`unix(7)`). `sockets` calls them.
+//! Simulates the Unix domain sockets of one machine, with the results and errors of Linux (`unix(7)`). The module
+//! `sockets` passes the system calls of programs on to it.
 //!
-//! Each socket is an [`End`]. Nothing travels: a send puts its bytes into the receiver's buffer at once, and a
-//! `connect` creates the listener's end at once. No call waits: it fails with `EAGAIN` instead.
+//! Each socket is an [`End`]. No network lies between two of them, so each call takes effect at once. No call waits: it
+//! fails with `EAGAIN` instead.
 //!
-//! A message can carry descriptors (`SCM_RIGHTS`). The kernel keeps those, and the message has only the number of that
-//! *parcel*.
+//! ```text
+//! bind(L, "/s"), listen(L)
+//! connect(C, "/s")           creates the server's end A, joins it with C, and queues it in L's `accept_queue`
+//! send(C, "hi")              appends to A's `unread`, even before the accept
+//! accept(L), receive(A)      return A, and then "hi"
+//! ```
+//!
+//! A message can carry file descriptors (`SCM_RIGHTS`). The simulated kernel keeps those as a *parcel*, and the message
+//! has only the number of that parcel.
 
 use crate::errno::{Errno, SyscallResult};
 use std::collections::{BTreeMap, VecDeque};
@@ -59,28 +67,34 @@ pub(super) struct Peer {
     pub(super) pid: u32,
 }
 
+/// A datagram, a packet, or some bytes of a stream.
 #[derive(Debug)]
 struct Message {
+    /// The address of the socket that has sent it.
     sender: Vec<u8>,
     bytes: VecDeque<u8>,
     /// The number under which the kernel keeps the descriptors (`SCM_RIGHTS`) that travel with the first byte.
     parcel: Option<u64>,
 }
 
+/// One socket.
 #[derive(Debug, Default)]
 pub(super) struct End {
     kind: Kind,
     pid: u32,
+    /// Its address, which is empty if it has none.
     pub(super) name: Vec<u8>,
+    /// Its entry in `Unix::bound`, if it is bound.
     key: Option<Key>,
     pub(super) peer: Option<Peer>,
-    /// The most connections in `accept_queue`, if it listens.
+    /// The argument of `listen`, if it listens. As on Linux, `accept_queue` takes one connection more than that.
     backlog: Option<usize>,
     accept_queue: VecDeque<UnixId>,
     /// A stream appends to the last message, unless that message or the new bytes carry descriptors.
     unread: VecDeque<Message>,
+    /// The size of `unread`, with the overhead of each message.
     used_bytes: usize,
-    /// The bytes that it may put into the buffer of another socket.
+    /// The size of its send buffer. It can send while the `used_bytes` of the receiver are below that.
     pub(super) capacity: usize,
     /// The receiver of its last message.
     receiver: Option<UnixId>,
@@ -142,6 +156,7 @@ impl Unix {
         Ok(())
     }
 
+    /// Returns the socket that is bound to an address. It must be of this kind.
     fn find(&self, path: &Path, kind: Kind) -> SyscallResult<UnixId> {
         let id = *self.bound.get(&path.key(kind)).ok_or(Errno::Refused)?;
         if self.ends[&id].kind == kind { Ok(id) } else { Err(Errno::WrongType.into()) }
@@ -158,6 +173,7 @@ impl Unix {
         self.set_peer(other, one);
     }
 
+    /// Connects a socket to a listener. A datagram socket only remembers its default receiver.
     pub(super) fn connect(&mut self, id: UnixId, path: &Path) -> SyscallResult {
         let kind = self.end(id).kind;
         let found = self.find(path, kind)?;
@@ -168,12 +184,18 @@ impl Unix {
 
         let own = &self.ends[&id];
         let listener = &self.ends[&found];
-        match listener.backlog.filter(|_| !listener.has_stopped_reading) {
-            None => return Err(Errno::Refused.into()),
-            Some(backlog) if listener.accept_queue.len() > backlog => return Err(Errno::Again.into()),
-            _ if own.peer.is_some() => return Err(Errno::IsConnected.into()),
-            _ if own.backlog.is_some() => return Err(Errno::Invalid.into()),
-            _ => {}
+        let Some(backlog) = listener.backlog.filter(|_| !listener.has_stopped_reading) else {
+            return Err(Errno::Refused.into());
+        };
+        if listener.accept_queue.len() > backlog {
+            return Err(Errno::Again.into());
+        }
+        if own.peer.is_some() {
+            return Err(Errno::IsConnected.into());
+        }
+        // A listener cannot connect.
+        if own.backlog.is_some() {
+            return Err(Errno::Invalid.into());
         }
 
         // The new end has the name and the process of its listener.
@@ -191,7 +213,7 @@ impl Unix {
         Ok(end.accept_queue.pop_front().ok_or(if is_listening { Errno::Again } else { Errno::Invalid })?)
     }
 
-    /// Whether a read, an accept or a write returns at once.
+    /// Whether a write returns without `EAGAIN`, if `writes` is set, or else whether a read or an accept does.
     pub(super) fn is_ready(&self, id: UnixId, writes: bool) -> bool {
         let end = &self.ends[&id];
         if writes {
@@ -201,7 +223,8 @@ impl Unix {
         end.has_stopped_reading || end.failure.is_some() || !end.unread.is_empty() || !end.accept_queue.is_empty()
     }
 
-    /// Returns the name of the sender and the next message, or up to `max_len` bytes of a stream.
+    /// Returns the name of the sender and the next message, or up to `max_len` bytes of a stream. With `peeks`
+    /// (`MSG_PEEK`), the bytes stay unread.
     pub(super) fn receive(&mut self, id: UnixId, max_len: usize, peeks: bool) -> SyscallResult<(Vec<u8>, Vec<u8>)> {
         let end = self.end(id);
         let overhead = end.overhead();
@@ -229,7 +252,7 @@ impl Unix {
         Ok(message)
     }
 
-    /// Returns the socket that gets a message.
+    /// Returns the socket that gets a message. `to` is the address of `sendto`, if there is one.
     fn receiver(&mut self, id: UnixId, to: Option<&Path>) -> SyscallResult<UnixId> {
         let end = &self.ends[&id];
         let peer = end.peer.as_ref().map(|peer| peer.id);
@@ -265,18 +288,26 @@ impl Unix {
 
         let other = self.end(receiver);
         let space = capacity.saturating_sub(other.used_bytes);
-        match bytes.len() {
-            0 if is_stream => {
-                self.arrived_parcels.extend(parcel);
-                return Ok(0);
-            }
-            len if !is_stream && len > capacity - RESERVED_BYTES => return Err(Errno::MessageSize.into()),
-            _ if other.peer.as_ref().is_some_and(|peer| peer.id != id) => return Err(Errno::NotPermitted.into()),
-            _ if other.has_stopped_reading => return Err(Errno::BrokenPipe.into()),
-            _ if space == 0 => return Err(Errno::Again.into()),
-            _ => {}
+        if is_stream && bytes.is_empty() {
+            // No byte can carry the descriptors, so they are dropped.
+            self.arrived_parcels.extend(parcel);
+            return Ok(0);
+        }
+        if !is_stream && bytes.len() > capacity - RESERVED_BYTES {
+            return Err(Errno::MessageSize.into());
+        }
+        // A connected datagram socket takes messages only from its peer.
+        if other.peer.as_ref().is_some_and(|peer| peer.id != id) {
+            return Err(Errno::NotPermitted.into());
+        }
+        if other.has_stopped_reading {
+            return Err(Errno::BrokenPipe.into());
+        }
+        if space == 0 {
+            return Err(Errno::Again.into());
         }
 
+        // A stream sends the part that fits. A message is sent whole, even if it overfills the buffer.
         let bytes = if is_stream { &bytes[..space.min(bytes.len())] } else { bytes };
         other.used_bytes += bytes.len() + other.overhead();
         match other.unread.back_mut() {
@@ -293,6 +324,7 @@ impl Unix {
         self.ends.get_mut(&peer)
     }
 
+    /// Stops one or both directions of a socket, and the opposite ones of its peer.
     pub(super) fn shut_down(&mut self, id: UnixId, reading: bool, writing: bool) {
         let end = self.end(id);
         end.has_stopped_reading |= reading;
@@ -308,6 +340,7 @@ impl Unix {
         self.close_end(id, false);
     }
 
+    /// Closes a socket. With `always_resets`, its peer gets a reset even if no bytes are unread.
     fn close_end(&mut self, id: UnixId, always_resets: bool) {
         self.shut_down(id, true, true);
         if (always_resets || !self.end(id).unread.is_empty())

@@ -27,6 +27,10 @@ use wasm_encoder::{BranchHint, BranchHints, CodeSection, InstructionSink, Module
 use wasmparser::{BlockType, BrTable, FunctionBody, Operator, Parser, Payload, TypeRef};
 
 /// The dispatch of a function that has a loop. A *depth* is the number of blocks around something.
+///
+/// A branch names its target by a *label*, which counts outwards: `br 0` is for the innermost block. In the example of
+/// the header, `loop_depth` is 0 and `target_depths` is `[3, 2, 1]`. The jump in part 0 is at the depth 3, so it is
+/// `br 2`. The direct branch to part 2 is `br 1`.
 struct Dispatch {
     loop_depth: u32,
     /// The local with the number of the part.
@@ -50,6 +54,7 @@ impl Dispatch {
     }
 }
 
+/// Whether a branch is taken, with its number in WebAssembly's section of branch hints.
 #[derive(Clone, Copy)]
 enum Likelihood {
     Rare = 0,
@@ -70,7 +75,8 @@ impl Hints {
         self.branches.push(BranchHint { branch_func_offset, branch_hint_value: likelihood as u32 });
     }
 
-    /// Takes the next operator, with its offset in the rewritten function.
+    /// Marks an `if` as rare if a call comes before its first branch or end. It must get each operator in order, with
+    /// its offset in the rewritten function.
     fn follow(&mut self, operator: &Operator<'_>, offset: usize) {
         match operator {
             Operator::If { blockty: BlockType::Empty } => self.open_if = Some(offset),
@@ -86,6 +92,7 @@ pub(crate) fn direct(module: Vec<u8>) -> Vec<u8> {
     rewrite_module(&module).unwrap_or(module)
 }
 
+/// Rewrites each function, and copies all other sections.
 fn rewrite_module(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut module = Module::new();
     let mut code = CodeSection::new();
@@ -103,8 +110,10 @@ fn rewrite_module(bytes: &[u8]) -> Option<Vec<u8>> {
             Payload::CodeSectionStart { count, .. } => body_count = count,
             Payload::CodeSectionEntry(body) => {
                 let (new_body, function_hints) = rewrite_function(&body, bytes).ok()?;
+                // Imported functions come first in the numbering of functions.
                 hints.function_hints(import_count + code.len(), function_hints.branches);
                 code.raw(&new_body);
+                // After the last function, write both sections. The hints must come before the code.
                 if code.len() == body_count {
                     module.section(&hints).section(&code);
                 }
@@ -118,8 +127,12 @@ fn rewrite_module(bytes: &[u8]) -> Option<Vec<u8>> {
     Some(module.finish())
 }
 
+/// Returns the new body of a function, and its hints.
+///
+/// It copies one operator after the other, and recognises the dispatch and the jumps by the last three of them.
 fn rewrite_function(body: &FunctionBody<'_>, module: &[u8]) -> wasmparser::Result<(Vec<u8>, Hints)> {
     let mut operators = body.get_operators_reader()?;
+    // The declarations of the locals stay as they are.
     let mut output = module[body.range().start..operators.original_position()].to_vec();
     let mut hints = Hints::default();
     let mut last_two = [Operator::Nop, Operator::Nop];
@@ -132,8 +145,9 @@ fn rewrite_function(body: &FunctionBody<'_>, module: &[u8]) -> wasmparser::Resul
         let start = operators.original_position();
         let operator = operators.read()?;
         let mut kept_bytes = &module[start..operators.original_position()];
+
         match (&last_two, &operator, &dispatch) {
-            // The table of the dispatch.
+            // `block, local.get $part, br_table` is the table of the dispatch. Turn its labels into depths.
             ([Operator::Block { .. }, Operator::LocalGet { local_index }], Operator::BrTable { targets }, None) => {
                 let local = *local_index;
                 write_test_for_first_part(&mut output, &mut hints, targets, local)?;
@@ -141,7 +155,7 @@ fn rewrite_function(body: &FunctionBody<'_>, module: &[u8]) -> wasmparser::Resul
                 let target_depths = target_depths.collect::<wasmparser::Result<_>>()?;
                 dispatch = loop_depth.map(|loop_depth| Dispatch { loop_depth, local, target_depths, min_depth: depth });
             }
-            // A jump.
+            // `i32.const PART, local.set $part, br $loop` is a jump. Only its `br` is replaced.
             (
                 [Operator::I32Const { value }, Operator::LocalSet { local_index }],
                 Operator::Br { relative_depth },
@@ -157,12 +171,15 @@ fn rewrite_function(body: &FunctionBody<'_>, module: &[u8]) -> wasmparser::Resul
         hints.follow(&operator, output.len());
         output.extend_from_slice(kept_bytes);
 
+        // A dispatch begins with `loop`, any number of `block`s, and one `local.get`. Forget any other loop.
         loop_depth = match (&last_two[1], &operator) {
             (_, Operator::Loop { blockty: BlockType::Empty }) => Some(depth),
             (Operator::LocalGet { .. }, _) => None,
             (_, Operator::Block { blockty: BlockType::Empty } | Operator::LocalGet { .. }) => loop_depth,
             _ => None,
         };
+
+        // Follow the nesting, to know which blocks of the dispatch are still open.
         match operator {
             Operator::Block { .. } | Operator::Loop { .. } | Operator::If { .. } => depth += 1,
             // Go emits no exceptions, so this is not its code.

@@ -1,4 +1,7 @@
-//! Writes the three modules into which a Go program is [split](super), so that an edit compiles little.
+//! Writes the three WebAssembly modules into which a Go program is [split](super), so that an edit compiles little.
+//!
+//! Go's linker writes addresses into the code, and one new string moves most of them. So a function can be reused from
+//! an earlier build only if it loads its addresses from somewhere else:
 //!
 //! | module | contents |
 //! |---|---|
@@ -6,7 +9,16 @@
 //! | [`data`] | the memory of this build, and that second memory with this build's addresses |
 //! | [`delta`] | the functions that the base lacks, and a start function that fills Go's table of functions |
 //!
-//! The split code must use the same *fuel*, wasmtime's count of instructions. `split` has the rules for that.
+//! A run must not depend on the split. So the code must use the same *fuel*, wasmtime's count of instructions. For a
+//! split program, `i64.load` and `call_indirect` are free, and `nop` costs 1:
+//!
+//! ```text
+//! original                   split                            fuel
+//! i64.const ADDRESS          i32.const OFFSET, i64.load       1      in the base
+//! call FUNCTION              i32.const SLOT, call_indirect    1      from the delta into the base
+//! i64.load, call_indirect    nop, and that instruction        1
+//! nop                        nothing                          0
+//! ```
 
 use super::go_module::{FIRST_SLOT, GoModule, PAGE_BYTES, table_slot, to_u32};
 use super::instructions::{self, Instruction};
@@ -24,14 +36,25 @@ pub(crate) const DATA: &str = "raftbox data";
 /// The name under which the delta imports from the base.
 pub(crate) const BASE: &str = "raftbox base";
 
-/// The export with Go's table of functions, which has the index 0.
+/// The export with Go's table of functions, through which it makes indirect calls. A *slot* is an index in it.
 pub(crate) const GO_TABLE: &str = "table";
-/// A copy of the base's original table, with the index 1. The delta moves functions from there to their slots in Go's
-/// table.
+/// A copy of the base's original table. The delta copies functions from there to their slots in Go's table.
 const BASE_TABLE: &str = "original table";
-/// The memory with the addresses for the base, with the index 1. They are in the order of the instructions that load
-/// them.
+/// The memory with the addresses for the base. They are in the order of the instructions that load them.
 const ADDRESS_MEMORY: &str = "addresses";
+
+// The indexes of the tables and the memories, in each module that has them.
+const GO_TABLE_INDEX: u32 = 0;
+const BASE_TABLE_INDEX: u32 = 1;
+const GO_MEMORY_INDEX: u32 = 0;
+const ADDRESS_MEMORY_INDEX: u32 = 1;
+/// The index of the delta's only element segment, which lists its functions.
+const DELTA_SEGMENT_INDEX: u32 = 0;
+
+/// The size of an address in the second memory.
+const ADDRESS_BYTES: u8 = 8;
+/// The operand of the load of an address. Its alignment is a power of two.
+const ADDRESS_LOAD: MemArg = MemArg { offset: 0, align: ADDRESS_BYTES.ilog2(), memory_index: ADDRESS_MEMORY_INDEX };
 
 /// Returns a base with all functions of a program.
 pub(crate) fn base(program: &GoModule<'_>) -> Vec<u8> {
@@ -40,11 +63,12 @@ pub(crate) fn base(program: &GoModule<'_>) -> Vec<u8> {
     imports.import(DATA, MEMORY, memory_type(0));
     imports.import(DATA, ADDRESS_MEMORY, memory_type(0));
 
+    // Both tables begin with all functions. They and the globals are exported for the delta.
     let mut tables = TableSection::new();
     let mut elements = ElementSection::new();
     let mut exports = memory_export();
     let function_indexes = Vec::from_iter(functions.iter().map(|function| to_u32(program.imports.len() + function)));
-    for (table, name) in [(0, GO_TABLE), (1, BASE_TABLE)] {
+    for (table, name) in [(GO_TABLE_INDEX, GO_TABLE), (BASE_TABLE_INDEX, BASE_TABLE)] {
         tables.table(table_type(table_slot(functions.len())));
         elements.active(Some(table), &offset(FIRST_SLOT), Elements::Functions((&function_indexes).into()));
         exports.export(name, ExportKind::Table, table);
@@ -53,11 +77,12 @@ pub(crate) fn base(program: &GoModule<'_>) -> Vec<u8> {
         exports.export(&global_name(global), ExportKind::Global, to_u32(global));
     }
 
+    // The nth address in the code becomes a load of the nth word of the second memory.
     let mut next_offset = 0;
     let code = code_section(program, &functions, &mut |instruction, sink| match instruction {
         Instruction::Address(_) => {
-            sink.i32_const(next_offset).i64_load(MemArg { offset: 0, align: 3, memory_index: 1 });
-            next_offset += 8;
+            sink.i32_const(next_offset).i64_load(ADDRESS_LOAD);
+            next_offset += i32::from(ADDRESS_BYTES);
             true
         }
         _ => false,
@@ -75,6 +100,7 @@ pub(crate) fn base(program: &GoModule<'_>) -> Vec<u8> {
 /// The module also has the program's imports, although it calls none. So the host can check and inspect them as for a
 /// whole program.
 pub(crate) fn data(program: &GoModule<'_>, reuse: &Reuse) -> Option<Vec<u8>> {
+    // For each function of the base, find the addresses that it has in this program.
     let mut addresses_by_function = vec![&[][..]; reuse.base.functions.len()];
     for (function, in_base) in program.functions.iter().zip(&reuse.in_base) {
         if let Some(base_index) = in_base {
@@ -85,7 +111,7 @@ pub(crate) fn data(program: &GoModule<'_>, reuse: &Reuse) -> Option<Vec<u8>> {
     // A function of the base that this program does not use gets zeros.
     let mut address_image = Vec::new();
     for (function, addresses) in reuse.base.functions.iter().zip(addresses_by_function) {
-        let end = address_image.len() + 8 * function.address_count;
+        let end = address_image.len() + usize::from(ADDRESS_BYTES) * function.address_count;
         address_image.extend(addresses.iter().flat_map(|address| address.to_le_bytes()));
         address_image.resize(end, 0);
     }
@@ -94,12 +120,12 @@ pub(crate) fn data(program: &GoModule<'_>, reuse: &Reuse) -> Option<Vec<u8>> {
     memories.memory(memory_type(program.memory_pages));
     memories.memory(memory_type((address_image.len() as u64).div_ceil(PAGE_BYTES)));
     let mut exports = memory_export();
-    exports.export(ADDRESS_MEMORY, ExportKind::Memory, 1);
+    exports.export(ADDRESS_MEMORY, ExportKind::Memory, ADDRESS_MEMORY_INDEX);
 
     // Go can write as many segments as a module may have, so they become one.
     let mut segments = DataSection::new();
-    segments.active(0, &offset(0), program.memory_image()?);
-    segments.active(1, &offset(0), address_image);
+    segments.active(GO_MEMORY_INDEX, &offset(0), program.memory_image()?);
+    segments.active(ADDRESS_MEMORY_INDEX, &offset(0), address_image);
 
     let mut module = with_types(program);
     module.section(&host_imports(program)).section(&memories).section(&exports).section(&segments);
@@ -119,12 +145,15 @@ pub(crate) fn delta(program: &GoModule<'_>, reuse: &Reuse) -> Option<Vec<u8>> {
         imports.import(BASE, &global_name(global), GlobalType::try_from(*global_type).ok()?);
     }
 
+    // A call within the delta stays direct, and one into the base goes through Go's table. Imports keep their indexes.
     let mut code = code_section(program, &functions, &mut |instruction, sink| {
         let Instruction::Call { function_index } = instruction else { return false };
         let Some(callee) = function_index.checked_sub(import_count) else { return false };
         match functions.binary_search(&callee) {
             Ok(in_delta) => sink.call(to_u32(import_count + in_delta)),
-            Err(_) => sink.i32_const(slot_operand(callee)).call_indirect(0, program.functions[callee].type_index),
+            Err(_) => {
+                sink.i32_const(slot_operand(callee)).call_indirect(GO_TABLE_INDEX, program.functions[callee].type_index)
+            }
         };
         true
     });
@@ -146,6 +175,14 @@ pub(crate) fn delta(program: &GoModule<'_>, reuse: &Reuse) -> Option<Vec<u8>> {
 /// Returns the function that puts each function of the program into its slot of Go's table.
 ///
 /// It runs at each start of a process. So it moves whole ranges, and skips those that the base has in the right slots.
+/// For a base with the functions `a b c d`, and a program that adds `x`:
+///
+/// ```text
+/// program   in_base            instruction
+/// a b       Some(0), Some(1)   none
+/// x         None               table.init, from the delta's functions
+/// c d       Some(2), Some(3)   table.copy, from the base's original table
+/// ```
 fn arrange_table(reuse: &Reuse) -> Function {
     let mut function = Function::new([]);
     let mut sink = function.instructions();
@@ -155,11 +192,15 @@ fn arrange_table(reuse: &Reuse) -> Function {
     let base_len = reuse.base.functions.len();
     let difference = to_u32(program_len.abs_diff(base_len)).cast_signed();
     if program_len > base_len {
-        sink.ref_null(HeapType::FUNC).i32_const(difference).table_grow(0).drop();
+        sink.ref_null(HeapType::FUNC).i32_const(difference).table_grow(GO_TABLE_INDEX).drop();
     } else {
-        sink.i32_const(slot_operand(program_len)).ref_null(HeapType::FUNC).i32_const(difference).table_fill(0);
+        sink.i32_const(slot_operand(program_len))
+            .ref_null(HeapType::FUNC)
+            .i32_const(difference)
+            .table_fill(GO_TABLE_INDEX);
     }
 
+    // A range has only new functions, or functions that are adjacent in the base too. `first` is its first function.
     let mut first = 0;
     let mut next_in_delta = 0;
     for range in reuse.in_base.chunk_by(|one, next| one.map(|base_index| base_index + 1) == *next) {
@@ -167,10 +208,16 @@ fn arrange_table(reuse: &Reuse) -> Function {
         match range[0] {
             Some(base_index) if base_index == first => {}
             Some(base_index) => {
-                sink.i32_const(slot_operand(first)).i32_const(slot_operand(base_index)).i32_const(len).table_copy(0, 1);
+                sink.i32_const(slot_operand(first))
+                    .i32_const(slot_operand(base_index))
+                    .i32_const(len)
+                    .table_copy(GO_TABLE_INDEX, BASE_TABLE_INDEX);
             }
             None => {
-                sink.i32_const(slot_operand(first)).i32_const(next_in_delta).i32_const(len).table_init(0, 0);
+                sink.i32_const(slot_operand(first))
+                    .i32_const(next_in_delta)
+                    .i32_const(len)
+                    .table_init(GO_TABLE_INDEX, DELTA_SEGMENT_INDEX);
                 next_in_delta += len;
             }
         }
@@ -260,7 +307,7 @@ fn name_section(program: &GoModule<'_>, functions: &[usize]) -> NameSection {
 /// Each module exports the memory, because the host reads a stack through the instance that calls it.
 fn memory_export() -> ExportSection {
     let mut exports = ExportSection::new();
-    exports.export(MEMORY, ExportKind::Memory, 0);
+    exports.export(MEMORY, ExportKind::Memory, GO_MEMORY_INDEX);
     exports
 }
 

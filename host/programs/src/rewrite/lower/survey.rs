@@ -1,17 +1,25 @@
-//! Reads a Rust program before `lower` rewrites it. Finds its *points*: where the scheduler can interrupt a thread.
+//! Analyses the WebAssembly of a Rust program, before `lower` rewrites its threads and exceptions into plain code.
 //!
-//! A point at each atomic instruction would dilute the search: one `spawn` of tokio has dozens. So a point is a *call
-//! site*, where other code calls a library. The call passes its site on, and the thread can be interrupted before the
-//! first atomic instruction inside:
+//! The [`Survey`] finds the functions that can throw, and the *points*: where the scheduler can interrupt a thread.
+//!
+//! A point at each atomic instruction would dilute the search for races: one `spawn` of tokio has dozens. So a point is
+//! a call into a *library*, which here is code for threads and tasks, such as `std::sync` or tokio. The thread can be
+//! interrupted before the first atomic instruction inside that call:
 //!
 //! ```text
 //! store.rs:41   self.map.lock()      a point: `Mutex::lock` can reach an atomic instruction
-//! store.rs:42   map.len()            no point: it cannot. The site is kept only to show stacks
-//! store.rs:43   log::info!(..)       no point: a logger is *quiet*
+//! store.rs:42   map.len()            no point: it cannot. Its line is kept only to show stacks
+//! store.rs:43   log::info!(..)       no point: a logger is *quiet*, which means that it never has points
 //! ```
 //!
-//! The line tables give the [`Origin`] of each instruction, also after inlining. The survey also finds the functions
-//! that can throw. A thread's *slice* of time is a fixed number of atomic instructions and polls.
+//! DWARF's line tables give the source file of each instruction, also after inlining. The file decides its [`Origin`]:
+//! quiet code, a library, another dependency, or the user's own code. The survey has three phases:
+//!
+//! 1. Read each function, and note its calls, throws and atomic instructions.
+//! 2. Spread "can throw" and "can reach an atomic instruction" from each function to its callers.
+//! 3. Give each point, and each call in the user's code, a [`Site`]: a number for its file, its line and its callee.
+//!
+//! A thread that never waits is also paused after each time *slice*: a fixed number of atomic instructions and polls.
 
 use super::LowerResult;
 use crate::rewrite::call_sites::{CallSites, Site};
@@ -26,6 +34,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The calls whose result depends on the count of an `Arc`.
 const ARC_COUNT_CALLS: [&str; 5] = ["upgrade", "strong_count", "weak_count", "Arc::try_unwrap", "Arc::get_mut"];
+
+/// The bits of a hash that the ID of a site keeps.
+const SITE_HASH_BITS: u32 = 48;
 
 /// The byte before each atomic instruction, and the number that follows it in a fence.
 pub(super) const ATOMIC_PREFIX: u8 = 0xfe;
@@ -53,6 +64,7 @@ struct Frame<'a> {
     function: Cow<'a, str>,
 }
 
+/// The callee of a call. An atomic instruction counts as a call too.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Target {
     Function(u32),
@@ -72,7 +84,7 @@ struct OuterCall<'a> {
     inlined: Option<Frame<'a>>,
 }
 
-/// The site of a call, and whether it is a point.
+/// A call that has a site: the number of that site, and whether the call is a point.
 #[derive(Clone, Copy)]
 pub(super) struct MarkedCall {
     pub(super) site: u32,
@@ -82,9 +94,9 @@ pub(super) struct MarkedCall {
 /// A property of functions that spreads from a callee to all its callers, such as "can throw".
 #[derive(Default)]
 struct CallerProperty {
-    /// Whether each function has it.
+    /// Whether each function has it, by the index of the function.
     has: Vec<bool>,
-    /// Each callee with a caller.
+    /// The edges of the call graph, as `(callee, caller)`.
     calls: Vec<(u32, u32)>,
 }
 
@@ -97,7 +109,9 @@ impl CallerProperty {
         }
     }
 
+    /// Gives the property to all direct and indirect callers of the functions that have it.
     fn spread(&mut self) {
+        // Sorted by callee, the callers of one function are adjacent.
         self.calls.sort_unstable();
         let mut worklist: Vec<u32> = (0..).zip(&self.has).filter(|(_, has)| **has).map(|(index, _)| index).collect();
         while let Some(function) = worklist.pop() {
@@ -112,15 +126,16 @@ impl CallerProperty {
     }
 }
 
+/// The results of the analysis.
 #[derive(Default)]
 pub(super) struct Survey<'a> {
     pub(super) import_count: u32,
     /// The indexes of the imports in [`POLLS`].
     pub(super) polls: Vec<u32>,
     pub(super) global_count: u32,
-    /// Whether the user's code asks for the count of an `Arc`.
+    /// Whether an earlier pass has found that the user's code asks for the count of an `Arc`.
     reads_arc_counts: bool,
-    /// Whether the marked calls have one that asks for that count.
+    /// Whether this pass has found such a call.
     has_counting_call: bool,
     types: Vec<FuncType>,
     /// The type of each function.
@@ -133,7 +148,7 @@ pub(super) struct Survey<'a> {
     /// The origin and the short path of each source file so far.
     files: BTreeMap<String, (Origin, Rc<str>)>,
     outer_calls: Vec<OuterCall<'a>>,
-    /// These two are by the offsets of instructions.
+    // The results for single instructions, by their offsets in the module.
     preemptible_by_offset: BTreeMap<usize, Preemptible>,
     marked_calls: BTreeMap<usize, MarkedCall>,
 }
@@ -251,7 +266,7 @@ impl<'a> Survey<'a> {
                 self.throws.add(function, target);
             }
 
-            // The methods of the atomic types are thin wrappers, so the code that uses them decides.
+            // Skip quiet code. The methods of the atomic types are thin wrappers, so the code that uses them decides.
             let frames = self.frames(lines, offset, workspace);
             let deciding_frame = frames.iter().find(|frame| !frame.file.ends_with("core/src/sync/atomic.rs"));
             if frames.is_empty() || deciding_frame.is_some_and(|frame| frame.origin == Origin::Quiet) {
@@ -263,6 +278,7 @@ impl<'a> Survey<'a> {
                 let preemptible = if is_in_lock { Preemptible::AtPoint } else { Preemptible::AtPointOrSliceEnd };
                 self.preemptible_by_offset.insert(offset, preemptible);
             }
+            // Inside a library, this only matters to the callers. Outside of the libraries, it can be a point.
             match frames.iter().position(|frame| matches!(frame.origin, Origin::Dependency | Origin::Own)) {
                 None => self.reaches_atomic.add(function, target),
                 Some(index) => {
@@ -317,14 +333,15 @@ impl<'a> Survey<'a> {
                 }
                 let action = self.action(call, &mut action_cache);
 
-                // A function of the user can have such a name too, and must not change the run.
+                // Look for calls such as `strong_count`. A function of the user with such a name must not count.
                 let calls_library = is_point || call.inlined.is_some();
                 let is_counting = ARC_COUNT_CALLS.iter().any(|name| action.ends_with(name));
                 self.has_counting_call |= is_own && calls_library && is_counting;
 
                 // All copies of a call have one ID, wherever it is inlined. Its lowest bit is free for a mark.
                 let file_and_action = format!("{} {action}", frame.file);
-                let id = xxh3_64_with_seed(file_and_action.as_bytes(), frame.line.into()) >> 16 << 1;
+                let hash = xxh3_64_with_seed(file_and_action.as_bytes(), frame.line.into());
+                let id = (hash >> (u64::BITS - SITE_HASH_BITS)) << 1;
                 let file = call_sites.intern(&frame.file);
                 let site = Site { id, file, line: frame.line, action: call_sites.intern(&action), is_own };
 
