@@ -1,7 +1,10 @@
 //! Merges Go's package `syscall` for `linux/arm64` into the one for WASI, so that code for Linux compiles and works.
 //!
-//! Both come from the user's Go. raftbox adds files of its own, whose `calls.go` emulates Linux's system calls. If
-//! several files declare a name, the first of these wins, and the other declarations are removed:
+//! raftbox compiles Go programs for WASI, whose `syscall` lacks most names of Linux. This file edits the source text of
+//! the package before the build. The sources for both systems come from the user's Go. raftbox adds files of its own,
+//! which emulate Linux's system calls.
+//!
+//! Go allows only one declaration of each name. So the first of these wins, and the others are removed:
 //!
 //! 1. raftbox's files;
 //! 2. a function for WASI that does more than return `ENOSYS`;
@@ -18,7 +21,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 const PACKAGE: &str = "syscall";
-/// One name from each file for Linux that the package gets. Go renames its files more often than their declarations.
+/// Selects the files for Linux that the package gets, each by one name that it declares. File names would not do,
+/// because Go changes those more often.
 const LINUX_NAMES: [&str; 14] = [
     "FcntlFlock",
     "LsfStmt",
@@ -35,17 +39,17 @@ const LINUX_NAMES: [&str; 14] = [
     NUMBER_NAME,
     "Timex",
 ];
-/// One name from the file with the numbers of the system calls.
+/// Selects the file with the numbers of the system calls.
 const NUMBER_NAME: &str = "SYS_OPENAT";
-/// One name from each file whose functions and variables need the runtime of Linux. These files give only their types,
-/// constants and functions of one line.
+/// Selects the files that start processes. Their functions and variables need the runtime of Linux, so they give only
+/// their types, constants and functions of one line.
 const PROCESS_NAMES: [&str; 2] = ["SysProcIDMap", "ForkLock"];
 
 /// A file of the package.
 struct File {
     path: String,
     text: String,
-    /// The text with blanks inside comments and strings.
+    /// The text with blanks inside comments and strings, so that a search finds only code.
     masked: String,
     /// Whether it is one of those that [`PROCESS_NAMES`] selects.
     needs_runtime: bool,
@@ -72,6 +76,7 @@ impl File {
 
 /// Adds the declarations for Linux to the package, and removes those that lose against another one.
 pub(super) fn merge(library: &mut Library) -> Result<(), String> {
+    // raftbox's files are in the package already, and win against all others.
     let mut own_paths = library.files(PACKAGE, ".go");
     own_paths.retain(|path| path.starts_with("syscall/raftbox"));
     if own_paths.is_empty() {
@@ -86,6 +91,7 @@ pub(super) fn merge(library: &mut Library) -> Result<(), String> {
     let working_names = names_of(&wasi_files, &is_working_function);
     let linux_names = names_of(&linux_files, &|_| true);
 
+    // Rewrite each file without the names that a better declaration has taken.
     for file in &wasi_files {
         let is_taken = |declaration: &Declaration<'_>, name: &str| {
             own_names.contains(name) || (!is_working_function(declaration) && linux_names.contains(name))
@@ -98,6 +104,7 @@ pub(super) fn merge(library: &mut Library) -> Result<(), String> {
         let path = file.path.replace('/', "/raftbox_").replace(".go", "_.go");
         library.write(PACKAGE, &path, file_without_taken_names(&file.declarations(), &is_taken));
     }
+
     library.write(PACKAGE, "syscall/raftbox_names.go", call_names(&numbers.declarations()));
     Ok(())
 }
@@ -123,13 +130,22 @@ fn names_of(files: &[File], is_wanted: &dyn Fn(&Declaration<'_>) -> bool) -> BTr
 
 /// Whether a declaration is a function, not a method, that does more than return `ENOSYS`.
 fn is_working_function(declaration: &Declaration<'_>) -> bool {
+    // After its signature, a stub has only a line such as `return 0, ENOSYS`, and the closing brace.
     let body: Vec<&str> = declaration.code.lines().skip(1).take(3).collect();
     let is_stub = matches!(body[..], [only, "}"] if only.ends_with(" ENOSYS"));
     declaration.is("func") && !declaration.is("func (") && !is_stub
 }
 
 /// Returns a file with these declarations and no build constraint. It lacks the names that another file has taken,
-/// and the imports that only they need, because Go rejects an unused import.
+/// and the imports that only they need, because Go rejects an unused import. If `A` and `F` are taken:
+///
+/// ```text
+/// const (                       const (
+///     A = iota                      _ = iota
+///     B                  ──▶        B
+/// )                             )
+/// func F() { … }
+/// ```
 fn file_without_taken_names(all: &[Declaration<'_>], is_taken: &dyn Fn(&Declaration<'_>, &str) -> bool) -> String {
     let mut body = String::new();
     let mut masked_body = String::new();
@@ -150,6 +166,7 @@ fn file_without_taken_names(all: &[Declaration<'_>], is_taken: &dyn Fn(&Declarat
         masked_body += declaration.code;
     }
 
+    // Keep the imports that the remaining code uses. `//go:linkname` needs the import of `unsafe`.
     let mut file = String::from("package syscall\n\nimport _ \"unsafe\"\n");
     let import_lines =
         all.iter().filter(|one| one.is("import")).flat_map(|one| one.text[one.keyword_offset()..].lines());
@@ -168,7 +185,7 @@ fn uses_import(code: &str, import: &str) -> bool {
     code.match_indices(&qualifier).any(|(offset, _)| !code[..offset].ends_with(char::is_alphanumeric))
 }
 
-/// Returns a file that lists the names of the system calls.
+/// Returns a Go file with the name of each system call, in rows such as `{SYS_OPENAT, "openat"}`.
 fn call_names(numbers: &[Declaration<'_>]) -> String {
     let mut cases = String::new();
     for name in numbers.iter().flat_map(Declaration::names) {

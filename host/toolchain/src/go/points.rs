@@ -1,16 +1,24 @@
 //! Adds *points* to Go's standard library: calls at which the simulator can switch to another goroutine.
 //!
 //! Go on WebAssembly never preempts a goroutine, which would hide races. So each operation on a lock, a channel, an
-//! atomic value or a file first reports its *action* and its *object* to the [simulator](raftbox_programs::interrupt).
-//! The call stays on the first line of the function, so stack traces keep their line numbers. In short:
+//! atomic value or a file first calls the [simulator](raftbox_programs::interrupt). It passes its *action*, a name such
+//! as `Mutex.Lock`, and its *object*: the address of the thing that it acts on. The call is inserted into the source
+//! text, on the first line of the function, so stack traces keep their line numbers. In short:
 //!
 //! ```text
 //! before   func (m *Mutex) Lock() {
 //! after    func (m *Mutex) Lock() { RaftboxPoint("Mutex.Lock", m, GetCallerPC());
 //! ```
 //!
-//! An [`.edits` file](crate::edit_list) lists the functions. [`Library`] passes the edits with these verbs to
-//! [`apply`]:
+//! raftbox describes its changes of Go's sources in [`.edits` files](crate::edit_list). This edit gives the function
+//! `chansend1` of the package `runtime` a point with the action `send`, whose object is the parameter `c`:
+//!
+//! ```text
+//! points runtime c
+//! -chansend1 send
+//! ```
+//!
+//! [`Library`] holds the sources while they are edited. It passes the edits with these first words to [`apply`]:
 //!
 //! | line | adds a point to |
 //! |---|---|
@@ -35,6 +43,7 @@ pub(super) fn apply(library: &mut Library, edit: &Edit<'_>) -> Result<(), String
     let package = edit.target;
     match edit.verb {
         "points" => {
+            // `old_lines` has the lines that begin with `-`. Without an action, the function's name serves as one.
             for line in &edit.old_lines {
                 let (function, action) = line.split_once(' ').unwrap_or((line, line));
                 insert_at_start(library, package, function, &|_head| point(action, edit.argument))?;
@@ -57,7 +66,7 @@ pub(super) fn apply(library: &mut Library, edit: &Edit<'_>) -> Result<(), String
     }
 }
 
-/// Returns the statement of a point.
+/// Returns the Go statement of a point. The hook `RaftboxPoint` is a variable, and can be nil.
 fn point(action: &str, object: &str) -> String {
     let arguments = format!("{action:?}, uintptr(raftboxUnsafe.Pointer({object})), raftboxSys.GetCallerPC()");
     format!(" if raftboxSys.RaftboxPoint != nil {{ raftboxSys.RaftboxPoint({arguments}) }};")
@@ -75,7 +84,7 @@ fn file_point(name: &str, head: &str) -> String {
     }
 }
 
-/// Puts a statement at the start of a function. `statement` gets the head of that function.
+/// Puts a statement at the start of a function. `statement` makes it from the function's signature.
 fn insert_at_start(
     library: &mut Library,
     package: &str,
@@ -92,12 +101,14 @@ fn insert_at_start(
 }
 
 /// Changes the lines that begin a function, in all files of a package. At least one line must change.
+///
+/// `change` gets such a line without `func`, and returns its replacement, or `None` to keep it.
 fn change_functions(
     library: &mut Library,
     package: &str,
     change: &dyn Fn(&str) -> Option<String>,
 ) -> Result<(), String> {
-    let mut result = Err(format!("{package} has no such functions"));
+    let mut has_changed = false;
     for file in library.files(package, ".go") {
         let mut text = String::new();
         for line in library.text(&file).split_inclusive('\n') {
@@ -110,10 +121,10 @@ fn change_functions(
         if text != library.text(&file) {
             library.write(package, &file, text);
             IMPORTS.iter().try_for_each(|import| library.import(&file, import))?;
-            result = Ok(());
+            has_changed = true;
         }
     }
-    result
+    if has_changed { Ok(()) } else { Err(format!("{package} has no such functions")) }
 }
 
 fn is_exported(name: &str) -> bool {
@@ -122,7 +133,8 @@ fn is_exported(name: &str) -> bool {
 
 /// Returns the first line of a method with a point, if the method gets one. `head` is that line after `func`.
 ///
-/// An `alias` is the name under which users know a hidden type, such as `Context` for `cancelCtx`.
+/// The action begins with `prefix`. `only_type` selects one type, and `alias` is the name under which users know it,
+/// such as `Context` for `cancelCtx`. Each of the three can be empty.
 fn method_with_point(head: &str, prefix: &str, only_type: &str, alias: &str) -> Option<String> {
     // For `(x *Pointer[T]) Load() *T {`, the receiver is `x`, the owner `Pointer`, and the method `Load`.
     let (receiver, rest) = head.strip_prefix('(')?.split_once(" *")?;
@@ -143,8 +155,10 @@ fn method_with_point(head: &str, prefix: &str, only_type: &str, alias: &str) -> 
     Some(format!("{signature} {{{}{body}", point(&action, receiver)))
 }
 
-/// Gives each function in assembler the prefix `raw`, and adds one with a point under its name.
+/// Adds points to the functions of `sync/atomic`. They are written in assembler, so they have no body to insert into.
+/// Each gets the prefix `raw` instead, and a wrapper in Go with a point takes its name.
 fn add_atomic_points(library: &mut Library, package: &str) -> Result<(), String> {
+    // In Go's assembler, `TEXT ·AddInt32` begins the function `AddInt32`.
     let mut assembler_files = library.files(package, ".s");
     assembler_files.retain(|file| library.text(file).contains("TEXT ·"));
     if assembler_files.is_empty() {
@@ -164,7 +178,12 @@ fn add_atomic_points(library: &mut Library, package: &str) -> Result<(), String>
 }
 
 /// Turns `AddInt32(addr *int32, delta int32) (new int32)`, which has no body, into the declaration of `rawAddInt32`
-/// and a new `AddInt32` that calls it after a point.
+/// and a new `AddInt32` that calls it after a point. Both are on the one original line:
+///
+/// ```text
+/// func rawAddInt32(addr *int32, delta int32) (new int32);
+/// func AddInt32(addr *int32, delta int32) (new int32) { POINT; return rawAddInt32(addr, delta) }
+/// ```
 fn atomic_function_with_point(head: &str) -> Option<String> {
     let (name, rest) = head.split_once('(')?;
     let (parameters, result) = rest.split_once(')')?;
@@ -183,6 +202,7 @@ fn with_raw_calls(source: &str) -> String {
     let mut text = source.to_owned();
     for verb in ATOMIC_PREFIXES {
         for kind in ["Int", "Uint", "Pointer"] {
+            // The character before the name tells a call from a part of a longer name.
             for before in [' ', '\t', '(', '!'] {
                 text = text.replace(&format!("{before}{verb}{kind}"), &format!("{before}raw{verb}{kind}"));
             }

@@ -1,7 +1,8 @@
-//! Chooses the lock file of a build. Cargo never gets to write that of the user.
+//! Chooses the `Cargo.lock` with which raftbox builds a user's Rust program. The user's own file is never changed.
 //!
-//! raftbox patches crates such as tokio, which works only from a certain version on. An older package is *outdated*. A
-//! lock file *fits* if it is up to date with the manifests, and the build uses no outdated package.
+//! raftbox patches crates such as tokio, so that they run in the simulator. Each patch is tested with a range of
+//! versions, and a package below that range is *outdated*. A lock file *fits* if it is up to date with the manifests,
+//! and the build uses no outdated package. `cargo tree --locked` shows both.
 //!
 //! | the user's `Cargo.lock` | the build uses |
 //! |---|---|
@@ -9,7 +10,8 @@
 //! | does not fit | a *private* copy in the build folder, with as few updates as cargo finds |
 //! | is missing | a private file with the newest versions, but of patched crates the newest tested ones |
 //!
-//! A package whose requirement forbids an update is a *holder*. For example:
+//! A [`Draft`] becomes the private file, by one `cargo update` after another. A package whose requirement holds back
+//! such an update is a *holder*, and is updated first. For example:
 //!
 //! ```text
 //! cargo update tokio@1.50.0 --precise 1.55.1   fails: it needs mio 1.2, but signal-hook-mio 0.2.4 requires ~1.0
@@ -48,6 +50,8 @@ impl Cargo {
             _ => {}
         }
 
+        // Use the private file of an earlier build if it still fits, or else make a new one. Other processes may try
+        // the same, so lock its folder.
         let folder = self.private_folder(for_tests)?;
         let private_file = folder.join(LOCK_FILE);
         let _lock = lock_folder(&folder);
@@ -64,6 +68,7 @@ impl Cargo {
             }
         };
 
+        // Tell the user which versions differ from those that they have locked.
         let own_file = self.workspace.join(LOCK_FILE);
         if own_file.exists() {
             let [own, private] = [&own_file, &private_file].map(|file| lock_file::registry_packages(file));
@@ -82,7 +87,8 @@ impl Cargo {
         }
     }
 
-    /// A variable could name the file too, but a build script that calls cargo for another package would inherit it.
+    /// Makes a command of cargo use this lock file. An environment variable could name the file too, but a build script
+    /// that calls cargo for another package would inherit it.
     fn use_lock_file(&self, cargo: &mut Command, file: &Path) {
         let quoted_path = toml::Value::from(file.to_string_lossy().into_owned());
         cargo.arg(format!("--config=resolver.lockfile-path={quoted_path}"));
@@ -95,7 +101,8 @@ impl Cargo {
         !select_flags(&self.flags, &["--locked", "--frozen"]).is_empty()
     }
 
-    /// Returns the user's flags with these names, for a command that may change a private lock file.
+    /// Returns the user's flags with these names, for a command that may change a private lock file. `--locked` is
+    /// dropped, and `--frozen` becomes `--offline`.
     fn unlocked_flags(&self, names: &[&str]) -> Vec<String> {
         let mut flags = select_flags(&self.flags, names);
         flags.retain(|flag| !["--locked", "--frozen", "--offline"].contains(&flag.as_str()));
@@ -125,6 +132,7 @@ impl Cargo {
         Ok(self.build_folder.join(format!("locks/{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes()))))
     }
 
+    /// Returns the output of `cargo tree` with the chosen lock file. It fails if that file is behind the manifests.
     fn locked_tree(&self, for_tests: bool) -> Result<String, ProgramError> {
         let mut cargo = self.command("tree");
         run(cargo.args(tree_arguments(for_tests)).args(select_flags(&self.flags, &TREE_FLAGS)))
@@ -135,7 +143,8 @@ impl Cargo {
     }
 }
 
-/// Procedural macros and build dependencies run on the user's machine, so they are left out.
+/// Returns the arguments with which `cargo tree` lists the packages of the program. Procedural macros and build
+/// dependencies run on the user's machine, so they are left out.
 fn tree_arguments(for_tests: bool) -> [&'static str; 3] {
     let edges = if for_tests { "--edges=normal,no-proc-macro,dev" } else { "--edges=normal,no-proc-macro" };
     ["--prefix=depth", "--color=never", edges]
@@ -166,7 +175,7 @@ impl Draft<'_> {
         while let Some(outdated) = self.outdated()?.into_iter().find(|outdated| !tried.contains(&outdated.release)) {
             tried.insert(outdated.release.clone());
 
-            // An old tokio has an old mio, which is no second problem.
+            // Skip the dependencies of a package that could not be updated: the old mio of an old tokio is no news.
             if !outdated.is_used_by(&refused_names)
                 && let Err(cause) = self.update_outdated(&outdated, &mut updated_holders)
             {
@@ -175,7 +184,7 @@ impl Draft<'_> {
             }
         }
 
-        // A later update can have removed a package that was refused.
+        // Report only the packages that are still outdated. A later update can have removed one whose update failed.
         let own_text = fs::read_to_string(&own_file).unwrap_or_default();
         let mut errors = Vec::new();
         for outdated in self.outdated()?.iter().filter(|outdated| !outdated.is_used_by(&refused_names)) {
@@ -214,7 +223,8 @@ impl Draft<'_> {
                 }
             }
 
-            // Each holder gets one try, so this loop ends.
+            // No version was possible. Update one of the packages that the errors name, and then try again. Each gets
+            // only one try, so the outer loop ends.
             let before = self.packages();
             let mut has_progress = false;
             for holder in named_packages(&errors.join("\n")) {
@@ -228,26 +238,27 @@ impl Draft<'_> {
             if !has_progress {
                 return Err(describe_conflict(errors.last().map_or("", String::as_str)));
             }
+            // The update of the holder can have replaced the outdated package too.
             if !self.packages().contains(release) {
                 return Ok(());
             }
         }
     }
 
-    /// Sets each patched crate that cargo has chosen back to the newest tested version, if it is newer.
+    /// Downgrades each patched crate that is newer than its newest tested version, unless the user has locked it.
     ///
     /// A package can require the newer one. It then stays, and gets the usual warning about an untested version.
     fn prefer_tested_versions(&self, own_packages: &BTreeSet<Release>) {
         loop {
-            // A step back of tokio can allow one of mio, so the search begins again after each.
+            // A downgrade of tokio can allow one of mio, so the search begins again after each.
             let before = self.packages();
-            let has_stepped_back = before.difference(own_packages).any(|release| {
+            let has_downgraded = before.difference(own_packages).any(|release| {
                 let Some([_, newest]) = Patch::of(&release.name).map(|patch| patch.versions) else { return false };
                 parse_release(&release.version) > parse_release(newest)
                     && self.update(release, Some(newest)).is_ok()
                     && !self.packages().contains(release)
             });
-            if !has_stepped_back {
+            if !has_downgraded {
                 return;
             }
         }
@@ -282,6 +293,8 @@ fn tested_versions(release: &Release, patch: &Patch) -> Vec<&'static str> {
 }
 
 /// Returns the packages that errors of cargo name, in their order. The holder is among them.
+///
+/// An error names one as in ``required by package `terminal v0.27.0` ``.
 fn named_packages(errors: &str) -> Vec<Release> {
     let read_package = |text: &str| {
         let (name, rest) = text.split_once(" v")?;
@@ -296,6 +309,7 @@ fn describe_conflict(error: &str) -> String {
     let requirement = quoted_after("for the requirement `");
     match (requirement, quoted_after("required by package `")) {
         (Some(requirement), Some(holder)) if error.contains("candidate versions found which didn't match") => {
+            // Cargo prints the path of a local package, whose manifest the user can edit.
             let remedy = if holder.contains(" (/") { "Allow a newer version there" } else { "Update that crate" };
             format!("{holder} requires `{requirement}`. {remedy}")
         }
