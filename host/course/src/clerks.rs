@@ -1,8 +1,9 @@
 //! Explains a wrong answer of a student's key/value service, which runs on top of the student's Raft.
 //!
-//! The course's own tester decides whether a test fails. This file then builds a history from the RPCs of the *clerks*,
-//! the service's clients, and lets the checker of linearizability find the wrong answer. The result is an *account*: an
-//! explanation for the student, with the operations that prove it.
+//! The course's own tester decides whether a test fails. [`Clerks`] gets each RPC of the *clerks*, as the course calls
+//! the service's clients, and each reply. After a failure, it turns them into a history, in which the checker of
+//! linearizability finds the wrong answer. The result is a [`FailureAccount`]: an explanation for the student, with the
+//! operations that prove it.
 //!
 //! A clerk retries an operation until it succeeds. So calls with the same arguments are one operation, if the arguments
 //! identify it, for example by a sequence number. It lasts from the first call to the first success:
@@ -26,10 +27,11 @@ use std::collections::BTreeMap;
 
 const RULE: &str =
     "A Get sees each write that was acknowledged before it began, and each write takes effect once (paper, section 8)";
-/// The most other operations in an account.
+/// The most operations that an explanation shows beside the wrong answer and a duplicated Append.
 const OTHERS_MAX: usize = 6;
 
-/// Two calls or replies are this many bits apart in the history.
+/// The checker orders calls and replies by their *positions*. The nth of them has the position `n << 24`, which leaves
+/// gaps in which a repeated read can be moved back.
 const POSITION_GAP_BITS: u32 = 24;
 
 /// The part of a key's state that a check of the history compares.
@@ -39,7 +41,9 @@ enum Compared {
     OnlyVersions,
 }
 
-/// The numbers, texts and flags of a message, by their names in lower case.
+/// The fields of a request or a reply, by their names in lower case, such as `key: "k1"` and `seq: "7"`.
+///
+/// Students define these structs themselves, so the meaning of a field is guessed from its name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ClerkFields(BTreeMap<String, String>);
 
@@ -96,8 +100,9 @@ struct ClerkRequest {
     method: String,
     arguments: ClerkFields,
     clerk: usize,
-    /// Its position among all calls and replies, and its time.
+    /// Its position among all calls and replies.
     position: u64,
+    /// Its event in the run, with the time.
     began: EventRef,
 }
 
@@ -121,12 +126,13 @@ struct ClerkSuccess {
 /// A call that has not returned.
 #[derive(Debug)]
 struct ClerkCall {
+    /// An index into `Clerks::operations`.
     operation: usize,
     /// The number of commands that its server had accepted at its start.
     commands_started: u64,
 }
 
-/// The operations on one network.
+/// The operations of all clerks on one simulated network.
 #[derive(Debug, Default)]
 pub(crate) struct Clerks {
     operations: Vec<ClerkOperation>,
@@ -142,7 +148,7 @@ pub(crate) struct Clerks {
 }
 
 impl Clerks {
-    /// A goroutine calls a method, such as `KVServer.Get`.
+    /// Records that a goroutine calls a method, such as `KVServer.Get`. `key` identifies the RPC until it returns.
     pub(crate) fn call(
         &mut self,
         key: RecordKey,
@@ -151,6 +157,7 @@ impl Clerks {
         arguments: ClerkFields,
         server: &ServerStatus,
     ) {
+        // One method can serve two kinds, such as `PutAppend`. Its field `Op` then decides.
         let method = method.rsplit('.').next().unwrap_or(method);
         let kind = match arguments.get("op").unwrap_or(method).to_lowercase().as_str() {
             "get" => ClerkVerb::Get,
@@ -162,12 +169,14 @@ impl Clerks {
             }
         };
 
+        // Number the clerks from 1, for names such as `C2`.
         let (process, _) = key;
         let name = arguments.clerk().map_or_else(|| format!("{process} {goroutine}"), str::to_owned);
         let next_number = self.clerk_numbers.len() + 1;
         let clerk = *self.clerk_numbers.entry(name).or_insert(next_number);
+
         let position = self.next_position();
-        let operation = self.operation_of(ClerkRequest {
+        let operation = self.find_or_add_operation(ClerkRequest {
             kind,
             method: method.into(),
             arguments,
@@ -180,7 +189,7 @@ impl Clerks {
     }
 
     /// Returns the operation that a request retries, or else adds one.
-    fn operation_of(&mut self, mut request: ClerkRequest) -> usize {
+    fn find_or_add_operation(&mut self, mut request: ClerkRequest) -> usize {
         let arguments = (request.kind, request.arguments.clone());
         if request.arguments.identifies_operation()
             && let Some(&number) = self.by_arguments.get(&arguments)
@@ -204,12 +213,14 @@ impl Clerks {
         self.events << POSITION_GAP_BITS
     }
 
-    /// A call returns, with its reply if it has one.
+    /// Records that an RPC has returned. `reply` is `None` if the RPC has failed.
     pub(crate) fn returned(&mut self, key: RecordKey, reply: Option<ClerkFields>, server: ServerStatus) {
         let Some(call) = self.pending.remove(&key) else { return };
         let Some(reply) = reply else { return };
         let position = self.next_position();
         let operation = &mut self.operations[call.operation];
+
+        // A missing key is a valid answer to a Get. Any other error leaves the operation open.
         let is_success = match reply.get("err") {
             Some("OK") => true,
             Some("ErrNoKey") => operation.request.kind == ClerkVerb::Get,
@@ -221,8 +232,8 @@ impl Clerks {
         }
     }
 
-    /// Returns the account of a wrong answer and its cluster, if the RPCs show one. `methods` has the source line of
-    /// each method.
+    /// Returns the number of a cluster and the explanation of its wrong answer, if the RPCs show one. `methods` has the
+    /// source line of each RPC handler.
     pub(crate) fn explain(&mut self, methods: &BTreeMap<String, SourcePlace>) -> Option<(usize, FailureAccount)> {
         if self.has_unknown_calls {
             return None;
@@ -248,6 +259,7 @@ impl Clerks {
         }
     }
 
+    /// Puts a counterexample into words. Its *culprit* is the operation with the wrong answer.
     fn account(
         &self,
         found: &Counterexample,
@@ -271,6 +283,7 @@ impl Clerks {
             (None, None) => "which no order of the operations explains".into(),
         };
 
+        // Show the latest of the other operations, the duplicated Append, and the wrong answer.
         others.retain(|other| duplicate.is_none_or(|duplicate| !std::ptr::eq(*other, duplicate)));
         let shown = others.into_iter().rev().take(OTHERS_MAX).chain(duplicate);
         let mut lines = Vec::from_iter(shown.map(ClerkOperation::line));
@@ -281,10 +294,12 @@ impl Clerks {
         lines.push(answer);
         lines.sort_by_key(|line| line.at);
 
-        let place = |operation: &ClerkOperation| methods.get(&operation.request.method).map_or("", |place| place);
+        // Point the student to the handlers, and to the advice for this kind of bug.
+        let handler_line =
+            |operation: &ClerkOperation| methods.get(&operation.request.method).map_or("", |place| place);
         let hints = match duplicate {
-            Some(append) => LabHints::new(place(culprit), place(append), "duplicate-request"),
-            None => LabHints::new(place(culprit), "", "stale-read"),
+            Some(append) => LabHints::new(handler_line(culprit), handler_line(append), "duplicate-request"),
+            None => LabHints::new(handler_line(culprit), "", "stale-read"),
         };
         let broken = format!("S{} answered {}{}, {why}", server.id, culprit.name(), culprit.answer());
         let breach = Breach::new(LINEARIZABILITY, server.moment, broken).by(server.id);
@@ -307,7 +322,7 @@ impl ClerkOperation {
         is_retried_append && !self.value().is_empty() && value.matches(self.value()).count() > 1
     }
 
-    /// Whether it is a write that a value need not include.
+    /// Whether it is a write that a read of this value may have missed. A Put always counts.
     fn may_be_missing_in(&self, value: &str) -> bool {
         match self.request.kind {
             ClerkVerb::Get => false,
@@ -317,7 +332,12 @@ impl ClerkOperation {
     }
 
     /// Converts it for the checker. There, the state of a key is its version and its value, or only its version. It is
-    /// empty if the key is absent.
+    /// empty if the key is absent. For a Put of `x` that replaces version 2:
+    ///
+    /// ```text
+    /// ValuesAndVersions   Put("3 x")
+    /// OnlyVersions        CompareAndSet("2 ", "3 "), which cannot succeed twice
+    /// ```
     fn for_checker(&self, compared: Compared) -> Operation {
         let only_versions = compared == Compared::OnlyVersions;
         let state = |value: &str, version: Option<u64>| match version {
@@ -367,6 +387,7 @@ impl ClerkOperation {
         format!(" with {}{version}", shown(reply.get("value").unwrap_or_default().as_bytes()))
     }
 
+    /// Returns its line in an explanation: at the server that has answered, or else among the clients.
     fn line(&self) -> Line {
         let name = self.name();
         let began = self.request.began;

@@ -1,12 +1,19 @@
 //! The actions of a scenario's scripted steps, such as "crash S1", and the checks that they fit the scenario.
 //!
-//! `verbs.rs` reads an [`Act`] from a file, and the scheduler of `raftbox-sim` performs it. Some actions need one kind
-//! of node:
+//! A scenario is a file that describes a simulated run. `verbs.rs` reads an [`Act`] from each of its steps, and the
+//! scheduler of `raftbox-sim` performs it at the time of the step:
 //!
-//! - *Guests* are Raft nodes written for raftbox. Only they take *large steps*, which stand for a whole exchange such
-//!   as an election. A *turn* is one call into a guest. The *auditor* is a client that reads their keys at the end.
-//! - *Programs* are ordinary servers. Their *operator* sends the requests that change the members. A [`Lever`] is a
-//!   command to a hook in their Raft library, and a [`Move`] is a prepared sequence of faults.
+//! ```text
+//! { at = "2s", do = "pause", node = "S1" }   ──▶   Act::Pause(S1)
+//! ```
+//!
+//! The nodes of a scenario are of one of two kinds, and some actions need a certain one:
+//!
+//! - *Guests* are Raft nodes written for raftbox. A *turn* is one call into a guest, for example with a message. Only
+//!   guests take *large steps*, which stand for a whole exchange such as an election. The *auditor* is a client that
+//!   reads their keys at the end of the run.
+//! - *Programs* are ordinary servers, such as etcd. Their *operator* is a client that changes the members. A [`Lever`]
+//!   is a command to a hook in their Raft library, and a [`Move`] is a prepared sequence of faults.
 
 use super::large::Large;
 use crate::fact::Fact;

@@ -1,16 +1,22 @@
-//! Converts the steps of a scenario between their form in a file and [`Step`].
+//! Converts the steps of a scenario between their form in a TOML file and [`Step`].
 //!
-//! In a file, a step is a flat [`Table`] with a time, a *verb* in `do`, and the keys that this verb takes:
+//! A scenario describes a simulated run, and its steps are scripted events, such as a crash. In a file, a step is a
+//! flat [`Table`] with a time, a *verb* in `do`, and the keys that this verb takes:
 //!
 //! ```text
 //! { at = "2s", do = "isolate", node = "S1", with = 1 }   ◀──▶   Step { when: At(2 s), act: Isolate(S1, 1) }
 //! ```
 //!
-//! [`VERBS`] has a row for each verb, and converts from left to right. [`verb_of`] and `Table::set_keys` convert back.
-//! The list in [`keys!`] has the keys of all verbs.
+//! | part of this file | job |
+//! |---|---|
+//! | [`keys!`] | defines [`Table`], with one optional field for each key of any verb |
+//! | [`VERBS`] | reads a step. A row has a verb, its required keys, its optional keys, and a function to its [`Act`] |
+//! | [`verb_of`], `Table::set_keys` | write a step: they turn an `Act` back into its verb and its keys |
 //!
-//! A *link* is a URL that contains a whole run. It packs verbs and keys by their indexes in both lists (see
-//! [`encode`](super::encode)), so new ones are only added at the end.
+//! The comment above each row of `VERBS` is that verb's text in the manual.
+//!
+//! A run can be shared as a URL, which stores verbs and keys by their indexes in the two lists (see
+//! [`encode`](super::encode)). So new ones are only added at the end.
 
 mod disk;
 mod large;
