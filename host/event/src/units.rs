@@ -12,6 +12,32 @@ use std::str::FromStr;
 /// The mistake in a value, as the rest of a sentence that begins with "it".
 type ErrorText = String;
 
+/// The reason why a text is no valid time or size.
+#[doc(hidden)]
+pub enum QuantityError {
+    /// The text has none of the valid `forms`.
+    Malformed { forms: &'static str, examples: String },
+    /// The number does not fit into 64 bits.
+    TooLarge,
+    /// The number is no multiple of this smallest unit.
+    TooPrecise(&'static str),
+    /// The time exceeds [`Span::MAX`].
+    TooLong,
+}
+
+impl QuantityError {
+    /// Describes the mistake in a value, as the rest of a sentence that begins with "it".
+    #[must_use]
+    pub fn describe(&self, value: &str) -> String {
+        match self {
+            Self::Malformed { forms, examples } => format!("is {value:?}; expected {forms}, for example {examples}"),
+            Self::TooLarge => format!("is {value:?}, which is too large"),
+            Self::TooPrecise(unit) => format!("is {value:?}; the smallest unit is {unit}"),
+            Self::TooLong => format!("is {value:?}; the maximum is 24h"),
+        }
+    }
+}
+
 /// A sum such as `1m30s` has fewer bytes than this.
 const SUM_LEN_LIMIT: usize = 32;
 
@@ -30,7 +56,7 @@ struct Dimension {
 
 impl Dimension {
     /// Reads `12.5ms` as an exact number of the smallest unit. A zero needs no unit.
-    fn read(&self, text: &str) -> Result<u64, ErrorText> {
+    fn read(&self, text: &str) -> Result<u64, QuantityError> {
         let trimmed = text.trim();
         let number_end = trimmed.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(trimmed.len());
         let number = &trimmed[..number_end];
@@ -38,8 +64,7 @@ impl Dimension {
         if unit.is_empty() && !number.is_empty() && number.bytes().all(|digit| digit == b'0') {
             return Ok(0);
         }
-        let malformed =
-            || format!("is {text:?}; expected {}, for example {}", self.expected, self.suggest(number, unit));
+        let malformed = || QuantityError::Malformed { forms: self.expected, examples: self.suggest(number, unit) };
 
         // Go writes a time as a sum, such as "1m30s". The limit on the length bounds the recursion.
         if let Some(next_number) = unit.find(|c: char| c.is_ascii_digit())
@@ -57,11 +82,11 @@ impl Dimension {
             return Err(malformed());
         }
 
-        let too_large = || format!("is {text:?}, which is too large");
-        let whole = whole.parse::<u64>().ok().and_then(|whole| whole.checked_mul(unit_size)).ok_or_else(too_large)?;
+        let whole: u64 = whole.parse().map_err(|_| QuantityError::TooLarge)?;
+        let whole = whole.checked_mul(unit_size).ok_or(QuantityError::TooLarge)?;
         match exact_fraction(fraction, unit_size) {
-            Some(fraction) => whole.checked_add(fraction).ok_or_else(too_large),
-            None => Err(format!("is {text:?}; the smallest unit is {}", self.units[0].0)),
+            Some(fraction) => whole.checked_add(fraction).ok_or(QuantityError::TooLarge),
+            None => Err(QuantityError::TooPrecise(self.units[0].0)),
         }
     }
 
@@ -135,14 +160,20 @@ const SPAN_MAX: u64 = 24 * 3_600_000_000;
 impl Span {
     /// The longest span: a virtual day.
     pub const MAX: Self = Self(SPAN_MAX);
+
+    /// Like `from_str`, whose error is only a text.
+    #[doc(hidden)]
+    pub fn parse(text: &str) -> Result<Self, QuantityError> {
+        let micros = TIMES.read(text)?;
+        if micros > SPAN_MAX { Err(QuantityError::TooLong) } else { Ok(Self(micros)) }
+    }
 }
 
 impl FromStr for Span {
     type Err = ErrorText;
 
     fn from_str(text: &str) -> Result<Self, ErrorText> {
-        let micros = TIMES.read(text)?;
-        if micros > SPAN_MAX { Err(format!("is {text:?}; the maximum is 24h")) } else { Ok(Self(micros)) }
+        Self::parse(text).map_err(|error| error.describe(text))
     }
 }
 
@@ -291,7 +322,7 @@ impl FromStr for Size {
     type Err = ErrorText;
 
     fn from_str(text: &str) -> Result<Self, ErrorText> {
-        SIZES.read(text).map(Self)
+        SIZES.read(text).map(Self).map_err(|error| error.describe(text))
     }
 }
 
@@ -407,16 +438,19 @@ impl Serialize for Spans {
 
 impl<'de> Deserialize<'de> for Spans {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        /// Adds the other form to an error that lists the valid ones.
-        fn or_range(wrong: &str) -> String {
-            let other = if wrong.contains("expected") { ", or a range such as [\"1ms\", \"5ms\"]" } else { "" };
-            format!("{wrong}{other}")
+        /// Describes an error. If that lists the valid forms, a range is one more.
+        fn describe(error: &QuantityError, value: &str) -> ErrorText {
+            let mut text = error.describe(value);
+            if matches!(error, QuantityError::Malformed { .. }) {
+                text.push_str(", or a range such as [\"1ms\", \"5ms\"]");
+            }
+            text
         }
 
         /// Reads a number like the same text.
         fn from_number<E: Error>(number: &str) -> Result<Spans, E> {
             let span =
-                number.parse().map_err(|wrong: ErrorText| E::custom(or_range(&error_for_number(number, &wrong))))?;
+                Span::parse(number).map_err(|error| E::custom(error_for_number(number, &describe(&error, number))))?;
             Ok(Spans { low: span, high: span })
         }
 
@@ -429,7 +463,7 @@ impl<'de> Deserialize<'de> for Spans {
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<Spans, E> {
-                let span = text.parse().map_err(|wrong| E::custom(or_range(&format!("it {wrong}"))))?;
+                let span = Span::parse(text).map_err(|error| E::custom(format!("it {}", describe(&error, text))))?;
                 Ok(Spans { low: span, high: span })
             }
 

@@ -102,10 +102,7 @@ impl FromStr for Jump {
             None => (1, text),
         };
 
-        // The error quotes what was parsed, and should show the sign too.
-        let quoted = |text: &str| format!("{text:?}");
-        let Span(micros) =
-            magnitude.parse().map_err(|error: String| error.replacen(&quoted(magnitude), &quoted(text), 1))?;
+        let Span(micros) = Span::parse(magnitude).map_err(|error| error.describe(text))?;
         Ok(Self(sign * i64::try_from(micros).expect("a span is at most a day")))
     }
 }
