@@ -88,6 +88,32 @@ pub fn write_corpus(target: &str, inputs: impl IntoIterator<Item = impl AsRef<[u
     }
 }
 
+/// Returns copies of these inputs in which one decimal number of the first line is very large. Mutations of text
+/// seldom reach the limits of integers. Of the numbers behind one text, such as `"nodes":`, only the first changes.
+pub fn with_extreme_numbers(inputs: &[Vec<u8>]) -> Vec<Vec<u8>> {
+    const CONTEXT_BYTES: usize = 16;
+
+    let mut seen_contexts = BTreeSet::new();
+    let mut copies = Vec::new();
+    for input in inputs {
+        let first_line = input.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let mut end = 0;
+        for token in first_line.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit()) {
+            let before = &input[..end];
+            end += token.len();
+
+            let begins_value = matches!(before, [.., b':' | b'[' | b','] | [.., b':' | b'[' | b',', b'"']);
+            let context = &before[before.len().saturating_sub(CONTEXT_BYTES)..];
+            if token[0].is_ascii_digit() && begins_value && seen_contexts.insert(context) {
+                for number in [u32::MAX.into(), u64::MAX] {
+                    copies.push([before, number.to_string().as_bytes(), &input[end..]].concat());
+                }
+            }
+        }
+    }
+    copies
+}
+
 /// Writes `corpus/TARGET.dict`, the words that libFuzzer inserts into inputs: the short string literals in the Rust
 /// files at these paths. Without them, it would have to guess each keyword of a parser.
 pub fn write_dictionary(target: &str, paths: &[&str]) {

@@ -67,7 +67,8 @@ fn read_share_link(input: &[u8]) {
     for step in written.link.plan.scenario.step.iter().chain(&written.link.plan.interventions) {
         drop(step.sentence());
     }
-    assert_eq!(Written::decode(&written.encode()), Ok(written));
+    let again = Written::decode(&written.encode()).expect("a written link can be read");
+    assert_eq!(plan_as_json(&again), plan_as_json(&written));
 }
 
 fn read_workshop_link(input: &[u8]) {
@@ -82,5 +83,12 @@ fn read_workshop_link(input: &[u8]) {
 
     let text = format!("script={}", URL_SAFE_NO_PAD.encode(gzip_uncompressed(&contents)));
     let Ok(link) = WorkshopLink::decode(&text) else { return };
-    assert_eq!(WorkshopLink::decode(&link.encode().unwrap()), Ok(link));
+    let again = WorkshopLink::decode(&link.encode().unwrap()).expect("a written link can be read");
+    assert_eq!(again.script, link.script);
+    assert_eq!(again.run.as_ref().map(plan_as_json), link.run.as_ref().map(plan_as_json));
+}
+
+/// Plans are compared in this form, because a rate of `0/200` is left out, and read again as `0/1`.
+fn plan_as_json(written: &Written) -> String {
+    serde_json::to_string(&written.link.plan).unwrap()
 }

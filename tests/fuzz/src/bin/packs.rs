@@ -6,7 +6,7 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use raftbox_fuzz::{gzip_uncompressed, read_files, write_corpus, write_dictionary};
+use raftbox_fuzz::{gzip_uncompressed, read_files, with_extreme_numbers, write_corpus, write_dictionary};
 use raftbox_scenario::compat::stored;
 use raftbox_scenario::gzip;
 use raftbox_tools::pack_file::{self, FIRST_LINE};
@@ -44,9 +44,10 @@ fuzz_target!(init: prepare(), |input: &[u8]| {
 });
 
 fn prepare() {
+    let mut inputs = Vec::new();
     for pack in read_files("tests/released", ".pack") {
         pack_file::decode::<Head>(&pack).expect("`Head` fits the released packs");
-        write_corpus("packs", gzip::unpack(&pack[FIRST_LINE.len()..], 1 << 20));
+        inputs.extend(gzip::unpack(&pack[FIRST_LINE.len()..], 1 << 20));
     }
 
     // The released run files have many more kinds of scenarios.
@@ -56,7 +57,10 @@ fn prepare() {
         let head =
             Head::Cluster { scenario: run_head.header.plan.scenario.into(), seed: None, scope: Scope::default() };
         let pack = pack_file::encode(&head, &[b"first", b"second"]).unwrap();
-        write_corpus("packs", gzip::unpack(&pack[FIRST_LINE.len()..], 1 << 20));
+        inputs.extend(gzip::unpack(&pack[FIRST_LINE.len()..], 1 << 20));
     }
+
+    write_corpus("packs", with_extreme_numbers(&inputs));
+    write_corpus("packs", inputs);
     write_dictionary("packs", &["host/scenarios/src"]);
 }

@@ -10,7 +10,7 @@ use raftbox_check::history::recorder::Recorder;
 use raftbox_event::codec::Decoder;
 use raftbox_event::trace::{CHECKPOINT_EVENTS, Digest};
 use raftbox_explain::{event_lines, view, watched_run};
-use raftbox_fuzz::{read_files, write_corpus, write_dictionary};
+use raftbox_fuzz::{read_files, with_extreme_numbers, write_corpus, write_dictionary};
 use raftbox_observe::Observed;
 use raftbox_tools::run_file::{Body, FORMAT, Head, MARK, PackedGuest, RunFile};
 use xxhash_rust::xxh3::xxh3_128;
@@ -31,6 +31,7 @@ fuzz_target!(init: prepare(), |input: &[u8]| {
 });
 
 fn prepare() {
+    let mut inputs = Vec::new();
     for bytes in read_files("tests/released", ".run").iter().filter(|bytes| bytes.starts_with(MARK.as_bytes())) {
         // Only the first lines are read, because this build would take long to check the digests of whole runs.
         let mut lines = bytes.splitn(3, |byte| *byte == b'\n');
@@ -46,8 +47,11 @@ fn prepare() {
             let file = RunFile::read(&repair(&input).unwrap()).unwrap();
             write_corpus("run_files", [file.with_guests(vec![PackedGuest::new(b"guest")]).write()]);
         }
-        write_corpus("run_files", [input]);
+        inputs.push(input);
     }
+
+    write_corpus("run_files", with_extreme_numbers(&inputs));
+    write_corpus("run_files", inputs);
     write_dictionary("run_files", &["host/scenarios/src/compat/stored"]);
 }
 
@@ -79,8 +83,10 @@ fn repair(input: &[u8]) -> Option<Vec<u8>> {
 }
 
 fn exercise(file: &RunFile) {
-    let again = RunFile::read(&file.write()).expect("a written file can be read");
-    assert_eq!(again.head.header, file.head.header);
+    // The heads are compared as bytes, because a rate of `0/200` is left out, and read again as `0/1`.
+    let bytes = file.write();
+    let again = RunFile::read(&bytes).expect("a written file can be read");
+    assert_eq!(again.write(), bytes);
     assert_eq!(again.body(), file.body());
     assert_eq!(again.guests(), file.guests());
     for guest in file.guests() {
