@@ -47,7 +47,7 @@ impl Configuration {
         [&self.voters, &self.outgoing, &self.learners].into_iter().any(|set| set.contains(&node))
     }
 
-    /// Whether a node has noted it.
+    /// Whether a node has reported this configuration.
     pub(super) fn is_known(&self) -> bool {
         !self.voters.is_empty()
     }

@@ -12,6 +12,8 @@
 //! arrived at S1 at the answer        12         8      <- violation, unless another node has a quorum
 //!                                    13         8      correct: S1 and S2 are a quorum of three voters
 //! ```
+//!
+//! A *guest* is a Raft node written for raftbox.
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
@@ -53,7 +55,7 @@ struct ReadRequest {
     sent_before: LinkCounts,
 }
 
-/// The report of a node that it uses some members from an event on.
+/// A node's report of the configuration that it uses from `event` on.
 #[derive(Clone, Debug)]
 struct MembersReport {
     event: EventNumber,
@@ -66,7 +68,7 @@ struct MembersReport {
 pub(super) struct ReadIsConfirmed {
     pub(super) finding: Finding,
     sent: LinkCounts,
-    /// The messages up to the newest one that has arrived.
+    /// For each link, the number of messages up to the newest one that has arrived. Lost ones before it count too.
     arrived: LinkCounts,
     last_requests: Map<ClientId, ReadRequest>,
     /// The reports of all nodes, oldest first.
@@ -123,7 +125,8 @@ impl ReadIsConfirmed {
         });
     }
 
-    /// Whether any node has heard from a quorum since a request, by any members that it has used since then.
+    /// Whether any node has heard from a quorum since a request. Each configuration that the node has used since then
+    /// counts.
     fn is_confirmed(&self, request: &ReadRequest) -> bool {
         let mut finished_nodes = Vec::new();
         for &MembersReport { event, node, ref members } in self.members_reports.iter().rev() {

@@ -39,7 +39,7 @@ pub enum Status {
 pub enum Missing {
     /// Any event of a kind, such as a "commit".
     Any(String),
-    /// One certain fact, such as the "end of the run".
+    /// One specific event, such as the "end of the run".
     The(String),
     /// Accurate clocks. The text describes their fault.
     Clocks(String),
@@ -71,7 +71,7 @@ impl Ruling {
         self
     }
 
-    /// A checker that has missed a part of its group has no evidence.
+    /// Sets the counts of an inconclusive ruling to 0: its checker has not seen enough for them to be evidence.
     fn clear_inconclusive_evidence(&mut self) {
         if matches!(self.status, Status::Unobserved(_) | Status::Unknown(_)) {
             for (_, count) in &mut self.examined {

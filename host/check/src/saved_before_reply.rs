@@ -27,7 +27,7 @@ impl SavedBeforeReply {
     #[inline]
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
-            // A vote for the node itself is no message. It means that the node acts as the leader.
+            // A node sends no vote to itself. This transition means that the node acts as the leader.
             Transition::GrantsVote { candidate, term } if candidate == step.node => {
                 self.check_leader_term(step, model, term);
             }
@@ -56,7 +56,7 @@ impl SavedBeforeReply {
         let node = model.node(id);
         self.finding.examined += 1;
 
-        // A second vote in a term counts as saved too. It breaks `one-durable-vote`.
+        // A second vote in the same term also counts as saved, because the rule `one-durable-vote` reports it.
         let is_first_saved_vote = node.voted_for(term) == Some(candidate);
         let is_last_saved_vote = node.hard_state.term == term && node.hard_state.vote == candidate;
         // A node that has saved a later term never votes in this one again.

@@ -1,7 +1,8 @@
 //! How much of a Raft group a source of notes can see.
 //!
-//! In a *note*, a node reports a change of its state to the judge. A *guest*, a Raft node written for raftbox, can note
-//! everything. Other sources derive notes from less: the log of a server shows only terms and leaders.
+//! In a *note*, a node reports a change of its state to the checker of Raft's rules. A *guest*, a Raft node written for
+//! raftbox, can note everything. Other sources derive notes from less: the log of a server shows only terms and
+//! leaders.
 //!
 //! A [`Sight`] is a set of kinds of notes: those that a source promises, or those that a rule needs. For example,
 //! `leader-has-votes` needs `HARD_STATE`. Without those notes, each leader would seem to have no votes, so the rule is
@@ -124,7 +125,7 @@ pub enum Sighting {
     },
 }
 
-/// A vote, with the logs that the voter must compare. Each is the index and the term of a last entry.
+/// A vote, with the two logs that the voter must compare. Each log is given as `(index, term)` of its last entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ballot {
     /// The term of the election.

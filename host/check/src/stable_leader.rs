@@ -55,7 +55,8 @@ struct Election {
 pub(super) struct StableLeader {
     pub(super) finding: Finding,
     pub(super) timing: Timing,
-    /// Whether an alarm has begun the current turn. A campaign after a message can be a transfer of the leadership.
+    /// Whether a timer, and not a message, has woken the node that runs now. A campaign after a message can be a
+    /// transfer of the leadership.
     pub(super) is_alarm_turn: bool,
     /// The election of the highest term.
     current: Option<Election>,
@@ -64,7 +65,7 @@ pub(super) struct StableLeader {
 }
 
 impl StableLeader {
-    /// Processes an event. `model` is the one before it.
+    /// Processes an event. `model` is the state of the cluster before it. `calm` tracks faults, messages and syncs.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let Event::Effect(Effect::Note { node, .. }) = *observed.event else { return };
         let Some(&Note { group: 0, body: Body::Role { role, term, .. } }) = observed.note else { return };

@@ -47,11 +47,11 @@ pub(super) struct Tree {
     entries: Vec<Entry>,
     /// For each index after the base, the newest entry there: the head of that index's list.
     newest: Vec<EntryId>,
-    /// The last index and term of the base, and its hash.
+    /// The index and the term of the base's last entry.
     base: (u64, u64),
     base_hash: u64,
     has_config_entries: bool,
-    /// The words for its entries and logs.
+    /// Formats the names of entries for messages.
     pub(super) wording: Wording,
 }
 
@@ -250,6 +250,7 @@ impl Tree {
 mod tests {
     use super::*;
 
+    /// Adds the log whose entries have these terms, and returns its ID. Entries of one term have the same command.
     fn log(tree: &mut Tree, terms: &[u64]) -> EntryId {
         terms.iter().fold(ROOT, |parent, term| tree.append(parent, *term, EntryKind::Command, 100 + *term).0)
     }

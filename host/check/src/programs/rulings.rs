@@ -2,6 +2,10 @@
 //!
 //! Most checkers decide alone. This file handles the cases in which one result depends on another, so that one bug is
 //! not reported twice. It also lists the properties that were off, with the keys that would switch them on.
+//!
+//! *Facts* are lines in which a server reports the steps of its Raft, such as votes and commits. An *excuse* is a
+//! reason why a failure does not count, such as a disk fault. The *settle window* is the time after the faults in which
+//! the cluster must recover. A `Breach` is a violation.
 
 use super::{ELECTION_SAFETY, JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, Programs};
 use crate::excuse::{ExcuseReason, Excuses};
@@ -28,7 +32,7 @@ impl Programs {
     #[doc(hidden)]
     #[must_use]
     pub fn judge_history(&self) -> Option<JudgedHistory> {
-        // A replica with a wrong state has its own violation. Its old answers are no second one.
+        // A replica with a wrong state is reported already. Its stale answers must not count as a second violation.
         let has_diverged = self.replicas.ruling(&self.disks).is_some_and(|ruling| ruling.is_violated());
         let some_may_lag = has_diverged || self.server_that_may_lag().is_some();
         self.history.judge(&self.disks, &self.clients, some_may_lag)
@@ -42,7 +46,7 @@ impl Programs {
         rulings.extend(self.election_safety_ruling());
         rulings.extend(self.liveness_ruling());
         rulings.extend(self.assertions.ruling());
-        // A wrong answer also spoils the checks of the client.
+        // A wrong answer in the history can also make the client's own checks fail, so they are left out then.
         if !history.is_some_and(|history| history.ruling.is_violated()) {
             rulings.extend(self.client_checks.rulings());
         }
@@ -196,7 +200,7 @@ impl Programs {
     fn excuse_lag(&self, breach: &Breach, excuses: &mut Excuses) -> Option<NodeId> {
         let suspects = match breach.culprit {
             Some(culprit) => vec![culprit],
-            // Of two different states, each can be the old one.
+            // Two servers have different states, and either of them may be the one that lags.
             None => breach.others.clone(),
         };
         for node in suspects.into_iter().map(Endpoint::program) {

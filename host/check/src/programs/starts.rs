@@ -26,7 +26,8 @@ const CRASH_LOOP_EXITS_MIN: usize = 3;
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Starts {
-    /// The machines that have not started yet, each with its `start`, and whether that names a leader.
+    /// The machines that have not started yet. Each has the text of its key `start`, and whether that start waits for a
+    /// leader.
     late: BTreeMap<NodeId, (String, bool)>,
     /// The servers that start again after an exit, each with its own exits.
     exits: BTreeMap<NodeId, Vec<Breach>>,
@@ -66,7 +67,7 @@ impl Starts {
         self.exits.contains_key(&node)
     }
 
-    /// Keeps the exits of such a server. They count if it does not stay up.
+    /// Records exits of a server with the key `restart`. They count as failures only if it does not stay up.
     pub(super) fn add_exits(&mut self, node: NodeId, exits: Vec<Breach>) {
         self.exits.entry(node).or_default().extend(exits);
     }
@@ -102,6 +103,8 @@ impl Starts {
     }
 
     /// Returns the violation for the first machine that has never started. The others may wait for it.
+    ///
+    /// `has_roles` says whether the servers' logs show who leads.
     pub(super) fn missed_start(&self, now: EventRef, has_roles: bool) -> Option<Breach> {
         // Servers come first, then the setup, and then the other clients.
         let rank = |node: NodeId| (raftbox_event::is_client(node), !self.is_setup(node));
