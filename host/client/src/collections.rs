@@ -67,7 +67,7 @@ pub(crate) struct Collections {
     /// False only in saved runs of old releases, which check less.
     is_strict: bool,
 
-    /// The elements of this client follow this number.
+    /// All elements of this client are greater than this number.
     base_number: u64,
     /// The last number that was reserved. Each generated operation reserves one, even if it inserts nothing.
     last_number: u64,
@@ -248,7 +248,7 @@ impl Generator for Collections {
 
         let is_ok = outcome.kind == Completion::Ok;
         let completes_step = match self.kind {
-            // Only old runs end a lock by this count, and they do not demand that it becomes free.
+            // Only saved runs of old releases use these steps for a lock. They do not demand that it becomes free.
             Workload::Lock => is_ok || *reply == Reply::Mismatch,
             // The last step empties the queue.
             Workload::Queue => is_ok && !found_element,
@@ -300,7 +300,7 @@ impl Generator for Collections {
             ));
         }
 
-        // The last step never succeeds if the client takes the reply for an empty queue for an error.
+        // If the client mistakes the reply "the queue is empty" for an error, the last step never succeeds.
         let is_emptying_queue = self.kind == Workload::Queue && self.final_steps_done == FINAL_STEPS - 1;
         if self.is_strict && is_emptying_queue && !self.has_read_empty {
             let reply = &self.retrieves.last_reply;

@@ -2,6 +2,10 @@
 //!
 //! A run file has the client's configuration, but not its code. So the client must send and print exactly what it did
 //! in the release that saved the run. Each later change of its behaviour has a field in [`Quirks`], which turns it off.
+//!
+//! Three kinds of load occur below. In a *burst*, all workers race for one key. A *rush* is a longer phase with short
+//! pauses. A *reader* is an extra worker that only reads, at one server. The *operator* is the simulated administrator
+//! who changes the members.
 
 pub(crate) mod v0_1_2;
 
@@ -39,7 +43,7 @@ pub struct Quirks {
     pub(crate) no_readers: bool,
     /// Keys of Redis and etcd are deleted only if the user asks for that.
     pub(crate) no_default_deletes: bool,
-    /// The operator does not say why it takes a reply with a good status for a refusal.
+    /// The operator does not explain why it treats a reply with a successful status as a refusal.
     pub(crate) unexplained_refusals: bool,
 
     // Until release 0.1.5.
@@ -55,7 +59,7 @@ pub struct Quirks {
     pub(crate) hides_unsent_operations: bool,
     /// The advice for an unreadable value names the key `answer`, although an adapter cannot have it.
     pub(crate) advises_answer_to_adapters: bool,
-    /// A run without a successful compare-and-set has no result, even if its final reads or writes fail.
+    /// A run without a successful compare-and-set is inconclusive, even if its final reads or writes fail too.
     pub(crate) failed_cas_hides_standstill: bool,
 }
 

@@ -2,6 +2,8 @@
 //!
 //! A run has one WebAssembly module for each program. The built-in client has no module, so its encoded [`Config`]
 //! takes that place, also in a saved run. The names of the fields are therefore a stored format.
+//!
+//! An *adapter* is a program with the user's own functions, through which the client can reach servers with any API.
 
 use crate::dialect::Dialect;
 use crate::protocol::Protocol;
@@ -114,7 +116,7 @@ impl Config {
             return None;
         }
 
-        // A default request that the servers refuse has a line of its own.
+        // If the servers refuse the default delete, the client reports that separately, so it is not listed here.
         let has_delete = self.dialect.delete.as_ref().is_some_and(|request| !request.is_empty());
         let unsent = UnsentOperations {
             cas: !self.protocol.has_cas(),

@@ -15,7 +15,8 @@
 use crate::{CLIENTS_MAX, NUMBERS_PER_CLIENT};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A client's elements are above the start of its range of numbers plus this, so they have at least six digits.
+/// Each client has its own range of numbers. Its elements begin after this offset in it, so they have at least six
+/// digits.
 pub(crate) const ELEMENT_OFFSET: u64 = 100_000;
 /// The length of the shortest group of digits in a UUID.
 const UUID_GROUP_LEN_MIN: usize = 4;
@@ -156,10 +157,13 @@ mod tests {
     fn a_wrong_element_is_read_and_an_unclear_reply_is_not() {
         let mut elements = ElementParser::default();
         for (reply, expected) in [
+            // One parser reads all rows in order, and remembers the path. No client has sent 345678.
             (r#"{"all": [], "took": 345678}"#, Some(vec![])),
+            // Repeated and invented elements are returned, so that the checker sees them.
             (r#"{"all": [100001, 100001, 999999]}"#, Some(vec![100_001, 100_001, 999_999])),
             ("[0, 100001]", Some(vec![0, 100_001])),
             (r#"{"all": [999999]}"#, Some(vec![999_999])),
+            // Unclear: a number that a client may have sent is at another path.
             (r#"{"all": [100001], "pending": [100002]}"#, None),
             (r#"{"all": [], "took": 100002}"#, None),
         ] {

@@ -127,7 +127,8 @@ impl Etcd {
     /// Whether the client need not wait for the full watch any longer.
     pub(crate) fn is_done(&self) -> bool {
         let watch = &self.full_watch;
-        // A server must say that it has no watches. Only saved runs of old releases are not that strict.
+        // The client gives up on watches only if a server has said that it has none. Saved runs of old releases give up
+        // whenever no watch has worked.
         let lacks_watches = !watch.has_worked && (watch.unsupported_by.is_some() || !self.revisions.is_strict());
         let has_verdict = !self.reported_properties.is_empty();
         let has_caught_up = self.revisions.last_change() < watch.next_revision;
@@ -275,6 +276,8 @@ mod tests {
 
     #[test]
     fn watches_that_have_shown_too_little_are_no_pass() {
+        // Start with a watch that has delivered the only write, at revision 2, and then `change` it. `admin` is the
+        // configured request. The empty reason means that the run is conclusive.
         let reason_after = |admin: &str, change: fn(&mut Watch)| {
             let config = Config { admin: vec![(admin.into(), 1)], ..crate::tests::config("register") };
             let mut etcd = Etcd::new(&config, &RunInfo::default(), 0);

@@ -98,7 +98,7 @@ const DELETE_ATTEMPTS_MAX: u32 = 3;
 
 /// Returns the client as a program, if the bytes are an [encoded configuration](Config::encode) and not a module.
 ///
-/// The module of an adapter follows its configuration, and goes to `compile`.
+/// If the client uses an adapter, the adapter's WebAssembly module follows the configuration. `compile` compiles it.
 pub fn load(
     bytes: &[u8],
     compile: &dyn Fn(&[u8]) -> Result<Program, ProgramError>,
@@ -478,7 +478,7 @@ fn new_workload(config: &Config, run_info: &RunInfo, seed: u64) -> Box<dyn Gener
     }
 
     match config.kind {
-        // With `None` there are no workers, so nobody asks this generator for an operation.
+        // With `None` there are no workers, so this generator is never asked for an operation.
         Workload::Register | Workload::None => {
             // Rushes are phases of high load. A client has them under the same conditions as readers.
             let has_rushes = config.has_readers(run_info.servers.len());

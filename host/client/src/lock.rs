@@ -23,6 +23,7 @@ use raftbox_programs::native::RandomStream;
 /// The client gives up after this many rejections of its final releases. Some servers reject a release for an owner
 /// that does not hold the lock.
 const REJECTIONS_MAX: u32 = 40;
+/// The largest divisor of the pauses after the faults.
 const SPEEDUP_MAX: u64 = 20;
 
 #[derive(Clone, Copy)]

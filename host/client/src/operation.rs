@@ -10,7 +10,7 @@ pub(crate) enum Action {
     Read,
     Write(u64),
     Delete,
-    /// Replaces the first value by the second one.
+    /// A compare-and-set, with the expected value and the new one.
     Cas(u64, u64),
     /// Takes a lock for this owner. A compare-and-set releases it.
     Acquire(u64),

@@ -128,7 +128,7 @@ impl Protocol {
     ///
     /// `is_closed` says that no more bytes follow, which ends an HTTP body without a length.
     pub(crate) fn decode(&self, bytes: &[u8], is_closed: bool) -> Option<(bool, String)> {
-        // The replies of an adapter have no wording that could contradict their meaning.
+        // An adapter gets only operations, and its replies name their result. So there is no text to judge.
         if self.is_adapter() {
             return None;
         }
@@ -366,6 +366,7 @@ mod tests {
     fn the_text_of_a_reply_can_make_its_result_uncertain_except_in_an_older_run() {
         let redis = Protocol::Redis(String::new(), String::new(), None);
         for (protocol, bytes, expected) in [
+            // Each row ends with the meaning of the reply in release 0.1.3, and in the current release.
             (&redis, "-CLUSTERDOWN\r\n", [Reply::Rejected, Reply::Unknown]),
             (&redis, "-LOADING\r\n", [Reply::Rejected, Reply::Rejected]),
             (&http(""), "HTTP/1.0 400 X\r\n\r\nleadership lost", [Reply::Rejected, Reply::Unknown]),

@@ -132,13 +132,15 @@ pub(crate) struct Registers {
     has_adapter: bool,
     /// False only in saved runs of old releases, which check less.
     is_strict: bool,
+    /// True only in saved runs of old releases. There, a run without a successful CAS is inconclusive, even if its
+    /// final reads or writes fail too.
     failed_cas_hides_standstill: bool,
     /// The most bytes that follow the number in a value.
     padding_max: u64,
 
     /// The last number that was reserved for a value.
     last_number: u64,
-    /// The values of each key, including the probe key.
+    /// The values of each key. The last is the *probe key*: an extra key that no client writes.
     known_values: Vec<KnownValues>,
     /// The number of writes of each key since its last successful one.
     failed_writes: Vec<u32>,
@@ -159,7 +161,7 @@ pub(crate) struct Registers {
     unwritten_numbers: BTreeSet<u64>,
     /// The replies that claim success for impossible compare-and-sets, without digits and padding.
     impossible_cas_replies: Vec<String>,
-    /// The same for all other compare-and-sets.
+    /// The replies that claim success for all other compare-and-sets, also without digits and padding.
     possible_cas_replies: Vec<String>,
     /// The last value that the client could not parse.
     unreadable_value: Option<String>,
@@ -168,7 +170,7 @@ pub(crate) struct Registers {
 }
 
 impl Registers {
-    /// Creates a workload whose values follow `last_number`.
+    /// Creates a workload whose values are greater than `last_number`.
     pub(crate) fn new(config: &Config, seed: u64, last_number: u64) -> Self {
         let has_traps = config.protocol.has_cas() && !config.dialect.quirks.no_traps;
         Self {
@@ -255,7 +257,9 @@ impl Registers {
             return Action::Delete;
         }
 
-        // A compare-and-set needs a value to expect. Without one, half of the rolls read, and half write.
+        // Of the 16 rolls, 8 read, 3 write, and 5 are a CAS: 3 expect the newest value, 1 the previous one, and 1 a
+        // value that is never written. In a burst, 4 of the reads become a CAS too.
+        // A CAS needs a value to expect. Without one, half of the rolls read, and half write.
         let expected = if self.has_cas { known.newest } else { None };
         match (roll, expected) {
             (4..8, Some(newest)) if is_burst => Action::Cas(newest, self.last_number),
@@ -646,7 +650,7 @@ impl Generator for Registers {
             return Some(format!("cannot read the value in the reply {text}; {fix}, or else to `rejected`"));
         }
 
-        // A final read of a key without a value never succeeds if the client takes its reply for an error.
+        // If the client mistakes the reply for a missing key for an error, a final read of such a key never succeeds.
         let awaits_unused_key =
             matches!(self.current_final_step(), FinalStep::ReadKey(key) if self.newest_value(key).is_none());
         let is_blocked = self.is_probing() || (awaits_unused_key && self.may_misread_missing_keys());

@@ -53,7 +53,7 @@ pub(crate) fn is_interrupted(text: &str) -> bool {
     has_phrase(text, &INTERRUPTED)
 }
 
-/// Whether the body of a reply reports a failure. A read that finds no value is none.
+/// Whether the body of a reply reports a failure. A read that finds no value has not failed.
 pub(crate) fn reports_failure(action: Action, body: &str) -> bool {
     match serde_json::from_str(body) {
         Ok(Value::Object(fields)) => fields.iter().any(|(name, value)| field_reports_failure(action, name, value)),
@@ -91,7 +91,8 @@ fn is_read_of_missing_key(action: Action, text: &str) -> bool {
     action == Action::Read && has_phrase(text, &ABSENT) && !has_phrase(text, &["leader"])
 }
 
-/// Quotes the phrase for which a body [reports a failure](reports_failure). Without one, it is a `false` in JSON.
+/// Quotes the phrase for which a body [reports a failure](reports_failure). If no phrase matches, it quotes `false`,
+/// which is how JSON reports one.
 pub(crate) fn failure_phrase(body: &str) -> String {
     let phrase = INTERRUPTED.iter().chain(&UNAVAILABLE).chain(&ERROR_WORDS).find(|phrase| has_phrase(body, &[phrase]));
     format!("{:?}", phrase.unwrap_or(&"false"))

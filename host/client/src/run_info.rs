@@ -67,7 +67,8 @@ impl RunInfo {
         u64::from(self.client.saturating_sub(1)) * NUMBERS_PER_CLIENT
     }
 
-    /// Returns the time at which a worker's pause ends. A slow client is not late for its final operations.
+    /// Returns the time at which a worker's pause ends. `slowdown` never extends it past the end of the faults, so that
+    /// the final operations begin on time.
     pub(crate) fn end_of_pause(&self, now: Nanos, usual_pause: Nanos) -> Nanos {
         let slow_end = now + usual_pause * self.slowdown;
         slow_end.min(START + self.heals_after).max(now + usual_pause)

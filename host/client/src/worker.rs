@@ -308,7 +308,8 @@ impl Client<'_> {
         }
         self.print_entry(worker, outcome.kind.as_str(), operation, &outcome.value, &fields)?;
 
-        // A process has one operation at a time, and this one can still take effect. So the worker becomes a new one.
+        // In the history, a process has one operation at a time, and this operation can still take effect. So the
+        // worker continues under a new process number.
         if outcome.kind == Completion::Info {
             worker.process_number += self.worker_count;
         }

@@ -161,7 +161,8 @@ impl RevisionLog {
         }
     }
 
-    /// Decides each suspected compaction that was reported before this request began. Its reply must have reached it.
+    /// Checks the compactions that a watch reported before a request began. The `revision` in the reply to that request
+    /// must be at least the compacted one.
     fn check_compactions(&mut self, revision_at_start: u64, revision: u64) {
         let is_earlier = |compaction: &mut SuspectedCompaction| compaction.highest_revision < revision_at_start;
         for SuspectedCompaction { compacted_revision, source, .. } in
@@ -251,7 +252,7 @@ impl RevisionLog {
         all
     }
 
-    /// Records the replies to writes of the values 1, 2 and so on.
+    /// Records one reply for each of these revisions. They answer writes of the values 1, 2 and so on to `k0`.
     #[cfg(test)]
     pub(super) fn write(&mut self, revisions: &[u64]) {
         for (value, revision) in (1..).zip(revisions) {

@@ -78,7 +78,7 @@ impl Transactions {
         }
     }
 
-    /// Does all that it can do without waiting. No transaction begins once the workload has ended, and so `is_idle`.
+    /// Sends and receives without waiting. `is_idle` says that the workload has ended; no new transaction begins then.
     pub(super) fn advance(
         &mut self,
         process: &mut NativeProcess,
@@ -196,8 +196,11 @@ mod tests {
     #[test]
     fn a_transaction_sees_the_whole_last_one_or_one_without_a_reply() {
         let whole = |value| vec![pair("kt1a", value, 2), pair("kt1b", value, 2)];
+        // Each row has the results of successive reads, and whether they are correct. `pair` takes a key, a value and a
+        // revision. The pair is 1 at first, and a transaction without a reply may set it to 2.
         for (reads, holds) in [
             (vec![whole("1"), whole("2"), whole("2")], true),
+            // Wrong: the value goes back, the keys vanish, one key is missing, the two keys differ.
             (vec![whole("2"), whole("1")], false),
             (vec![Vec::new()], false),
             (vec![whole("1")[..1].to_vec()], false),

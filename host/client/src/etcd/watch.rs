@@ -350,11 +350,15 @@ mod tests {
     fn a_watch_has_each_change_once_unless_it_was_compacted() {
         let progress = json!({ "header": { "revision": "3" } });
         let compacted = json!({ "compact_revision": "3", "canceled": true });
+        // The client writes "1" at revision 2, and "2" at revision 3. Each row has the revision at which the watch
+        // starts, its messages, and whether they are correct.
         for (start, messages, holds) in [
             (1, vec![event(2, "1"), event(3, "2"), progress.clone()], true),
             (1, vec![compacted, event(3, "2")], true),
             (3, vec![event(3, "2")], true),
             (9, vec![progress.clone()], true),
+            // Wrong: an event before the start, a skipped change, progress past a change, a repeated event, and a wrong
+            // value.
             (9, vec![event(3, "2")], false),
             (1, vec![event(3, "2")], false),
             (1, vec![event(2, "1"), progress], false),

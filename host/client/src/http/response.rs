@@ -7,11 +7,13 @@ use httparse::Status;
 /// The most headers of a response.
 const HEADERS_MAX: usize = 100;
 
-/// The bytes are no response.
+/// The bytes are not an HTTP response.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Invalid;
 
 /// Returns the status and the body of a response, or `None` if it is incomplete.
+///
+/// `is_closed` says that the server has closed the connection, which ends a body without a length.
 pub(crate) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16, String)>, Invalid> {
     loop {
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
@@ -21,6 +23,7 @@ pub(crate) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16,
         let status = head.code.ok_or(Invalid)?;
         bytes = &bytes[end..];
         let body = match (status, header("transfer-encoding"), header("content-length")) {
+            // An interim response precedes the real one.
             (100..200, ..) => continue,
             (204 | 304, ..) => Some(Vec::new()),
             (_, Some(_), _) => chunks(bytes)?,
@@ -34,12 +37,16 @@ pub(crate) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16,
     }
 }
 
-/// Removes the complete chunks at the start of a body that does not end, and returns their bytes. Returns `None` after its last one.
+/// Removes the complete chunks from the start of a streaming body, and returns their content.
+///
+/// Returns `None` if the stream is malformed, or if it has ended and no content is left.
 pub(crate) fn take_chunks(bytes: &mut Vec<u8>) -> Option<Vec<u8>> {
     let mut body = Vec::new();
     while let Status::Complete((start, size)) = httparse::parse_chunk_size(bytes).ok()? {
         let end = usize::try_from(size).ok().filter(|size| *size > 0).and_then(|size| size.checked_add(start));
+        // A chunk of size 0 ends the body.
         let Some(end) = end else { return Some(body).filter(|body| !body.is_empty()) };
+        // Two bytes, CRLF, follow each chunk.
         let Some([chunk @ .., _, _]) = bytes.get(start..end.saturating_add(2)) else { break };
         body.extend(chunk);
         bytes.drain(..end + 2);

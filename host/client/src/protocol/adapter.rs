@@ -2,8 +2,8 @@
 //! functions, which reach the servers through their own SDK. `adapter.go` and `adapter.rs` in `host/toolchain`
 //! implement its side of this protocol.
 //!
-//! A call is one line: the function, the server, the microseconds until the deadline, the key, and two values, of which
-//! the function can need none. A reply has its kind and the length of its text on one line, and then that text:
+//! A call is one line: the function, the server, the microseconds until the deadline, the key, the old value and the
+//! new value. An unused value is 0. A reply has its kind and the length of its text on one line, and then that text:
 //!
 //! ```text
 //! call                                reply
