@@ -30,8 +30,8 @@ const RULE: &str =
 /// The most operations that an explanation shows beside the wrong answer and a duplicated Append.
 const OTHERS_MAX: usize = 6;
 
-/// The checker orders calls and replies by their *positions*. The nth of them has the position `n << 24`, which leaves
-/// gaps in which a repeated read can be moved back.
+/// The checker orders calls and replies by their *positions*. The nth of them has the position `n << 24`. The gaps let
+/// a repeated Get begin right after its first call.
 const POSITION_GAP_BITS: u32 = 24;
 
 /// The part of a key's state that a check of the history compares.
@@ -136,7 +136,7 @@ struct ClerkCall {
 #[derive(Debug, Default)]
 pub(crate) struct Clerks {
     operations: Vec<ClerkOperation>,
-    /// The latest operation with these arguments.
+    /// For each kind and arguments, the index of the latest such operation in `operations`.
     by_arguments: BTreeMap<(ClerkVerb, ClerkFields), usize>,
     pending: BTreeMap<RecordKey, ClerkCall>,
     /// The number of each clerk, by its ID or else by its goroutine.
@@ -259,7 +259,8 @@ impl Clerks {
         }
     }
 
-    /// Puts a counterexample into words. Its *culprit* is the operation with the wrong answer.
+    /// Puts a counterexample into words, and returns them with the number of the cluster. The *culprit* is the
+    /// operation with the wrong answer.
     fn account(
         &self,
         found: &Counterexample,

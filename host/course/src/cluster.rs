@@ -169,9 +169,10 @@ impl LabCluster {
         self.is_latest_boot(id, boot) && self.server(id).is_up
     }
 
-    /// Whether a server that starts belongs to this cluster. It counts `servers` peers, and its persister has `saved`.
+    /// Whether a starting server belongs to this cluster. `servers` is the number of its peers, itself included, and
+    /// `saved` is the state in its persister.
     ///
-    /// With an empty persister in place of its own, it begins another cluster.
+    /// If the server has saved state before, and now has an empty persister, the tester has begun another cluster.
     pub(crate) fn is_continued_by(&self, id: NodeId, servers: NodeId, saved: PersistedState) -> bool {
         if self.is_over || self.ids().last() != Some(servers) {
             return false;
@@ -292,7 +293,8 @@ impl LabCluster {
         }
     }
 
-    /// A Raft gets `Kill`. Without a crash before, that is the cleanup of a test.
+    /// The tester calls `Kill` on a server. If that server has not crashed, the test is cleaning up, and the cluster
+    /// ends.
     pub(crate) fn on_kill(&mut self, now: Micros, id: NodeId, boot: u32) {
         if self.is_alive(id, boot) {
             self.advance_to(now);

@@ -40,6 +40,7 @@ const fn kind(name: &'static str, longest_ms: u64, highest_amount: u64, template
 }
 
 const WRITE: LabStepKind = kind("write", 0, 4, "{amount} {commands go} to each server that accepts");
+/// A row has the name, the longest duration in milliseconds, the highest amount (1 if unused), and the sentence.
 const FAULTS: [LabStepKind; 10] = [
     kind("isolate", 1_500, 1, "{server} is cut off for {time}"),
     kind("split", 1_500, 1, "{server} and the next server are cut off from the others for {time}"),
@@ -61,8 +62,10 @@ const FAULTS: [LabStepKind; 10] = [
 const DEPOSING_FAULTS: usize = 3;
 /// The longest time between two writes.
 const LONGEST_WRITE_PAUSE_MS: u64 = 500;
-/// The values of `server` for the present leader, and for all servers. Other values count the servers from 0.
+// Two special values of `LabStep::server`. Other values count the servers from 0.
+/// The server that leads when the step happens.
 const LEADER: i64 = -1;
+/// All servers at once.
 const ALL_SERVERS: i64 = -2;
 
 /// A fault or a write.

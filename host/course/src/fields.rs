@@ -51,7 +51,7 @@ const FNV_PRIME: i64 = 0x100_0000_01b3;
 /// How to find the field with a meaning.
 struct FieldPattern {
     meaning: Meaning,
-    /// Its key in the file of names.
+    /// Its key in `raftbox.toml`, where the user can name the field.
     key: &'static str,
     kind: char,
     /// The usual names, the best first. "last index" fits a name with both words, "=ok" only that whole name, and ""
@@ -70,7 +70,8 @@ const fn pattern(meaning: Meaning, key: &'static str, kind: char, names: NameLis
 const OTHER_TERMS: NameList =
     &["prev", "pre_", "last", "log", "conflict", "xterm", "snapshot", "include", "entry", "first", "hint", "req"];
 const OTHER_LASTS: NameList = &["include", "appl", "commit", "snapshot"];
-/// In the order of [`Meaning`].
+/// The patterns, in the order of [`Meaning`]. Each has the meaning, the key, the kind of field, the usual names, and
+/// the words that exclude a name.
 const PATTERNS: [FieldPattern; 17] = [
     pattern(
         Meaning::Term,
@@ -132,7 +133,7 @@ impl GivenName {
         let Some((name, value)) = text.split_once("==") else {
             return Self { name: text.trim().to_owned(), true_value: None };
         };
-        // `raftboxValue` hashes a string in this way.
+        // The lab sends a string as a hash. This must match `raftboxValue` in its Go code.
         let hash = |text: &str| text.bytes().fold(0, |sum: i64, byte| (sum ^ i64::from(byte)).wrapping_mul(FNV_PRIME));
         let value = match value.trim() {
             "false" => 0,
@@ -366,6 +367,7 @@ mod tests {
         let mut names = Names::default();
         names.add("success", "Other, Err == 2").unwrap();
         let shape = LabShape::new("", "bSuccess iErr [Log iTerm aCommand ]", &names);
+        // The numbers are `Success`, `Err`, the length of `Log`, and then the term and the hash of each entry.
         let read = |numbers: &[i64]| {
             shape.read(&mut RecordReader(&Vec::from_iter(numbers.iter().flat_map(|number| number.to_le_bytes()))))
         };

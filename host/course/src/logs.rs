@@ -184,7 +184,7 @@ impl LabLogs {
         self.leaders.get(&term).map_or(Tip::default(), |log| self.committed_by(term, &log.acks, servers))
     }
 
-    /// Does the same for other acknowledgements.
+    /// Returns the log that a term's leader would have committed with `acks`: the highest index at each follower.
     pub(crate) fn committed_by(&self, term: u64, acks: &BTreeMap<NodeId, u64>, servers: usize) -> Tip {
         let log = self.leader_log(term);
         let mut lengths = Vec::from_iter(acks.values().copied().chain([log.index]));
@@ -229,6 +229,8 @@ mod tests {
 
     #[test]
     fn a_majority_commits_only_an_entry_of_the_leaders_term() {
+        // `acks` has the index that each follower has acknowledged, in a cluster of 5. Entry 2 is of an earlier term,
+        // so it is committed only if all servers have it.
         let committed = |acks: &[u64]| {
             let mut logs = figure();
             logs.leaders.get_mut(&4).unwrap().acks = (2..).zip(acks.iter().copied()).collect();

@@ -46,8 +46,8 @@ pub(crate) struct PanicReport {
 }
 
 impl PanicReport {
-    /// Takes the bytes of one write. Go's runtime writes the first words on their own, which tells them from a test's
-    /// output.
+    /// Takes the bytes of one write. Go's runtime prints `panic: ` in a write of its own, which distinguishes a real
+    /// panic from a test that prints that word.
     pub(crate) fn add(&mut self, process: u32, bytes: &[u8]) {
         if self.text.is_empty() {
             if bytes == b"panic: " || bytes == b"fatal error: " {

@@ -51,7 +51,7 @@ kinds! {
     Cleanup,
     /// The tester starts a server.
     Make,
-    /// Only asks whether a server is alive.
+    /// The Go code asks whether a server is alive. This reports no step.
     Alive,
     /// A Raft gets `Kill`, or accepts a command in `Start`.
     Kill,
@@ -68,7 +68,7 @@ kinds! {
     Apply,
     /// A server has the same `applyCh` as another one.
     Shared,
-    /// A Raft that did not pass `Make` asks for a vote.
+    /// A Raft that was not created by `Make` asks for a vote.
     Stray,
     /// `Make` has returned a Raft with an address.
     Made,

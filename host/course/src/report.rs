@@ -1,4 +1,5 @@
-//! The result of checking a student's Raft (a *lab*). The *watcher* makes it from the RPCs, and the command prints it.
+//! The result of checking a student's Raft (a *lab*). The *watcher*, which follows the lab's RPCs during a test,
+//! creates it, and the `raftbox` command prints it.
 
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::Span;
@@ -14,7 +15,7 @@ use std::fmt;
 /// The result of watching a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// The first wrong step. If there is none and the test has failed: the diagnosis.
+    /// The explanation of the first wrong step. If the test has failed without one, it explains the lack of progress.
     pub finding: Option<FailureAccount>,
     /// The number of RPCs.
     pub rpcs: u64,
@@ -68,7 +69,7 @@ impl fmt::Display for RulesOff {
     }
 }
 
-/// The events of a cluster, from which the command writes a run file or a page.
+/// The events of a cluster, from which the `raftbox` command writes a run file or a web page.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LabRecording {
     pub(crate) servers: u32,

@@ -93,7 +93,7 @@ pub struct Watcher {
     options: Options,
     definitions: Definitions,
     clusters: Vec<LabCluster>,
-    /// The S1 of each cluster.
+    /// The name of the first server, S1, of each cluster.
     first_servers: Vec<ServerName>,
     /// The cluster and the ID of each server.
     servers: BTreeMap<ServerName, (usize, NodeId)>,
@@ -101,8 +101,9 @@ pub struct Watcher {
     boots: BTreeMap<RecordKey, ServerBoot>,
     boots_by_address: BTreeMap<RecordKey, ServerBoot>,
     ends: BTreeMap<String, ClientEnd>,
-    /// The operations of the clerks on each network, and the place of each method that serves them.
+    /// The operations of the *clerks*, the clients of the lab's key/value service, on each network.
     clerks: BTreeMap<u64, Clerks>,
+    /// The source line of each method that serves the clerks, by its name.
     service_methods: BTreeMap<String, SourcePlace>,
     panic: PanicReport,
     has_found: bool,
@@ -171,7 +172,7 @@ impl Watcher {
         sum
     }
 
-    /// If a server has panicked, gives its cluster the account of that, and returns `true`.
+    /// If a server has panicked, makes its cluster record an explanation, and returns `true`.
     fn explain_panic(&mut self, now: Micros) -> bool {
         let Some((message, calls)) = self.panic.read() else { return false };
         let mut receivers = calls.iter().filter_map(|call| call.receiver);
@@ -186,7 +187,7 @@ impl Watcher {
         true
     }
 
-    /// Does the same for a wrong answer of a key/value service.
+    /// If a key/value service has given a wrong answer, records an explanation in its cluster, and returns `true`.
     fn explain_wrong_answer(&mut self) -> bool {
         let found = self.clerks.values_mut().find_map(|clerks| clerks.explain(&self.service_methods));
         let Some((cluster, account)) = found else { return false };

@@ -38,8 +38,8 @@ impl LabCluster {
         self.report_breach(rule, id, place, Breach::new(rule.name, self.journal.last_event(), violation), evidence);
     }
 
-    /// Does the same for a step that is wrong only if raftbox has rightly guessed whether the lab counts from 0 or 1.
-    /// Until that is confirmed, it switches the rules on logs off instead.
+    /// Like `fail`, but for a violation that depends on raftbox's guess whether the student counts entries from 0 or 1.
+    /// Until that guess is confirmed, this switches the rules on logs off, and reports no violation.
     pub(super) fn fail_on_indexes(
         &mut self,
         rule: LabRule,
@@ -87,7 +87,7 @@ impl LabCluster {
         self.fail(PANIC, id, &place.into(), format!("S{id} ends with {message}"), &evidence);
     }
 
-    /// Only the first violation counts, and only if its rule is on.
+    /// Records a violation, if it is the first one and its rule is on.
     fn report_breach(
         &mut self,
         rule: LabRule,
@@ -127,7 +127,8 @@ impl LabCluster {
 
         let mut lines = Vec::new();
         if let Some(mut last) = self.journal.last_line(id).cloned() {
-            // A server that has lost its vote in a restart votes again by the rules, so that step is only the harm.
+            // A server that has lost its vote in a restart follows the rules when it votes again. So that step is
+            // marked as a consequence, and not as the mistake.
             last.line =
                 last.line.marked_as_violation(rules::BROKEN_BY_VISIBLE_STEP.contains(&rule) && restart.is_none());
             lines.push(last);

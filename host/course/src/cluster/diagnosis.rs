@@ -11,6 +11,9 @@
 //!
 //! The counts come from `progress`. A [`Duty`] is a step that any Raft should take, such as a heartbeat, and
 //! `raftbox_check` has the sentence about a missed one. The result is an *account*, the explanation for the student.
+//!
+//! raftbox can also run a test with faults of its own. If the servers do not agree after those, `stuck` names the
+//! server that has applied the fewest commands.
 
 use super::LabCluster;
 use super::progress::{
@@ -48,7 +51,8 @@ impl From<MissedDuty> for StallReason {
 }
 
 impl LabCluster {
-    /// A fault begins, or the tester's cleanup. After a time without faults, this saves the diagnosis of that time.
+    /// Restarts the counts of progress, because a fault or the tester's cleanup begins. After a time without faults, it
+    /// first saves the diagnosis of that time.
     pub(super) fn restart_progress_stats(&mut self) {
         let now = self.journal.now;
         if !self.progress.may_be_in_cleanup(now) {

@@ -139,8 +139,8 @@ impl LabCluster {
         }
         self.votes.granted.entry((term, id)).or_insert(GrantedVote { candidate, line: line.suspected_if(is_behind) });
 
-        // The election restriction (section 5.4.1). The handler can have decided at its start or at its end, so the
-        // lower bound counts.
+        // Check the election restriction (section 5.4.1). The handler can have decided at its start or at its end, so
+        // use the less up-to-date of the voter's acknowledged logs at those two times.
         if !has_won && self.level == Level::Logs && self.numbering.is_confirmed {
             let Proven { value: local, proof } =
                 std::cmp::min_by_key(&handler.acknowledged, &self.server(id).acknowledged, |log| log.value).clone();
@@ -155,8 +155,8 @@ impl LabCluster {
         }
     }
 
-    /// Whether a saved state is the same as before. That is no mistake in the early parts of the lab, where no server
-    /// saves anything.
+    /// Whether a server has failed to save: its saved state is the same as `before`. In the early parts of the course
+    /// no server saves anything, so this is false until some server has saved.
     pub(super) fn is_unsaved(&self, before: Option<PersistedState>, saved: PersistedState) -> bool {
         before == Some(saved) && self.servers.iter().any(|server| server.has_saved)
     }
@@ -198,7 +198,7 @@ impl LabCluster {
         }
 
         self.add_leader(id, term);
-        // The notes cannot go back to a term in which its first request was late.
+        // If the first request of this term is seen late, the notes have a later term already, and cannot go back.
         if term >= self.server(id).term {
             if self.level == Level::Logs && known_leader.is_none() {
                 self.set_log(id, self.logs.leader_log(term));

@@ -41,7 +41,7 @@ impl Numbering {
     /// Learns the numbering from an `AppendEntries`.
     pub(super) fn learn(&mut self, message: &LabMessage) {
         let first_commit = *self.first_commit.get_or_insert(message.get(Meaning::LeaderCommit).unwrap_or(0));
-        // A heartbeat can have any index as a mark, so only entries show the numbers.
+        // A heartbeat can have an arbitrary `prevLogIndex`, so only a request with entries shows the numbering.
         if self.prev_shift.is_none()
             && let Some(first) = message.entries.first()
         {
@@ -70,6 +70,8 @@ impl Numbering {
     }
 
     /// Returns the highest index that a successful reply surely acknowledges, for a request that ends at `last`.
+    ///
+    /// Some replies have an index of their own, the `hint`, which can promise fewer entries than the request has.
     pub(super) fn acknowledged(&self, reply: &LabMessage, last: u64) -> u64 {
         let Some(hint) = reply.lowest_index.map(i64::cast_unsigned) else { return last };
         let names_last_entry = hint + self.commit_shift.cast_unsigned() == last;
@@ -87,8 +89,8 @@ impl Numbering {
         }
 
         let shifted = |shift: i64| tip(index.saturating_add(shift), term);
-        // The index of the empty log gives the shift. But some Rafts send 0 for it and still count from 0, as in
-        // `prevLogIndex`.
+        // Usually the index that stands for the empty log gives the shift: -1 means counting from 0. But some Rafts
+        // send 0 for the empty log and still count from 0. Use the shift of `prevLogIndex` if only that fits `log`.
         let by_empty = empty.saturating_neg();
         let by_prev = self.prev_shift.unwrap_or(0);
         let shift = if shifted(by_empty) != log && shifted(by_prev) == log { by_prev } else { by_empty };

@@ -127,7 +127,7 @@ impl LabCluster {
         }
     }
 
-    /// A request that can change a Raft has a handler which the watcher does not see.
+    /// Switches off all rules, because the watcher cannot see the handler of a request that can change a server.
     pub(super) fn give_up_on_unseen_handler(&mut self, method: &str) {
         self.lower_level(
             Level::Nothing,
@@ -140,8 +140,10 @@ impl LabCluster {
         self.lower_apply_checks(ApplyChecks::Nothing, "two calls of Make got the same applyCh");
     }
 
-    /// A server calls another one after the end of the cluster. A cleanup kills all servers at once. So if this one
-    /// lives on, the `Kill` that ended the cluster was no cleanup, and the watcher has missed the rest of the test.
+    /// Handles a call by a server after its cluster has seemed to end with a `Kill`.
+    ///
+    /// The cleanup after a test kills all servers at once. If this server lives on, that `Kill` was no cleanup, and the
+    /// watcher has missed the rest of the test. So this switches off all rules.
     pub(crate) fn on_call_after_end(&mut self, now: Micros, id: NodeId) {
         let Some((killed, at)) = self.ended_by else { return };
         if self.server(id).is_up && !self.server(id).is_killed && now > at + LONG_WAIT {

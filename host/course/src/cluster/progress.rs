@@ -27,8 +27,9 @@ const LONG_SILENCE: Micros = 150_000;
 /// A series of rejected requests, with which a leader searches for the last entry that a follower shares (section 5.3).
 #[derive(Clone, Debug, Default)]
 pub(super) struct Backtracking {
-    /// The times of the first and of the last rejection.
+    /// The time of the first rejection.
     pub(super) began: Micros,
+    /// The time of the last rejection.
     pub(super) latest: Micros,
     /// Whether the follower has accepted a request after that.
     is_over: bool,
@@ -89,8 +90,9 @@ pub(super) struct ProgressStats {
     /// The number of elections after a [silence](LONG_SILENCE), and the longest silence.
     pub(super) silences: u64,
     pub(super) longest_silence: LeaderSilence,
-    /// By follower: the last request of a leader, and the time of the last one that it has accepted.
+    /// The last request of a leader to each follower.
     pub(super) contacts: BTreeMap<NodeId, LeaderContact>,
+    /// The time at which each follower last accepted an `AppendEntries`.
     accepted_at: BTreeMap<NodeId, Micros>,
     pub(super) commits: BTreeMap<NodeId, KnownCommit>,
     /// The time at which a majority last got a new entry.
@@ -98,7 +100,7 @@ pub(super) struct ProgressStats {
     /// The first entry from `Start` that is not sent yet, with its time.
     pub(super) first_unsent: Option<(Micros, Tip)>,
 
-    // These outlast a fault.
+    // The remaining fields are not reset at a fault.
     /// By leader, term and follower.
     pub(super) backtracking: BTreeMap<(NodeId, u64, NodeId), Backtracking>,
     pub(super) locked_calls: BTreeMap<NodeId, LockedCalls>,
@@ -186,7 +188,7 @@ impl ProgressStats {
         }
 
         let Some(LeaderContact { at, leader, term }) = self.contacts.remove(&id) else { return };
-        // A leader that has learned of a newer term is silent rightly.
+        // A leader that has learned of a newer term is right to be silent, so that silence does not count.
         if terms[node_index(leader)] == term && terms[node_index(id)] == term + 1 {
             let silence = LeaderSilence { time: now - at, leader };
             self.silences += u64::from(silence.time >= LONG_SILENCE);

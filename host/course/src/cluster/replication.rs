@@ -36,7 +36,7 @@ use raftbox_event::{Effect, NodeId, node_index};
 use raftbox_explain::watched_run;
 use std::sync::Arc;
 
-/// The most characters of a command that the page shows.
+/// The most characters of a command that raftbox's web page shows.
 const LABEL_MAX: usize = 24;
 
 impl LabCluster {
@@ -254,7 +254,7 @@ impl LabCluster {
             self.fail_if_judge_objects(id, place, &[]);
         }
 
-        // The note ends with the log, so the judge cannot see a commit index beyond it.
+        // The note's commit index is cut to the end of the log, so the judge cannot see an index beyond it.
         if entry.index < index {
             let violation = format!("S{id} treats index {index} as committed, but its log ends with {entry}");
             self.fail_on_indexes(MAJORITY, id, place, violation, &[]);
@@ -378,7 +378,7 @@ impl LabCluster {
             if local.index < prev.index { format!("its log {}", local.as_log()) } else { format!("it has {local}") };
         let violation = format!("S{id} accepts a request that follows {prev}, but {instead}");
 
-        // For a heartbeat that is harmless if the leader ignores the reply.
+        // If the request is a heartbeat, this mistake is harmless as long as the leader ignores the reply.
         if tip == prev {
             self.journal.add_suspicious(id, &violation, &handler.place);
         } else {

@@ -61,7 +61,8 @@ pub(super) enum RpcKind {
     Snapshot,
     /// A pre-vote, or a request that figure 2 does not have.
     Other,
-    /// A new step of a leader that has crashed. The tester of 2025 connects its old ends again.
+    /// A request that shows a new step of a leader that has crashed. Its goroutines go on running, and the course's
+    /// tester of 2025 enables its old connections again.
     AfterCrash,
 }
 
@@ -147,7 +148,7 @@ impl RpcRequest {
         }
     }
 
-    /// Does the same for its reply, which has a `term`.
+    /// Describes its reply for the web page. `term` is the term in that reply.
     pub(super) fn page_text_of_reply(&self, term: u64, is_accepted: bool) -> String {
         match self.kind {
             RpcKind::Vote => format!("vote-reply term={term} {}", if is_accepted { "granted" } else { "refused" }),
@@ -181,8 +182,8 @@ pub(super) struct RunningHandler {
     pub(super) request: Arc<RpcRequest>,
     pub(super) at: Micros,
     pub(super) place: SourcePlace,
-    /// The server's lowest possible term, acknowledged log and saved state when the handler began. It can take the lock
-    /// at any time after that.
+    // The handler can take the lock at any later time. So the next three fields keep the state from its start.
+    /// The lowest term that the server can have had.
     pub(super) least_term: Proven<u64>,
     pub(super) acknowledged: Proven<Tip>,
     pub(super) saved: PersistedState,
@@ -194,8 +195,9 @@ pub(super) struct RpcCalls {
     /// The number of all calls so far.
     pub(super) count: u64,
     pub(super) pending: BTreeMap<RecordKey, PendingCall>,
-    /// The calls that a handler can still get, the oldest first: all, and by receiver and content.
+    /// The calls that a handler can still get, the oldest first.
     by_age: VecDeque<RecordKey>,
+    /// The same calls, by receiver and content hash.
     by_content: BTreeMap<(NodeId, u64), VecDeque<RecordKey>>,
     /// The number of the last message on each link.
     sent: BTreeMap<(NodeId, NodeId), u64>,

@@ -29,9 +29,11 @@ pub(super) struct LabServer {
     pub(super) commit: u64,
     pub(super) applied: u64,
 
-    /// The lowest term that it can have: now, after a crash, and at its last start.
+    /// The lowest term that it can have now.
     pub(super) least_term: Proven<u64>,
+    /// The lowest term that it can have saved, and so must have after a crash.
     pub(super) saved_term: Proven<u64>,
+    /// The value of `saved_term` at its last start.
     pub(super) boot_term: Proven<u64>,
     /// The newest term in which a leader's request has reached it.
     pub(super) newest_leader_term: u64,
@@ -60,8 +62,9 @@ pub(super) struct LabServer {
     /// The number of commands that `Start` has accepted.
     pub(super) commands_started: u64,
     pub(super) service: LabService,
-    /// The last snapshot from a leader, and from its service.
+    /// The last snapshot that it got from a leader.
     pub(super) installed: Option<SnapshotStep>,
+    /// The last snapshot that its service has taken.
     pub(super) compacted: Option<SnapshotStep>,
 }
 
@@ -137,8 +140,9 @@ impl SnapshotStep {
 /// The service above a server, in one boot. Each message without a command counts as a snapshot here.
 #[derive(Debug, Default)]
 pub(super) struct LabService {
-    /// The index of the last command that it got, and the highest one.
+    /// The index of the last command that it got.
     pub(super) last_index: u64,
+    /// The highest index of a command that it got.
     pub(super) highest_index: u64,
     /// The highest index of a snapshot that it got.
     pub(super) snapshot_index: Option<u64>,

@@ -24,8 +24,8 @@ impl LabCluster {
     pub(super) fn send_snapshot(&mut self, request: &RpcRequest) -> Option<JournalLine> {
         let id = request.from;
         let claimed = request.snapshot?;
-        // A snapshot ends with a committed entry (section 7). If it has another term, this step is the origin of the
-        // mistake.
+        // A snapshot ends with a committed entry (section 7). If the request names another term for that entry, this
+        // step is the origin of the mistake.
         let real = self.logs.up_to(self.committed, claimed.index);
         if self.level == Level::Logs && self.numbering.is_confirmed && real.index == claimed.index && real != claimed {
             let text = format!("S{id} sends a snapshot up to {claimed}, but {real} is committed");

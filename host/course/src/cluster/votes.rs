@@ -29,8 +29,8 @@ pub(super) struct LabVotes {
     pub(super) candidates: BTreeMap<(u64, NodeId), LabCandidacy>,
     /// The line in which each term got its leader.
     pub(super) wins: BTreeMap<u64, JournalLine>,
-    /// By term and candidate: the snapshot with which the log of a voter ended, if the candidate lacked a committed
-    /// entry.
+    /// Suspects for a wrong vote, by term and candidate. If the candidate lacked a committed entry, this is a snapshot
+    /// that may have made a voter misjudge the end of its own log.
     pub(super) snapshots: BTreeMap<(u64, NodeId), JournalLine>,
 }
 
