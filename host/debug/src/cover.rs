@@ -1,4 +1,4 @@
-//! Finds the lines of the user's code that run in a search, for `--cover`.
+//! Finds the lines of the user's code that run in a search over many seeds, for `--cover`.
 //!
 //! It inserts a *probe*, a call of the host, before each line. That is too slow for a busy loop. But a line needs no
 //! probe once it has run. So a caller runs one seed with all probes, and the others with those that are left. Those
@@ -72,7 +72,8 @@ pub struct LineCounter {
 }
 
 impl LineCounter {
-    /// Finds the lines of the user's own packages. The build must have the code of the usual one.
+    /// Finds the lines of the user's own packages. `build` must have the same code as the build without debug
+    /// information.
     ///
     /// # Errors
     /// If the module or its DWARF cannot be read.
@@ -111,7 +112,7 @@ impl LineCounter {
         insert_probes(self.linked, &self.code, self.workspace.as_ref(), None, probes)
     }
 
-    /// Adds its lines so far to a sum.
+    /// Adds the lines of this program to `coverage`, each with whether it has run so far.
     pub fn add_to(&self, coverage: &mut Coverage) {
         for (number, point) in self.points.iter().enumerate() {
             for line in &point.lines {

@@ -26,13 +26,14 @@ use std::io::{self, BufRead, Write};
 use view::{RUNNING_THREAD, View};
 use wire::{Connection, Request};
 
-/// Opens the run when the editor asks for it. It gets the editor's `cwd`, and returns the notes for the user too.
+/// Opens the run when the editor asks for it. It gets the editor's `cwd`, and returns the session and a text to show to
+/// the user.
 pub type Open<'a> = &'a mut dyn FnMut(Option<&str>) -> std::result::Result<(Session, String), String>;
 
 /// Answers the requests of an editor until it disconnects.
 ///
 /// # Errors
-/// If a stream fails, or a message is none of the protocol.
+/// If a stream fails, or a message does not follow the protocol.
 pub fn serve(open: Open<'_>, input: &mut dyn BufRead, output: &mut dyn Write) -> io::Result<()> {
     let mut connection = Connection::new(input, output);
     let mut debugger: Option<Debugger> = None;
@@ -156,7 +157,7 @@ impl Debugger {
         json!({ "reason": reason, "description": description, "threadId": RUNNING_THREAD, "allThreadsStopped": true })
     }
 
-    /// A task that has no further line stays where it is.
+    /// Returns the moment after a step. If the goroutine or thread has no further line, the moment stays the same.
     fn step(&self, motion: Motion, direction: Direction) -> Moment {
         self.session.step(self.moment, motion, direction).unwrap_or(self.moment)
     }

@@ -51,7 +51,7 @@ pub(crate) fn last_line(lines: &[String], first_line: u32, line_max: u32) -> u32
     line_max
 }
 
-/// Whether this line of Rust declares a variable that keeps its first value. In doubt, it does not.
+/// Whether this line of Rust declares a variable that keeps its first value. Returns `false` if in doubt.
 pub(crate) fn is_immutable(line: &str, name: &str) -> bool {
     let words = Vec::from_iter(line.split(|letter: char| !letter.is_alphanumeric() && letter != '_'));
     let is_set_later = words.contains(&"let") && !line.contains('=');

@@ -58,7 +58,7 @@ impl<T> Parsed<T> {
         Self(Mutex::new(BTreeMap::new()))
     }
 
-    /// The lock is free during `parse`, which can need other entries.
+    /// Returns a cached entry, or else parses it. The lock is not held during `parse`, which can need other entries.
     fn get_or_parse(&self, id: EntryId, parse: impl FnOnce() -> Option<T>) -> Option<Arc<T>> {
         if let Some(known) = self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&id) {
             return Some(Arc::clone(known));

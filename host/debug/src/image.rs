@@ -79,7 +79,7 @@ impl Image {
         self.dwarf.type_of(self.tables.index.globals.get("runtime.g0")?.first()?.type_id)
     }
 
-    /// Returns the statement of a probe that is known to have one.
+    /// Returns the statement at a *site*, which is the number of a probe. Panics if that probe is at no statement.
     pub(crate) fn statement(&self, site: u32) -> &Statement {
         let Site::Statement(statement) = &self.tables.sites.all[site as usize] else {
             unreachable!("only a statement is a moment")

@@ -34,7 +34,8 @@ enum Side {
 }
 
 impl Lifetime<'_> {
-    /// Returns the place of the variable at a line, with the moment since which it is constant.
+    /// Checks the `place` of the variable at a line. Returns an error if the variable was lost at an `.await`. For an
+    /// immutable variable, the result also has the moment since which it is constant.
     pub(crate) fn check(&self, place: Place, line: &Line) -> ReadResult<Place> {
         let last_outside = self.visits(Side::Outside).max();
 

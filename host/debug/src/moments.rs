@@ -141,7 +141,7 @@ impl Session {
         };
         let event = self.cluster_run()?.file.events().position(is_its_send).unwrap_or(usize::MAX) as u64;
 
-        // A guest's message is an event at once, and a program's packet only when the turn ends.
+        // A guest, a Raft written for raftbox, sends a message at once. A program's packet leaves when the turn ends.
         if self.cluster_run()?.has_guests() && self.has_probes(Some(message.from.program())) {
             return self.moment_of_event(event);
         }
@@ -155,7 +155,8 @@ impl Session {
         })
     }
 
-    /// Returns the moment in which the message was written whose arrival has begun the turn of a moment.
+    /// Finds the message whose arrival has begun the turn of a moment, and returns the moment in which its sender wrote
+    /// it.
     ///
     /// # Errors
     /// If no message from a program with probes has begun that turn.

@@ -114,7 +114,7 @@ pub(crate) fn can_precede(instructions: &[Instruction], language: Language) -> b
     match (operators.next(), operators.next()) {
         // A branch would skip the probe.
         (Some(Operator::End | Operator::Else | Operator::Block { .. } | Operator::Loop { .. }), _) => false,
-        // raftbox shortens the jumps of Go, which saves fuel. It would not recognise one with a probe inside.
+        // raftbox rewrites Go's jumps into shorter code. It would not recognise a jump with a probe inside.
         (Some(Operator::LocalSet { local_index: RESUME_POINT }), _)
         | (Some(Operator::Br { .. }), Some(Operator::LocalSet { local_index: RESUME_POINT })) => {
             language != Language::Go
@@ -158,6 +158,7 @@ impl<'a> Placement<'a> {
 
     /// Adds the probes of a function of the runtime that the debugger follows, if this is one.
     fn add_hook(&mut self, number: u32, symbol: &str, entry: Option<EntryId>) {
+        // `Operand::Local(n)` is the function's argument with the index `n`.
         let name = format!("{:#}", rustc_demangle::demangle(symbol));
         let name = name.split("::<").next().unwrap_or_default();
         let task = &[Operand::Local(0)];

@@ -94,7 +94,7 @@ impl Paused<'_> {
         self.reader().evaluate(&expression.root, &|name| self.lookup(frame, name))
     }
 
-    /// Does the same in one of several frames. If the expression fits only another one, the mistake names that.
+    /// Evaluates an expression in the frame with this index. If it fits only another frame, the error names that frame.
     pub(crate) fn evaluate_in_stack(
         &self,
         frames: &[Frame],

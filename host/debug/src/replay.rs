@@ -32,7 +32,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub enum Subject {
     /// A run of a cluster.
     Cluster(Box<ClusterRun>),
-    /// A run of a test. The function repeats it with another program, and returns the run with and without probes.
+    /// A run of a test. The function repeats the test with another program, and returns the runs with and without
+    /// probes.
     Test(Box<RunTest>),
 }
 
@@ -232,13 +233,13 @@ fn repeat_step(world: &mut World<impl Engine<Turn>>, step: &RecordedStep<'_>) ->
 fn events_agree(original: &Event<'_>, replayed: &Event<'_>) -> bool {
     match (original, replayed) {
         _ if original == replayed => true,
-        // Another build has other sizes.
+        // A census counts the resources of a server, such as its memory. Those differ in another build.
         _ if Census::of(original).is_some() => Census::of(replayed).is_some(),
         (
             Event::Effect(Effect::Printed { node, line }),
             Event::Effect(Effect::Printed { node: other_node, line: other_line }),
         ) => {
-            // The lines of clients are the history.
+            // Clients print the history of operations, so their lines must be exactly equal.
             let is_server = matches!(Endpoint::of_node(*node), Endpoint::Node(_));
             node == other_node && is_server && without_addresses(line) == without_addresses(other_line)
         }

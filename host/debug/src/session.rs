@@ -35,7 +35,8 @@ pub struct Session {
     pub(crate) subject: Rc<Subject>,
     pub(crate) images: Arc<Vec<Image>>,
     code: MachineCode,
-    /// The places at which the threads of Rust can switch, if its builds cannot find those themselves.
+    /// The points at which the threads of Rust were interrupted in the usual build. The debugger's build has other
+    /// code, so it must repeat these. It is `None` if no build needs that.
     preemptions: Option<Arc<Preemptions>>,
     pub(crate) trace: Trace,
 }
@@ -92,7 +93,7 @@ impl Session {
     /// Opens a session that was saved for the same subject.
     ///
     /// # Errors
-    /// If the bytes are none, or a module does not compile.
+    /// If the bytes are not a saved session, or a module does not compile.
     pub fn restore(subject: Rc<Subject>, saved: Vec<u8>, compile: Compile<'_>) -> Result<Self> {
         type SavedImage = (&'static [u8], &'static [u8], Tables);
         let (images, preemptions, trace): (Vec<SavedImage>, Option<Preemptions>, Trace) =
@@ -227,7 +228,7 @@ impl Image {
 
 /// Stops at some moments.
 struct MomentReader<F, T> {
-    /// The moments that are left, each with its site in the trace. The next one is the last.
+    /// The remaining moments in reverse order, each with the number of the probe that the trace has for it.
     remaining: Vec<(Moment, u32)>,
     look: F,
     results: Vec<T>,

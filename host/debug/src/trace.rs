@@ -190,7 +190,8 @@ impl Observer for Recorder {
         self.cause = Some(TurnCause { time: step.at, event: step.first.get(), node });
     }
 
-    /// Packets leave at the end of a turn, or in a later one. So only their bytes lead back to their writes.
+    /// Finds the write behind each packet of a step. A packet leaves at the end of a turn or in a later one, so this
+    /// compares its bytes with the recent writes.
     fn end_step(&mut self, step: &RecordedStep<'_>) {
         for (number, event) in step.numbered_effects() {
             let Event::Effect(Effect::Sent { message, bytes, .. }) = event else { continue };

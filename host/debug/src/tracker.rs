@@ -105,7 +105,8 @@ pub(crate) trait Observer: Send + 'static {
     /// Looks at the process. Its locals are known now.
     fn stop(&mut self, _moment: Moment, _paused: Paused<'_>) {}
 
-    /// Looks at a process before the tracker takes a probe. `task` has called it, unless that task only pauses.
+    /// Looks at a process before the tracker handles a probe. `task` is the task that has called the probe, or `None`
+    /// if a goroutine only pauses.
     fn before_probe(&mut self, _process: u32, _task: Option<u64>, _paused: Paused<'_>) {}
 
     /// Notes that a process has got these bytes from its allocator.
@@ -130,8 +131,9 @@ pub(crate) struct Tracker<O> {
     latest: Moment,
     /// The number of locals that the latest probe has still to pass.
     missing_locals: usize,
-    /// The node of the current step, and the process of each guest since its last boot.
+    /// The node that handles the current input of the cluster.
     running_node: Option<NodeId>,
+    /// The process of each guest since its last boot.
     guest_processes: BTreeMap<Option<NodeId>, u32>,
     pub(crate) observer: O,
 }
@@ -163,7 +165,8 @@ impl<O: Observer> Tracker<O> {
         self.observer.begin_step(step);
     }
 
-    /// Returns the process of the guest that has the current turn. A program announces its processes instead.
+    /// Returns the process of the *guest*, a Raft written for raftbox, that runs now. Other programs announce their
+    /// processes through `start_process` instead.
     pub(crate) fn process_of_guest(&mut self, image: usize) -> u32 {
         if let Some(process) = self.guest_processes.get(&self.running_node) {
             return *process;

@@ -392,7 +392,7 @@ fn has_value(constant: u64, value: u64, size: u64) -> bool {
 
 fn float(bytes: &[u8]) -> f64 {
     match <[u8; 4]>::try_from(bytes) {
-        // The detour keeps the short digits of the narrow number.
+        // Convert through text, so that the `f32` 0.1 prints as 0.1, and not as 0.10000000149011612.
         Ok(narrow) => f32::from_le_bytes(narrow).to_string().parse().unwrap_or(f64::NAN),
         Err(_) => f64::from_bits(little_endian(bytes)),
     }

@@ -77,7 +77,8 @@ impl<'a> Connection<'a> {
         self.sent_count += 1;
         message["seq"] = self.sent_count.into();
 
-        // The command removes control characters from its output, and JSON escapes all but this one.
+        // raftbox removes control characters from its output, which would falsify the length. JSON escapes the ASCII
+        // ones except DEL, so escape that here.
         let text = message.to_string().replace('\x7f', "\\u007f");
         write!(self.output, "Content-Length: {}\r\n\r\n{text}", text.len())?;
         self.output.flush()

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 /// Go's attribute for the offset of a type's descriptor among all descriptors.
 const GO_RUNTIME_TYPE: DwAt = DwAt(0x2904);
-/// The linker gives a function that it has dropped this address, or 0.
+/// The linker gives a function that it has dropped this address, the one after it, or 0.
 pub(super) const DROPPED: u64 = 0xffff_fffe;
 /// The end of the name of Rust's table of methods for a trait object.
 const VTABLE_SUFFIX: &str = "::{vtable}";
@@ -29,7 +29,8 @@ pub(crate) struct Global {
 pub(crate) struct Index {
     /// The functions with code, by their first addresses.
     pub(crate) functions: BTreeMap<u64, EntryId>,
-    /// A name in Go has the path of its package, and a name in Rust has none. So the latter can have several variables.
+    /// The globals by name. A name in Go includes the path of its package. One in Rust has no path, so several
+    /// variables can share it.
     pub(crate) globals: BTreeMap<String, Vec<Global>>,
     /// The constants of each type in Go, with their values.
     pub(crate) constants: BTreeMap<EntryId, Vec<(String, i64)>>,

@@ -21,7 +21,7 @@ const PIECES_BYTES_MAX: u64 = 1 << 16;
 #[derive(Clone, Debug)]
 pub(crate) struct Locations {
     entry: EntryId,
-    /// Each with the addresses of the instructions for which it holds.
+    /// The expressions, each with the addresses of the instructions for which it holds.
     expressions: Vec<(Range<u64>, gimli::Expression<Bytes>)>,
     /// The value of a variable that the compiler has replaced by a constant.
     constant: Option<u64>,

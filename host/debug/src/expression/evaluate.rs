@@ -129,7 +129,7 @@ impl Reader<'_> {
             }
         }
 
-        // DWARF does not show `Deref`. A field that only one of the direct fields has is what the source means.
+        // DWARF does not show `Deref`. So if exactly one field has a field with this name, assume that one is meant.
         if self.image.language() == Language::Rust {
             let has_field = |(_, inner): &&(String, Place)| inner.of_type.field(name).is_some();
             if let [(_, inner)] = Vec::from_iter(fields.iter().filter(has_field))[..] {

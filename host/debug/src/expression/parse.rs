@@ -128,7 +128,7 @@ impl<'a> Parser<'a> {
                 other => Node::Binary(Node::Literal(Scalar::Integer(0)).into(), Operator::Subtract, other.into()),
             });
         }
-        // A pointer and its target read the same.
+        // The debugger follows pointers by itself, so `*` and `&` have no effect.
         if self.accept("*") || self.accept("&") {
             return self.operand();
         }
@@ -173,7 +173,7 @@ impl<'a> Parser<'a> {
             "true" | "false" => Node::Literal(Scalar::Bool(name == "true")),
             "nil" | "None" => Node::Literal(Scalar::Nil),
             "len" if self.accept("(") => Node::Len(self.rest_of_parentheses()?.into()),
-            // Bytes compare with strings anyway, and so does the content of an option with a value.
+            // `string(x)` and `Some(x)` mean just `x`: a comparison treats bytes as a string, and looks into an option.
             "string" | "Some" if self.accept("(") => self.rest_of_parentheses()?,
             _ if self.accept("(") => return Err(refusal_of_call(name)),
             _ => Node::Name(name.into()),

@@ -38,7 +38,7 @@ struct OpenCall {
 }
 
 impl Session {
-    /// Returns the lines of the turn with a moment. `only` is a part of the names of the files that count.
+    /// Returns the lines of the turn that contains a moment. Only files whose names contain `only` count.
     ///
     /// To stay within `most` lines, it leaves out the deepest calls: first those of libraries, and then the user's own.
     #[must_use]
@@ -79,7 +79,7 @@ impl Session {
                 continue;
             }
 
-            // The end of a function has code, and says nothing.
+            // A closing brace can have code, but it is of no interest to the user.
             let lines = image.tables.sources.lines(file);
             if lines.get(statement.line as usize - 1).is_some_and(|text| text.trim() == "}") {
                 continue;

@@ -92,10 +92,11 @@ pub(super) struct Watch {
     /// The number of levels of the value that count.
     depth: u32,
     process: u32,
-    /// The moments in which the value can exist, and the moment of the question.
+    /// The moments in which the value can exist.
     span: RangeInclusive<Moment>,
     asked_at: Moment,
-    /// An address in the first object that the expression reads. An earlier object at that address is another one.
+    /// An address in the first object that the expression reads. An allocation that covers it creates a new object:
+    /// before the question that restarts the timeline, and afterwards it ends the watch.
     anchor: u64,
 
     /// The bytes that the expression has read. It is `None` until it has been evaluated for the current object.
@@ -180,7 +181,8 @@ impl Observer for Watch {
             return;
         }
 
-        // A goroutine calls probes when it pauses, so each change has one candidate. A thread does not.
+        // A goroutine calls probes when it pauses, so the writer of a change is certain. A thread can be interrupted
+        // without a probe, so after a switch either the previous thread or this one may have written.
         let previous_task = paused.state.task;
         let (writer, other_writer) = match task {
             Some(task) if was_paused => (task, None),

@@ -71,7 +71,7 @@ fn library_shape(reader: &Reader<'_>, place: &Place) -> ReadResult<Option<Shape>
         }
         "sync/atomic.Bool" => Shape::Scalar(Scalar::Bool(reader.raw_word(place, "v")? != 0)),
         _ if name.starts_with("sync/atomic.Pointer[") => {
-            // Only a field without a size has the type of the target.
+            // The field `v` is an untyped pointer. Only the first field, an empty array of `*T`, has the target's type.
             let marker = reader.member(place, place.of_type.fields().first().ok_or(Missing::Unreadable)?)?;
             let Layout::Array { element, .. } = marker.of_type.layout else { return Ok(None) };
             Shape::Wrapper(reader.raw_field(place, "v")?.part(0, reader.type_of(element)?))
@@ -84,7 +84,7 @@ fn library_shape(reader: &Reader<'_>, place: &Place) -> ReadResult<Option<Shape>
             fields.retain(|(name, _)| !PROTOBUF_FIELDS.contains(&name.as_str()));
             Shape::Record { variant: None, fields }
         }
-        // The constants of `int` and its kin have nothing to do with each other.
+        // Show a constant's name only for a named type. The constants of a plain `int` are unrelated to each other.
         _ if matches!(layout, Layout::Signed | Layout::Unsigned) && name.contains('.') => {
             let value = reader.word(place)?;
             let constants = reader.image.tables.index.constants.get(id).into_iter().flatten();
@@ -173,7 +173,8 @@ pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place
 
     let mut entries = Vec::new();
     if directory.len == 0 {
-        // Only the type of a table leads to the type of a group, so this reads no memory at address 0.
+        // The type of a group is reachable only through that of a table. So make up a table at address 0, and take only
+        // the type of its field. This reads no memory.
         let Layout::Pointer(Some(table_type)) = directory.first.of_type.layout else { return Err(Missing::Unreadable) };
         let group_pointer_type = reader.raw_field(&reader.at(0, table_type)?, "groups.data")?.of_type;
         match reader.target(&directory_pointer.part(0, group_pointer_type)) {

@@ -40,7 +40,8 @@ const WRAPPERS: [(&str, &str); 22] = [
     ("UnsafeCell", "value"),
     ("UnsafeCell", "__0"),
 ];
-/// The same for the locks of tokio, whose field has a name that users' structs have too. They also have a field `s`.
+/// The locks of tokio, which stand for their field `c`. A user's struct can have that name too, so they must also have
+/// a field `s`, the semaphore.
 const TOKIO_LOCKS: [&str; 2] = ["Mutex", "RwLock"];
 
 /// The size of the strong and the weak count of an `Arc` or an `Rc`.
