@@ -41,7 +41,7 @@ impl Clock {
     #[inline]
     pub fn local(&self, at: Micros) -> u64 {
         if self.ppm == 0 {
-            // Most clocks keep time, and wide divisions are slow.
+            // Most clocks have no drift, so skip the slow division. The limit keeps `u64::MAX` free to mean never.
             return self.base_local.saturating_add(at - self.base).min(u64::MAX - 1);
         }
         let passed = scale(at - self.base, self.rate(), MILLION);
@@ -55,8 +55,8 @@ impl Clock {
         *self = Self { base: at, base_local, ppm: ppm.clamp(Self::PPM_MIN, Self::PPM_MAX) };
     }
 
-    /// When an alarm for the time `alarm` on this clock rings: the first time after `now` at which the clock shows
-    /// `alarm` or more. `None` for `u64::MAX`, which means never, and for times beyond the range.
+    /// Returns the virtual time at which an alarm rings: the first time after `now` at which the clock shows `alarm` or
+    /// more. Returns `None` for `u64::MAX`, which means never, and for times beyond the range.
     #[must_use]
     #[inline]
     pub fn rings(&self, now: Micros, alarm: u64) -> Option<Micros> {
@@ -68,7 +68,7 @@ impl Clock {
             return Some(at.max(now + 1));
         }
         let rate = self.rate();
-        // The least whole number of microseconds t with t · rate / 10⁶ ≥ ahead, floored.
+        // The clock must advance by `ahead` from its base. Find the least whole t with t · rate / 10⁶ ≥ ahead.
         let wait = match alarm.saturating_sub(self.base_local) {
             0 => 0,
             ahead => scale_up(ahead, MILLION, rate)?,
@@ -87,7 +87,7 @@ impl Clock {
 fn scale(time: u64, numerator: u64, denominator: u64) -> Option<u64> {
     match time.checked_mul(numerator) {
         Some(product) => Some(product / denominator),
-        // Wide divisions are slow, and few runs last so long.
+        // A 128-bit division is slow, so it is used only after an overflow, which few runs reach.
         None => u64::try_from(u128::from(time) * u128::from(numerator) / u128::from(denominator)).ok(),
     }
 }

@@ -81,13 +81,13 @@ impl Encoder {
         &self.bytes
     }
 
-    /// All of them but the first.
+    /// The encoded events without the first one, which is the cause of the others.
     #[must_use]
     pub fn effects(&self) -> &[u8] {
         &self.bytes[self.ends.first().map_or(0, |end| *end as usize)..]
     }
 
-    /// Where each of them ends.
+    /// The offset in `bytes` at which each event ends.
     #[must_use]
     #[inline]
     pub fn ends(&self) -> &[u32] {
@@ -130,7 +130,7 @@ impl Encoder {
         self.values.push(value);
     }
 
-    /// Writes a cause that comes `later` than the one before it.
+    /// Writes a cause. `later` is the time since the previous cause.
     pub fn cause(&mut self, later: Micros, cause: &Cause) {
         match cause {
             Cause::Boot { node, survivors } => {
@@ -273,7 +273,7 @@ impl Encoder {
     }
 }
 
-/// More than any row of numbers takes: that of a delivery has a tag, seven numbers, and four of those below 2³³.
+/// More bytes than any `Row` takes. For example, a delivery has a tag and seven numbers, four of them below 2³³.
 const ROW_BYTES: usize = 64;
 
 /// The tag and the numbers of an event, which are being written into reserved space.
@@ -331,9 +331,9 @@ fn endpoint(endpoint: Endpoint) -> u64 {
 /// Bytes that are not events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Malformed {
-    /// Where the event starts that could not be read, counted in bytes from the start.
+    /// The offset in bytes at which the unreadable event starts.
     pub offset: u64,
-    /// What is wrong with it.
+    /// The reason why it cannot be read.
     pub what: &'static str,
 }
 
@@ -650,7 +650,7 @@ mod tests {
         ]
     }
 
-    /// All of the above in one trace, and the same as events.
+    /// Returns the encoding of `causes()` and `effects()`, with 1,000 µs between causes, and the same events as values.
     fn trace() -> (Encoder, Vec<Event<'static>>) {
         let mut encoder = Encoder::default();
         causes().iter().for_each(|cause| encoder.cause(1000, cause));
@@ -689,6 +689,7 @@ mod tests {
         let read = |bytes: &[u8]| Decoder::new(bytes, 0).next().unwrap().map(drop).map_err(|error| error.what);
         assert_eq!(read(&[tag::TRAPPED, 0x81, 0x00]), Err("a number is longer than it need be"));
         assert_eq!(read(&[tag::CRASH, 0, 0xff, 0xff, 0xff, 0xff, 0x7f]), Err("a number is larger than its field"));
+        // The unknown tag 31 is in the range of causes, so the decoder first tries to read a time.
         assert_eq!(read(&[31]), Err("the trace ends within it"));
         assert_eq!(read(&[99]), Err("it is of an unknown kind"));
     }
