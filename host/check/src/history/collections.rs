@@ -253,8 +253,8 @@ pub(super) fn rewrite(
     Ok(result)
 }
 
-/// The released `Operation` has no field for its kind of collection. So these methods infer that from the values that
-/// this module wrote.
+/// `Operation` is public API, and has no field for its kind of collection. So these methods infer that from the values
+/// that this module wrote.
 #[doc(hidden)]
 impl Operation {
     /// Returns the name that its client used, if it changes a set, a queue or a lock. The second text is the reason to
@@ -545,7 +545,7 @@ impl<'a> Collection<'a, '_> {
             }
         }
 
-        // An answer with elements concerns the last of them instead.
+        // An answer with elements instead becomes an operation on the register of its last element.
         for output in &elements.outputs {
             let Some(&number) = output.elements.last() else { continue };
             let element = &elements.by_number[number];

@@ -48,6 +48,7 @@ fn common_prefix(one: &[u8], other: &[u8]) -> usize {
 /// Returns a value as a text that has the character at `position`, and some before and after it.
 fn shown_around(value: &[u8], position: usize) -> String {
     let letters = escaped(value);
+    // `shown` keeps the start of a long value, so an early position is visible there too.
     if letters.len() <= VALUE_CHARS_MAX || position < VALUE_CHARS_MAX / 4 {
         return shown(value);
     }
@@ -73,6 +74,7 @@ mod tests {
                 let prefix = common_prefix(value.as_bytes(), other.as_bytes());
                 let texts = [&value, &other].map(|text| shown_around(text.as_bytes(), prefix));
                 assert_ne!(texts[0], texts[1]);
+                // The 4 more characters are two quotation marks and two ellipses.
                 assert!(texts.iter().all(|text| text.chars().count() <= VALUE_CHARS_MAX + 4), "{texts:?}");
             }
         }

@@ -30,7 +30,7 @@ pub struct Recorded {
     pub history: History,
     /// The operations that did not happen.
     failed: Vec<Operation>,
-    /// The line of each entry, from 1; places of the history count entries, from 1.
+    /// The line number of each entry: that of place 1 is at index 0. It is empty if entries share lines.
     lines: Vec<u64>,
     is_ours: bool,
     initial: Initial,
@@ -161,7 +161,8 @@ pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
     build(parsed, is_written_by_raftbox(text), order, Mismatch::Certain)
 }
 
-/// Reads the lines of JSON that programs have printed. The page calls only this reader, and so omits the others.
+/// Reads the lines of JSON that programs have printed. The web page calls only this reader, so its WebAssembly module
+/// needs no code for the other formats.
 #[doc(hidden)]
 pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
     parse_printed_trusting(text, Mismatch::Certain)
@@ -266,6 +267,7 @@ struct OutputEntry {
     /// It is `u64::MAX` for the result of an operation without an answer, which comes last.
     place: u64,
     operation_index: usize,
+    /// Its type: `invoke`, `ok`, `fail` or `info`.
     kind: &'static str,
     value: String,
 }

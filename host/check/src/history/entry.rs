@@ -40,7 +40,7 @@ pub(super) struct Entry<'a> {
     pub(super) index: Option<Time>,
 }
 
-/// The ground on which a client says that an operation has found another value.
+/// How sure a client is that a failed operation has found another value. The surer variant is the lesser one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Mismatch {
     /// The server has said so: `"mismatch": true`.

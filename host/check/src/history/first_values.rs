@@ -48,8 +48,8 @@ fn overwrites(operation: &Operation) -> bool {
     is_write || matches!(operation.answered, Some((_, Answer::Swapped(true))))
 }
 
-/// Returns the values that operations have seen while the key could still have its first value, each after the time of
-/// its answer.
+/// Returns the values that operations have seen while the key could still have its first value, as pairs of the time of
+/// the answer and the value.
 fn early_observations<'a>(history: &'a History, indexes: &[usize]) -> Vec<(u64, &'a [u8])> {
     let mut overwritten_at = u64::MAX;
     let mut observations = Vec::new();
@@ -119,6 +119,7 @@ mod tests {
         assert_eq!(first(&[swap("0", "1"), get("1")]).as_deref(), Some("0"));
         assert_eq!(first(&[put("1"), get("1")]), None);
         assert_eq!(first(&[append("b"), get("ab")]), None);
+        // In this history, an empty value stands for an absent key.
         assert_eq!(first(&[get(""), put("1")]), None);
     }
 }

@@ -367,7 +367,7 @@ fn unescape(raw: &str) -> Result<String, String> {
     Ok(text)
 }
 
-/// The most zeros before an exponent is used instead.
+/// The largest power of ten that the normal form writes out. Beyond it, a number keeps an exponent.
 const ZEROS_MAX: i64 = 30;
 /// The most digits of a whole number that is kept as it is.
 const DIGITS_PLAIN: usize = 30;

@@ -271,7 +271,7 @@ fn find_own_first_value(
             let writes_value = match &operation.call {
                 Call::Put(new) | Call::CompareAndSet(_, new) => new == value,
                 Call::Append(text) => !text.is_empty() && value.windows(text.len()).any(|part| part == text),
-                // An increment that failed must not be part of the number.
+                // Any first number could include a failed increment, which must have had no effect.
                 Call::Increment(amount) => have_failed && *amount != 0,
                 Call::Get | Call::Delete => false,
             };
@@ -369,7 +369,8 @@ fn follows_write(history: &History, indexes: &[usize]) -> bool {
 mod tests {
     use super::*;
 
-    /// One operation after the other, each with its key, and whether it failed.
+    /// Judges `calls`, which run one after the other and must be linearizable. Each is a key, a call and its answer.
+    /// `failed` are calls that did not happen. Returns `None` if the pass is conclusive.
     fn judged(
         calls: &[(&str, Call, Option<Answer>)],
         failed: &[(&str, Call)],

@@ -174,15 +174,16 @@ pub fn check_from(history: &History, initial: &Initial, options: Options) -> Rep
 #[doc(hidden)]
 pub struct Checked {
     pub report: Report,
-    /// If the verdict is [`Verdict::Unknown`]: the time of the last answer of that key that has an order with all
-    /// answers before; 0 if there is none.
+    /// If the verdict is [`Verdict::Unknown`]: the time up to which the answers of that key are known to be
+    /// linearizable; 0 if none is.
     pub reached: u64,
     /// The number of keys that were decided.
     pub decided: u64,
 }
 
 impl Checked {
-    /// Adds the result for other keys. The earliest impossible answer decides, and then a key without a verdict.
+    /// Adds the result for other keys. The verdict is that of the earliest impossible answer. Without one, an undecided
+    /// key takes precedence over a pass.
     pub(super) fn join(&mut self, other: Self, history: &History) {
         let rank = |verdict: &Verdict| match verdict {
             Verdict::Not(found) => (0, history.operations[found.culprit].answered.as_ref().map(|(time, _)| *time)),

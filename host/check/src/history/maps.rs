@@ -15,8 +15,10 @@ const LIST_DEPTH_MAX: usize = 2;
 /// The fields of an entry that are read. `client` is another name for `process`, and `op` for `f`.
 const FIELDS: [&str; 9] = ["process", "client", "type", "f", "op", "key", "value", "time", "index"];
 
-/// Names that an entry must not have in place of `key` or `value`, in any case. It would be read as an entry without.
+/// Field names, in upper or lower case, that probably mean `key`. An entry that has one instead of `key` is rejected,
+/// because it would silently be read as having no key.
 const WRONG_KEY_NAMES: &[&str] = &["key", "k", "register"];
+/// The same for `value`.
 const WRONG_VALUE_NAMES: &[&str] = &["value", "values", "val", "v", "result", "output", "ret"];
 
 /// Guesses the syntax of a history from its start. Returns `None` if it is no EDN or JSON, but a log.

@@ -162,7 +162,8 @@ pub(super) fn drop_echoes(operations: &mut [Operation], left_out: &mut LeftOut) 
     left_out.values += drop_if_all_echo(operations, |call| matches!(call, Call::Append(_)));
 }
 
-/// Does that for one kind of call. Returns the number of dropped answers.
+/// Turns the answers to one kind of call into plain acknowledgements, if all of them echo their arguments. Returns the
+/// number of dropped answers.
 fn drop_if_all_echo(operations: &mut [Operation], is_of_kind: fn(&Call) -> bool) -> usize {
     if operations.iter().any(|operation| is_of_kind(&operation.call) && is_echo(operation) == Some(false)) {
         return 0;

@@ -32,7 +32,7 @@ const PROCESS_STRIDE: u64 = 100;
 #[derive(Clone, Debug, Default)]
 pub struct Recorder {
     operations: Vec<Operation>,
-    /// Indexed by their IDs.
+    /// The state of each client, indexed by its ID.
     clients: Vec<Client>,
     /// The requests in the network, each with its packed [`Attempt`].
     in_flight: Map<MessageName, u64>,
@@ -139,7 +139,7 @@ impl Recorder {
             return false;
         }
         if attempt > 0 {
-            // It already has an answer.
+            // This repeats an operation that is not pending: it already has an answer, or is not recorded.
             return false;
         }
         let Some((key, call)) = Request::decode(body).and_then(|request| key_and_call(&request.operation)) else {
@@ -258,7 +258,8 @@ impl PendingOperation {
 mod tests {
     use super::*;
 
-    /// A client's operations, one after the other, each with the replies to its attempts.
+    /// Records a client's operations, one after the other. Each has one reply for each attempt, or `None` for no reply.
+    /// The attempts are the events 0, 2, 4 and so on, and their replies 1, 3, 5.
     fn history(operations: &[(ClientOperation<'_>, &[Option<Reply<'_>>])]) -> History {
         let mut recorder = Recorder::default();
         let mut index = 0;
@@ -303,6 +304,7 @@ mod tests {
             (ClientOperation::Delete(b"next"), &[Some(Reply::Ok(Outcome::Done))]),
         ]);
         let keys: Vec<_> = history.operations.iter().map(|one| (one.key.as_slice(), one.process)).collect();
+        // The outcome of "open" is unknown, so the client goes on as the new process 101.
         assert_eq!(keys, [(&b"open"[..], 1), (b"next", 101)]);
         assert_eq!(history.operations[0].answered, None);
     }

@@ -92,6 +92,8 @@ mod tests {
             ("d", _) => (Call::Delete, Answer::Done),
             (_, value) => (Call::Get, Answer::Value((!value.is_empty()).then(|| value.into()))),
         };
+        // `w1` puts 1, and `r1` reads 1. Operation n begins at time 2n. The `|` also becomes a read of no value, which
+        // is allowed because it begins exactly at the pause.
         let words = Vec::from_iter(["r"].into_iter().chain(words.split(' ')));
         let mut history = register(&Vec::from_iter(words.iter().copied().map(call)));
         let pause = 2 * words.iter().position(|word| *word == "|").unwrap() as u64;
@@ -112,6 +114,8 @@ mod tests {
         for words in ["w1 w2 r1 r | r2", "w1 w2 | r1 r2 r w3 r2", "w1 d r1 | r", "| r"] {
             assert!(passes(words, true), "{words}");
         }
+        // In order: an invented value; a read before its write; no final read shows 2; a lost write; a lost delete; a
+        // swap of an overwritten value.
         for words in ["w1 r7 | r1", "r1 w1 | r1", "w1 w2 r2 | r1 w3 r3", "w1 | r", "w1 d | r1", "w1 w2 c1 | r9"] {
             assert!(!passes(words, true) && !passes(words, false), "{words}");
         }

@@ -84,7 +84,8 @@ mod tests {
     use crate::history::edn::{parse, parse_by_time};
     use crate::history::linearizability::{Options, Verdict, check};
 
-    /// One client writes 1 and reads it at 50. Another one writes 2 from `start` to `end`.
+    /// One client writes 1 and reads it at 50. Another one writes 2 from `start` to `end`, in the lines 5 and 6. `time`
+    /// formats the field of a time. Returns whether that is linearizable, and the order that was used.
     fn joined(start: &str, end: &str, time: impl Fn(&str) -> String) -> (bool, Order) {
         let entries = [(1, "invoke", "write", 1, "10"), (1, "ok", "write", 1, "20"), (1, "invoke", "read", 1, "50")];
         let later = [(1, "ok", "read", 1, "55"), (0, "invoke", "write", 2, start), (0, "ok", "write", 2, end)];
@@ -108,6 +109,7 @@ mod tests {
 
     #[test]
     fn operations_of_porcupine_are_read_in_the_order_of_their_times() {
+        // A row has the spellings of `Op` for a get and a put, the value that the get returns, and the verdict.
         for (get, put, read, is_linearizable) in
             [("\"read\"", "\"Write\"", 1, false), ("0", "1", 1, false), ("0", "1", 2, true)]
         {

@@ -28,7 +28,7 @@ const QUICK_STATES_MAX: usize = 8;
 /// The most states of a second pass, if the first was undecided.
 const THOROUGH_STATES_MAX: usize = 512;
 
-/// The pass had to drop states, and the others lead to no order.
+/// The pass had to drop states, and none of the remaining ones explains the answers.
 pub(super) struct Undecided;
 
 /// A dequeue or a drain without a result. It may take elements at any time after its request.

@@ -14,8 +14,9 @@ use super::{Counterexample, explain};
 use crate::history::{History, Operation, shown};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The beginning of a picture, and of a page.
+/// The text with which each SVG picture begins.
 pub const PICTURE_MARK: &str = "<svg xmlns=\"http://www.w3.org/2000/svg\" data-of=\"raftbox check\"";
+/// The text with which each HTML page begins.
 pub const PAGE_MARK: &str = "<!doctype html>\n<!-- raftbox check -->";
 
 /// The most operations that are drawn.
@@ -181,7 +182,7 @@ pub fn draw(history: &History, found: &Counterexample, name_time: &dyn Fn(u64) -
     picture(history, found, name_time, TITLE_HEIGHT)
 }
 
-/// Draws a counterexample. The headline is left out if `top`, the height above the lanes, has no space for it.
+/// Draws a counterexample. The headline is left out unless `top`, the height above the lanes, is `TITLE_HEIGHT`.
 fn picture(history: &History, found: &Counterexample, name_time: &dyn Fn(u64) -> String, top: usize) -> String {
     let (mut bars, omitted) = select_bars(history, found);
     let bars_width = lay_out(&mut bars, history.operations[found.culprit].returned_at());

@@ -1,8 +1,8 @@
 //! Limits the work for the explanation of a history that is not linearizable.
 //!
 //! To find a short counterexample, the checker runs many small searches for an order, each over a [`Selection`] of
-//! the operations of a [`Part`]. They share one [`Effort`]. It counts steps and no time, so the result is the same on
-//! each machine.
+//! the operations of a [`Part`]. They share one [`Effort`]. It counts steps instead of time, so the result is the same
+//! on each machine.
 
 use super::part::{Part, Selection};
 use super::search::{SearchResult, Watch};

@@ -141,7 +141,7 @@ fn to_value_op(values: &mut Values, operation: &Operation) -> Option<ValueOp> {
     })
 }
 
-/// What the caller knows about the keys of some operations.
+/// Says whether some operations are known to have the same key.
 #[derive(Clone, Copy)]
 pub(super) enum Keys {
     /// All operations have the same key.

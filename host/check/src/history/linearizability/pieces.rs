@@ -294,6 +294,7 @@ impl Pieces {
             let expected_values = piece.ops.iter().filter_map(|op| part.ops[op.index].expected_value());
             let longest = expected_values.map(|value| part.values.length(value)).fold(0, usize::max);
             let steps_per_copy = longest as u64 / BYTES_PER_STEP;
+            // Adding `PIECE_SIZE` leaves enough steps for a piece with few operations.
             part.bounds.steps = (STEPS_PER_OP + 2 * steps_per_copy) * (piece.ops.len() + PIECE_SIZE) as u64;
         }
         let order = part.search_selection(&piece, &mut None);

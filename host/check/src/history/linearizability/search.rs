@@ -109,7 +109,7 @@ struct Search<'a> {
     /// The values that can still be read, if the rules for lost writes apply.
     demand: Option<Demand>,
     lengths: Lengths,
-    /// The calls and returns of the remaining operations.
+    /// The calls and returns of the remaining operations. Each is an *entry*, and has a number.
     timeline: Timeline,
     done: DoneSet,
     visited: VisitedStates,
@@ -158,7 +158,8 @@ impl Search<'_> {
         self.demand.as_mut().is_none_or(|demand| demand.is_wanted(value, self.values))
     }
 
-    /// Returns the values of the keys after this operation, or `None` if it may not come next.
+    /// Returns the *store* after this operation: one number for the values of all keys. Returns `None` if the operation
+    /// may not come next.
     fn store_after(&mut self, index: usize) -> Option<u32> {
         let op = &self.ops[index];
         if op.returned_at < self.state.latest_invocation || self.waits_for_equal_op(index) {
@@ -192,7 +193,8 @@ impl Search<'_> {
             value_op => apply(self.values, value, value_op)?,
         };
 
-        // An operation that need not be placed must be of use.
+        // Place an operation that could be left out only if it is useful: an optional one must change the value, and a
+        // remaining operation must be able to read the result.
         if op.is_optional && new_value == value {
             return None;
         }
@@ -261,7 +263,7 @@ impl Search<'_> {
         if entry == END { op.returned_at } else { op.returned_at.min(self.ops[op_index(entry)].returned_at) }
     }
 
-    /// The entry of the last remaining write that may have been overwritten, or 0.
+    /// Returns the timeline entry of the last remaining write that may have been overwritten, or 0 without one.
     fn last_overwritable(&mut self) -> u32 {
         let mut last_overwritable = 0;
         let mut entry = self.next_entry(HEAD);
@@ -374,7 +376,7 @@ impl Search<'_> {
         self.demand.is_some() && self.may_expire(index) && !self.is_wanted(value)
     }
 
-    /// A read that fits now, if there is one.
+    /// Returns the index of a read that fits now, and the store after it.
     fn fitting_read(&mut self) -> Option<(usize, u32)> {
         let mut entry = self.next_entry(HEAD);
         while entry != END && (is_call(entry) || self.is_useless(op_index(entry))) {
@@ -391,7 +393,8 @@ impl Search<'_> {
         None
     }
 
-    /// If the value is lost: a write that can come next together with all its readers.
+    /// Returns the index of a write that can come next together with all its readers, and the store after it. It is
+    /// called only while the value is lost.
     fn write_with_all_readers(&mut self) -> Option<(usize, u32)> {
         let mut next = Vec::new();
         let mut entry = self.next_entry(HEAD);
