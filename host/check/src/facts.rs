@@ -82,7 +82,7 @@ impl UnreadableFact<'_> {
     }
 }
 
-/// The servers of a cluster, by its file.
+/// The servers of a cluster, as its cluster file describes them.
 #[derive(Clone, Debug, Default)]
 pub struct Servers {
     /// For each server, a number that it shares with the other servers of its group.

@@ -23,7 +23,7 @@ use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, TapLimit, ids};
 use std::collections::BTreeMap;
 
-/// The thing that raftbox needs to judge a group after an override.
+/// Tells the user what raftbox needs to judge a group that has had an override.
 pub(super) const NO_OVERRIDE: &str = "a run in which no user replaces the state of a node";
 
 /// The distance between the numbers of the nodes on one machine.
@@ -35,7 +35,7 @@ const UNKNOWN_MACHINE: NodeId = 10;
 pub(super) struct FactGroup<'a> {
     /// Its name in the facts.
     pub(super) name: Option<&'a str>,
-    /// Its name in the result. Without a name of its own, one of several groups has that of a node.
+    /// Its name in the result. If there are several groups, an unnamed one is called after a node.
     pub(super) label: String,
     pub(super) steps: Vec<FactStep<'a>>,
     /// The number of each ID for the judge.
@@ -317,8 +317,8 @@ fn parse_lines(facts: &RaftFacts) -> Result<ParsedRun<'_>, UnreadableFact<'_>> {
         let server_group = facts.servers.as_ref().and_then(|servers| servers.groups.get(node_index(line.machine)));
         let declared = DeclaredGroup { server_group: server_group.copied().unwrap_or(0), name: fact.group_name() };
 
-        // The tool that replaces a state runs no node, so this fact has no life. With `is_for_id`, the fact is
-        // something else: the tap of a running node gives up.
+        // The tool that replaces a state runs no node, so this fact has no life. With `is_for_id`, the fact instead
+        // says that a running node's *tap*, the code that prints its facts, stops reporting.
         if let Change::Override { is_for_id: false } = fact.change {
             run.overrides.push(ReportedOverride { declared, node: fact.node, moment: line.moment });
             continue;

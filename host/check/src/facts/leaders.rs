@@ -99,7 +99,8 @@ impl<'a> GroupState<'a> {
             if node.members.is_known() {
                 node.members.is_quorum(|voter| running.contains(&voter))
             } else {
-                // A library with raftbox's own tap always reports its members, so this node has none yet.
+                // Without known members, demand a majority of all nodes. But a *tap*, raftbox's own reporting code in a
+                // library, always reports the members. So a node with a tap has none yet.
                 !node.start.life.start.is_tap && 2 * running.len() > group.nodes.len()
             }
         })
@@ -128,6 +129,7 @@ fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, quiet: &
 
     // A leader can have resigned, or a node can have started, shortly before the end.
     let stable_since = quiet.since.max(last_start_or_step_down(group, quiet.end));
+    // Blame the group only if it has had at least the second half of a long quiet time for its election.
     if !quiet.is_long || stable_since > quiet.since.midpoint(quiet.end.at) {
         let noun = if of_group.is_empty() { "leader" } else { "leader of" };
         return Status::Unobserved(Missing::Any(format!("{noun}{of_group} after the faults")));

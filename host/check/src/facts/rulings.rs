@@ -116,7 +116,7 @@ impl<'a> FactCoverage<'a> {
 
     /// Returns `Some` if even a violation of this rule proves nothing. The text says what would switch the rule on.
     fn missing_for_violation(&self, property: &str, needs: Sight) -> Option<&'static str> {
-        // Votes alone can break the rule on replies.
+        // An unsaved vote violates `saved-before-reply`, even if the facts show no acknowledgements.
         let votes_suffice = property == "saved-before-reply" && self.sight.covers(Sight::HARD_STATE);
         if let Some(limit) = self.tap_limit {
             Some(limit.remedy())

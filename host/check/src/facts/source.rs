@@ -60,7 +60,7 @@ struct FactNodeState {
     saved: SavedTimes,
     /// The commit index in its last fact `commit`. That of the model also counts a snapshot.
     reported_commit: u64,
-    /// Since its last election or start, the oldest first.
+    /// The members that it has replaced since its last election or start, the oldest first.
     earlier_members: Vec<EarlierMembers>,
     /// Whether its facts are ignored until its next start, because they have no lasting effect.
     is_ignored: bool,
@@ -330,7 +330,8 @@ impl FactSource<'_> {
     /// The node writes its term and its vote. The model learns of them only when the node promises them.
     fn on_term(&mut self, life: Life<'_>, term: u64, vote: Option<&str>) {
         // An empty vote must not replace a vote of the same term. But hashicorp/raft saves a term without touching its
-        // vote. Its tap, which does not know the vote at a start, reports an empty one then.
+        // vote. Its *tap*, raftbox's reporting code in the library, then reports an empty vote. That tap does not know
+        // the vote at a start.
         let saves_vote_separately = life.start.is_tap && life.start.vote.is_none();
         if vote == Some("")
             && !saves_vote_separately

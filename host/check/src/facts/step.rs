@@ -22,6 +22,7 @@ pub(super) struct Life<'a> {
     pub(super) start: Start<'a>,
     /// The event of its last fact.
     pub(super) last_event: EventNumber,
+    /// The term in its last fact about its role, or else the term at its start.
     pub(super) last_term: u64,
     /// Set if its tap has given up. The node then runs on without facts.
     pub(super) tap_limit: Option<TapLimit>,
