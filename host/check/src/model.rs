@@ -69,7 +69,7 @@ pub(super) struct FirstCommit {
 /// The state of all nodes according to their notes.
 #[derive(Clone, Debug)]
 pub(super) struct Model {
-    /// The number of the Raft group in the notes of guests.
+    /// The number of the Raft group in the notes of *guests*, the nodes that are written for raftbox.
     pub(super) group: u32,
     /// The kinds of notes that their source promises to write.
     pub(super) sight: Sight,
@@ -99,7 +99,8 @@ pub(super) struct Model {
     pub(super) has_apply_notes: bool,
     /// Whether any node that does not lead noted a commit.
     pub(super) followers_note_commits: bool,
-    /// Whether the nodes note each step and each message, as scripts do. A missing note then means a missing step.
+    /// Whether the nodes note each step and each message, as scripts (nodes in JavaScript) do. A missing note then
+    /// means a missing step.
     pub(super) has_complete_notes: bool,
     /// How often a running node has named a term after an earlier one. This is the evidence of `term-monotonic`.
     pub(super) compared_terms: usize,

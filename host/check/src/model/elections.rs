@@ -1,7 +1,7 @@
 //! How the reports of nodes about their roles, terms and votes change the model.
 //!
-//! The model records each election and each durable vote, also those that break Raft. The rules find a second leader or
-//! a second vote in these records, and in the returned transitions.
+//! Such a report is a *note*. The model records each election and each durable vote, also those that break Raft. The
+//! rules find a second leader or a second vote in these records, and in the returned transitions.
 
 use super::{HardState, HardStateChange, Leadership, Model, NO_VOTE, NoteError, NoteResult, Transition};
 use crate::Sight;
@@ -64,7 +64,8 @@ impl Model {
     pub(super) fn record_election(&mut self, event: EventNumber, id: NodeId, term: u64) -> bool {
         let is_repeated = self.leaderships_in(term).any(|leadership| leadership.node == id);
 
-        // In a cluster of two builds, only one may note acknowledgements. So one guest's notes promise none of another.
+        // Track acknowledgements if this node notes them, or if the source of the notes has promised them in advance.
+        // Another node's notes prove nothing: the two can run different builds.
         let is_promised = !self.learns_sight && self.sight.covers(Sight::RECEIVES);
         let acknowledged =
             if is_promised || self.node(id).notes_acknowledgements { Some(Map::default()) } else { None };

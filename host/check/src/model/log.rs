@@ -37,7 +37,8 @@ impl Model {
         self.unknown_log.get_or_insert_with(reason);
     }
 
-    /// Handles the state that a node has found on its disk at a start.
+    /// Handles the state that a node has found on its disk at a start. `snapshot` and `last` are the index and the term
+    /// of the last entry of its snapshot, and of its log.
     pub(super) fn on_recovered(
         &mut self,
         id: NodeId,

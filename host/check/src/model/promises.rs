@@ -73,7 +73,8 @@ impl Model {
         // A node may remove an entry that a leader contradicts, and crash before it prints the fact about that.
         let mut durable = node.durable;
         for leadership in self.leaderships_since(node.hard_state.term) {
-            // A leader of openraft can resume its term after a restart. Its log from before that is only shorter.
+            // A leader of openraft can resume its term after a restart. Its earlier log is then only a prefix of the
+            // promised one, and contradicts none of its entries.
             let is_resumed = self.leadership(leadership.term).is_some_and(|last| last.event != leadership.event);
             if is_resumed && self.tree.starts_with(promised_log, leadership.latest_log) {
                 continue;

@@ -72,7 +72,8 @@ pub(crate) enum Transition {
     DecidesToVote { candidate: NodeId, term: u64 },
     /// The node decides on an acknowledgement, which can leave later.
     DecidesToAcknowledge { term: u64, index: u64 },
-    /// A granted vote leaves the node. A leader that names itself acts on its own vote.
+    /// A granted vote leaves the node. If `candidate` is the node itself, it has become leader by counting its own
+    /// vote.
     GrantsVote { candidate: NodeId, term: u64 },
     /// An acknowledgement of entries leaves the node.
     Acknowledges { term: u64, index: u64 },
