@@ -1,8 +1,8 @@
 //! Judges a cluster of programs: by how they end, and by the logs, assertions and history that they print.
 //!
-//! A *program* is an ordinary server or client on a simulated machine. Unlike a guest, it writes no notes about its
-//! state, so the checkers read its output. [`Checkers`](crate::Checkers) pass each event to [`Programs::observe`],
-//! call [`Programs::finish`], and then ask for a *ruling*, the result of a property.
+//! A *program* is an ordinary server or client on a simulated machine. Unlike a node written for raftbox, it does not
+//! report its state, so the checkers read its output. [`Checkers`](crate::Checkers) pass each event to
+//! [`Programs::observe`], call [`Programs::finish`], and then ask for a *ruling*, the result of a property.
 //!
 //! - A *log rule* is a pattern that finds a role, a term or an applied index in a server's log.
 //! - A *fact* is a line with `@raft` that reports one step of a Raft node. A *tap* prints them from inside a library.
@@ -257,7 +257,7 @@ impl Programs {
         self.reached.can_delete == Some(false)
     }
 
-    /// Sets the most of some resources that a server may have when the run ends.
+    /// Sets, for each listed resource, the largest amount that a server may have when the run ends.
     #[doc(hidden)]
     #[must_use]
     pub fn with_limits(mut self, limits: Vec<(Resource, u64)>) -> Self {
@@ -265,7 +265,7 @@ impl Programs {
         self
     }
 
-    /// Returns the census of each server that has reported one.
+    /// Returns the *census* of each server that has reported one: the resources that it holds when the run ends.
     #[doc(hidden)]
     pub fn censuses(&self) -> impl Iterator<Item = (NodeId, &Census)> {
         self.censuses.iter().map(|(node, census)| (*node, census))

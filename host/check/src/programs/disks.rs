@@ -63,7 +63,7 @@ impl EncounteredFault {
 struct UnwrittenFile {
     file: u32,
     fault: EncounteredFault,
-    /// Whether the turn of the failed write still lasts.
+    /// Whether the *turn* of the failed write still lasts: the handling of one input, such as a packet or a timer.
     is_same_turn: bool,
 }
 
@@ -125,8 +125,8 @@ impl Disk {
         self.unwritten = None;
         self.next_sync = 0;
 
-        // A run from before 0.1.5 shows no reads, so its start counts as one. In later runs, the event `NothingRead`
-        // takes that back.
+        // A run that was recorded before version 0.1.5 shows no reads, so its start counts as a read of the damage. In
+        // later runs, the event `NothingRead` takes that back.
         self.on_read_of_damage();
     }
 
@@ -187,7 +187,7 @@ impl Disks {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId) {
         let disk = self.disk(node);
 
-        // A decision is in the middle of a turn. Each other cause begins one.
+        // Each input (`Cause`) begins a turn, except `Decide`, which injects a fault in the middle of one.
         if let Some(unwritten) = &mut disk.unwritten
             && matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. }))
         {

@@ -341,7 +341,7 @@ impl Exits {
         for node in late_clients {
             let client = self.process_mut(node);
             client.has_ended = true;
-            // The last line does not explain a timeout. The time 0 keeps that line out of the message.
+            // The last line does not explain a timeout. With the time 0, that line counts as too old to be quoted.
             client.last_line_at = 0;
             self.failures.extend(self.failures_with_caveats(now, node, Ending::Timeout, disks));
         }

@@ -97,7 +97,8 @@ impl Groups {
         self.judge_of(node, logs.group(node)).observe_sighting(now, node, Sighting::Leads(term));
     }
 
-    /// Returns the first violation of a rule in any group. `source` ends its sentence.
+    /// Returns the first violation of a rule in any group. `source`, such as "as their logs say", is appended to its
+    /// sentence.
     fn first_breach(&self, rule: &str, source: &str) -> Option<Breach> {
         let breaches = self.judges.iter().filter_map(|(group, judge)| Some((group, judge.breach_of(rule)?)));
         let (group, breach) = breaches.min_by_key(|(_, breach)| breach.event)?;

@@ -119,7 +119,8 @@ impl PrintedHistory {
             return Some(JudgedHistory::without_operations(ruling));
         }
 
-        // A violation counts only if it needs no guess about a reply.
+        // A client can only assume that a rejected compare-and-set has found another value. A violation counts only if
+        // it remains without such guesses.
         let judged = self.judge_trusting(Mismatch::Assumed, disks, clients, some_may_lag)?;
         let Some(breach) = judged.ruling.breach() else { return Some(judged) };
         let mut without_guesses = self.judge_trusting(Mismatch::Certain, disks, clients, some_may_lag)?;
@@ -215,7 +216,8 @@ impl PrintedHistory {
         breach
     }
 
-    /// Describes the first value that was read although only failed operations wrote it, as a clause.
+    /// Describes the first value that was read although only failed operations wrote it, as text to append to a
+    /// violation.
     fn describe_rejected_write(&self, history: &History, failed: &[Operation]) -> Option<String> {
         let mut rejected_writes: BTreeMap<_, _> =
             failed.iter().filter_map(|write| Some((key_and_written_value(write)?, write))).collect();

@@ -9,7 +9,7 @@ use raftbox_observe::client_line::UnsentOperations;
 /// A part of a run that no checker has judged.
 #[derive(Clone, Debug)]
 pub struct UnjudgedPart {
-    /// Its name in the scope, for example "old entries".
+    /// Its name in the result's list of unjudged parts, for example "old entries".
     pub name: &'static str,
     /// The number of such things in the run.
     pub count: u64,

@@ -46,7 +46,7 @@ impl Programs {
             examined.extend(group_ruling.examined.iter().cloned());
         }
 
-        // The built-in client demands a success by itself.
+        // Only the user's own client needs this check. The built-in one demands a success by itself.
         if let Some(window) = self.settle_window.as_ref().filter(|_| !self.clients.has_built_in) {
             statuses.extend(self.recovery.failure(self.last_event, window, all_members_run));
         }

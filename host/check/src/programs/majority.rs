@@ -225,7 +225,8 @@ mod tests {
     use super::*;
     use raftbox_event::SERVERS_MAX;
 
-    /// Whether three servers with these cuts at the time 2 fail, if the next operation ends at a time in this way.
+    /// Whether this run is a violation, with three servers and a patience of 10: an operation succeeds at time 1, the
+    /// links `cuts` go down at time 2, and the next operation ends at the time `at` with the type `result`.
     fn fails(cuts: &[(NodeId, NodeId)], at: Micros, result: &str) -> bool {
         let entries = ["ok", result].map(|kind| format!(r#"{{"process": 0, "type": "{kind}", "f": "read"}}"#));
         let [first, last] = [0, 1]
@@ -259,6 +260,7 @@ mod tests {
     fn only_a_connected_majority_must_answer() {
         assert!(fails(&[(1, 2), (2, 1)], 13, "fail"));
         assert!(!fails(&[(1, 2), (2, 1)], 12, "fail") && !fails(&[(1, 2), (2, 1)], 13, "ok"));
+        // Each pair of servers has a cut link, so no majority is connected.
         assert!(!fails(&[(1, 2), (2, 3), (3, 1)], 13, "fail"));
     }
 }

@@ -188,13 +188,13 @@ impl Members {
         breach.into()
     }
 
-    /// Whether each server runs that can be a voter, unless the operator keeps it off. One can be down although no
+    /// Whether each possible voter runs, unless the operator keeps it off. One can be down although no
     /// program has failed, because its exit was excused.
     fn has_all_voters(&self, running: NodeSet) -> bool {
         let stopped = self.operating.group - running;
         let missing_voters = self.roster.those(stopped, |server| server.may_vote() && !server.is_off);
 
-        // A server can exit at its removal, unless that needs its vote.
+        // A server that is being removed may have exited already, as long as the running ones are a majority.
         let all_may_be_removed = self.roster.those(missing_voters, Server::may_be_removed) == missing_voters;
         all_may_be_removed && self.roster.is_majority(self.operating.group, running)
     }
@@ -224,6 +224,7 @@ impl Members {
     /// Judges the mistake in the list of `node`, which is one of the running `members`.
     fn judge_wrong_list(&self, settling: Settling<'_>, members: NodeSet, node: NodeId, mistake: ListMistake) -> Status {
         let ListMistake { number, listed_as } = mistake;
+        // Each replacement adds a multiple of `NUMBER_STEP` to the number, so the remainder is the machine.
         let machine = NodeId::from(number % NUMBER_STEP);
         let violation = |problem: &str| settling.breach(MEMBERS_AGREE, problem).by(node).involving([machine]).into();
 
@@ -239,7 +240,8 @@ impl Members {
             format!("S{machine} (number {number})")
         };
 
-        // After a change with an unknown result, two standings are possible. The members must still agree on one.
+        // After a change with an unknown result, two standings are possible. `or` then has the second one. The members
+        // must still agree on one of them.
         let is_uncertain = server.or.is_some();
         if is_uncertain && !is_replaced {
             let problem = match listed_as {

@@ -26,7 +26,7 @@ use std::ops::Range;
 pub struct Clients {
     /// The time at which the faults end.
     pub faults_end: Micros,
-    /// Whether the run has faults or steps, so that it has something to recover from.
+    /// Whether the run has random faults or scripted steps, so that it has something to recover from.
     pub meet_faults: bool,
     /// Whether the built-in client sends operations.
     pub has_built_in: bool,
@@ -99,8 +99,8 @@ impl Recovery {
         };
         let first_new = self.attempts.partition_point(|attempt| attempt.invoked_at < settle_window.start);
         let (old_attempts, new_attempts) = self.attempts.split_at(first_new);
-        // A client that stops at `for` can still have a request under way, which a fault has hit. That counts only if
-        // it hangs to the end.
+        // A client that stops when the faults end can still have a request under way, which a fault has hit. That
+        // counts only if it hangs to the end.
         let tried_until =
             last_end(new_attempts).or_else(|| last_end(old_attempts).filter(|end| *end >= settle_window.end))?;
 
@@ -140,8 +140,8 @@ mod tests {
 
     const SETTLE_WINDOW: Range<Micros> = 10..20;
 
-    /// Judges the entries after a first success, each with its time, process and type. With "exit", the last client
-    /// ends.
+    /// Judges a history that begins with a success, and goes on with `entries`. Each is a time, a process and a type.
+    /// The type "exit" means that the last client ends. The settle window lasts from 10 to 20.
     fn judged(entries: &[(Micros, &str, &str)]) -> &'static str {
         let mut recovery = Recovery::default();
         for &(at, process, kind) in [(1, "a", "invoke"), (2, "a", "ok")].iter().chain(entries) {
@@ -165,6 +165,7 @@ mod tests {
         assert_eq!(judged(&[(9, "a", "invoke"), (11, "b", "invoke"), (12, "b", "ok")]), "recovered");
         assert_eq!(judged(&[(9, "a", "invoke"), (11, "b", "invoke"), (12, "b", "ok"), (13, "a", "ok")]), "recovered");
         assert_eq!(judged(&[(9, "a", "invoke"), (12, "a", "ok")]), "untested");
+        // A nemesis is a process that injects faults. Its entries are no operations.
         assert_eq!(judged(&[(11, "nemesis", "invoke"), (12, "nemesis", "ok")]), "untested");
     }
 

@@ -316,8 +316,9 @@ mod tests {
     use raftbox_event::{Effect, SERVERS_MAX};
     use raftbox_observe::client_line::ClientLine;
 
-    /// Returns the violated properties after lines with their times. The faults end at 10, and an empty line is a
-    /// restart.
+    /// Returns the properties that some `lines` violate. Each is a time, a machine and its text; an empty text is a
+    /// restart. The faults end at 10, the goal is frozen halfway through the time from 10 to 20, and the last line ends
+    /// the run. S1 and S2 are judged. `has_rules` sets the log rule `applied {index} {hash}`.
     fn violated(has_rules: bool, lines: &[(Micros, NodeId, &str)]) -> Vec<&'static str> {
         let rules = vec![(APPLIED, "applied {index} {hash}".into())];
         let mut replicas =
@@ -359,6 +360,7 @@ mod tests {
         let after =
             |applied, end| violated(true, &[(1, 2, "applied 1 a"), (applied, 1, "applied 2 b"), (end, 1, "hello")]);
         assert_eq!(after(14, 20), [MEMBER_CATCHES_UP]);
+        // An entry from time 16 is not part of the goal. And at time 19, S2 still has time to catch up.
         assert!(after(16, 20).is_empty() && after(14, 19).is_empty());
     }
 
