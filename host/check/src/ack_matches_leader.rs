@@ -5,6 +5,9 @@
 //! leader S1     1@1 2@1 3@3      (3@3 means index 3 and term 3)
 //! follower S2   1@1 2@1 3@2      answers a heartbeat for index 2 with its last index, 3      <- violation
 //! ```
+//!
+//! The rule gets each change of a node as a *step*, together with the *model*: the state of all nodes, as their reports
+//! show it. The model keeps all logs in one tree.
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
@@ -33,7 +36,7 @@ impl AckMatchesLeader {
 
         // In a later term, either log can have changed since the follower decided on its reply.
         let are_in_term = follower.term == term && leader.leader_term() == Some(term);
-        // The entries up to the base are from before the run.
+        // No rule judges the entries from before the run. `base` is the last index of those.
         let are_entries_known = follower.is_log_known && leader.is_log_known && index > model.tree.base();
         if !are_in_term || !are_entries_known {
             return;

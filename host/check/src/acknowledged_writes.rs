@@ -1,10 +1,10 @@
 //! At the end of the run, the data contains every acknowledged append and increment exactly once (paper, 8). This
 //! covers appends to the keys `a0`, `a1` and so on, and increments of `c0`, `c1` and so on.
 //!
-//! This checker uses only requests and answers of clients, and no notes, so a guest cannot hide a violation. The keys
-//! `a0`, `a1` and so on take only appends, of values that end with `;`. The keys `c0`, `c1` and so on take only
-//! increments, by more than 0. At the end of a run the *auditor*, the client with the highest number, reads every key
-//! through the log. The checker compares its last answer for each key with the requests:
+//! This checker uses only requests and answers of clients, and no reports of nodes, so a node cannot hide a violation.
+//! The keys `a0`, `a1` and so on take only appends, of values that end with `;`. The keys `c0`, `c1` and so on take
+//! only increments, by more than 0. At the end of a run the *auditor*, the client with the highest number, reads every
+//! key through the log. The checker compares its last answer for each key with the requests:
 //!
 //! * The value has each append that was acknowledged before the read exactly once, any other requested append at most
 //!   once, and nothing else.
@@ -47,7 +47,7 @@ type KeyId = usize;
 #[derive(Clone, Debug, Default)]
 pub(super) struct AcknowledgedWrites {
     auditor: ClientId,
-    /// From C1 on.
+    /// The operations of each client. Index 0 is the client C1.
     clients: Vec<ClientOperations>,
     has_audit_begun: bool,
     key_ids: Map<Vec<u8>, KeyId>,
@@ -59,7 +59,7 @@ pub(super) struct AcknowledgedWrites {
 /// The operations of one client.
 #[derive(Clone, Debug, Default)]
 struct ClientOperations {
-    /// Each request after the number of its operation, sorted by that number.
+    /// Pairs of an operation's number and its request, sorted by that number.
     requests: Vec<(u64, TrackedRequest)>,
     /// The length of `requests` when the auditor began, and 0 until then.
     count_before_audit: usize,

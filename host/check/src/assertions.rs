@@ -218,6 +218,7 @@ mod tests {
         for flags in [[false, true, false], [true, true, false], [true, true, true]] {
             read("sometimes", flags).count(&mut counts);
         }
+        // Only the two lines with `hit` count as reports, and one of them was true.
         assert_eq!(Vec::from_iter(counts), [(("sometimes".into(), "m".into()), [2, 1])]);
     }
 }

@@ -4,8 +4,9 @@
 //! scenario prescribes, can wipe that disk. Even correct nodes cannot keep a property then, so the verdict must not
 //! blame them. [`ASSUMPTIONS`] and [`NUMBERS`] list every such case, and the manual's table is generated from them.
 //!
-//! Either the verdict is inconclusive, or the violation counts and names the fault in a *caveat*. It counts for faults
-//! that users choose on purpose: to see the violation, to expect it in a scenario, or to shrink it.
+//! After a broken assumption, either the verdict is inconclusive, or the violation counts and names the fault in a
+//! *caveat*, a remark after its text. It counts for faults that users choose on purpose: to see the violation, to
+//! expect it in a scenario, or to shrink it.
 //!
 //! The second half of this file writes those caveats. [`Checkers`](crate::Checkers) pass it the events, with their
 //! *model* of the nodes' state. It keeps the first fault that breaks each assumption.
@@ -77,8 +78,8 @@ const DISKS: Assumption = Assumption {
 
 /// The assumption under which a new node may reuse the number of a removed one.
 ///
-/// It is the condition of the declaration `survives = ["replace"]`. It is not in [`ASSUMPTIONS`], whose length is part
-/// of a released type.
+/// It is the condition of the declaration `survives = ["replace"]`. It is not in [`ASSUMPTIONS`], because the length of
+/// that array is part of the public API.
 pub const NUMBERS: Assumption = Assumption {
     needs: "A removed node with an empty disk never completes a quorum of a configuration from before its removal.",
     steps: &["wipe", "restore", "replace"],
@@ -266,7 +267,8 @@ impl Assumptions {
     /// Names a fault in a violation, if that fault has broken an assumption of the property. If messages take too long
     /// for any election, `slow_network` describes that.
     pub(super) fn add_caveat(&self, breach: &mut Breach, model: &Model, slow_network: Option<&String>) {
-        // The rules on single steps of a node compare it with others, so they need the disks as Election Safety does.
+        // The rules that judge a single action of a node compare that node with others. So they rely on the same
+        // assumptions as Election Safety.
         let property = if crate::is_step_rule(&breach.property) { "election-safety" } else { &*breach.property };
         let relies_on = |assumption: &Assumption| assumption.properties.contains(&property);
 

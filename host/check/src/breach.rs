@@ -1,6 +1,6 @@
 //! A violation of a property, as data.
 //!
-//! A checker creates a [`Breach`] with one sentence, and adds each fact that later steps need as a field:
+//! A checker creates a [`Breach`] with one sentence, and adds each detail that other code needs as a field:
 //!
 //! ```text
 //! sentence   S1 and S2 both led term 3
@@ -11,9 +11,11 @@
 //! section    Election Safety, 5.2
 //! ```
 //!
-//! Later steps read these fields, and none takes a fact from the text. The *account* of a failure follows the
-//! clues back to the events that led there. A search groups its failures into *causes*, and stores them in a *ledger*.
-//! Shrinking looks for a smaller run that fails in the same way.
+//! Other code reads these fields instead of parsing the sentence. The *account* (explanation) of a failure follows the
+//! clues back to the events that led there. A search groups its failures into *causes*, and stores them in a *ledger*,
+//! its saved results. Shrinking looks for a smaller run that fails in the same way.
+//!
+//! A *guest* is a Raft node that is written for raftbox. A *program* is an ordinary server or client.
 
 use crate::mentions::Mentions;
 use crate::{Clue, LibraryBug};
@@ -25,7 +27,7 @@ use std::fmt;
 
 /// A violation of a property. It prints as its sentence, its section and its caveats.
 ///
-/// No file stores it, so its fields can change. Only the two modules of the page exchange it as JSON.
+/// No file stores it, so its fields can change. Only the two WebAssembly modules of the web page exchange it as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[must_use]
 pub struct Breach {
@@ -37,8 +39,8 @@ pub struct Breach {
     pub at: Micros,
     /// The machine that showed it, if the checker knows that.
     pub culprit: Option<Endpoint>,
-    /// Whether that event breaks a rule by itself. Other violations can be the harm of an earlier step, or of another
-    /// machine.
+    /// Whether that event breaks a rule by itself. Other violations can be the consequence of an earlier mistake, also
+    /// of one on another machine.
     pub is_wrong_step: bool,
     /// The other machines that it concerns, each once.
     pub others: Vec<Endpoint>,
@@ -82,7 +84,8 @@ pub enum BreachKind {
     WrongAnswer {
         /// The operation without its key, such as `put "7"`.
         call: String,
-        /// Its answer, shortened so that it differs from the possible ones. A released verdict does not have it.
+        /// Its answer, shortened so that it differs from the possible ones. It is `None` if the violation was parsed
+        /// from the text of a `Verdict`.
         answer: Option<String>,
     },
     /// A guest has trapped.
@@ -107,7 +110,7 @@ pub enum Caveat {
     DamagedDisk(NodeId),
     /// An earlier crash can have lost file names that ext4 keeps.
     PosixNames,
-    /// The culprit runs `[setup]`.
+    /// The culprit runs the section `[setup]` of the cluster file.
     InSetup,
     /// The engine gave this reason for a trap.
     TrapReason(String),
@@ -117,7 +120,7 @@ pub enum Caveat {
     NoSync,
     /// A user can have written the state that a node starts with.
     Override,
-    /// The facts of a tap prove that this bug has caused it.
+    /// This bug has caused it, as the reports from inside the Raft library prove.
     LibraryBug(LibraryBug),
 }
 

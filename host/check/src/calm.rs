@@ -28,7 +28,7 @@ const DRIFT_MAX: u32 = 50_000;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calm {
     last_disturbance: Micros,
-    /// From S1 on.
+    /// The health of each node. Index 0 is S1.
     nodes: Vec<NodeHealth>,
     /// One for each ordered pair of nodes, by sender and then by receiver.
     links: Vec<LinkHealth>,

@@ -9,7 +9,7 @@ use crate::{
 };
 use raftbox_observe::client_line;
 
-/// The properties of guests whose checkers receive events, and not transitions of the model.
+/// The properties of raftbox's own nodes whose checkers read a run's events, and not the changes of the nodes' state.
 const EVENT_CHECKER_CLAIMS: &[(&str, &str)] = &[
     (acknowledged_writes::NAME, acknowledged_writes::CLAIM),
     (election_ends::NAME, election_ends::CLAIM),
@@ -20,8 +20,8 @@ const EVENT_CHECKER_CLAIMS: &[(&str, &str)] = &[
     (stable_leader::NAME, stable_leader::CLAIM),
 ];
 
-/// The rules that only the lab of a course has. They are here because the page shows them, but does not link
-/// `host/course`.
+/// The rules that only apply to a student's solution of a course's lab. They are here because the web page shows them,
+/// but does not link `host/course`.
 const LAB_CLAIMS: &[(&str, &str)] = &[
     ("stale-term", "A server rejects requests of an old term"),
     ("last-log-entry", "A candidate names its real last entry"),

@@ -43,15 +43,15 @@ pub enum Clue {
     /// The last state of a node that makes no progress, and its last message to another node, or to any if that is 0.
     Progress(NodeId, NodeId),
 
-    // The other clues are those of programs: real servers and their clients. They need no JSON, because only the page
-    // serialises clues, and it runs no programs.
+    // The other clues are those of programs: real servers and their clients. They need no JSON, because only the web
+    // page serialises clues, and it runs no programs.
     /// The line that a program has printed in an event.
     #[serde(skip)]
     Printed(NodeId, EventNumber),
     /// The last line of a server with a state hash that another server has printed too.
     #[serde(skip)]
     Confirmed(NodeId, EventNumber),
-    /// The fact that a program has reported in an event, or the departure of its reply.
+    /// The Raft step that a program has reported in an event (a *fact*), or the event in which its reply has left.
     #[serde(skip)]
     Fact(NodeId, EventNumber),
     /// The start of a sync that has come too late for a reply.

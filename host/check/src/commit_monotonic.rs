@@ -18,7 +18,7 @@ pub(super) const NAME: &str = "commit-monotonic";
 pub(super) const CLAIM: &str = "A running node never takes back a commit";
 
 /// Whether each leader that a node can follow has the committed entry at an index. Otherwise the node may only obey a
-/// leader that should not have won, and its removal of that entry is the harm of an earlier step.
+/// leader that should not have won, and its removal of that entry is only the consequence of that earlier mistake.
 fn leaders_have_commit(model: &Model, node: NodeId, index: u64) -> bool {
     let Some(entry) = model.committed_at(index) else { return false };
     let are_logs_known = model.unknown_log.is_none() && model.sight.covers(Sight::EXACT_LOGS);

@@ -64,9 +64,9 @@ pub struct Duties {
     running: Option<NodeId>,
     /// Whether a guest has given the reason of its trap.
     has_reported_error: bool,
-    /// The oldest first.
+    /// The open duties, the oldest first.
     open: Vec<OpenDuty>,
-    /// From S1 on.
+    /// The election state of each node. Index 0 is S1.
     voters: Vec<elections::Voter>,
     campaigns: elections::Campaigns,
     /// By node, and then by peer.
@@ -225,9 +225,11 @@ impl Duties {
     fn leads_to(&self, missed: &MissedDuty, breach: &Breach) -> bool {
         let is_culprit = |node| breach.culprit == Some(Endpoint::Node(node));
         match missed.duty {
-            // An error explains itself, except that about an entry of term 0.
+            // An error that the script has reported needs no further explanation. The exception is a leader in term 0,
+            // which a candidate causes by not incrementing its term.
             _ if self.has_reported_error => missed.duty == Duty::NewTerm && self.model.leadership(0).is_some(),
-            // The receivers of such requests break the rules.
+            // A node that does not lead still sends `AppendEntries`. Its receivers then break the rules, so it need not
+            // be the culprit itself.
             Duty::StopHeartbeats => true,
             _ if !is_culprit(missed.node) => false,
             Duty::KeepCommit => breach.property == commit_monotonic::NAME,

@@ -10,10 +10,11 @@
 //! The rule stores the end of each candidate's log, and compares it with the voter's log. It learns of a vote in one of
 //! three ways:
 //!
-//! - A course's lab shows only RPCs. Its [`Ballot`] names both logs.
+//! - A student's solution of a course's lab shows only RPCs. Its [`Ballot`] names both logs.
 //! - A server reports its decision.
-//! - A guest reports the vote when it is durable, which is later than the decision. The voter's log stays the same in
-//!   between, unless that term or a later one gets a leader. Votes after such a leader elect nobody who could commit.
+//! - A *guest*, a node written for raftbox, reports the vote when it is durable, which is later than the decision. The
+//!   voter's log stays the same in between, unless that term or a later one gets a leader. Votes after such a leader
+//!   elect nobody who could commit.
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};

@@ -4,7 +4,7 @@
 //!
 //! - A *certain* violation fails the property.
 //! - A *provisional* one counts only if a later step confirms it. For example, S1 applies entry 3, but has noted no
-//!   commit. A guest need not note its commits at all, so this is a violation only once any commit is noted.
+//!   commit. A node need not note (report) its commits at all, so this is a violation only once any commit is noted.
 //! - An *excused* one proves no bug, because clocks did not agree. It makes the property inconclusive.
 //!
 //! Only the first violation of each sort is kept. The methods take a closure, so that later ones are never formatted.
@@ -28,7 +28,7 @@ pub(super) struct Finding {
 #[derive(Clone, Debug)]
 pub(super) struct Excused {
     pub(super) violation: Kept,
-    /// The clock fault, as a clause.
+    /// The clock fault in words, such as "S1's clock was set back by 1.000 s at 2.000 s".
     clock_fault: String,
 }
 

@@ -26,7 +26,8 @@ pub(super) struct GuestTrap {
     pub(super) builds: Builds,
     /// The nodes whose disk has had a fault.
     nodes_with_disk_faults: Vec<NodeId>,
-    /// The node that has noted an error in one of its own lines. Its trap follows, and that line is certainly wrong.
+    /// The node that has reported an error in a line of its own source code. Its trap follows, and that line is
+    /// certainly wrong.
     pub(super) node_with_error: Option<NodeId>,
 }
 

@@ -4,7 +4,7 @@
 //! [`NodeStep`], and the rules judge that step. The notes come from one *source*, which numbers the nodes from 1 on:
 //!
 //! - A guest, a Raft node written for raftbox, writes the notes itself. `Checkers` passes them on.
-//! - `host/course` derives them from the RPCs of a course's lab.
+//! - `host/course` derives them from the RPCs of a *lab*, a student's solution in a course.
 //! - `facts` and `programs` derive them from the output of real servers.
 //!
 //! A source has a [`Sight`]: the kinds of notes that it promises to write. All rules always run, but a rule counts only

@@ -3,7 +3,8 @@
 //!
 //! A vote is also durable if its node has saved a later term before it sent the vote.
 //!
-//! The quorum is that of the configuration which the new leader itself has reported.
+//! The quorum is that of the configuration which the new leader itself has reported. A *note* is such a report of a
+//! node about its own state.
 //!
 //! ```text
 //! Of five voters, only S1 and S2 have saved a vote for S1 in term 4.
@@ -49,7 +50,8 @@ impl LeaderHasVotes {
         let are_replies_judged = model.sight.covers(Sight::SENDS);
         let is_durable = |voter| match model.find_node(voter) {
             Some(node) if let Some(candidate) = node.voted_for(term) => candidate == leader,
-            // Without notes of replies, nothing shows the vote that a saved later term covers.
+            // The voter has saved only a later term, which can cover a vote. Without notes of replies, that vote would
+            // be invisible, so count it.
             Some(node) => !are_replies_judged && node.hard_state.term > term,
             None => false,
         };

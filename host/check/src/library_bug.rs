@@ -1,14 +1,16 @@
 //! The bugs of Raft libraries that raftbox recognises in a run. `docs/reports/findings.md` describes each one.
 //!
-//! `facts/library_bugs.rs` has the evidence that each needs. A name changes no verdict: the violation still fails its
-//! run.
+//! `facts/library_bugs.rs` has the evidence that each needs. Naming the bug changes no verdict: the violation still
+//! fails its run.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A bug of a library. It prints as the words that its violations have, and by which a `[[known]]` table accepts them.
+/// A bug of a library. Its `Display` text is part of each of its violations, and a user's `[[known]]` table accepts
+/// them by that text.
 ///
-/// Users' files have these words, and ledgers and JSON have the names of the variants. So both must stay.
+/// Users' files have these words, and saved results and JSON have the serialised names of the variants. So both must
+/// stay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum LibraryBug {
     /// The handler of heartbeats runs beside the main goroutine, and both save terms.

@@ -19,6 +19,8 @@
 //! The leader may be a node that was not healed, so a healed node may have only a one-way connection to it. Such a node
 //! need not catch up. If the members change, no node needs to, since a removed node learns nothing more.
 //!
+//! A *script* is a Raft node in JavaScript. It reports each of its steps, so raftbox can demand more of it.
+//!
 //! Manual steps after the fault window may keep the cluster from recovering, so a failure after them is inconclusive.
 //!
 //! - Inconclusive without: the end of the run
@@ -48,9 +50,9 @@ pub struct Expected {
     pub within: Micros,
     /// The healed nodes.
     pub core: Vec<NodeId>,
-    /// Whether they must agree in the end.
+    /// Whether each of them must know of all commits up to the auditor's last read.
     pub agree: bool,
-    /// Whether a person acted in addition to the scenario.
+    /// Whether a person has added manual steps to the scenario. A failure is then inconclusive.
     pub acted: bool,
     /// The client that then reads every key.
     pub auditor: ClientId,

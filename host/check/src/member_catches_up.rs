@@ -122,7 +122,8 @@ impl MemberCatchesUp {
         self.start_next_window(observed, model, calm);
     }
 
-    /// Ends the window, and begins the next one. Each lost message causes a call, so this reuses its memory.
+    /// Ends the window, and begins the next one. Each lost message interrupts the window, so this runs often, and
+    /// reuses the window's memory.
     #[inline(never)]
     fn start_next_window(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let mut commits = Vec::new();

@@ -28,8 +28,8 @@ pub(super) const CLAIM: &str = "A server uses the members of its log or snapshot
 #[derive(Clone, Debug, Default)]
 pub(super) struct MembersFollowLog {
     pub(super) finding: Finding,
-    /// The members that nodes with an empty log have used. A node that joins later can start with others than the
-    /// founders.
+    /// The members that nodes with an empty log have used. A node that joins later can start with other members than
+    /// the first nodes did.
     initial_members: Vec<Configuration>,
     /// Whether changes count when they are appended.
     pub(super) changes_count_when_appended: bool,

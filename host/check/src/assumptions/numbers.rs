@@ -79,6 +79,7 @@ impl ReusedNumbers {
                 let confirms = |node| model.find_node(node).is_some_and(|state| state.has_had_durable(&model.tree, id));
                 self.broken = self.check_leadership(step, term, &confirms, model);
             }
+            // A read and a new lease both claim that the node still leads. An `until` of 0 gives the lease up.
             (Transition::Read { .. } | Transition::Lease { until: 1.. }, Some(term)) => {
                 let confirms = |node| model.find_node(node).is_some_and(|state| state.term == term);
                 self.broken = self.check_leadership(step, term, &confirms, model);
@@ -95,7 +96,7 @@ impl ReusedNumbers {
 
         let refuses = |old: &OldDisk| {
             let HardState { term: old_term, vote: old_vote } = old.hard_state;
-            // A node campaigns only once in a term, so its old vote for itself is used up.
+            // A node campaigns only once in a term, so its old vote for itself is used up. The vote 0 is no vote.
             let may_vote = old_vote == 0 || (old_vote == step.node && old.node != step.node);
             old_term > term
                 || (old_term == term && !may_vote)

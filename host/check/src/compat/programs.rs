@@ -15,7 +15,7 @@ pub struct Failure {
     pub program: Endpoint,
     /// The event that showed it, and its time.
     pub event: (u64, Micros),
-    /// Its mistake, to follow its name.
+    /// Its mistake, as words that follow the program's name in a sentence.
     pub what: String,
 }
 

@@ -1,8 +1,8 @@
 //! Verdicts and violations in the form of earlier releases, which is text.
 //!
-//! Today a violation is a [`Breach`] with fields, and the result for a property is a [`Ruling`]. But released functions
-//! and saved results of searches pass the old texts back to raftbox. Only this file parses the checkers' sentences, and
-//! only for them.
+//! Today a violation is a [`Breach`] with fields, and the result for a property is a [`Ruling`]. But public functions
+//! of earlier releases and saved results of searches pass the old texts back to raftbox. Only this file parses the
+//! checkers' sentences, and only for them.
 
 use super::violation::Violation;
 use crate::mentions::number_after;
@@ -88,7 +88,7 @@ impl Checkers {
 }
 
 impl Ruling {
-    /// Returns the released form, which is also that of the command's JSON.
+    /// Returns the form of earlier releases. The JSON output of the `raftbox` command has that form too.
     #[must_use]
     pub fn verdict(&self) -> (&'static str, Verdict) {
         let unobserved = |missing| Verdict::Unobserved { missing };
@@ -134,8 +134,8 @@ impl Ruling {
 }
 
 impl Breach {
-    /// Recovers the fields of a violation from its text, as far as accounts and causes need them. It prints as the same
-    /// text.
+    /// Recovers the fields of a violation from its text, as far as they are needed to explain and to group failures. It
+    /// prints as the same text.
     pub fn from_released(property: &str, moment: EventRef, text: &str) -> Self {
         let (sentence, caveat) = match text.strip_suffix(&Caveat::PosixNames.to_string()) {
             Some(sentence) => (sentence, Some(Caveat::PosixNames)),

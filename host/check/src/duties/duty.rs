@@ -1,8 +1,8 @@
 //! The list of *duties*: the steps that Raft demands of a node, such as the reply to a request.
 //!
 //! Duties decide no verdict. When a run has failed or stood still, raftbox names the first duty that a node has missed,
-//! to explain that failure. Each duty has a name, a lesson of the page that teaches it, and its rule in the words of
-//! figure 2 of the Raft paper.
+//! to explain that failure. Each duty has a name, a lesson of the web page that teaches it, and its rule in the words
+//! of figure 2 of the Raft paper.
 
 /// Defines [`Duty`]. A row is `Variant "name" "lesson" "rule"`.
 macro_rules! duties {

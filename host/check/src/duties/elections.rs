@@ -105,7 +105,7 @@ impl Duties {
             self.open(MissedDuty { term, ..self.due_now(Duty::OwnVote, node, NO_PEER) });
         }
         for peer in peers {
-            // They may also send their requests before that note.
+            // A guest that is no script may have sent its request already, before the note of its role.
             if self.is_script() || self.calm.last_send(node, peer) < self.now.at {
                 self.open(self.due_now(Duty::RequestVotes, node, peer));
             }
@@ -242,6 +242,7 @@ impl Duties {
         // Votes are split only if terms have several candidates. A single one that always loses has another problem.
         let first = self.fruitless_campaigns()?;
         let terms = self.model.node(first.node).term.saturating_sub(first.term);
+        // Demand an average of about two campaigns for each term. The last term can be incomplete.
         let are_split = terms >= MANY_ELECTIONS && first.attempts / 2 >= terms - 1;
         if are_split && !self.calm.has_active_fault(self.now.at) { Some(first) } else { None }
     }

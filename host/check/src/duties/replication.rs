@@ -25,7 +25,7 @@ pub(super) struct Exchange {
     /// The last `AppendEntries` from the peer.
     received: Option<Append>,
 
-    // As a leader.
+    // The remaining fields apply while the node leads.
     /// The `prevLogIndex` of its last request.
     prev_index: u64,
     /// The time at which it last lowered that.
@@ -70,7 +70,7 @@ impl Duties {
             Endpoint::Node(peer) if self.model.find_node(peer).is_some() => {
                 self.exchange(node, peer).last_heard = self.now;
             }
-            // Other guests can serve a request without an entry.
+            // Only a script must append an entry for each request. Other guests can serve one without.
             Endpoint::Client(_) if self.is_script() && self.model.leader() == Some(node) => {
                 self.open(self.due_now(Duty::AppendCommand, node, NO_PEER));
             }
@@ -281,7 +281,8 @@ impl Duties {
         peers.map(move |peer| self.heartbeat_duty(leader, peer)).filter(|missed| self.is_long_ago(missed.moment.at))
     }
 
-    /// Finds a leader and a follower that mostly answer each other's answers. Each heartbeat adds such a loop.
+    /// Finds a leader that answers most replies of a follower with another request at once. Each heartbeat then starts
+    /// one more endless exchange.
     pub(super) fn explain_message_storm(&self) -> Option<MissedDuty> {
         let leader = self.model.leaderships.last()?.node;
         let (peer, exchange) =
