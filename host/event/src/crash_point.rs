@@ -114,7 +114,7 @@ impl CrashPoint {
     }
 }
 
-/// A number, or a text.
+/// Writes `Nth` as a number, and every other point as its text.
 impl Serialize for CrashPoint {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         match self {

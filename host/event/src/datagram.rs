@@ -39,7 +39,7 @@ pub mod wire {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Packet<'a> {
-    /// The ports of the sender and of the receiver.
+    /// The port of the sender, and that of the receiver.
     pub ports: (u16, u16),
     /// Its data.
     pub bytes: &'a [u8],
@@ -144,7 +144,7 @@ impl<'a> Packet<'a> {
         }
     }
 
-    /// Describes the size of its data with this word for bytes, and whether that data is the last.
+    /// Describes the size of its data, such as `2 bytes, end`. `unit` is the word after the number, for TCP.
     #[doc(hidden)]
     #[must_use]
     pub fn size(&self, unit: &str) -> String {
@@ -164,6 +164,7 @@ impl<'a> Packet<'a> {
 #[must_use]
 pub fn describe(datagram: &[u8]) -> Option<String> {
     match *datagram {
+        // The 1 is the flag "is closed".
         [UDP, 1, port_high, port_low, ..] => {
             Some(format!("UDP :{} is closed", u16::from_be_bytes([port_high, port_low])))
         }

@@ -7,14 +7,14 @@
 
 use crate::{Effect, FileCall, NodeId};
 
-/// The kind of the first note. Run files store the kinds.
+/// The note kind of the first variant. The others count up from it. Run files store these kinds, so keep the order.
 const FIRST_KIND: u32 = 0x4649_0101;
 
 /// A note of a machine about a fault of its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskEncounter {
-    /// The program starts on a disk that had a fault, and has read nothing yet. Machines before 0.1.5 do not record
-    /// reads.
+    /// The program starts on a disk that had a fault, and has read nothing yet. This note shows that the run records
+    /// reads, which runs from before version 0.1.5 do not.
     NothingRead,
     /// The program reads bytes that a fault can have changed, or that come from another machine.
     ReadsDamage,
@@ -24,7 +24,8 @@ pub enum DiskEncounter {
     FailedRead,
     /// An `open` fails with `EMFILE`.
     FailedOpen,
-    /// A change of a file fails. The cause before it does not say which file that is, so the body of this note does.
+    /// A change of a file fails. The event that injects the fault does not name the file, so the body of this note
+    /// does.
     FailedWrite,
 }
 

@@ -133,19 +133,19 @@ kinds! {
 kinds! {
     /// A fault within a turn of a node.
     Decision
-    /// The node crashes right after this effect.
+    /// The node crashes right after one of its effects, such as a write. The event has the number of that effect.
     0 Crash
-    /// A fault point of the guest fires.
+    /// A *fault point* fires: a place where the node's code asks whether to take a rare path.
     1 Chance {
         /// The name of the point.
         site: u32,
     }
-    /// A disk operation, by its number in the call, fails and does nothing.
+    /// A disk operation fails and does nothing. The event has the number of that operation within the turn.
     2 Failed {
         /// The status that the node gets, below 0.
         status: i32,
     }
-    /// A write, by the number of the disk operation in the call, goes to another place.
+    /// A write goes to a wrong offset. The event has the number of that disk operation within the turn.
     3 Misdirected {
         /// The offset in the file.
         to: u64,
@@ -165,7 +165,7 @@ impl DiskFault {
         self.describe(&FileName::numbered)
     }
 
-    /// The same. `name` names a file.
+    /// Like `words`, but `name` turns the number of a file into its name.
     #[doc(hidden)]
     pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
         match self.consequence() {
@@ -186,7 +186,7 @@ impl DiskFault {
         }
     }
 
-    /// The first part of `words`: what happens, without its consequence. `name` names a file.
+    /// Returns the first part of `words`, without the consequence. `name` turns the number of a file into its name.
     #[doc(hidden)]
     pub fn action(self, name: &dyn Fn(u32) -> String) -> String {
         match self {

@@ -33,7 +33,7 @@ pub enum Concern {
     Node = 7,
     /// The state of a clock at the start.
     Clock = 8,
-    /// Whether a fault site of a guest is active, and fires.
+    /// Whether a *fault point*, a rare path in a node's code, is enabled in this run, and whether it is taken.
     Site = 9,
     /// Which kinds of faults a run has, and how strong they are.
     Swarm = 10,

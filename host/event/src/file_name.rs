@@ -76,7 +76,7 @@ impl<'a> FileName<'a> {
         }
     }
 
-    /// Names a file by its number. Guests know no other name.
+    /// Names a file by its number. The files of *guests*, the Raft nodes written for raftbox, have no paths.
     #[doc(hidden)]
     #[must_use]
     pub fn numbered(file: u32) -> String {

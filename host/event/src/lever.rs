@@ -26,7 +26,7 @@ impl Work {
     /// All kinds. A tap names one by its index here.
     pub const ALL: [Self; 2] = [Self::Applying, Self::Saving];
 
-    /// Returns its word in a step.
+    /// Returns its keyword in the steps of a scenario file.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {

@@ -99,7 +99,7 @@ pub enum MoveStage {
     Begins,
     /// The move has reached its situation, and ends.
     Reaches,
-    /// It has waited for a state in vain, and ends.
+    /// The state that the move has waited for did not come, so the move ends.
     Misses,
 }
 
@@ -107,15 +107,15 @@ impl MoveStage {
     const ALL: [Self; 3] = [Self::Begins, Self::Reaches, Self::Misses];
 }
 
-/// An action or a finding about one machine.
+/// An action on one machine, or something that the operator has learned about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation<'a> {
-    /// The server has the first standing, according to the cluster file or the logs. It may have the second one
-    /// instead, if given.
+    /// The cluster file or the servers' logs show the server's membership. The second value is an alternative, if that
+    /// is uncertain.
     Stands(Standing, Option<Standing>),
     /// The machine is a spare, and stays off until the operator needs it.
     Reserves,
-    /// The operator begins or ends a task.
+    /// The operator begins (`true`) or ends (`false`) a task.
     IsBusy(bool),
     /// It begins to ask for a change.
     Requests(Change),
@@ -144,18 +144,20 @@ pub enum Operation<'a> {
     Runs(&'a str),
     /// The server has not accepted a request, for this reason.
     Refuses(&'a str),
-    /// The server has got the request of a step, and has accepted it or not. The text has the request and the reply.
+    /// The server has accepted (`true`) or rejected a request that a step of the scenario has sent. The text has the
+    /// request and the reply.
     Answers(bool, &'a str),
     /// The server has listed the members. `None` if the list is right, or else a server's number with its wrong
     /// standing.
     Lists(Option<(u8, Standing)>),
-    /// The random faults begin, because the fact or the setup that they waited for has come.
+    /// The random faults begin. A run records this only if their start has waited for a condition, and the built-in
+    /// client must know about it.
     FaultsBegin,
     /// raftbox asks the server's Raft library for an action. For a transfer, the text is the ID of the successor.
     Pulls(Lever, &'a str),
     /// raftbox tells its own client, which runs on this machine, to send a certain operation.
     Orders(Order),
-    /// From now on the built-in clients choose only reads and do not finish, or they go on as usual.
+    /// With `true`, the built-in clients choose only reads from now on, and do not finish. `false` ends that.
     HoldsClients(bool),
     /// The move with this name begins or ends. The machine is the leader at its start.
     Move(MoveStage, &'a str),
@@ -165,7 +167,7 @@ pub enum Operation<'a> {
     TakesCensus,
 }
 
-/// The first byte in the binary form of an order, which has no text.
+/// The tag of `Operation::Orders`. Its binary form ends with the bytes of an `Order` instead of a text.
 const ORDERS: u8 = 17;
 
 /// Stands for a missing value in the binary form.
@@ -341,6 +343,7 @@ mod tests {
         for operation in plain.into_iter().chain(all) {
             assert_eq!(Operation::of(&Event::Cause(operation.on(3))), Some((3, operation)));
         }
+        // An unknown change, an unknown tag, too few bytes, invalid UTF-8, the server ID 0, and a cut-off `Order`.
         for damaged in [&[3, 9, 0, 0][..], &[99, 0, 0, 0], &[1], &[10, 0, 0, 0, 0xff], &[7, 0, 0, 0], &[17, 0, 0, 0, 1]]
         {
             assert_eq!(Operation::decode(damaged), None);

@@ -36,7 +36,8 @@ pub struct Order {
     pub insists: bool,
 }
 
-/// The values that the client pads to the full length. Its own values never get that high.
+/// The client pads a value in this range to its maximum length, so an order can ask for a large write. The values that
+/// the client chooses itself never get that high.
 pub const LARGE_VALUES: Range<u64> = 950_000..1_000_000;
 
 /// The count of 64-bit numbers in the binary form.

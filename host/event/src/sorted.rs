@@ -7,7 +7,8 @@
 use std::borrow::Borrow;
 use std::cmp::Ordering;
 
-/// A stable sort. In the page all types share its code: the standard one takes some kilobytes for each.
+/// A stable sort. In WebAssembly all item types share its code, whereas the standard sort adds some kilobytes for each
+/// type.
 pub trait SharedSort<T> {
     fn shared_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering);
 

@@ -28,7 +28,8 @@ const PART: u32 = 1 << 29;
 /// The kind of that note. Run files store it.
 const BYTES_NOTE: u32 = 0x5359_0001;
 
-/// The bytes of a file that a sync covers. In a note, each unsynced write lies wholly inside or outside of them.
+/// The bytes of a file that a sync covers. The machine records a range that splits no unsynced write, so the offset of
+/// a write shows whether it is covered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SyncedBytes {
     /// The offset of the first byte.
@@ -133,7 +134,7 @@ impl SyncScope {
         self.0 & ALONE == 0
     }
 
-    /// Describes it. `name` names a file.
+    /// Describes it. `name` turns the number of a file into its name.
     #[doc(hidden)]
     pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
         let name = |file| if self.is_part() { format!("a part of {}", name(file)) } else { name(file) };
@@ -159,7 +160,8 @@ impl SyncScope {
 }
 
 impl Effect<'_> {
-    /// Returns the scope of a program's sync. A guest's sync has none, because it covers the whole disk.
+    /// Returns the scope of a program's sync. The sync of a *guest*, a Raft node written for raftbox, has none: it
+    /// covers the whole disk.
     #[doc(hidden)]
     #[inline]
     #[must_use]

@@ -250,6 +250,7 @@ mod tests {
     use super::*;
     use crate::Effect;
 
+    /// Returns a step of `count` events: one cause, and then effects.
     fn step(count: u32) -> Encoder {
         let mut step = Encoder::default();
         step.cause(1, &Cause::Crash { node: 1 });

@@ -388,7 +388,7 @@ pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = ErrorText>>(
     Ok(value.expect("the visitor succeeds only after it has read a value"))
 }
 
-/// Passes a text to a function that reads it. One visitor for all types keeps the page small.
+/// Passes a text to a function that reads it. One visitor for all types keeps the web page's WebAssembly small.
 struct TextVisitor<'a> {
     expected: &'static str,
     parse: &'a mut dyn FnMut(&str) -> Result<(), ErrorText>,

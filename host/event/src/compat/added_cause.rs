@@ -1,4 +1,7 @@
 //! Names of earlier releases, which raftbox itself no longer uses.
+//!
+//! A `Cause` is one input of a simulated run, such as a crash. Users match on all its variants, so it cannot get more.
+//! An `AddedCause` is a newer kind of input, which is stored inside one of the existing variants.
 
 use crate::{Cause, Input, NodeId, Signal};
 
