@@ -139,7 +139,7 @@ impl Line {
         self.label.as_ref().unwrap_or(&self.text)
     }
 
-    /// Returns one of its texts, followed by the name of its moment.
+    /// Appends the name by which `raftbox debug` finds this line's event, such as `[e4711]`, if it has one.
     pub(crate) fn with_moment_name(&self, text: &str) -> String {
         match &self.moment_name {
             Some(name) => format!("{text} [{name}]"),
@@ -166,7 +166,7 @@ impl Line {
         }
     }
 
-    /// Returns the one call that the picture names.
+    /// Returns the call that has decided its first action. The picture shows only this call.
     pub(crate) fn frame(&self) -> Option<&Frame> {
         self.source.first()?.deciding_frame()
     }

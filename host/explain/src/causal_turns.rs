@@ -61,7 +61,7 @@ pub(crate) struct ViolatingTurn {
 }
 
 impl CausalTurns {
-    /// Follows the clues of a violation. The incidents have the sentences about faults and restarts.
+    /// Follows the clues of a violation. `incidents` has the run's faults and restarts, each with its sentence.
     pub(crate) fn from_clues(
         turns: &Turns<'_>,
         breach: &Breach,
@@ -87,7 +87,8 @@ impl CausalTurns {
             }
         }
 
-        // No single turn calls for a duty of the whole cluster.
+        // A *duty* is a step that a node should have taken, such as a reply. Skip the two duties of the whole cluster,
+        // because no single turn triggers them.
         let missed_duty =
             missed_duty.filter(|missed| !matches!(missed.duty, Duty::StartElection | Duty::EndSplitVotes));
         if let Some(missed) = &missed_duty {

@@ -1,8 +1,8 @@
 //! Collects the data of a run that can explain a failure: its faults, its operations, its messages and its output.
 //!
 //! [`Evidence`] reads all events once, after the run. The rules in [`failure`](crate::failure) then search it for the
-//! few lines of an *account*, the short explanation of a failure. The page's inspector and the Perfetto trace use it to
-//! describe operations.
+//! few lines of an *account*, the short explanation of a failure. The web page's inspector and the Perfetto trace use
+//! it to describe operations.
 //!
 //! The nodes of a run are of one of two kinds, which leave different evidence:
 //!
@@ -99,7 +99,8 @@ pub(crate) struct Exit {
     pub(crate) code: u32,
 }
 
-/// The pull of a lever, or the note that the server's library has performed it.
+/// An event of a *lever*: raftbox's request to a server's Raft library, for example to take a snapshot. raftbox first
+/// *pulls* the lever, and the library later reports that it has *performed* it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LeverEvent {
     pub(crate) moment: EventRef,
@@ -130,7 +131,7 @@ pub struct Evidence {
     pub(crate) has_versions: bool,
     /// The key `stale_reads` of the built-in client, if the scenario has that client.
     pub(crate) stale_reads: Option<bool>,
-    /// The kinds of levers that random faults or their moves can pull.
+    /// The kinds of levers that the run can pull at random. See `LeverEvent`.
     pub(crate) random_levers: Vec<FaultKind>,
 
     /// The faults and the changes of state, in order.
@@ -206,7 +207,7 @@ impl GuestReplyTracker {
     }
 }
 
-/// Returns the kinds of levers that random faults or moves can pull.
+/// Returns the kinds of levers that random faults can pull. So can *moves*, the named sequences of faults.
 fn random_levers(faults: &Faults) -> Vec<FaultKind> {
     let is_random = |kind: &FaultKind| !faults.is_off(*kind) && (faults.has(*kind) || faults.has(FaultKind::Moves));
     FaultKind::all_with(FaultTrait::Lever).filter(is_random).collect()
@@ -433,7 +434,7 @@ impl Evidence {
         self.faults.stalls_work_during(&self.events_of(breach))
     }
 
-    /// Quotes the moves that have led to a violation.
+    /// Returns the name and the description of each *move*, a named sequence of faults, that has led to a violation.
     pub(crate) fn moves_at(&self, breach: &Breach) -> Vec<String> {
         self.faults.moves_during(&self.events_of(breach))
     }

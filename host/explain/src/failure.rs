@@ -119,7 +119,8 @@ impl FailureAccount {
             explain_by_kind(&mut chain, breach, server);
         }
 
-        // A cluster recovers as a whole, unless it is one node that never led again.
+        // Liveness is a property of the whole cluster. So name a server only if the violation names that one alone, and
+        // no term.
         if property == LIVENESS && (machines.len() != 1 || breach.term.is_some()) {
             server = None;
         }

@@ -1,6 +1,6 @@
 //! Makes figures: pictures of a cluster as in the Raft paper, with a row for each server's role, term, vote and log.
 //!
-//! Lessons and the explanations of failures have a figure for each step. The page draws it, and the command prints it:
+//! Lessons and the explanations of failures have a figure for each step. The web page draws it. As text, it is:
 //!
 //! ```text
 //! C1: write x=9 to S1 → waiting…  on 2 of 3 servers
@@ -28,6 +28,8 @@
 //! | `live` | the figure of a run that plays |
 //! | `text` | the figure as a table, and in sentences |
 //! | `failure` | a figure for each step that has led to a failure |
+//!
+//! In the example, `[1 x=1]` is a committed entry of term 1, and `(1 x=9)` is one that is only stored.
 
 mod clients;
 mod columns;

@@ -1,7 +1,8 @@
 //! Computes a part of a film in advance, as JSON.
 //!
 //! A *film* is the replay of a run in the browser, with captions and a changing speed. It normally needs the simulator.
-//! So the build of the page stores the opening of the first film as a [`Reel`], which plays while the simulator loads.
+//! So the build of the web page stores the opening of the first film as a [`Reel`], which plays while the simulator
+//! loads.
 //!
 //! Each frame has a [`Picture`] of the cluster, and a [`Figure`] with the logs as rows. All times are on the screen,
 //! unless a comment says that they are times of the run.
@@ -55,7 +56,7 @@ fn intern(all: &mut Vec<Value>, value: Value) -> usize {
 }
 
 impl Reel {
-    /// The part of a film of this recording.
+    /// Computes the part of the film between the screen times `from` and `to`.
     #[must_use]
     pub fn new(recording: &Recording, film: &Film, (from, to): (Micros, Micros)) -> Self {
         let (run_times, screen_times) = film.pace.knots().iter().copied().unzip();
@@ -79,6 +80,7 @@ impl Reel {
             let since = film.pace.run(at.saturating_sub(TRAIL));
             reel.add_picture(at, Picture::new(recording, &view, since));
             reel.figures.push((at, Figure::live(recording, &view)));
+            // `false` says that the film is not paused.
             reel.add_caption(at, film.said(at, recording, &view, false));
         }
         reel.figures.dedup_by(|(_, figure), (_, before)| figure == before);

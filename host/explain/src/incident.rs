@@ -62,7 +62,7 @@ impl Incident {
     pub(crate) fn of(sentence: Sentence) -> Option<Self> {
         let Sentence { ref entry, node, topic, .. } = sentence;
         let category = match topic {
-            // The first state of a machine is no fault.
+            // At time 0, a machine only starts and gets its clock. That is no incident.
             Topic::Starts | Topic::Restarts { .. } | Topic::Clock if entry.at == 0 => return None,
             Topic::Starts | Topic::Restarts { .. } => Category::Restart,
             Topic::Stops(_) | Topic::Signal(_) | Topic::Exits | Topic::ShutDown => Category::Stop,

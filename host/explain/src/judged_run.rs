@@ -65,7 +65,7 @@ pub struct JudgedRun {
     pub labels: Vec<Printed>,
     /// Why the history is not linearizable, if it is not.
     pub contradiction: Option<Contradiction>,
-    /// The server that the account of the failure blames, and the event from which it does.
+    /// The server that the explanation of the failure blames, and the event of its wrong step.
     pub suspect: Option<(NodeId, EventNumber)>,
 }
 
@@ -253,7 +253,7 @@ impl JudgedRun {
 
     /// Decodes the text of [`write`](Self::write), and skips the lines that it does not know.
     ///
-    /// A violation has only its event and its words afterwards, which the page shows.
+    /// A decoded violation has only its property, its event and its sentence. The page needs no more.
     #[must_use]
     pub fn read(text: &str) -> Self {
         let mut run = Self { narration: Narration::read(text), ..Self::default() };
@@ -403,6 +403,7 @@ mod tests {
             }),
         };
         assert_eq!(Account::read(&account.write()), account);
+        // An unknown tag, and a violation and a sentence without their fields.
         assert_eq!(Account::read("z\nv\ns"), Account::read(&Account::read("z\nv\ns").write()));
     }
 }

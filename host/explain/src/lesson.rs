@@ -110,6 +110,7 @@ fn play<'a>(
 ) -> Result<Vec<Option<Shown>>, Mistake> {
     let mut all = Vec::new();
     let mut cursor = None;
+    // A beat with `restarts` begins again at the start of its run. Any other continues from the previous beat.
     for (index, beat) in beats.iter().enumerate() {
         if beat.restarts {
             cursor = runs(&beat.run).map(Cursor::new);
@@ -122,6 +123,7 @@ fn play<'a>(
         // An error shows the figure too, so that is drawn even if the beat's moment was not found.
         let found = cursor.seek(beat);
         let Run { recording, breaches, .. } = cursor.run;
+        // In a lesson with a `word`, the reader plays the client C1, so the figure calls it "You".
         let figure = Figure::new(recording, breaches, &cursor.moment, &beat.shows, lesson.about.word.is_some());
         let with_figure = |BeatError { key, what }| {
             let mut mistake = lesson.source.mistake(&key, what);
@@ -185,6 +187,8 @@ impl<'a> Cursor<'a> {
 
         while let Some((moment, event)) = next {
             self.run.recording.seen(moment, &event, |seen| self.facts.observe(&seen.observed));
+            // A claim can name the nodes `leader` and `crashed`. Use the elected leader, or else S1, and S1 as
+            // `crashed`.
             self.facts.decide(self.facts.elected().unwrap_or(1), 1);
             self.moment.events.end = moment.event + 1;
             self.moment.at = moment.at;
@@ -243,7 +247,8 @@ impl<'a> Cursor<'a> {
         let now = self.moment.events.end;
         self.moment.before = if beat.restarts { now } else { previous.events.end };
 
-        // The figure explains a decision by `moment.events`. A beat that stays in a moment keeps those.
+        // The figure looks for a decision in `moment.events`. If no event has happened since the previous beat, it
+        // keeps the range of that beat.
         self.moment.events.start = match beat.shows.decision {
             Some(_) if beat.restarts => self.run.recording.events_at(self.moment.at.saturating_sub(RECENT)),
             _ if now == previous.events.end => previous.events.start,

@@ -342,7 +342,8 @@ pub(crate) fn describe_rpc(RpcNote { is_sent, peer, rpc, .. }: RpcNote) -> Strin
     describe_transfer(is_sent, peer, &message)
 }
 
-/// Describes one of the further notes of a script, to follow the name of its node.
+/// Describes a note about a script's source location, its error or its appends, to follow the name of its node. Returns
+/// `None` for an unknown kind.
 pub(crate) fn describe_script_note(kind: u32, body: &[u8]) -> Option<String> {
     if kind == source::ERROR {
         return Some(format!("stops at {}", String::from_utf8_lossy(body)));

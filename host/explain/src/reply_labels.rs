@@ -56,12 +56,14 @@ mod tests {
     use super::*;
     use raftbox_observe::facts::NOTE;
 
-    /// Returns the label of a turn that reports a fact, and then sends these datagrams by UDP.
+    /// Returns the label of a turn that reports a fact, and then sends these datagrams by UDP. A fact begins with its
+    /// Raft group and its node, here `g 1`.
     fn label(fact: &str, datagrams: &[&[u8]]) -> Option<String> {
         let mut labels = ReplyLabels::default();
         labels.observe(&Event::Effect(Effect::Note { node: 1, kind: NOTE, body: fact.as_bytes() }));
         for (n, data) in (0..).zip(datagrams) {
             let message = MessageName { from: Endpoint::Node(1), to: Endpoint::Node(2), n };
+            // A header of UDP (17) with no flag and port 1 at both ends, the data, and a checksum.
             let bytes = &[&[17, 0, 0, 1, 0, 1], *data, &[0; 4]].concat();
             labels.observe(&Event::Effect(Effect::Sent { message, operation: 0, bytes }));
         }

@@ -1,4 +1,4 @@
-//! Finds stalled disks: a sync takes much longer than the scenario allows. Each description of a run asks this file.
+//! Finds stalled disks: a sync takes much longer than the scenario allows. All descriptions of a run use this one rule.
 //!
 //! No event says that a disk stalls. Only its answer comes late. For example, syncs may take up to 5 ms, and one begins
 //! at 1.000 s. Without an answer by 1.105 s, the disk has stalled since 1.000 s.
@@ -77,7 +77,8 @@ impl DiskStalls {
                 return Some(Stall { node, since: syncs.stalled_since.take()? });
             }
             Event::Cause(Cause::Pause { node }) => self.nodes.or_default(node).is_paused = true,
-            // The answers that came during the pause arrive now.
+            // A paused node gets no answers from its disk. So restart the wait of each pending sync, or the pause would
+            // look like a stall.
             Event::Cause(Cause::Resume { node }) => {
                 let syncs = self.nodes.or_default(node);
                 syncs.is_paused = false;

@@ -1,4 +1,4 @@
-//! Collects what the command prints about a run, event by event, so that it can print while the run continues.
+//! Collects what `raftbox` prints about a run, event by event, so that it can print while the run continues.
 //!
 //! The main part is the *story*, a sentence for each important event, which the [`Timeline`] writes. A *note* is an
 //! event in which a node reports a step of Raft. The kinds of notes decide which properties can be checked.
@@ -48,7 +48,7 @@ impl Summary {
         Self::keeping(scenario, if keeps_entries { KeptStory::Whole } else { KeptStory::Nothing })
     }
 
-    /// The same with any part of the story.
+    /// Like `new`, but `kept` can also choose the outline.
     #[doc(hidden)]
     #[must_use]
     pub fn keeping(scenario: &Scenario, kept: KeptStory) -> Self {

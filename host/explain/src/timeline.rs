@@ -1,9 +1,9 @@
 //! The story of a run: one sentence for each important event.
 //!
-//! [`Timeline`] is a fold over the events of a run. It prints nothing: the command and the page show its [`Entry`]s. It
-//! combines events that belong together. The twelve cut links of a partition become one sentence that names the sides.
-//! A cut-off node's failed pre-votes are counted, and reported when the node finds a leader. Of many rejections, the
-//! story has the first of each kind.
+//! [`Timeline`] is a fold over the events of a run. It prints nothing: the `raftbox` command and the web page show its
+//! [`Entry`]s. It combines events that belong together. The twelve cut links of a partition become one sentence that
+//! names the sides. A cut-off node's failed pre-votes are counted, and reported when the node finds a leader. Of many
+//! rejections, the story has the first of each kind.
 //!
 //! An event is a *cause*, such as a message that arrives, or an *effect* of a node. A node is a *guest*, a Raft module
 //! for raftbox's own interface, or a *program*, an ordinary server on the simulated Linux. The timeline does not know
@@ -120,8 +120,8 @@ impl Timeline {
             Event::Effect(_) => None,
         };
 
-        // Finish the past first: the faults that were collected for one sentence, and the waits that time has made
-        // long.
+        // First add the sentences that are due before this event: about faults that were collected for one sentence,
+        // about the clients' progress, and about disks that have stalled meanwhile.
         if cause.is_some() {
             self.faults.flush(cause, observed.at, &mut self.story);
         }
@@ -160,7 +160,8 @@ impl Timeline {
         let first_new_sentence = self.story.sentences.len();
         let is_cause = matches!(observed.event, Event::Cause(_));
 
-        // The files see an effect first, so that a restart precedes the first line of its program.
+        // For an effect, update the files before the other observers run. The sentence about a restart then precedes
+        // the first line that its program prints.
         if !is_cause {
             self.faults.follow_files(observed, &mut self.story);
         }
@@ -176,7 +177,7 @@ impl Timeline {
             self.faults.add_turning_point(*node, point, &self.nodes, &mut self.story);
         }
 
-        // The files see a cause last, so that they still know the file of a sync that fails.
+        // For a cause, update the files after `faults.observe`, which must still find the file of a sync that fails.
         self.faults.observe(observed, &self.nodes, &mut self.story);
         if is_cause {
             self.faults.follow_files(observed, &mut self.story);

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 pub(super) struct TracedTurn<'t> {
     /// The index of the turn in [`Turns::all`].
     pub(super) turn: usize,
-    /// Its actions, by their events. They can have waited for a sync, in a later turn.
+    /// The actions to show, by their events. Some can come from a later turn, because they have waited for a sync.
     pub(super) actions: BTreeMap<EventNumber, &'t Action<'t>>,
     /// Further clauses for its line, such as "it does not lead".
     pub(super) remarks: Vec<String>,
@@ -58,8 +58,8 @@ impl<'t> ClueTracer<'t> {
         let turn = self.add(action).turn;
         self.violating_turn.get_or_insert(turn);
 
-        // If a node starts with a wrong state, its last rewrite of a file can be the cause. Its first write replaces
-        // nothing.
+        // If a node starts with a wrong state, its last rewrite of a file can be the cause. Skip the node's first
+        // write, which replaces nothing.
         let is_rewrite = |other: &&Action<'_>| {
             other.node == action.node && other.turn < turn && matches!(other.act, Act::Rewrite(_))
         };

@@ -24,7 +24,7 @@ use raftbox_observe::nodes::{Node, Nodes};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// In action_index of a peer's ID, this selects no particular peer.
+/// In place of a peer's ID, this selects no particular peer.
 pub(super) const NO_PEER: NodeId = 0;
 
 /// The input of a turn.
@@ -125,13 +125,13 @@ pub(crate) struct Turns<'a> {
     pub(super) pending_syncs: BTreeMap<(NodeId, u64), usize>,
     /// The clues of the violation.
     pub(super) clues: Vec<Clue>,
-    /// The input that each message will be.
+    /// For each sent message, the input of the turn that its delivery will begin.
     messages: BTreeMap<MessageName, Input<'a>>,
     /// The event of the violation.
     end: EventNumber,
     /// The log indexes that the clues name.
     indexes: Vec<u64>,
-    /// Whether the last cause has begun a turn.
+    /// Whether the last *cause*, an input event of the run, has begun a turn. A fault does not, for example.
     is_in_turn: bool,
     /// The last turn that has noted an error.
     failing_turn: Option<usize>,

@@ -26,7 +26,7 @@ use raftbox_event::{Endpoint, EventNumber};
 /// The most characters of a guest's description of a message.
 const MESSAGE_MAX: usize = 80;
 
-/// Returns the line of a turn. The incidents have the sentences about restarts.
+/// Returns the line of a turn. `incidents` has the run's faults and restarts, each with its sentence.
 pub(super) fn turn_line(
     turns: &Turns<'_>,
     traced: &TracedTurn<'_>,
@@ -66,7 +66,8 @@ pub(super) fn turn_line(
         _ => '·',
     };
 
-    // The violation should point into the source. Without a call that has an effect, its note is the nearest place.
+    // The line of the violation should have a place in the source. If the turn has no send, sync or write with a stack,
+    // use the stack of its note.
     let mut wanted_stacks = actions_with_stacks(traced, last_write);
     if shows_violation
         && wanted_stacks.is_empty()

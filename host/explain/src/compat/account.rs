@@ -84,7 +84,8 @@ impl Recording {
     /// Adds the account of this run: its story, its history, and a marker for each violated property.
     pub fn add_account(&mut self, account: &Account) {
         let is_own = |(own, other): (&Entry, &Entry)| (own.event, &own.text) == (other.event, &other.text);
-        // The sentences of an account have no data, so the film shows a foreign story as it is.
+        // The narration is the story with the data that the web page's animation needs. An `Account` has only the
+        // texts. So keep the recording's narration if the stories agree, and otherwise build one from the bare texts.
         let mut narration = Narration::default();
         if self.story().len() == account.story.len() && self.story().iter().zip(&account.story).all(is_own) {
             narration.clone_from(self.narration());

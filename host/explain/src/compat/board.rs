@@ -1,6 +1,7 @@
 //! The *board*: the nodes as a table, with the columns that a step of a lesson asks for in its [`Focus`].
 //!
-//! Only callers of the released API need it. The command and the page show a figure instead. As text, a board is:
+//! Only callers of the released API need it. The `raftbox` command and the web page draw their own figure instead. As
+//! text, a board is:
 //!
 //! ```text
 //!               term   1        2
@@ -104,6 +105,7 @@ impl Board {
     #[must_use]
     pub fn new(recording: &Recording, view: &View, focus: &Focus) -> Self {
         let marked = if focus.entry.is_none() && focus.conflict { conflict(view) } else { focus.entry };
+        // Without logs, the range of indexes is empty.
         let indexes = if focus.logs { indexes(view, marked) } else { 1..1 };
         let event = view.last_event();
 

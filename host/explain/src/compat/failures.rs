@@ -14,7 +14,8 @@ use raftbox_scenario::compat::released::failures::Broken;
 use raftbox_scenario::compat::stored::Plan;
 use raftbox_scenario::judgement::{EXPECTATION, Failure};
 
-/// Returns the failure of a run that has an account: its first violation.
+/// Returns the failure that an account would explain: the first one with an event. A failed expectation and a failed
+/// check of determinism do not count.
 #[must_use]
 pub fn first(failures: &[Broken]) -> Option<&Broken> {
     failures
@@ -27,7 +28,7 @@ pub fn first(failures: &[Broken]) -> Option<&Broken> {
 ///
 /// A sentence stands at the time of its violation. There is one exception: only the whole run shows some violations. If
 /// such a violation is earlier than all that the checkers saw during the run, its sentence stands at the end. So the
-/// command can print the story during the run.
+/// `raftbox` command can print the story during the run.
 #[must_use]
 pub fn with_violations(
     entries: Vec<(u64, Entry)>,

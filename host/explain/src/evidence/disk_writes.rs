@@ -1,7 +1,8 @@
 //! Records each write of a program to a file, and the sync that made it durable.
 //!
-//! The account of a failure asks whether data was on disk when a server replied, and which writes a crash has undone.
-//! A write first waits in `unsynced`. The next sync that covers it moves it to `pending_syncs`, until the disk answers.
+//! The explanation of a failure asks whether data was on disk when a server replied, and which writes a crash has
+//! undone. A write first waits in `unsynced`. The next sync that covers it moves it to `pending_syncs`, until the disk
+//! answers.
 
 use super::traffic::within;
 use raftbox_event::{Cause, Effect, Event, EventNumber, FileName, Micros, NAMES_FILE, NodeId, SyncedBytes};

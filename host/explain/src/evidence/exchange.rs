@@ -149,7 +149,8 @@ mod tests {
     use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName};
     use raftbox_observe::Observed;
 
-    /// A client sends two packets to S1, which arrive in the events 2 and 4, and then gets a reply.
+    /// A client sends two packets to S1, which arrive in the events 2 and 4, and then gets a reply. Returns the event
+    /// that counts as the arrival of the request.
     fn arrival_of_request(first: &[u8], second: &[u8]) -> u64 {
         let client = Endpoint::Client(1);
         let server = Endpoint::Node(1);
@@ -158,6 +159,7 @@ mod tests {
         let mut traffic = Traffic::default();
         for (n, (from, to, data)) in (0..).zip(packets) {
             let message = MessageName { from, to, n };
+            // A UDP header with no flag and port 1 at both ends, the data, and a checksum.
             let bytes = &[&[wire::UDP, 0, 0, 1, 0, 1], data, &[0; 4]].concat();
             let sent = Event::Effect(Effect::Sent { message, operation: 0, bytes });
             let arrived = Event::Cause(Cause::Deliver { message, copy: 0, keep: false, alterations: Vec::new() });

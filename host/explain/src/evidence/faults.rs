@@ -18,7 +18,7 @@ use raftbox_scenario::moves::{FOLLOWER_LEADS, Move};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-/// A lasting fault of one server, in the order in which an account names them.
+/// A lasting fault of one server, in the order in which the explanation of a failure lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Fault {
     StalledDisk,
@@ -132,7 +132,8 @@ impl LastingFaults {
 
     /// Quotes the move that was under way at some events, if there is one.
     ///
-    /// `follower-leads` only shows the data that the move before it has left. So that move comes first.
+    /// The move `follower-leads` only exposes the state in which an earlier move has left a follower. So if the
+    /// previous move has affected a follower, it is quoted first.
     pub(crate) fn moves_during(&self, events: &RangeInclusive<EventNumber>) -> Vec<String> {
         let overlaps =
             |span: &MoveSpan| span.began < *events.end() && span.ended.is_none_or(|end| end >= *events.start());

@@ -1,4 +1,4 @@
-//! One packet between programs, as the account of a failure describes it.
+//! One packet between programs, as the *account*, the short explanation of a failure, describes it.
 //!
 //! Programs speak their own protocols, so a [`Message`] has only what the wire shows. That is the connection, the text
 //! of a readable protocol such as HTTP, or a guess at the method in binary data. `traffic` keeps all messages of a run.

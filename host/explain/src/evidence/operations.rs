@@ -1,7 +1,7 @@
 //! Describes an operation of a client: which server answered it, and what that server had done before.
 //!
-//! The account of a failure and the page's inspector show these lines. A main clause gives the result. Each further
-//! clause is there only if the events support it:
+//! The explanation of a failure and the web page's inspector show these lines. A main clause gives the result. Each
+//! further clause is there only if the events support it:
 //!
 //! ```text
 //! S1 acknowledges P2's put "7"; S1 consulted no other server; it had written /data/log, and begun no sync of that

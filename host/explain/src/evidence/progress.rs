@@ -9,11 +9,11 @@ use raftbox_observe::facts::{Change, RaftFact};
 /// The indexes that the facts of a run report.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
-    /// The name of the first group that has reported a fact.
+    /// The name of the first Raft group that has reported a fact.
     group: Option<String>,
     /// With several groups, raftbox does not know which one has the key of an operation.
     has_several_groups: bool,
-    /// Each new index of a server's state machine.
+    /// Each new applied index of a server: the event, the server, and the index.
     applied: Vec<(EventNumber, NodeId, u64)>,
     /// Whether any server reports the entries that it applies.
     has_apply_facts: bool,
@@ -54,6 +54,7 @@ impl Progress {
 mod tests {
     use super::*;
 
+    /// Describes the backlog of `server` after some facts. Each is a machine, its Raft group, and its step.
     fn backlog(facts: &[(NodeId, &str, Change<'_>)], server: NodeId) -> Option<String> {
         let mut progress = Progress::default();
         for (event, &(machine, group, change)) in EventNumber::enumerate(facts.iter()) {

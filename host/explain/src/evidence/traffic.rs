@@ -2,7 +2,8 @@
 //!
 //! Each event is a *cause*, such as a packet that arrives or a timer, or an *effect* of the last cause. A *turn* is one
 //! cause, its *input*, with its effects. Turns never overlap, so the number of an effect is enough to find its input.
-//! The account of a failure uses that to say why a program acted, and `exchange` to find the messages of an operation.
+//! The explanation of a failure uses that to say why a program acted, and `exchange` to find the messages of an
+//! operation.
 
 use super::message::Message;
 use raftbox_check::programs::entry_in;
@@ -33,7 +34,7 @@ pub(super) struct Invocation {
 enum Input {
     /// A message, as its index in [`Traffic::messages`].
     Message(usize),
-    /// Another input, as a clause for an account.
+    /// Another input, as a part of a sentence, such as "it has just started".
     Other(&'static str),
     /// A fault, or a packet that is not recorded, such as a bare acknowledgement.
     #[default]

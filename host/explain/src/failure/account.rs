@@ -111,7 +111,7 @@ pub struct FailureAccount {
     #[doc(hidden)]
     #[serde(skip)]
     pub breach: Breach,
-    /// The server whose faults are worth a trial.
+    /// The server whose faults probably matter. Further runs test whether the failure needs them.
     #[doc(hidden)]
     #[serde(skip)]
     pub suspect: Option<NodeId>,
@@ -149,7 +149,8 @@ impl From<MissedDuty> for NamedDuty {
     }
 }
 
-/// The hints for a student, whose failure cannot be tried with other faults. A hint that is not known is empty.
+/// The hints for a student in a *lab*, the programming assignment of a course. Such a failure cannot be repeated with
+/// other faults. A hint that is not known is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LabHints {
     /// In a lab: the line and the function of the wrong step in the student's sources.
@@ -225,7 +226,7 @@ pub(super) struct Samples {
 }
 
 impl FailureAccount {
-    /// Returns the account of a violation with some lines, as the watcher of a lab chooses them.
+    /// Returns the account of a violation, from lines that the caller has already chosen.
     #[doc(hidden)]
     #[must_use]
     pub fn of_lines(breach: Breach, promise: &str, chain: Vec<Line>, lab: Option<LabHints>) -> Self {
@@ -313,7 +314,7 @@ impl FailureAccount {
         self.later = others.map(|failure| failure.property.clone()).collect();
         self.later.dedup();
 
-        // Old values are no excuse for replicas that differ.
+        // The hint can suggest allowing stale reads. That would mislead if the state machines of the replicas differ.
         if failures.iter().any(|failure| failure.property == STATE_MACHINE_SAFETY && failure.breach.is_some()) {
             self.hint = None;
         }
@@ -343,7 +344,7 @@ impl FailureAccount {
     /// Adds the result of its seed with the rules of ext4 for file names. `failures` are those of that run.
     #[doc(hidden)]
     pub fn add_ext4_trial(&mut self, failures: &[Failure]) {
-        // Programs end for many reasons, which all violate one property.
+        // All exits of programs violate the same property, so compare their reasons instead.
         let is_same = |other: &Breach| match self.breach.kind {
             BreachKind::Exit { .. } => CauseKey::of(other) == CauseKey::of(&self.breach),
             _ => other.property == self.breach.property,

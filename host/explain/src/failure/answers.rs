@@ -67,7 +67,7 @@ impl<'a> InvolvedOperations<'a> {
             conflicts.extend(earlier_writes.rfind(|write| write.operation.answered.is_some()));
         }
 
-        // A read contradicts the answer by the write that it has seen.
+        // If a conflict is a read, the server has also missed the write that this read has seen.
         let mut missed = conflicts.clone();
         let seen_writes = conflicts.iter().filter_map(|read| evidence.write_seen_by(read));
         missed.extend(seen_writes.filter(|write| source.is_none_or(|source| source.began != write.began)));
@@ -199,7 +199,8 @@ fn add_server_state(chain: &mut Chain<'_>, server: NodeId, events: &Range<EventN
     chain.add_incident(role);
     chain.add_incident(chain.last_election(events.end));
 
-    // A leader's lease can depend on its clock, from its election on. The turns of a guest show that by themselves.
+    // A leader's lease can depend on its clock, from its election on. Guests, the Raft nodes written for raftbox, need
+    // no such line: their own reports explain a lease.
     if chain.evidence.has_programs {
         let role_began = role.map_or(events.start, Incident::event_number);
         chain.add_clock_jumps(server, &(role_began..events.end));

@@ -1,4 +1,5 @@
-//! Writes the *account*, the explanation of a failure, as rows for the command's short output, which fits one screen.
+//! Writes the *account*, the explanation of a failure, as rows for the short output of `raftbox`, which fits one
+//! screen.
 //!
 //! The rows follow the message of the violation, so they do not repeat it. Each has a label, a mark and a text:
 //!
@@ -21,7 +22,7 @@ use raftbox_check::BreachKind;
 pub enum RowKind {
     /// The step that broke the rule, or the one that shows its harm.
     MarkedStep,
-    /// Another step, with its main clause.
+    /// Another step. The string is a shorter text for it: only the main clause of its sentence.
     Step(String),
     /// The source line of a marked step.
     MarkedSource,
@@ -93,7 +94,8 @@ impl FailureAccount {
     pub fn brief_rows(&self) -> Vec<BriefRow> {
         let mut rows = Vec::new();
 
-        // The account of a wrong answer knows more than its checker did, so the message above it leaves the answer out.
+        // Add the headline if it says more than the message above these rows. For a wrong answer it always does,
+        // because that message leaves the answer out.
         let is_wrong_answer = matches!(self.breach.kind, BreachKind::WrongAnswer { .. });
         if is_wrong_answer || self.headline != self.breach.sentence {
             rows.push(BriefRow::unmarked(RowKind::Finding, "broken", self.headline.clone()));

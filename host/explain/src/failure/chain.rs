@@ -39,7 +39,7 @@ pub(super) struct Chain<'a> {
     pub(super) suspect: Option<NodeId>,
     /// Advice for the user, such as a key to set.
     pub(super) hint: Option<String>,
-    /// The age of the lost change in the lines, at the crash that has undone it.
+    /// If the lines show a change of a file that a crash has undone: the time from that change to the crash.
     pub(super) age_of_loss: Option<Micros>,
     /// The lines so far, the most important one first.
     pub(super) lines: Vec<Line>,

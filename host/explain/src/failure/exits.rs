@@ -27,12 +27,13 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
     let exit = chain.end.number();
     let life = chain.life_start(node, EventNumber::MAX)..exit;
 
-    // The first line of a panic has its message. The stack trace after it does not count as the last output.
+    // The first line of a panic has its message. The stack trace after it does not count as the last output. A *turn*
+    // is one run of a program after one input.
     let last_turn = chain.evidence.traffic.turn_containing(exit);
     let panic_line = chain.output(node, &last_turn.events).find(|line| begins_crash(&line.text));
     let panic = panic_line.map(|line| line.moment.number());
 
-    // Nor does the usage that a command prints after its error.
+    // Likewise, skip the usage text that a command prints after its error.
     let error_line = chain.output(node, &last_turn.events).rfind(|line| returned_error(&line.text).is_some());
     let reason = panic.or(error_line.map(|line| line.moment.number()));
     let output_events = life.start..reason.map_or(exit, EventNumber::next);
@@ -49,7 +50,7 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
     // Prefer a damaged file that the server complains about to those that it has only read.
     let named_loss = loss_named_in_output(chain, node, &output_events);
     if let Some(loss) = &named_loss {
-        // The server may have to survive that loss.
+        // A crash may lose such data, and the bug can be that the server does not cope. So do not blame the write.
         let is_wrong_step = false;
         losses::add(chain, loss, &[], is_wrong_step);
     } else {
@@ -141,7 +142,8 @@ impl ExitReason {
         Self { code: exit.code, lines }
     }
 
-    /// A server that fails at its start prints more in that turn than one that has been running.
+    /// Compares only the last lines of both. A server that fails at its start prints its startup messages in the same
+    /// turn, and one that has been running does not.
     fn is_same(&self, other: &Self) -> bool {
         let has_same_end = self.lines.ends_with(&other.lines) || other.lines.ends_with(&self.lines);
         self.code == other.code && has_same_end && self.lines.is_empty() == other.lines.is_empty()

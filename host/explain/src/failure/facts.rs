@@ -39,7 +39,8 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
     let evidence = chain.evidence;
     chain.add(others.iter().map(|clue| clue.line.clone()).filter(|line| !precedes_late_vote(evidence, breach, line)));
 
-    // The picture shows how long data was unsaved. For an entry that follows from the events, but not for a vote.
+    // The picture shows how long data was unsaved. It finds that period by itself for an entry, but a vote needs a span
+    // from here.
     let lacks_sync = breach.caveats.contains(&Caveat::NoSync);
     if lacks_sync
         && breach.entry.is_none()
@@ -203,7 +204,8 @@ fn loss_of_saved_data<'a>(evidence: &'a Evidence, node: NodeId, damaged_files: &
     damaged_files.iter().any(is_read).then_some(loss)
 }
 
-/// Returns that loss if a server starts without its data, and has restarted again since the crash that lost them.
+/// Returns the loss of saved data, if the violation is a start without that data. This covers only a server that has
+/// restarted again since the crash that lost it.
 fn loss_in_earlier_life<'a>(evidence: &'a Evidence, breach: &Breach, node: NodeId) -> Option<Loss<'a>> {
     let loss = first_loss_since(evidence, node, last_save(evidence, node)?)?;
     let later_events = loss.restart.event_number().next()..breach.event;

@@ -67,7 +67,7 @@ impl<'a> PhaseTracker<'a> {
         Self {
             scenario,
             steps: account.steps().map(Line::moment).collect(),
-            // The nodes in the lab of a course report nothing about their disks.
+            // The nodes of a lab, a student's programming assignment, report nothing about their disks.
             entry: if account.lab.is_none() { account.breach.entry } else { None },
             violation: account.breach.event,
             nodes: Nodes::new(scenario.nodes),

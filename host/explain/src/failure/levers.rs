@@ -1,4 +1,4 @@
-//! Says which steps in the explanation of a failure raftbox has asked for, and names the keys that stop them.
+//! Says which steps in the explanation of a failure raftbox has asked for, and which settings stop that.
 //!
 //! A *lever* is a request from raftbox to a server's Raft library: to take a snapshot, to transfer its leadership, or
 //! to stall. It has two events: raftbox *pulls* the lever, and later the library reports that it has *performed* it.
@@ -89,7 +89,8 @@ pub(super) fn mark_asked_steps(chain: &mut Chain<'_>, stalls_work: bool) -> Vec<
     let snapshot_words = if are_all_asked { "each snapshot so far" } else { "that snapshot" };
     let snapshots_matter = shows_snapshot || (are_all_asked && restores.next().is_some());
 
-    // The keys stop only random levers, and not those in the steps of a scenario.
+    // A setting such as `faults.compact = false` stops only random levers, and not those that a scenario lists as
+    // steps.
     let mut sentences = Vec::new();
     for (kind, matters, words) in [
         (FaultKind::Compact, snapshots_matter, snapshot_words),

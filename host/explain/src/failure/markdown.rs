@@ -1,4 +1,5 @@
-//! Writes the account of a failure as a report in Markdown, for example for an issue on GitHub.
+//! Writes the *account* of a failure, its short explanation, as a report in Markdown, for example for an issue on
+//! GitHub.
 //!
 //! The report has the headline, the picture, a table of the steps, the code of the marked steps, further findings, and
 //! the command that repeats the run. An account quotes the output of programs, so each text is escaped.
@@ -26,7 +27,8 @@ impl FailureAccount {
         table.extend(self.steps().zip(1..).map(|(step, number)| table_row(number, step)));
         blocks.push(table.join("\n"));
 
-        // Only the wrong step and the harm have a tag, and show their code.
+        // Only two steps can have a tag, and show their code: the one that broke the rule, and the one that shows the
+        // harm.
         for (step, number) in self.steps().zip(1..) {
             if step.tag().is_some()
                 && let Some(excerpt) = &step.excerpt

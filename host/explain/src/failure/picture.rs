@@ -10,7 +10,8 @@
 //! S2   ==term 2============(2)====|- down -
 //! ```
 //!
-//! Only the wrong step is red. `layout` computes the positions, and `pen` writes the shapes. All lengths are in pixels.
+//! Only the *wrong step*, the one that broke a rule, is red. `layout` computes the positions, and `pen` writes the
+//! shapes. All lengths are in pixels.
 
 mod layout;
 mod pen;
@@ -64,14 +65,15 @@ struct Drawing<'a> {
 }
 
 impl FailureAccount {
-    /// Returns its picture. In the page it follows the theme, and otherwise it is light.
+    /// Returns its picture. In raftbox's web page it follows the theme, and otherwise it is light.
     #[doc(hidden)]
     #[must_use]
     pub fn picture(&self, width: u16, is_in_page: bool) -> String {
         self.draw(width, is_in_page, "")
     }
 
-    /// Returns a light picture that a browser shrinks to its window. The page's security policy forbids that style.
+    /// Returns a light picture that a browser shrinks to its window. The web page cannot use it, because its security
+    /// policy forbids inline styles.
     #[doc(hidden)]
     #[must_use]
     pub fn shrinking_picture(&self, width: u16) -> String {
@@ -325,7 +327,8 @@ impl Drawing<'_> {
         self.pen.line(&corners, INK, "");
     }
 
-    /// Draws a message. One that is long on its way runs beside its sender's band first, where it crosses no label.
+    /// Draws a message. If it arrives much later, its arrow first runs along the sender's band, where it crosses no
+    /// label.
     fn draw_arrow(&mut self, arrow: &Arrow) {
         const DISC_CLEARANCE: i32 = DISC_RADIUS + 2;
         const TIP_BEFORE_ARRIVAL: i32 = 3;

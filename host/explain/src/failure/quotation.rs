@@ -15,7 +15,7 @@ use serde_json::Value;
 
 /// The most characters that are kept of a line.
 const OUTPUT_MAX: usize = 120;
-/// The most characters of those for the field with an error.
+/// The most characters that the field with an error can take within that limit.
 const ERROR_MAX: usize = OUTPUT_MAX * 2 / 3;
 /// The names under which structured loggers print the level and the message.
 const MESSAGE_FIELDS: [&str; 4] = ["level", "msg", "message", "@message"];
@@ -44,7 +44,8 @@ pub(super) fn gist(line: &str) -> String {
     abridged(text, OUTPUT_MAX)
 }
 
-/// Joins the level, message and error of a line in JSON. One of these is enough only if it has a cause after a colon.
+/// Joins the level, message and error of a line in JSON. Returns `None` if the line has only one of these, unless that
+/// one has the form `message: cause`.
 fn message_in_json(line: &str) -> Option<String> {
     let fields = serde_json::from_str::<Value>(line).ok()?;
     let known = Vec::from_iter(MESSAGE_FIELDS.iter().chain(&ERROR_FIELDS).filter_map(|key| fields[key].as_str()));

@@ -17,7 +17,8 @@ const OTHERS_MAX: usize = 2;
 
 /// Whether a read is affected by the damage that `restart` has found at a path.
 ///
-/// If the file still exists, that is a read of its content. If it is gone, that is a look for its name.
+/// If the file still exists, that is a read of its content. If it is gone, that is a lookup of its name, or a listing
+/// of its folder.
 fn is_affected(read: &FileRead, restart: &Restart, path: &str) -> bool {
     match (read, restart.after.iter().find(|file| file.path == path)) {
         (FileRead::Content(file), Some(found)) => *file == found.file,
@@ -37,7 +38,8 @@ pub(super) fn losses_read<'a>(chain: &Chain<'a>, node: NodeId) -> Vec<Loss<'a>> 
     let own_reads = evidence.reads.iter().rev().filter(|(event, reader, _)| *reader == node && life.contains(event));
     let mut reads = Vec::from_iter(own_reads.map(|(.., read)| read));
 
-    // A listing lacks all lost names of its folder, so it says least about one of them.
+    // Put the listings of folders last. A listing is affected by every lost name in its folder, so it is the weakest
+    // evidence for any one file.
     reads.sort_by_key(|read| matches!(read, FileRead::Listing(_)));
 
     let mut found = Vec::new();
@@ -77,7 +79,7 @@ fn file_and_size(restart: &Restart, path: &str) -> Option<(u32, u64)> {
 pub(super) fn add(chain: &mut Chain<'_>, losses_read: &[Loss<'_>]) {
     let Some((loss, others)) = losses_read.split_first() else { return };
 
-    // The server may have to survive that loss.
+    // A crash may lose such data, and the bug can be that the server does not cope. So do not blame the write.
     let is_wrong_step = false;
     losses::add(chain, loss, &[], is_wrong_step);
 

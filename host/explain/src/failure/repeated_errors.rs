@@ -1,7 +1,7 @@
 //! Finds the errors that servers print again and again while the cluster makes no progress.
 //!
-//! Such a line often names the cause, and its first time is where the search begins. Lines count as the same error if
-//! they differ only in words with digits, such as times, indexes and addresses.
+//! Such a line often names the cause, and its first occurrence shows when the trouble began. Lines count as the same
+//! error if they differ only in words with digits, such as times, indexes and addresses.
 
 use super::chain::{Chain, quote_output, reports_problem};
 use super::quotation::gist;
@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// The most errors in an account.
+/// The most errors that the explanation of a failure quotes.
 const ERRORS_MAX: usize = 2;
 
 /// The lines of one error, in the order of the run.
@@ -57,7 +57,8 @@ pub(super) fn add(chain: &mut Chain<'_>, servers: &[NodeId], events: &Range<Even
         }
     }
 
-    // An error that has ended with the faults explains nothing.
+    // Keep an error only if it repeats, and still occurs after `samples.since`, the middle of the standstill. One that
+    // has ended with the faults explains nothing.
     let mut lasting = Vec::new();
     for mut error in by_text.into_values() {
         error.lines.sort_by_key(|line| line.moment);

@@ -2,8 +2,9 @@
 //! assertion.
 //!
 //! A checker has compared printed lines, and the violation, a [`Breach`], has a *clue* for each. The output does not
-//! say why they disagree. So the account quotes them, and adds the usual causes: snapshots, restarts, elections and
-//! damaged disks. Most of these are [`Incident`]s, the sentences about faults and changes of state.
+//! say why they disagree. So the *account*, the short explanation of the failure, quotes them, and adds the usual
+//! causes: snapshots, restarts, elections and damaged disks. Most of these are [`Incident`]s, the sentences about
+//! faults and changes of state.
 //!
 //! The [`Chain`] collects the lines of the account, and has room for only a few. So the most important ones come first.
 
@@ -96,7 +97,7 @@ fn is_confirmed(breach: &Breach, line: ComparedLine) -> bool {
 fn quote_compared_line(chain: &Chain<'_>, ComparedLine { node, event }: ComparedLine) -> Option<Line> {
     let printed = chain.line_printed_in(node, event)?;
     let mut line = match chain.incidents(event..event.next()).next() {
-        // The incident has an assertion in plain words.
+        // If the line is an assertion, its incident describes that in plain words. Prefer those to the raw line.
         Some(incident) if assertions::start(&printed.text).is_some() => incident.line(),
         _ => quote_output(printed),
     };
@@ -115,7 +116,7 @@ pub(super) fn explain_two_leaders(chain: &mut Chain<'_>, term: u64) {
     let Some(first) = elections.next() else { return };
     let last = elections.next_back().unwrap_or(first);
 
-    // The restart comes first, so that its server becomes the suspect, and not the second leader.
+    // The restart comes first, so that `blame` picks its server as the probable cause, and not the second leader.
     add_any_restart(chain, first.event_number()..last.event_number());
     chain.add_violating_step(last.node, chain.with_turn_input(last.line().with_action(ActionKind::Log)));
     chain.add([chain.with_turn_input(first.line())]);

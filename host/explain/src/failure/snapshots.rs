@@ -80,7 +80,8 @@ pub(super) fn add_reported_origin(chain: &mut Chain<'_>, node: NodeId, events: &
 
 /// Adds the last snapshot that a server has taken itself, if that was in `events`.
 ///
-/// An own snapshot that ends after the install of a newer one can hide that. So these two count at any time.
+/// A server can finish a snapshot of its own after it has installed a newer one, and the older one can then hide the
+/// newer one. Such a pair is added even if it lies before `events`.
 pub(super) fn add_own_snapshot(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
     let mut facts = facts_before(chain, events.end).filter(|(output, _)| output.node == node);
     let Some(last) = facts.next() else { return };

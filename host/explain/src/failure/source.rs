@@ -1,4 +1,5 @@
-//! Adds the user's source to the account of a failure: call stacks, and the code around each call.
+//! Adds the user's source to the *account*, the short explanation of a failure: call stacks, and the code around each
+//! call.
 //!
 //! A line of an account names *actions*, such as a write or a reply, by their events. Events have no stacks. So the
 //! caller runs the seed again, records the stacks of [`FailureAccount::wanted_stacks`], and passes them back.
@@ -12,9 +13,10 @@
 //! the write               save:60 ← vote:82 ← run:9
 //! ```
 //!
-//! The stacks part in `vote`, so that function has put the two actions in their order. The deciding call is `vote:81`.
+//! The stacks diverge in `vote`, so that function has put the two actions in their order. The deciding call is
+//! `vote:81`.
 //!
-//! Two more comparisons skip calls that decide nothing:
+//! Two more comparisons skip calls that decide nothing. A *fact* is a step of Raft that a server reports:
 //!
 //! ```text
 //! a fact `commit`     fact:29 ← commit:156     Facts of all kinds pass `fact:29`, so it only reports them.
@@ -48,8 +50,8 @@ pub(super) const FRAMES_MAX: usize = 4;
 fn locate_action(action: ActionKind, event: EventNumber, wanted: &WantedStacks, sources: &Sources) -> Option<Source> {
     let stack = sources.stacks.get(&event)?;
 
-    // The innermost calls that reports of other kinds share only pass a report on. Of these, the user's print function
-    // is left out. The calls of a library stay, because they also change its state.
+    // If reports of other kinds have the same innermost calls, those calls only pass a report on. Omit them if they are
+    // the user's code, such as a print function. The calls of a library stay, because they also change its state.
     let reporting_count =
         compare::reporting_calls(&stack.frames, stacks_to_compare(&wanted.other_kinds, event, sources));
     let omitted_count = stack.frames[..reporting_count].iter().take_while(|frame| !frame.in_dependency).count();
@@ -138,7 +140,8 @@ impl FailureAccount {
             None => (line.event_number(), true),
         });
 
-        // The picture orders its parts by events. So the moved lines exchange theirs, and take their arrows along.
+        // The picture orders its parts by events. So draw each moved line at the event of the line whose position it
+        // has taken, and move its arrows there too.
         let mut moves = BTreeMap::new();
         for (line, event) in self.chain.iter_mut().zip(events).filter(|(line, event)| line.event_number() != *event) {
             line.drawn_at = Some(event);
@@ -179,7 +182,8 @@ mod tests {
     use super::compare::tests::frames;
     use super::*;
 
-    /// Returns the deciding call of event 0. `stacks` has the calls of the events from 0 on.
+    /// Returns the deciding call of event 0. `stacks` has the stack of each event from 0 on, as `function:line` with
+    /// the innermost call first. A function with a dot in its name is in a dependency.
     fn brief(action: ActionKind, wanted: &WantedStacks, stacks: &[&str]) -> Option<String> {
         let stacks = stacks.iter().map(|calls| Stack { frames: frames(calls), is_earlier: false });
         let sources = Sources { stacks: EventNumber::enumerate(stacks).collect(), ..Sources::default() };

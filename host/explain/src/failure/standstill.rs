@@ -182,7 +182,7 @@ fn last_state(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
         waits.push(format!("it has got no data from {} since its last message", node_names(&silent_peers)));
     }
 
-    // A reported role says most. An unanswered message says more than a mere restart.
+    // Choose the line to show: a reported role if there is one, or else an unanswered message, or else the restart.
     let mut sent = chain.evidence.traffic.sent_in(&life).iter();
     let unanswered =
         sent.rfind(|message| message.has_data && message.from == node && silent_peers.contains(&message.to));
@@ -196,7 +196,7 @@ fn last_state(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
 
 /// Whether a server has sent the last data between itself and a peer, and that peer has been silent for long.
 ///
-/// The last data alone proves nothing, because it can be an answer.
+/// The silence matters, because the last data can also be an answer to which no reply is due.
 fn waits_for(chain: &Chain<'_>, node: NodeId, peer: NodeId, life: &Range<EventNumber>) -> bool {
     let last_data = |from: NodeId, to: NodeId| {
         let mut arrivals = chain.evidence.traffic.arrived_in(life);

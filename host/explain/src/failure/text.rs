@@ -1,4 +1,5 @@
-//! Writes the account of a failure as rows for the terminal, and has the texts that its other forms share.
+//! Writes the *account* of a failure, its short explanation, as rows for the terminal. It also has the texts that the
+//! picture and the Markdown report share.
 //!
 //! The rows begin with the promise of the violated property, and how it was broken. The *steps* follow: the events that
 //! led there, each with its time. Last come the *findings*, remarks with a label such as `hint` or `needed`.
@@ -36,7 +37,7 @@ impl FailureAccount {
 
     /// Whether its headline is a missing step, and no property is violated.
     ///
-    /// This compares texts, because the page draws accounts from their JSON, which has no other sign of it.
+    /// This compares texts, because the web page draws accounts from their JSON, which has no other sign of it.
     pub(super) fn is_only_duty(&self) -> bool {
         self.duty.as_ref().is_some_and(|duty| duty.text == self.headline)
     }
@@ -73,7 +74,8 @@ impl FailureAccount {
 
     /// Returns the faults that the failure needs, and when it became certain, as far as trials have shown that.
     ///
-    /// The hint follows them. It can name a key that accepts the failure, so the user must have read all else.
+    /// The hint follows them. It can suggest a setting that allows this behaviour, so the user should read all other
+    /// findings first.
     pub(super) fn findings_of_trials(&self) -> Vec<Finding> {
         let results = [("needed", &self.needed), ("certain", &self.certain), ("hint", &self.hint)];
         results.into_iter().filter_map(|(label, text)| Some((label, text.clone()?))).collect()

@@ -16,7 +16,8 @@ use crate::timeline::seconds;
 use raftbox_event::{NodeId, printable};
 use raftbox_observe::source::{Sources, Waiter};
 
-/// The prefixes of Go's calls without a timeout. A goroutine that has left one has got what it waited for.
+/// The prefixes of Go's calls without a timeout. If a goroutine is in a new such wait, its previous one has succeeded,
+/// so it makes progress.
 const WITHOUT_TIMEOUT: [&str; 4] = ["time.Sleep", "runtime.chan", "sync.", "net.(*TCPListener)"];
 /// The prefixes of Go's calls that open a connection.
 const DIALS: [&str; 2] = ["net.Dial", "net.(*Dialer)"];

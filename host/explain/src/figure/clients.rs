@@ -1,4 +1,5 @@
-//! The lines above the rows of a figure: the last request of each client, its answer, and what has become of a write.
+//! The lines above the servers in a *figure*, the picture of a cluster: the last request of each client, its answer,
+//! and what has become of a write.
 //!
 //! ```text
 //! C1: write x=9 to S1 → ✓ “ok”  on 2 of 3 servers
@@ -42,7 +43,8 @@ pub(super) fn describe_requests(now: &Scene<'_>, before: &Scene<'_>, has_reader:
     requests
 }
 
-/// Returns the last operation of each client, in the order of their starts. Beside a read stays the last write.
+/// Returns the last operation of each client, in the order of their starts. If that is a read, the client's last other
+/// operation is returned too.
 fn choose_operations<'a>(scene: &Scene<'a>) -> Vec<&'a Operation> {
     let mut chosen = Vec::new();
     for (client, newest_first) in scene.operations() {
@@ -165,7 +167,7 @@ impl<'a> Scene<'a> {
                     }
                     _ => format!("“{words}”"),
                 };
-                // The value of a read is no success in itself.
+                // A read gets no check mark, because its value can still be stale.
                 if self.is_read(operation) { Token::Text(answer) } else { Token::Good(answer) }
             }
             // An answer that leaves the outcome unknown says that the session has expired.

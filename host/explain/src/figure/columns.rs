@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 
 /// The most indexes that all get a column.
 const SHORT_LOG_MAX: u64 = 12;
-/// The number of indexes of longer logs that get one.
+/// The number of indexes that get a column of their own if the logs are longer.
 const CHOSEN_MAX: usize = 6;
 /// The most indexes that are searched for a conflict.
 const SEARCHED_MAX: u64 = 10_000;

@@ -57,7 +57,8 @@ pub(super) fn explain(scene: &Scene<'_>, since: u64) -> DecisionNotes {
         },
     }
 
-    // A leader's refusal replaces its note, unless the lesson wants no notes at all.
+    // If a leader steps down or refuses a change of members, the reason replaces the text beside its row. A lesson can
+    // turn all such texts off.
     if scene.parts.decision != Some(Decision::Nothing) {
         for (id, body) in scene.notes(since..scene.events) {
             if let Some(reason) = describe_leader_refusal(&body) {

@@ -82,7 +82,7 @@ fn illustrate_line(
     let has_reader = false;
     let mut figure = Figure::new(recording, breaches, &moment, parts, has_reader);
 
-    // Without a decision, the message of the step is its reason.
+    // If the figure has found no vote, append or commit to explain, show the message that began the step instead.
     if figure.arrows.is_empty()
         && figure.counted.is_empty()
         && let Some((_, Event::Cause(Cause::Deliver { message, .. }))) = recording.event(moment.before)

@@ -1,4 +1,5 @@
-//! Makes the figure that the page shows while a run plays: a row for each server, with its role, term, vote and log.
+//! Makes the figure that the web page shows while a run plays: a row for each server, with its role, term, vote and
+//! log.
 //!
 //! Each frame needs a new one, so it marks no changes and explains no decision. Long logs do not fit. Only the
 //! important indexes get a column of their own: the newest entries, and each index where a log ends or leaves the
@@ -85,8 +86,8 @@ fn first_conflict_with_commits(scene: &Scene<'_>, id: NodeId) -> Option<u64> {
     (log.first()..=last).rev().take_while(conflicts).last()
 }
 
-/// Returns the indexes of the recent writes that the user has typed, each client's newest first. Only people write
-/// words.
+/// Returns the indexes of the recent writes that the user has typed, each client's newest first. They are recognised by
+/// their values: only people write words.
 fn typed_writes(scene: &Scene<'_>) -> Vec<u64> {
     let tables = scene.recording.tables();
     let mut indexes = Vec::new();

@@ -3,7 +3,7 @@
 //! A figure has a row for each server, with its role, term, vote and log. It marks what has changed since an earlier
 //! moment. It can also explain one *decision*, such as a vote, with arrows for the messages and a note beside each row.
 //!
-//! The page gets a figure as JSON, so `web/static/figure-layout.js` repeats these types.
+//! The web page gets a figure as JSON, so `web/static/figure-layout.js` repeats these types.
 
 use raftbox_event::{Micros, NodeId};
 use serde::Serialize;
@@ -36,7 +36,7 @@ pub struct Figure {
     pub spoken: String,
 }
 
-/// A value, and whether it has just changed.
+/// A value, and whether it differs from the earlier state with which the figure is compared.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Marked<T> {
     /// The value.
@@ -122,7 +122,7 @@ impl Row {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Flag {
-    /// It takes the step that the explanation of a failure blames.
+    /// Its server has taken the step that the explanation of a failure blames.
     Wrong,
     /// It is the first difference between two runs that a lesson compares: with and without a rule of Raft.
     Differs,
@@ -223,7 +223,7 @@ pub struct Request {
 /// The moment of a figure.
 #[derive(Clone, Debug)]
 pub struct Moment {
-    /// The number of events before the state with which it is compared.
+    /// The figure marks the changes since the state after this many events.
     pub before: u64,
     /// The events in which it looks for a decision. It shows the state after them.
     pub events: Range<u64>,

@@ -17,6 +17,8 @@
 //! | `details` | timers, data, members, leases, and faults of the disk or the clock |
 //! | `network` | splits and cut links |
 //! | `changes` | the marks of changes, and deleted entries |
+//!
+//! In the example, `[2 y=2]` is a committed entry of term 2, and `(2 y=2)` is one that is only stored.
 
 mod changes;
 mod details;

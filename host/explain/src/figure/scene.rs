@@ -17,7 +17,8 @@ use std::cell::OnceCell;
 /// The facts about entries that only a pass over all reports of the servers finds.
 #[derive(Default)]
 pub(super) struct Appended {
-    /// The hash of each server's last entry at an index, if servers differ there.
+    /// The hash of each server's last entry at an index, by server and index. It is stored only where broken servers
+    /// have different entries with the same index and term.
     pub(super) hashes: Map<(NodeId, u64), u64>,
     /// The label of each change of the members, such as `+S4`, by the hash of its entry and its index.
     pub(super) changes: Map<(u64, u64), String>,

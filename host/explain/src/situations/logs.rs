@@ -94,6 +94,7 @@ mod tests {
     #[test]
     fn the_last_term_counts_before_the_length() {
         let voter = LastEntry { index: 5, term: 2 };
+        // Each candidate is the index and the term of its last entry.
         let is_behind = |candidate| LogOrder::compare(LastEntry::from_pair(candidate), voter).is_behind();
         assert_eq!([(9, 1), (4, 2), (5, 2), (1, 3)].map(is_behind), [true, true, false, false]);
     }

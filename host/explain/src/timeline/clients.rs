@@ -1,4 +1,5 @@
-//! Writes the story's sentences about the clients, and counts the outcomes of their operations.
+//! Writes the sentences about clients for the *story*, the list of a run's important events. It also counts the
+//! outcomes of their operations.
 //!
 //! Single operations are too frequent for the story. It has the first answer, the end of each long silence, and a
 //! progress line at regular times while faults are injected:
@@ -27,7 +28,8 @@ const SECOND: Micros = 1_000_000;
 /// The clients have this many kinds of keys, and the scenario gives the number of keys of each kind.
 const KEY_KINDS: u64 = 3;
 
-/// The outcomes of the clients' operations, without sessions and the last reads.
+/// The outcomes of the clients' operations, without those that open a session, and without the final reads for the
+/// checkers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     /// Operations that were answered with success.

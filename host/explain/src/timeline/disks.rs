@@ -1,6 +1,7 @@
-//! Writes the story's sentences about stalled disks: one when a sync has taken too long, and one when the disk answers.
+//! Writes two sentences about a stalled disk for the *story*, the list of a run's important events: one when a sync has
+//! taken too long, and one when the disk answers.
 //!
-//! [`DiskStalls`] finds the stalls. No event begins one, so the timeline also reports the passing of time.
+//! [`DiskStalls`] finds the stalls. No event begins one, so the caller must also call `advance` as time passes.
 
 use super::sentence::{OutlineRole, Story};
 use crate::marks::Tone;

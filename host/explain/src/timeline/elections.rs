@@ -1,4 +1,5 @@
-//! Writes the story's sentences about Raft itself: elections, leaders that step down, deleted entries and snapshots.
+//! Writes the sentences about Raft itself for the *story*, the list of a run's important events. They cover elections,
+//! leaders that step down, deleted entries and snapshots.
 //!
 //! ```text
 //! S2 has not heard from leader S1 for 0.312 s and starts a pre-vote for term 3
@@ -8,8 +9,8 @@
 //! The timeline passes each event to [`Elections::observe`]. If the event is a [`TurningPoint`], a major change of one
 //! node, it also calls [`Elections::add_turning_point`]. In both calls, `nodes` has the state before the event.
 //!
-//! The film describes the same turning points, with details from `view::milestone`. That file counts campaigns by
-//! itself, because there a campaign begins with its pre-vote, and here with its vote requests.
+//! The *film*, the replay in the browser, describes the same turning points, with details from `view::milestone`. That
+//! file counts campaigns by itself, because there a campaign begins with its pre-vote, and here with its vote requests.
 
 mod messages;
 mod refusals;
@@ -226,7 +227,7 @@ impl Elections {
 
     /// Says why a node asks for votes.
     fn describe_campaign_reason(&self, node: NodeId, before: &Node, now: Micros) -> String {
-        // The story takes a campaign for a transfer only right after a message of the leader. The film is less strict.
+        // A campaign counts as a leadership transfer only if a message from the leader has begun this turn.
         let seems_requested =
             self.turn_message.is_some_and(|message| message.from == before.leader && message.to == node);
         match CampaignReason::find(before, seems_requested) {

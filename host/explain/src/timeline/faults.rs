@@ -1,4 +1,5 @@
-//! Writes the story's sentences about faults: crashes and restarts, pauses, and faults of disks, clocks and links.
+//! Writes the sentences about faults for the *story*, the list of a run's important events. They cover crashes and
+//! restarts, pauses, and faults of disks, clocks and links.
 //!
 //! ```text
 //! S1, the leader, crashes during a turn, right after it started a sync; ...

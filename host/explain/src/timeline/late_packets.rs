@@ -1,4 +1,5 @@
-//! Writes the story's sentences about late packets between servers that are ordinary programs.
+//! Writes the sentences about late packets for the *story*, the list of a run's important events. It covers only
+//! packets between servers that are ordinary programs.
 //!
 //! A scenario can hold or delay packets. No event shows that fault, but the age of a packet does when it arrives.
 //! A slow link delays many packets. So only the first one gets a sentence, and then one that is twice as late.
@@ -44,7 +45,7 @@ impl LatePackets {
         match *observed.event {
             Event::Cause(Cause::Resume { node }) => _ = self.resumed_at.insert(node, observed.at),
 
-            // Unlike the film, the story ignores clients, and waits on if only one copy of a packet is lost.
+            // Ignore the packets of clients. Also ignore a loss with `keep`, because that packet can still arrive.
             Event::Effect(Effect::Sent { message, .. }) if !message.is_between_nodes() => {}
             Event::Cause(Cause::Lose { keep: true, .. }) => {}
 

@@ -1,4 +1,5 @@
-//! Chooses the log lines of nodes that the story quotes: errors, and the last lines before a node traps or halts.
+//! Chooses the log lines for the *story*, the list of a run's important events. It quotes errors, and the last lines
+//! before a node traps or halts.
 //!
 //! A node *traps* if it panics, and *halts* if it stops itself. A node can log thousands of lines, so the story has a
 //! limited number, and counts the others. Log lines are no events of the run: the caller of the timeline passes each

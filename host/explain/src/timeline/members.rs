@@ -1,4 +1,5 @@
-//! Writes the story's sentences about the operator: the simulated person who changes a cluster of ordinary programs.
+//! Writes the sentences about the operator for the *story*, the list of a run's important events. The *operator* is the
+//! simulated person who changes a cluster of ordinary programs.
 //!
 //! The operator adds and removes members, installs new servers, and upgrades them. It sends its requests from a machine
 //! of its own. Each of its actions is an [`Operation`] in the run. A change of the members has several:

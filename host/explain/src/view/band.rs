@@ -1,7 +1,7 @@
 //! Finds the bands of a run: the spans of time in which something is broken, such as "S2 is down from 1.2 s to 3 s".
 //!
-//! The page draws them along its timelines, and the film has a caption for their starts and ends. Most bands begin with
-//! one event, such as a crash, and end with another. Two kinds are known only later:
+//! The web page draws them along its timelines, and the *film*, its replay of a run, has a caption for their starts and
+//! ends. Most bands begin with one event, such as a crash, and end with another. Two kinds are known only later:
 //!
 //! - A partition cuts many links, each in an event of its own. Links that are cut together have one band if they split
 //!   the cluster into sides, and one band each otherwise. The first other cause completes such a group.
@@ -118,7 +118,8 @@ impl Bands {
             self.add_wait(band);
         }
 
-        // Unlike in the story, a boot or a clock change at the same time also completes a group of link changes.
+        // Any *cause*, an input of the run, completes a group of link changes, except for a link change at the same
+        // time.
         let event = seen.observed.event;
         match event {
             Event::Cause(Cause::Link { .. }) => {

@@ -1,4 +1,4 @@
-//! The causal past and future of an event: Lamport's happens-before. The page's diagram highlights both.
+//! The causal past and future of an event: Lamport's happens-before. The web page's space-time diagram highlights both.
 //!
 //! Each node and each client has a lane of events. An event comes after the earlier events of its lane, and after the
 //! start of each message that arrived there. So its past is each lane up to one event, and its future is each lane from

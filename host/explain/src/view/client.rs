@@ -271,12 +271,14 @@ mod tests {
         operations.observe(&Seen { observed, moot: None });
     }
 
+    /// C1 sends an attempt of a read to S2. `index` is the number of the event, whose time is 10 times that number.
     fn ask(operations: &mut Operations, index: u64, operation: u64, attempt: u64) {
         let mut body = Vec::new();
         Request { session: 1, sequence: operation, operation: Asked::Get(b"k") }.encode(&mut body);
         observe(operations, index, &Event::Cause(Cause::Request { client: 1, operation, attempt, to: 2, body }));
     }
 
+    /// C1 receives the reply to an attempt, in the event `index`.
     fn answer(operations: &mut Operations, index: u64, operation: u64, attempt: u64, reply: Reply<'_>) {
         let mut body = Vec::new();
         reply.encode(&mut body);

@@ -144,13 +144,14 @@ impl Entries {
         self.known_label(index, term).unwrap_or_else(|| "?".into())
     }
 
-    /// The same; `None` if the entry or its command is unknown.
+    /// Like `label`, but returns `None` if the entry or its command is unknown.
     pub(crate) fn known_label(&self, index: u64, term: u64) -> Option<String> {
         let entry = self.get(index, term)?;
         Some(match entry.kind {
             EntryKind::Noop => NOOP.into(),
             EntryKind::Config => "members".into(),
-            // The tests of a course draw long random numbers, and the last digits tell these apart.
+            // Such a label comes from the tests of a course's Raft assignment. Their commands are long random numbers,
+            // and the last digits are enough to tell them apart.
             EntryKind::Command if let Some(label) = self.labels.get(&entry.hash) => {
                 label.chars().skip(label.chars().count().saturating_sub(LABEL_CHARS_MAX)).collect()
             }
@@ -274,6 +275,7 @@ mod tests {
     use raftbox_abi::Note;
     use raftbox_observe::Observed;
 
+    /// Passes a note of `node` to the table, as the event with the number `index`.
     fn note(entries: &mut Entries, index: u64, node: NodeId, body: Body) {
         let note = Note { group: 0, body };
         let mut bytes = Vec::new();

@@ -318,7 +318,7 @@ impl<'a> Layout<'a> {
         let event = line.picture_event();
         let is_down = self.flow == Flow::Down;
 
-        // The wrong step and the harm are marked, and get a larger label in a frame.
+        // The step that broke a rule and the one that shows the harm are marked. They get a larger label in a frame.
         let is_marked = line.tag().is_some();
         let padding = if is_marked || self.is_crowded { PADDING } else { 0 };
         let outer_width = if is_marked && !is_down { label_width + MARKED_EXTRA_WIDTH } else { label_width };

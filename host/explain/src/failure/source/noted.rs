@@ -1,8 +1,9 @@
 //! Adds source lines to the explanation of a failure, its *account*, for Raft modules that report their own location.
 //!
-//! The interpreter of Rafts in JavaScript does that. Before its effects, it writes a *note* with the script's stack.
-//! Notes are events of the run, so the account needs no second run to find the stacks. A location holds until the next
-//! one, or until the end of its *turn*: the node's reaction to one input, which begins with an [`Event::Cause`].
+//! raftbox's interpreter for Raft implementations in JavaScript does that. Before its effects, it writes a *note* with
+//! the script's stack. Notes are events of the run, so the account needs no second run to find the stacks. A location
+//! holds until the next one, or until the end of its *turn*: the node's reaction to one input, which begins with an
+//! [`Event::Cause`].
 
 use crate::account_line::ActionKind;
 use crate::failure::FailureAccount;
@@ -20,7 +21,8 @@ impl FailureAccount {
             return false;
         }
 
-        // A noted stack ends in the deciding line, and has no calls that only pass a note on.
+        // The innermost call of a noted stack is already the line that matters. So the comparison with notes of other
+        // kinds, which skips calls that only report, is not needed.
         self.request_stacks_of_notes(events);
         let mut wanted = self.wanted_stacks(events);
         wanted.other_kinds.clear();
@@ -44,7 +46,8 @@ impl FailureAccount {
         true
     }
 
-    /// Asks for the stack of each line's own note or trap. That leads to an assignment, which says more than a write.
+    /// Asks for the stack of each line's own note or trap. It points to the assignment that has changed the state,
+    /// which says more than the later write to the disk.
     fn request_stacks_of_notes<'a, I: Iterator<Item = (Micros, Event<'a>)>>(&mut self, events: &dyn Fn() -> I) {
         for (number, (_, event)) in EventNumber::enumerate(events()) {
             for line in self.chain.iter_mut().filter(|line| line.event_number() == number) {

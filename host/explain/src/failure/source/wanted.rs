@@ -18,7 +18,8 @@ use std::mem::{Discriminant, discriminant};
 pub struct WantedStacks {
     /// The events whose stacks it can show.
     shown: BTreeSet<EventNumber>,
-    /// For a note: the same node's last note of each other kind. A note without any gets the next one instead.
+    /// For a note: the same node's last note of each other kind. If there is none, the next note of another kind takes
+    /// their place.
     pub(super) other_kinds: BTreeMap<EventNumber, Vec<EventNumber>>,
     /// For a reply: the writes and syncs that it has to follow. For a late sync: that reply.
     pub(super) ordered_with: BTreeMap<EventNumber, Vec<EventNumber>>,
@@ -144,10 +145,12 @@ impl FailureAccount {
             }
         }
 
-        // A save in another turn can belong to another message, so its stack would part at a line that only dispatches.
+        // A save in another turn can belong to another message, so its stack would diverge at a line that only
+        // dispatches.
         for reply in self.early_reply().into_iter().flat_map(|line| actions(line, &[Send, Step, Note])) {
             let saves = saves_in_turn(reply, events());
-            // A server's write before the reply is in the right order. It lacks a sync, so its own line says more.
+            // If the account already shows a program's write, the mistake is its missing sync and not its order. So do
+            // not compare its stack with that of the reply.
             let is_in_order = |save: &&EventNumber| {
                 self.has_programs
                     && self.chain.iter().flat_map(|line| actions(line, &[Write])).any(|write| write == **save)

@@ -218,7 +218,7 @@ pub(super) fn add_copies(decision: &mut DecisionNotes, scene: &Scene<'_>, leader
 fn has_copy(scene: &Scene<'_>, id: NodeId, index: u64, term: u64) -> bool {
     let is_in_log = match EntryCopy::find(&scene.node(id).noted, index, term) {
         EntryCopy::OnDisk => true,
-        // A figure without disks draws both kinds alike, so its count must include both.
+        // Unless the figure shows disks, it draws saved and unsaved entries alike. Its count must then include both.
         EntryCopy::InMemory => !scene.parts.has(Detail::Disks),
         EntryCopy::Absent => false,
     };

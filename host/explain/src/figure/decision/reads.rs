@@ -24,7 +24,7 @@ struct ReceivedRead<'a> {
     server: NodeId,
     /// The event in which it has arrived.
     arrived: u64,
-    /// The server's report that it has answered.
+    /// The server's report that it has answered, if it has done so yet.
     answer: Option<&'a Read>,
 }
 

@@ -168,7 +168,7 @@ pub(super) fn add_election(decision: &mut DecisionNotes, scene: &Scene<'_>, term
     let candidates = recent_candidates(&ballots, since);
     ballots.retain(|(candidate, _), _| candidates.contains(candidate));
 
-    // A voter has room for one request: the one that it has granted, or else denied, or else received last.
+    // A voter's row can show only one request. Prefer a granted one, then a denied one, then the last to arrive.
     let is_only_candidate = candidates.len() == 1;
     for (voter, _) in scene.view.shown() {
         if candidates.contains(&voter) && !is_only_candidate {
@@ -218,7 +218,8 @@ fn count_votes(scene: &Scene<'_>, candidate: NodeId, election: Election, ballots
     let state = &scene.node(candidate).noted;
     let has_won = state.term == election.term && (election.is_pre_vote || state.role == Some(Role::Leader));
 
-    // A winner has stopped counting, so its number is that of the answers in the figure.
+    // For a winner, also count the votes that are still on their way. Its number then agrees with the rows that say
+    // yes.
     let votes = own_ballots().filter(|ballot| if has_won { ballot.is_vote_sent } else { ballot.is_vote_received });
     let tally = count_voters(scene, candidate, votes.map(|ballot| ballot.request.to).chain([candidate]));
     let words = tally.words(if election.is_pre_vote { "pre-votes" } else { "votes" });

@@ -33,7 +33,8 @@ pub(super) fn mark_changes(row: &mut Row, before: Row, columns: &[Column]) {
     row.note = describe_replaced(row, replaced, columns);
 }
 
-/// The time that a timer or a lease has left changes in each figure, so that does not count.
+/// Whether a detail differs from all earlier ones. The remaining time of a timer or a lease does not count, because it
+/// changes in each figure. So a text is compared only by its first token.
 fn is_new_detail(detail: &[Token], before: &[Marked<Vec<Token>>]) -> bool {
     match &detail[0] {
         Token::Timer(_) => false,

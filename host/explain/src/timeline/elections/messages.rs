@@ -1,7 +1,7 @@
 //! Infers from the messages between nodes which votes a candidate has got, and when a node last heard its leader.
 //!
-//! The story cannot read messages, because each Raft implementation has its own format. But each message has a number,
-//! which counts up on its link. So the state of the sender at that number says what the message means:
+//! raftbox cannot decode these messages, because each Raft implementation has its own format. But each message has a
+//! number, which counts up on its link. So the state of the sender at that number says what the message means:
 //!
 //! ```text
 //! S2 saves its vote for S1      its next message to S1 will be number 7

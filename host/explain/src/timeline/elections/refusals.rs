@@ -1,7 +1,7 @@
 //! Writes the story's sentences about refusals: a node denies a vote, or rejects an append or a client's request.
 //!
 //! A run can have thousands of them. Between two elections, the story has each reason once for each rejected node. At
-//! the end of the run, it has the totals.
+//! the end of the run, it has the totals. The *story* is the list of a run's important events.
 
 use crate::marks::Tone;
 use crate::refusals::{Family, family, refusal};

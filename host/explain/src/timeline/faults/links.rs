@@ -1,4 +1,4 @@
-//! Writes the story's sentences about links that are cut or heal.
+//! Writes the sentences about links that are cut or heal, for the *story*, the list of a run's important events.
 //!
 //! Each direction of each link changes in an event of its own. So [`Links`] collects the changes until its caller knows
 //! that no more belong to them, and then writes one sentence:

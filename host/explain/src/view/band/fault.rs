@@ -1,4 +1,4 @@
-//! The faults that last for a time, such as "S2 is down", and their names. The page draws each as a band along its
+//! The faults that last for a time, such as "S2 is down", and their names. The web page draws each as a band along its
 //! timeline.
 
 use crate::phrases::clock;

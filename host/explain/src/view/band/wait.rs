@@ -9,7 +9,8 @@ use crate::stalls::{DiskStalls, Stall};
 use crate::view::Seen;
 use raftbox_event::Micros;
 
-/// A link is slow if a message takes this long. Unlike in the story, the scenario's usual latency does not matter.
+/// A link is slow if a message takes this long. The limit is fixed: unlike that in `timeline`, it does not depend on
+/// the scenario's latency.
 const LATE_AFTER: Micros = 100_000;
 
 /// The pending syncs and messages.
