@@ -1,4 +1,8 @@
-//! The rules for logs read the forms that real servers print.
+//! Tests the log rules on the line formats that real Raft servers print.
+//!
+//! A log rule is a pattern, such as `I lead {term}`, from which raftbox learns the role or the progress of a server.
+//! Some rules are built in, and a cluster file can add its own, such as `log.leader`. The servers are called S1 and S2.
+//! The exit codes are 0 for a pass, 1 for a failure, 2 for invalid input, and 3 for no result.
 
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, with_file};
@@ -6,6 +10,7 @@ use raftbox_test_support::wasi::{module, with_file};
 /// Runs two servers that print these lines, with more keys for `[program]`. Returns the output and the exit code.
 fn run(lines: [&str; 2], keys: &str) -> (String, u8) {
     let folder = Folder::new();
+    // Each server reads its file `/lines` to address 4096, prints it, and then sleeps for ever.
     let prints = "(i32.store (i32.const 0) (i32.const 4096)) (i32.store (i32.const 4) (i32.const 4096))
         (drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
         (call $print (i32.const 4096) (i32.load (i32.const 8))) (loop (call $sleep (i64.const 1000000000)) (br 0))";
@@ -17,6 +22,8 @@ fn run(lines: [&str; 2], keys: &str) -> (String, u8) {
 
 #[test]
 fn two_leaders_of_a_term_are_found_in_each_form() {
+    // Each case has the line of a new leader, and the rule that it needs, or "" if a built-in rule matches. `N` stands
+    // for the number of the node.
     for (line, keys) in [
         (r#"{"@level":"info","@message":"election won","@module":"raft","tally":2,"term":2}"#, ""),
         ("[INFO]  nodeN: election won: term=2 tally=2", ""),
@@ -39,6 +46,8 @@ fn two_leaders_of_a_term_are_found_in_each_form() {
     }
 }
 
+/// The prefix of these lines may name a Raft group, or only a logger. So two leaders of one term give no result, and
+/// raftbox asks for a rule. Leaders of different terms pass either way. `T` stands for the second term.
 #[test]
 fn an_unknown_group_is_no_guess() {
     for (first, second) in [
@@ -71,6 +80,8 @@ fn leaders_of_different_groups_are_no_violation() {
         let (said, code) = run(lines, keys);
         assert_eq!(code, 0, "{said}");
     }
+
+    // Each server is in two Raft groups. Liveness holds if one of them has a leader, and fails if neither has.
     let groups = |first, second| {
         format!("RAFT [a - one] Switching to {first} state\nRAFT [a - two] Switching to {second} state")
     };

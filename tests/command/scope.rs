@@ -1,4 +1,12 @@
-//! A search passes only if the faults and checks of its file have happened.
+//! Tests that a search passes only if the faults and checks that its file asks for have really happened.
+//!
+//! A search, such as `raftbox hunt` or `raftbox cluster`, runs a file with many seeds. Its *scope* counts the faults
+//! and checks, and a *gap* is one that never happened. A gap can be a mere warning if bad luck explains it: there are
+//! fewer than 20 seeds, and some other fault did happen. A *ledger* is a file with the result of each seed, with which
+//! a later search skips the seeds that passed. A *pack* is a file with the built programs.
+//!
+//! The exit codes are 0 for a pass, 1 for a failure, 2 for invalid input, and 3 for no result. In a command line, `@`
+//! stands for the temporary folder of the test.
 
 use raftbox::Cluster;
 use raftbox_test_support::folder::Folder;
@@ -7,7 +15,7 @@ use raftbox_test_support::wasi::{module, with_file};
 const CRASH: &str = "faults.crash = { every = '1s', lasts = '10ms' }";
 
 /// Returns a folder with the cluster `c.toml`. Its servers print "ready in term 7", and then "tick" each second. They
-/// never use their disks.
+/// never use their disks. `keys` are further lines of the file, in which the word `CRASH` stands for that constant.
 fn cluster(keys: &str) -> Folder {
     let start = r#"(data (i32.const 300) "ready in term 7\ntick\n") (func (export "_start") (call $print (i32.const 300) (i32.const 16))
         (loop (call $sleep (i64.const 1000000000)) (call $print (i32.const 316) (i32.const 5)) (br 0)))"#;
@@ -23,6 +31,7 @@ fn cluster(keys: &str) -> Folder {
 #[test]
 fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
     let after = |line| format!("CRASH\nfaults.after = {{ every = '1s', lasts = '1ms', lines = ['{line}'] }}");
+    // This pause is so rare that no seed draws it. `rare` adds crashes, so that some fault does happen.
     let alone = "faults.pause = { every = '9999ms', lasts = '1ms' }";
     let rare: &str = &format!("CRASH\n{alone}");
     let crash = |at, node| format!("[[step]]\nat = '{at}'\ndo = 'crash'\nnode = '{node}'\n");
@@ -32,10 +41,14 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         )
     };
     let isolate = "step = [{ at = '1s', do = 'isolate', node = 'S1' }, { at = '4s', do = 'heal' }]";
+    // `other` gives S3 a program entry of its own. With `boot = 2`, that entry is an upgrade at the first restart.
     let other = |keys: &str| format!("program.other = [{{ wasm = 'server.wasm', nodes = ['S3'], {keys} }}]\n");
     let upgrade = |faults| other("boot = 2") + faults;
     let rules = |line| other(&format!("log.leader = '{line}'")) + "program.log.leader = 'ready'";
+
+    // Each case has the keys of the file, the number of seeds, the exit code, and a part of the output.
     for (keys, seeds, code, text) in [
+        // Random faults.
         ("CRASH", 20, 0, "faults: crash "),
         ("CRASH\nfaults.from = '6s'", 1, 3, "faults begin at 6s and end at 5s"),
         ("CRASH\nprogram.without = ['crash']", 1, 3, "each program has it in `without`"),
@@ -55,10 +68,12 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }", 19, 0, "no node wrote"),
         ("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }", 20, 3, "no node wrote"),
         ("CRASH\nfaults.sites = { active = '1/1', fires = '1/1' }", 1, 3, "no failpoints"),
+        // A fault that follows a line of the log. No server prints "tock".
         (&after("tick"), 3, 0, "faults: after "),
         (&after("tick', 'tock"), 3, 0, "never followed the line \"tock\""),
         (&after("tock"), 1, 0, "warning: the fault `after`"),
         (&after("tock"), 20, 3, "no server printed any of its `lines`"),
+        // Steps: the actions that the file prescribes. Here, the second crash finds S1 down already.
         (&(crash("1s", "S1") + &crash("2s", "S1")), 2, 0, "warning: step 2"),
         (&(crash("1s", "S1") + &crash("9s", "S2")), 2, 3, "not tested: step 2"),
         ("step = [{ at = '1s', do = 'wipe', node = 'S1' }]", 1, 3, "S1 is up"),
@@ -71,6 +86,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         (&format!("{alone}\n{}", pause("1s")), 1, 0, "warning: the fault `pause` never happened"),
         ("step = [{ at = '1s', do = 'stall', node = 'S1' }]", 3, 3, "no node ever synced"),
         ("step = [{ at = '1s', do = 'fill', node = 'S1' }]", 3, 3, "no node wrote"),
+        // Faults of the network have no effect, because these servers send nothing.
         ("faults.partition = { every = '1s', lasts = '1s' }", 3, 3, "no message used a link"),
         ("faults.jam = { every = '1s', lasts = '1s' }", 3, 3, "no server sent a message"),
         ("CRASH\nfaults.burst = { every = '1s', within = '9ms' }", 1, 3, "two other kinds"),
@@ -80,6 +96,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("faults.crash = { every = '1s', lasts = '3ms', again = '1/2' }", 20, 0, "ok "),
         ("faults.crash = { every = '1s', lasts = '3ms', again = '1/99999' }", 20, 3, "never hit a restart"),
         ("faults.crash = { every = '1s', lasts = '3ms', within_turn = '1/2' }", 20, 3, "never hit a turn"),
+        // An expectation about commits, roles or terms needs a log rule that reports them.
         ("expect.facts = ['commit of S1 = commit of S2']", 1, 3, "needs commits"),
         ("expect.facts = ['commit of S1 = 5']", 1, 3, "`log.commit`"),
         ("expect.facts = ['elections <= 1']", 1, 3, "needs roles"),
@@ -93,6 +110,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         (&upgrade("CRASH"), 3, 0, "ok "),
         (&rules("tick"), 20, 0, "ok "),
         (&rules("tock"), 20, 3, "compare \"tock\""),
+        // With a rule for leaders, this profile also asks for the fault `leader`, which needs a new leader in a log.
         ("profile = 'chaos'", 8, 0, " crash "),
         ("profile = 'chaos'\nprogram.log.leader = 'ready'", 8, 3, "no log showed a new one"),
         ("profile = 'chaos'\nprogram.log.leader = 'ready'\nfaults.leader = false", 8, 0, "ok "),
@@ -119,13 +137,15 @@ fn faults_that_meet_messages_and_syncs_leave_no_gap() {
     folder.write("b.toml", "for = '3s'\nfaults.crash = { every = '300ms', lasts = '9ms', within_turn = '1/2' }");
     let scope = &folder.json("hunt @b.toml --seeds 0..3")["scope"];
     assert!(scope["rates"]["faults.crash.within_turn"].as_u64() > Some(0), "{scope}");
-    // With an idle client, a leader sends a heartbeat now and then, and nobody syncs.
+    // With an idle client, a leader only sends a heartbeat now and then, and no node syncs. So a fault that lasts one
+    // microsecond hits nothing.
     for kind in ["stall", "lie", "jam"] {
         let fault = format!("faults = {{ from = '1s', {kind} = {{ every = '300ms', lasts = '1us' }} }}");
         folder.write("d.toml", format!("nodes = 3\nfor = '2s'\nclients = {{ count = 1, think = '9s' }}\n{fault}"));
         let (said, code) = folder.command("hunt @d.toml --seeds 0..3");
         assert!(code == 3 && said.contains(&format!("`{kind}` never happened: no ")), "{said}");
     }
+
     for (voters, code) in [(1, 3), (3, 0)] {
         folder.write("c.toml", format!("nodes = 3\nvoters = {voters}\nfor = '2s'\nfaults.transfer.every = '300ms'"));
         assert_eq!(folder.command("hunt @c.toml --seeds 0..3").1, code, "only a voter can take over");
@@ -136,8 +156,10 @@ fn faults_that_meet_messages_and_syncs_leave_no_gap() {
 fn a_gap_survives_ledgers_shards_and_packs_and_reaches_the_library() {
     let folder = cluster("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }");
     let code = |line: &str| folder.command(line).1;
+    // Each shard has 10 seeds, so the gap is a warning. The merged ledger has 20, so it gives no result.
     let shards = [1, 2].map(|shard| code(&format!("hunt @c.toml --seeds 0..20 --shard {shard}/2 --ledger @a.jsonl")));
     assert_eq!((shards, code("merge @a.jsonl")), ([0, 0], 3), "only both shards have enough seeds");
+    // Two seeds leave the third shard empty, so it gives no result.
     assert_eq!([2, 3].map(|shard| code(&format!("hunt calm --for 1s --seeds 0..2 --shard {shard}/3"))), [0, 3]);
     assert_eq!(code("hunt @c.toml --seeds 0..20 --ledger @a.jsonl"), 3, "skipped seeds keep their scope");
     let summary = Cluster::open(folder.path("c.toml")).unwrap().search(0..20).run().unwrap();
@@ -158,6 +180,7 @@ fn a_flag_that_drops_the_expectations_says_so() {
 #[test]
 fn a_ledger_skips_no_seed_whose_checks_have_changed() {
     let folder = Folder::new();
+    // Expects this many elections. Returns whether the ledger made the search skip its seeds, and the exit code.
     let hunt = |elections: u32, flags: &str| {
         folder.write("a.toml", format!("nodes = 3\nfor = '1s'\nexpect.facts = ['elections >= {elections}']"));
         let (said, code) = folder.command(&format!("hunt @a.toml --seeds 0..2 {flags}"));
@@ -166,6 +189,8 @@ fn a_ledger_skips_no_seed_whose_checks_have_changed() {
     let [plain, twice] = ["--ledger @a.jsonl", "--ledger @a.jsonl --twice"];
     let results = [hunt(1, plain), hunt(1, plain), hunt(1, twice), hunt(1, plain), hunt(9, plain)];
     assert_eq!(results, [(false, 0), (true, 0), (false, 0), (true, 0), (false, 1)]);
+
+    // Shards with different expectations cannot be merged.
     hunt(0, "--ledger @b.jsonl --shard 1/2");
     hunt(1, "--ledger @c.jsonl --shard 2/2");
     assert!(folder.command("merge @b.jsonl @c.jsonl").0.contains("different versions"));
@@ -173,6 +198,7 @@ fn a_ledger_skips_no_seed_whose_checks_have_changed() {
     folder.command("hunt @other.toml --seeds 0..2 --ledger @d.jsonl");
     assert_eq!(["merge @a.jsonl @d.jsonl", "merge @d.jsonl @a.jsonl"].map(|line| folder.command(line).1), [1, 1]);
 
+    // The content of a file that the program gets also counts as a change.
     let skips = |source: &str| {
         let cluster = format!("nodes = 1\nfor = '1s'\nprogram = {{ wasm = 'idle.wasm', files.'/conf' = '{source}' }}");
         folder.write("e.toml", cluster);
@@ -204,6 +230,7 @@ fn a_ledger_skips_no_seed_whose_files_have_changed() {
     folder.write("a.wasm", module(&with_file("data/case", 0, "")));
     std::fs::create_dir(folder.path("data")).unwrap();
     folder.write("data/case", "");
+    // Returns how many seeds ran, and how many of them failed.
     let search = || {
         let summary = folder.json("test @a.wasm --dir @ --seeds 0..3 --ledger @a.jsonl --junit @a.xml");
         ["seeds", "failed"].map(|key| summary[key].as_u64().unwrap())
@@ -216,10 +243,13 @@ fn a_ledger_skips_no_seed_whose_files_have_changed() {
 #[test]
 fn a_known_failure_is_counted_and_a_new_one_fails() {
     let folder = Folder::new();
+    // Writes `k.toml`: a copy of `file` that declares one failure as known.
     let accept = |file: &str, keys: &str| {
         folder.write("k.toml", format!("{}known = [{{ {keys}, reason = 'issue 12' }}]", folder.read(file)));
     };
     accept("servers.toml", "property = 'programs-end-well', cause = 'index 7 is old'");
+    // Each server prints a random one of the texts, and fails unless it is empty. The known cause also matches a panic
+    // with another number.
     for (texts, code, text) in [
         (&[""][..], 0, "did not occur"),
         (&["panic: index 31 is old\n", "panic: new\n"], 1, "new"),
@@ -235,6 +265,7 @@ fn a_known_failure_is_counted_and_a_new_one_fails() {
     let merged = folder.json("merge @0.ledger @1.ledger --junit @junit.xml");
     assert!(merged["result"] == "pass" && merged["scope"]["known"][0]["count"] == 4, "{merged}");
     assert!(folder.read("junit.xml").contains("<skipped message=\"occurred in 4 seeds: issue 12\""));
+    // The nodes of `guests.toml` never elect a leader in time, which violates `liveness`.
     for (property, code) in [("liveness", 0), ("log-matching", 1), ("livenes", 2)] {
         accept("guests.toml", &format!("property = '{property}'"));
         let (said, actual) = folder.command("hunt @k.toml --seeds 0..2");

@@ -1,4 +1,15 @@
-//! Searches of programs have causes, ledgers, packs and shards, as those of Raft guests do.
+//! Tests searches of WASI programs. A search runs a cluster file (`hunt`) or a test program (`test`) with many seeds.
+//!
+//! - A *cause* is a group of similar failures in the report.
+//! - A *ledger* is a file with the result of each seed.
+//! - A *pack* is a file with the built programs, for machines without their compilers.
+//! - A *shard* is the share of the seeds that one machine runs. `merge` joins the ledgers of the shards.
+//!
+//! A `Folder` starts with `servers.toml`, a cluster that runs `server.wasm`, and `guests.toml`, a failing scenario of
+//! built-in Raft nodes. `Folder::server` writes a `server.wasm` that prints a random one of the given texts, and fails
+//! unless that text is empty. In a command line, `@` stands for the temporary folder of the test.
+//!
+//! The exit codes are 0 for a pass, 1 for a failure, 2 for invalid input, and 3 for no result.
 
 use raftbox_test_support::folder::Folder;
 use serde_json::Value;
@@ -8,7 +19,7 @@ fn panic(text: &str, line: u32) -> String {
     format!("panic: {text}\n\ngoroutine 7 [running]:\nmain.apply(0x1)\n\t/src/main.go:{line} +0x1d\n")
 }
 
-/// The messages of the causes of 24 seeds in which programs print one of these texts, in order.
+/// Searches 24 seeds in which each program prints one of these texts. Returns the sorted messages of the causes.
 fn causes(search: &str, texts: &[&str]) -> Vec<String> {
     let folder = Folder::new();
     folder.server(texts);
@@ -72,7 +83,8 @@ fn without_times(report: &str) -> String {
     words.filter(is_kept).collect::<Vec<_>>().join(" ")
 }
 
-/// Removes the accounts and their trials from a report. They need a run, and `merge` has only ledgers.
+/// Removes the account, which explains a failure, and its trials from a report. They need a run, and `merge` has only
+/// ledgers.
 fn without_accounts(report: &str) -> String {
     let line = |line: &str| match serde_json::from_str::<serde_json::Map<_, _>>(line) {
         Ok(mut object) => (object.remove("accounts"), Value::from(object).to_string()).1,
@@ -100,6 +112,7 @@ fn merged_shards_give_the_report_of_one_machine() {
         let (said, code) = folder.command("merge @1.jsonl @3.jsonl");
         assert!(code != 0 && said.contains("--shard 2/3"), "{said}");
         shard(2);
+
         for flags in ["", " --format json"] {
             let (one, merged) =
                 (whole("a.pack", flags), folder.command(&format!("merge @3.jsonl @1.jsonl @2.jsonl{flags}")));
@@ -170,6 +183,7 @@ fn a_damaged_pack_and_a_pack_of_the_other_kind_are_refused() {
     folder.command("test @server.wasm --pack @tests.pack");
     let pack = std::fs::read(folder.path("a.pack")).unwrap();
     folder.write("half.pack", &pack[..pack.len() / 2]);
+    // Replaces the 18 bytes at the start, which have the format of the pack, with those of a later format.
     folder.write("new.pack", [b"{\"raftbox_pack\":9}", &pack[18..]].concat());
     for (line, why) in [
         ("hunt @half.pack", "damaged or incomplete"),
@@ -185,7 +199,7 @@ fn a_damaged_pack_and_a_pack_of_the_other_kind_are_refused() {
 #[test]
 fn shrinking_keeps_the_one_random_kill_that_a_failure_needs() {
     use raftbox_test_support::wasi::{module, with_file};
-    // It creates a lock file, and fails if that is there already.
+    // The server creates a lock file, and fails if that is there already. 5 is `O_CREAT | O_EXCL` in WASI.
     let server = with_file("tmp/lock", 5, "(call $sleep (i64.const 3600000000000))");
     let folder = Folder::new();
     folder.write("server.wasm", module(&server));

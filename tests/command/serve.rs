@@ -1,10 +1,11 @@
-//! Tests `raftbox serve`. The golden files in `tests/scripts/serve` have requests, each with its response.
+//! Tests `raftbox serve`, the local HTTP server for the web page that shows a run.
 //!
-//! Every request is written byte by byte over a connection of its own, so that a test can send what no browser would.
+//! Each request is raw text on a TCP connection of its own, so that a test can send what no browser would. The golden
+//! files in `tests/scripts/serve` have requests, each with its expected response. They use two commands:
 //!
-//! - `request METHOD PATH [Host=...] [If-None-Match=...] [Accept-Encoding=...]`: `HOST` stands for the server's own
-//!   name.
-//! - `status ...`: the same, and only the first line and the body of the answer.
+//! - `request METHOD PATH [Host=...] [If-None-Match=...] [Accept-Encoding=...]` prints the response. `HOST` stands for
+//!   the server's own address.
+//! - `status ...` takes the same arguments, and prints only the first line and the body.
 
 use goldenscript::{Command, Context, Runner};
 use raftbox::cli::serve::{Server, Site};
@@ -90,11 +91,13 @@ fn what_is_no_request_is_told() {
                 "{answer}"
             );
         }
-        // A body that nobody wants does not take the answer with it.
+        // The response must arrive even if the server has no use for a large body.
         let host = server.address();
         let post = format!("POST / HTTP/1.1\r\nHost: {host}\r\nContent-Length: 500000\r\n\r\n{}", "x".repeat(500_000));
         let answer = asker.ask(&post).unwrap();
         assert!(answer.starts_with("HTTP/1.1 405"), "{answer}");
+
+        // The server survives a client that disconnects in the middle of a request.
         let mut gone = TcpStream::connect(host).unwrap();
         gone.write_all(b"GET").unwrap();
         drop(gone);
@@ -111,6 +114,7 @@ fn it_listens_on_this_machine_alone_and_names_the_run() {
     assert_eq!(taken.map(drop).unwrap_err().kind(), std::io::ErrorKind::AddrInUse);
 }
 
+/// An HTTP client for this server, and the runner of the golden files.
 struct Asker(Arc<Server>);
 
 impl Asker {
@@ -148,7 +152,7 @@ impl Runner for Asker {
         if command.name == "status" {
             return Ok(format!("{}: {}", head.lines().next().unwrap_or_default(), body.trim_end()));
         }
-        // What the library says of itself, and when, is not ours.
+        // Leaves out the headers that have the name of the server software and the time.
         let kept = head.lines().filter(|line| !line.starts_with("Server:") && !line.starts_with("Date:"));
         let mut lines: Vec<String> = kept.map(|line| line.replace(&host, "HOST")).collect();
         lines[1..].sort();
@@ -159,6 +163,7 @@ impl Runner for Asker {
 /// Runs cost time, so another website must not start them, even though its scripts can send requests to this machine.
 #[test]
 fn only_the_page_itself_can_run_the_cluster_again() {
+    // The page posts a plan, which describes a run. This closure stands in for the code that runs it.
     let site = Site::new("nowhere".into(), Some(b"the first run".to_vec())).with_cluster(|plan| match plan {
         b"" => Err("there is no plan".into()),
         plan => Ok([b"a run of ", plan].concat()),

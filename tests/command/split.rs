@@ -1,11 +1,19 @@
-//! The reuse of machine code and the choice of a compiler, on small modules in Go's layout. `tests/system/go/edits.rs`
-//! uses real Go.
+//! Tests the reuse of machine code and the choice of a compiler, on small modules in Go's layout.
+//! `tests/system/go/edits.rs` uses real Go.
+//!
+//! raftbox *splits* a Go program, so that an edit compiles only the changed functions. The other functions come from
+//! the *base*: the cached machine code of an earlier build. A program starts with the quick baseline compiler. It moves
+//! to the optimising one if the *forecast* of the remaining seeds says that this pays. A very long search then compiles
+//! the whole module, without the split.
 
 use raftbox_programs::{Compiler, Ending, Outcome, Program, Schedule, Settings};
 use std::path::Path;
 
-/// A module whose `_start` has this code. It also has an unused function of 50 KB, so that optimising it is not
-/// negligible.
+/// Returns a module whose `_start` has this code. It also has an unused function of 50 KB, so that the cost of
+/// optimising it is not negligible.
+///
+/// As in Go, the functions fill the table from slot 4096 on: `_start`, then `functions`, then the unused one. Without
+/// further imports, `_start` has the function index 1.
 fn go_module(imports: &str, start: &str, functions: &[&str]) -> Vec<u8> {
     let import_count = 1 + imports.matches("(import").count();
     let function_count = 2 + functions.len();
@@ -26,6 +34,7 @@ fn go_module(imports: &str, start: &str, functions: &[&str]) -> Vec<u8> {
     wat::parse_str(text).unwrap()
 }
 
+/// Runs a program with seed 0. After `work` instructions without waiting, it counts as an endless loop.
 fn run(program: &Program, work: u64) -> Outcome {
     program.run(&Settings { hashes: true, work, ..Settings::new("program".into()) }, 0, Schedule::USUAL).unwrap()
 }
@@ -110,6 +119,7 @@ fn compiler(program: &Program) -> Compiler {
 fn only_a_long_search_moves_to_the_optimising_compiler_and_later_edits_start_there() {
     let cache = tempfile::tempdir().unwrap();
     let program = Program::new(&go_module("", LONG_LOOP, &[]), Some(cache.path())).unwrap();
+    // The arguments are the numbers of started and of remaining seeds.
     program.forecast(0, 1_000);
     let first = run(&program, u64::MAX);
 

@@ -1,11 +1,18 @@
-//! Programs that start late, after a setup, or again after an exit; and warnings about a cluster file.
+//! Tests programs that start late, after a setup, or again after an exit. Also tests the warnings about a cluster file.
+//!
+//! S1 and S2 are servers. C1 is the client, and C2 runs the program of `[setup]`. A *fact* is a condition such as "a
+//! leader is known". Faults happen only in the *fault window*, which is the first 8 seconds here.
+//!
+//! The exit codes are 0 for a pass, 1 for a failure, 2 for invalid input, and 3 for no result.
 
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, with_file};
 
-/// Runs a cluster file among some modules. Each sleeps for its milliseconds, prints its line, and then exits or waits.
+/// Runs `raftbox cluster` on a file with these keys, and returns the output and the exit code. The file can name any of
+/// the six modules below.
 fn run(toml: &str, flags: &str) -> (String, u8) {
     let folder = Folder::new();
+    // Each module sleeps for some milliseconds, prints its line, and exits with its code. With `None`, it stays up.
     for (name, sleep, line, code) in [
         ("boss", 2000, "became leader at term 1", None),
         ("waits", 0, "ready", None),
@@ -29,7 +36,7 @@ fn run(toml: &str, flags: &str) -> (String, u8) {
     folder.command(format!("cluster @c.toml {flags}").trim())
 }
 
-/// It is valid from 2026-12-26 on.
+/// A certificate that is valid from 2026-12-26 to 2036-12-23.
 const CERTIFICATE: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBbzCCARWgAwIBAgIUFzVH4+sg72eAHZ+mq5YOICEj17YwCgYIKoZIzj0EAwIw
@@ -43,7 +50,7 @@ ZAIgDj1wae+/HHOu0ytxWsOcmvrOK8W34HwlzAtS0d1XblA=
 -----END CERTIFICATE-----
 ";
 
-/// Returns the whole seconds of the lines with a text.
+/// Returns the simulated time, in whole seconds, of each line of the output that contains `text`.
 fn seconds(said: &str, text: &str) -> Vec<u32> {
     said.lines()
         .filter(|line| line.contains(text))
@@ -51,6 +58,7 @@ fn seconds(said: &str, text: &str) -> Vec<u32> {
         .collect()
 }
 
+/// A cluster in which S1 becomes leader after 2 s. A test replaces `START` with the time or fact that starts S2.
 const JOINS: &str =
     "nodes = 2\nprogram = { wasm = 'waits', start = 'START', other = [{ wasm = 'boss', nodes = ['S1'] }] }\n";
 
@@ -70,6 +78,7 @@ fn a_server_starts_at_its_time_or_its_fact_and_no_fault_starts_it_sooner() {
 
 #[test]
 fn a_server_that_still_waits_when_the_faults_end_starts_with_its_fact() {
+    // S1 crashes before it leads. It restarts when the faults end at 8 s, and leads 2 s later.
     let down = "client.wasm = 'slow'\nclient.start = '3s'\nstep = [{ at = '1s', do = 'crash', node = 'S1' }]";
     let (said, code) = run(&(JOINS.replace("START", "a leader is known") + down), "");
     assert_eq!((seconds(&said, "S2 starts"), code), (vec![10], 0), "{said}");
@@ -97,6 +106,7 @@ fn clients_and_random_faults_wait_for_the_setup() {
 
 #[test]
 fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
+    // From its third boot on, S1 runs the module that stays up.
     let recovers = "other = [{ wasm = 'waits', nodes = ['S1'], boot = 3 }]";
     for client in ["", "client.wasm = 'slow'", "client = { wasm = 'works', start = '500ms' }"] {
         let run = |name: &str, more: &str| {
@@ -148,7 +158,7 @@ fn a_mistake_in_a_later_step_has_its_own_line() {
 
 #[test]
 fn a_server_that_gives_up_just_after_the_fault_window_restarts() {
-    // It syncs a write after 0.9 s. If that fails, it needs 0.2 s to exit.
+    // The server creates a file (1 is `O_CREAT`), and syncs a write after 0.9 s. If that fails, it exits 0.2 s later.
     let server = with_file(
         "wal",
         1,
