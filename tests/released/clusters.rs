@@ -1,7 +1,12 @@
-//! A saved cluster repeats, unless a correction causes its first difference. Then `replay` names that correction, and no other.
+//! Replays the runs of server programs that earlier releases saved.
 //!
-//! Go programs take much longer to compile, so `tests/system/released.rs` replays their runs. The runs without Go and Rust are of
-//! `0.1.3/programs/echo.wat`. `window-cluster.run` has only its plan, with `admin`, `[setup]` and `faults.from`.
+//! A *correction* is a later bug fix in the simulated machine or the built-in client. A saved run must repeat event by
+//! event, unless a correction causes its first difference. Then `raftbox replay` must name that correction, and no
+//! other. `KEPT` lists the releases from 0.1.0 on, so `KEPT[2..]` begins with 0.1.2.
+//!
+//! Go programs take much longer to compile, so `tests/system/released.rs` replays their runs. The runs that use neither
+//! Go nor Rust use `0.1.3/programs/echo.wat`. `window-cluster.run` has no events, but only its plan, which uses the
+//! keys `admin`, `[setup]` and `faults.from`.
 
 use super::KEPT;
 use super::command::raftbox;
@@ -29,7 +34,8 @@ fn replay(file: &Path) -> Value {
     serde_json::from_str(&out).unwrap_or_else(|_| panic!("{}: {out}{err}", file.display()))
 }
 
-/// Returns the parts of a report that compare the replay with the recording.
+/// Returns three parts of a report: whether the replay equals the recording, the first event that differs, and the
+/// corrections that explain it.
 fn comparison(report: &Value) -> Value {
     json!([report["same"], report["first_difference"]["event"], report["corrections"]])
 }
@@ -62,13 +68,14 @@ fn a_difference_that_no_correction_causes_is_reported_as_such() {
         let file = RunFile::read(&fs::read(release.file("client-cluster.run")).unwrap()).unwrap();
         let is_ready = |event: &Event<'_>| matches!(event, Event::Effect(Effect::Printed { line: b"ready", .. }));
         let after_ready = file.events().position(|(_, event)| is_ready(&event)).unwrap() + 1;
+        // The last packed part of the file is no module, but the settings of the programs as JSON.
         let mut parts = file.guests().to_vec();
         let settings = String::from_utf8(parts.pop().unwrap().unpack().unwrap()).unwrap();
         parts.push(PackedGuest::new(settings.replace(r#""args":["#, r#""args":["more","#).as_bytes()));
         fs::write(&changed, file.with_guests(parts).write()).unwrap();
         assert_eq!(comparison(&replay(&changed)), json!([false, after_ready, []]), "{}", release.version);
         let (out, err, code) = raftbox(&["replay", changed.to_str().unwrap(), "--quiet"]);
-        // `replay` looks for a correction only if an earlier machine saved the run.
+        // `replay` looks for a correction only if the run was saved with an earlier version of the simulated machine.
         let is_current = serde_json::from_str::<Value>(&settings).unwrap()["version"] == json!(Version::CURRENT);
         let expected = if is_current { "✗ not as recorded" } else { "no known correction explains the difference" };
         assert!(code == 1 && out.contains(expected), "{out}{err}");

@@ -1,4 +1,8 @@
-//! Every flag, exit code, scenario key and step of each release means something still, and reports have the fields that they had.
+//! Tests that the `raftbox` command still accepts the flags, scenario keys and steps of each earlier release. Its exit
+//! codes must keep their meanings, and its reports their fields.
+//!
+//! `KEPT` lists the releases from 0.1.0 on, each with its flags, its node settings and its guide to scenarios. A *link*
+//! is a text that encodes the scenario and the seed of a run.
 
 use super::KEPT;
 use raftbox::cli::{Surroundings, main_with};
@@ -9,6 +13,7 @@ use raftbox_test_support::manual::toml_blocks;
 use std::fs;
 use std::io::{self, Write};
 
+/// Runs the command with this standard output. Returns its standard error and its exit code.
 fn run(args: &[&str], out: &mut dyn Write) -> (String, u8) {
     let surroundings = Surroundings { cache: raftbox_test_support::cache(), ..Surroundings::default() };
     let mut err = anstream::StripStream::new(Vec::new());
@@ -16,20 +21,21 @@ fn run(args: &[&str], out: &mut dyn Write) -> (String, u8) {
     (String::from_utf8(err.into_inner()).unwrap(), code)
 }
 
-/// What the command prints, what it complains of, and its exit code.
+/// Runs the command. Returns its standard output, its standard error and its exit code.
 pub(crate) fn raftbox(args: &[&str]) -> (String, String, u8) {
     let mut out = anstream::StripStream::new(Vec::new());
     let (err, code) = run(args, &mut out);
     (String::from_utf8(out.into_inner()).unwrap(), err, code)
 }
 
-/// The names of all values in the JSON that the command prints, as paths. A line can have an object of its own.
+/// Returns the path of each value in the JSON that the command prints, such as `operations.failed`. The output can be
+/// one object, or one object on each line.
 pub(crate) fn keys(args: &[&str]) -> Vec<String> {
     let (out, err, _) = raftbox(args);
     fields(&out).unwrap_or_else(|error| panic!("{error}: {out}{err}")).into_iter().map(|(path, _)| path).collect()
 }
 
-/// Checks whether the JSON that the command prints has all values with these names.
+/// Asserts that the JSON that the command prints has each of the space-separated paths in `wanted`.
 pub(crate) fn has(args: &[&str], wanted: &str) {
     let found = keys(args);
     let missing: Vec<&str> = wanted.split(' ').filter(|key| !found.iter().any(|found| found == key)).collect();
@@ -55,13 +61,13 @@ fn every_flag_is_taken() {
             assert_eq!(code, 0, "{line}: {err}");
             continue;
         }
-        // The first argument that is not known is the one that is named.
+        // The error names the first unknown argument. If that is the added one, the command knows all earlier ones.
         let (_, err, code) = raftbox(&[args.as_slice(), &["--no-such-flag"]].concat());
         assert!(err.contains("unexpected argument '--no-such-flag'") && code == 2, "{line}: {err}");
     }
 }
 
-/// An output that takes nothing.
+/// An output on a full disk: each write fails.
 struct Full;
 
 impl Write for Full {
@@ -83,6 +89,8 @@ fn exit_codes_mean_what_they_meant() {
     assert_eq!(raftbox(&["run", file.to_str().unwrap(), "--quiet"]).2, 1, "not as expected");
     assert_eq!(raftbox(&["run", "no-such-scenario"]).2, 2, "wrong input");
     assert_eq!(run(&["run", "calm", "--for", "300ms"], &mut Full).1, 3, "no room to write");
+
+    // In this history, a read returns 1 without any write. So the initial value decides whether it is linearizable.
     let path = |name: &str, text: &[u8]| {
         fs::write(folder.path().join(name), text).unwrap();
         folder.path().join(name).display().to_string()
@@ -124,7 +132,7 @@ fn every_key_and_step_of_a_scenario_is_read() {
 
 #[test]
 fn links_with_every_step_have_the_same_steps() {
-    // Links store verbs and keys by their places in lists.
+    // A link stores each verb and key as its index in a list, so a reordered list would change old links.
     for release in &KEPT[1..] {
         let links = fs::read_to_string(release.file("guide-links.txt")).unwrap();
         let mut examples = examples(release.guide);
@@ -165,6 +173,7 @@ fn reports_have_their_fields() {
              event_list.at_us event_list.who event_list.what event_list.detail"
         ),
     );
+    // A link to the built-in scenario `tour`.
     let link = "AQFF3nljARTanMS-8FNRAAAEdG91cgA2tbhT";
     has(
         &["run", "--format", "json", "--link", link],

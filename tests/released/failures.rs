@@ -1,6 +1,12 @@
-//! Runs that fail keep their digests, and their accounts change only on purpose.
+//! Tests that failing runs of release 0.1.3 keep their digests, and that their accounts change only on purpose.
 //!
-//! A digest is an argument in `0.1.3/failures.txt`, so `UPDATE_GOLDENFILES=1` replaces only the accounts.
+//! The *digest* is the hash of a run. The *account* is the part of the report that explains the failure. The golden
+//! file `0.1.3/failures.txt` has two commands, whose expected output is the account:
+//!
+//! - `scenario NAME DIGEST` runs a built-in scenario, as that release had it.
+//! - `cluster FILE SEED [FLAG...] DIGEST` runs a cluster file of `0.1.3/programs`.
+//!
+//! The digest is an argument and not output, so `UPDATE_GOLDENFILES=1` replaces only the accounts.
 
 use super::command::raftbox;
 use super::{KEPT, Release};
@@ -13,7 +19,8 @@ use std::error::Error;
 struct Accounts(&'static Release);
 
 impl Accounts {
-    /// Returns a link to a built-in scenario of the release. Without expectations, its violations are failures.
+    /// Returns a link, the text form of a run, for a built-in scenario of the release. The link leaves out the
+    /// scenario's expectations, so that an expected violation counts as a failure.
     fn link(&self, name: &str) -> String {
         let kept = self.0.kept();
         let scenario = kept.version_of(&Scenario::built_in(name, None).unwrap()).unwrap();

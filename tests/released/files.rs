@@ -1,7 +1,12 @@
-//! Each file that a release wrote is read, and its run is made again with the digest that it had.
+//! Tests that the files of each release still open, and that their runs repeat with the same digest (the hash of a
+//! run).
 //!
-//! So the guests of each release run in today's host: run files and links name them by their hashes, and a link or a file
-//! without events has nothing else to make its run from.
+//! A *plan* is a scenario with a seed. A *run file* has a plan and can have its events; a *link* encodes a plan as
+//! text. Both name their *guests*, the Raft nodes in WebAssembly, by hash. A link or a file without events can only be
+//! run again, so the guests of each release must run in today's simulator. The *identity* of a run is its header as
+//! bytes, in the format of its release.
+//!
+//! `KEPT` lists the releases: `KEPT[0]` is 0.1.0, `KEPT[1]` is 0.1.1, and so on.
 
 use super::command::{keys, raftbox};
 use super::{KEPT, Release};
@@ -30,7 +35,7 @@ fn run_files_of_each_kind_replay_to_their_digests() {
             assert!(out.contains("✓ as recorded"), "{path}: {out}{err}");
             assert!(release.is_named_in(&out), "{path}: {out}");
             assert_eq!(code, 0, "{path}: {out}{err}");
-            // It stays so when it is written again, as `serve` does.
+            // Writing the file again, as `serve` does, must keep its identity, its digest and its content.
             let again = RunFile::read(&read.write()).unwrap();
             assert_eq!((again.identity(), again.head.digest), (read.identity(), read.head.digest), "{path}");
             assert_eq!((again.body(), again.guests()), (read.body(), read.guests()), "{path}");
@@ -48,7 +53,7 @@ fn engine(guest: &[u8], arena: u64) -> Rc<Wasmtime<Turn>> {
     Rc::new(Wasmtime::new(&Compiled::new(vec![admitted], &options).unwrap()).unwrap())
 }
 
-/// For each release with an older scheduler, a scenario whose run differs with that of today.
+/// For 0.1.0, 0.1.1 and 0.1.2, a scenario that runs differently with the scheduler of that release and with today's.
 const DIFFERENT: [&str; 3] = [
     // Clients that each node refuses, more than once, while there is no leader.
     r#"
@@ -78,7 +83,7 @@ step = [{ at = "50ms", do = "elect", node = "S1" }, { at = "1s", do = "transfer"
 #[test]
 fn a_run_of_an_own_guest_is_made_again_without_its_events() {
     for (release, text) in KEPT.iter().zip(DIFFERENT) {
-        // The node of that release with a custom section behind it stands for a guest that a user has.
+        // An appended custom section gives the node of that release another hash, so it stands for a user's own guest.
         let (_, node) = raftbox::release::guest(release.kept().guest).unwrap();
         let own = [&node[..], &[0, 5, 4, b'n', b'o', b't', b'e']].concat();
         let scenario = Scenario::read("different", text, None).unwrap();
@@ -95,6 +100,7 @@ fn a_run_of_an_own_guest_is_made_again_without_its_events() {
             run.run().unwrap();
             RunFile::of(header.clone(), &run.record().trace).body().to_vec()
         };
+        // The old identity selects the old scheduler for any guest. Today's identity must give other events.
         assert!(events(&own, &identity(&own)) == events(&theirs, &identity(&theirs)), "{}", release.version);
         assert!(events(&own, &own.bytes()) != events(&own, &identity(&own)), "{}: a new run", release.version);
     }
@@ -114,10 +120,11 @@ fn links_lead_to_their_runs() {
             assert!(out.contains(&format!("digest      {digest}")), "{link}: {out}{err}");
             assert!(out.contains("✓ this is the run that the link was made of"), "{link}: {out}");
             assert!(release.is_named_in(&out), "{link}: {out}");
-            // Who shares it again shares the same link.
+            // Sharing the opened run must give the same link.
             let shared = out.lines().find_map(|line| line.strip_prefix("link        ")).unwrap();
             assert_eq!(shared, link);
-            // One of them violates a property, as it did then. In another one, two of five nodes are a quorum, which breaks a step rule.
+            // Two of the runs fail. One violates a property, as it did in its release. In the other, two of five nodes
+            // are a quorum, which breaks a rule that is checked at each step.
             let fails = ["e7af13c3", "e77e1303"].iter().any(|start| digest.starts_with(start));
             assert_eq!(code, u8::from(fails), "{link}: {out}");
         }
@@ -225,6 +232,8 @@ fn the_current_node_runs_an_old_plan_and_is_compared() {
 
 #[test]
 fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
+    // A ledger is a file with the result of each seed of a search. For each release, this lists the number of seeds in
+    // its ledger, and those that failed.
     let ledgers: [_; KEPT.len()] =
         [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
     for (release, (seeds, broke)) in KEPT.iter().zip(ledgers) {
@@ -239,7 +248,8 @@ fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
         let read = before(&then, release.kept().guest);
         assert_eq!(read.held, (0..seeds).filter(|seed| !broke.contains(seed)).collect());
         assert_eq!(read.broke, broke);
-        // With another node or another scenario, the seeds that held run again, and those that broke come first all the same.
+        // With another node (the hash "0") or another scenario, the seeds that passed run again. Those that failed
+        // still run first.
         for (scenario, guest) in [(&then, "0"), (&scenario, "0"), (&scenario, release.kept().guest)] {
             let read = before(scenario, guest);
             let is_same = guest != "0" && scenario_is_same(scenario, &then);
@@ -261,7 +271,7 @@ fn scenario_is_same(one: &Scenario, other: &Scenario) -> bool {
 fn a_run_file_replays_without_the_guest_at_hand_whatever_it_keeps() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();
-    // The built-in guest with a custom section behind it is another module, as it would be after a change.
+    // An appended custom section gives the built-in guest another hash, as a change of its code would.
     let guest = [raftbox_guest_bytes::BYTES, &[0, 5, 4, b'n', b'o', b't', b'e']].concat();
     fs::write(path("mine.wasm"), &guest).unwrap();
     for kept in [None, Some("--causes-only"), Some("--plan-only")] {

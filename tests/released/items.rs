@@ -1,6 +1,8 @@
-//! Every public item up to release 0.1.2, by the path that it had. A program that names one of them goes on compiling.
+//! Imports every public item up to release 0.1.2 by the path that it had, so that programs with those paths still
+//! compile.
 //!
-//! [`api`](super::api) has the types.
+//! The imports at the top level are the paths of 0.1.0. This file checks only the names; [`api`](super::api) checks the
+//! types.
 
 #![allow(unused_imports, reason = "they are named, and that is the test")]
 

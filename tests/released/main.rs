@@ -13,6 +13,10 @@
 //! | `reports` | the JSON that a release printed, and its ledgers and packs of programs |
 //!
 //! Each release has a folder here with what it wrote, and its [`Release`] below. Promises are only ever added.
+//!
+//! A *run file* is a saved run, and a *link* is its scenario and seed as text. A *ledger* has the result of each seed
+//! of a search, and a *pack* has built programs. The *digest* is the hash of a run, and an *account* explains its
+//! failure.
 
 mod api;
 mod clusters;
@@ -36,7 +40,7 @@ pub(crate) struct Release {
     pub(crate) guide: &'static str,
     /// Every setting of its nodes, with a value.
     pub(crate) settings: &'static str,
-    /// Commands, one a line, that have each of its flags.
+    /// Command lines, one on each line, that together use each of its flags.
     pub(crate) flags: &'static str,
 }
 
@@ -54,6 +58,7 @@ macro_rules! releases {
 }
 
 releases! {
+    // Each version, with the format of its run files and links.
     "0.1.0" 1
     "0.1.1" 2
     "0.1.2" 3
@@ -75,12 +80,13 @@ impl Release {
         names.filter(|name| name.ends_with(ending)).collect()
     }
 
-    /// Its scenarios and guests, as raftbox keeps them.
+    /// Returns the library's own record of this release, which has its scenarios and its Raft nodes.
     pub(crate) fn kept(&self) -> &'static release::Release {
         RELEASES.iter().find(|release| release.version == self.version).unwrap()
     }
 
-    /// Whether an output names the release that recorded a run. It does unless the built-in node is still the same.
+    /// Returns whether `out` treats this release correctly. It must say "recorded by" the release if the built-in Raft
+    /// node has changed since then, and must not say so otherwise.
     pub(crate) fn is_named_in(&self, out: &str) -> bool {
         let is_current = raftbox::plan::sha256(raftbox_guest_bytes::BYTES) == self.kept().guest;
         out.contains(&format!("recorded by raftbox {}", self.version)) != is_current

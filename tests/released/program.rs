@@ -1,5 +1,8 @@
-//! Programs as users of earlier releases wrote them, after the examples of README, rustdoc and docs/guests.md: a node of their
-//! own, and tests.
+//! Programs as users of earlier releases wrote them, after the examples of README, rustdoc and docs/guests.md. They
+//! must still compile and pass, with their old import paths.
+//!
+//! A *guest* is a node that the simulator runs. A *campaign* runs a scenario with many seeds, and checks the properties
+//! of Raft.
 
 use raftbox::campaign::Campaign;
 use raftbox::check::Verdict;
@@ -17,7 +20,7 @@ use raftbox::units::Span;
 use raftbox_abi::{Boot, Guest, Imports, property};
 use std::rc::Rc;
 
-/// A node that answers everybody, and leads nobody.
+/// A guest that implements no Raft. It echoes each request, and writes, syncs and sends to all nodes every 50 ms.
 #[derive(Clone, Debug)]
 struct Echo {
     turns: u64,

@@ -1,4 +1,8 @@
-//! The commands that wrote the JSON and the ledgers of 0.1.2 and later print the same fields today, and continue those ledgers.
+//! Tests that the commands still print each JSON field that releases since 0.1.2 (`KEPT[2..]`) printed, and that they
+//! continue the ledgers of those releases.
+//!
+//! A *ledger* is a file with a line for each seed that a search has run. A later search skips the seeds that passed. A
+//! *pack* is a file with built programs.
 //!
 //! The inputs are in `0.1.2/programs`. `tests/system` checks the JSON of Go and Rust tests.
 
@@ -32,7 +36,8 @@ fn a_field_that_is_gone_or_has_another_type_is_found() {
     assert_eq!(lost_fields("0.1.2/run.json", &today), [("ok".into(), "boolean"), ("turns".into(), "number")]);
 }
 
-/// The name of a run in these ledgers depends on the path as it was typed. No other test here has relative paths.
+/// A ledger identifies a program by its path as it was typed, so this test changes the working directory. That is safe
+/// because no other test here uses relative paths.
 #[test]
 fn programs_have_their_fields_and_continue_their_ledgers() {
     let folder = tempfile::tempdir().unwrap();
@@ -48,7 +53,8 @@ fn continue_ledgers(release: &Release) {
     // Continues a ledger, which must keep its lines. Returns the number of seeds that ran.
     let continued = |command: &str, ledger: &str| {
         let mut before = fs::read_to_string(release.file(ledger)).unwrap();
-        // Since format 4, the ledger of a cluster is valid only in the folder of its file.
+        // Since format 4, the ledger of a cluster is valid only in the folder of its file. So this replaces the 16
+        // characters that identify the folder with those of a new ledger.
         let folder = |text: &str| Some(text.split_once(r#""folder":""#)?.1[..16].to_owned());
         if let Some(recorded) = folder(&before) {
             json("cluster coin.toml --seeds 0..1 --ledger here.ledger");
@@ -59,11 +65,14 @@ fn continue_ledgers(release: &Release) {
         let after = fs::read_to_string(ledger).unwrap();
         after.strip_prefix(&before).unwrap_or_else(|| panic!("{ledger} has lost lines: {after}")).lines().count()
     };
+
+    // `failed` is the number of failing seeds among the six in the old ledger.
     for (kind, file, failed) in [("cluster", "coin.toml", 4), ("test", "coin.wasm", 3)] {
         let command = format!("{kind} {file}");
         let mut today = json(&format!("{command} --seeds 0..6"));
         if release.format < 5 {
-            // The manual has always allowed a text or `null` in this key. Since 0.1.5, an exit is no wrong step, so it has the text.
+            // These releases printed `null` where a server that exits now gives this text. The manual has always
+            // allowed both in this key.
             today = today.replace("\"raftbox cannot identify the wrong step\"", "null");
         }
         assert_eq!(lost_fields(&format!("{}/{kind}.json", release.version), &today), []);

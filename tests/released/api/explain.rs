@@ -1,4 +1,9 @@
-//! The released items of `raftbox::explain`, apart from its `view`.
+//! Pins the published signatures of `raftbox::explain`, apart from its `view`.
+//!
+//! This file compiles only while each listed item still has these types. The lines read like Rust, but generic
+//! parameters stand in square brackets. `impl A: B, C` requires these traits, and `Data` means
+//! `Clone + Debug + Eq + Send + Sync`. Fields and variants are complete unless they end in `..`. `../api.rs` has the
+//! whole notation.
 
 use super::Data;
 use raftbox::check;

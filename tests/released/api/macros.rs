@@ -1,4 +1,10 @@
-//! Turns the lists of released items into code. Values travel in tuples and markers, because Rust does not coerce those.
+//! Defines `released!`, which turns a list of published items into code that compiles only while they keep their types.
+//!
+//! `../api.rs` describes the notation of the lists. For example, `fn hash(bytes: &[u8]) -> u64;` becomes a function
+//! with that signature, which passes its arguments to the real `hash`. None of this code runs.
+//!
+//! A plain call would also accept a changed type, such as `&Vec<u8>` for `&[u8]`, through a coercion. So the checks
+//! wrap values in tuples and types in `PhantomData`, whose contents Rust does not coerce.
 
 use std::marker::PhantomData;
 
@@ -34,6 +40,7 @@ macro_rules! signatures {
     };
 }
 
+// Implements `Signature` for functions with 0 to 8 parameters.
 signatures!(A B C D E F G H);
 
 /// Checks the items of modules.
@@ -117,7 +124,8 @@ macro_rules! items {
     };
 }
 
-/// Checks the type of each field, and collects the names in brackets for a pattern without `..`.
+/// Checks the type of each field. The brackets collect the names so far. The final pattern lists them without `..`, so
+/// a new field is an error.
 macro_rules! fields {
     ($value:ident, $name:ident $seen:tt ..) => {};
     ($value:ident, $name:ident [$($seen:tt)*]) => {
@@ -129,7 +137,8 @@ macro_rules! fields {
     };
 }
 
-/// Checks the fields of each variant, and collects patterns in brackets for a match without `_`.
+/// Checks the fields of each variant. The brackets collect a pattern for each variant so far. Together they must be
+/// exhaustive, so a new variant is an error unless the list ends in `..`.
 macro_rules! variants {
     ($value:ident, $name:ident [$($seen:pat,)*] ..) => {
         variants!($value, $name [$($seen,)* _,]);

@@ -1,4 +1,9 @@
-//! The released items of `raftbox::observe`.
+//! Pins the published signatures of `raftbox::observe`.
+//!
+//! This file compiles only while each listed item still has these types. The lines read like Rust, but generic
+//! parameters stand in square brackets. `impl A: B, C` requires these traits, and `Data` means
+//! `Clone + Debug + Eq + Send + Sync`. Fields and variants are complete unless they end in `..`. `../api.rs` has the
+//! whole notation.
 
 use super::Data;
 use raftbox::event::{Effect, Endpoint, Event, Micros, NodeId, Survivor};
