@@ -1,5 +1,8 @@
-//! The boundary is one list: `raftbox_abi::boundary`, the trait that hosts implement, the trait that guests call, and
-//! the import and export sections of the guest that was built are compared name by name.
+//! Tests that all copies of the WebAssembly interface between the simulator (the host) and a Raft node (the guest)
+//! agree.
+//!
+//! `raftbox_abi::boundary` lists the imports and exports. The tests compare their names with the traits of both sides,
+//! with the functions that wasmtime and the browser link, and with the compiled built-in guest.
 
 use raftbox::sim::gate;
 use raftbox_abi::boundary::{EXPORTS, IMPORTS, OPTIONAL_EXPORTS};
@@ -34,7 +37,7 @@ fn hosts_serve_and_guests_call_what_the_list_says() {
 fn guests_implement_what_hosts_call() {
     let guest = methods(include_str!("../../node-guest/abi/src/guest.rs"), "pub trait Guest");
     let exports = EXPORTS.iter().chain(OPTIONAL_EXPORTS).map(|export| export.name);
-    // What the macro defines by itself is no method of a guest.
+    // `export_node!` or the toolchain supplies these exports, so the trait `Guest` has no methods for them.
     let own: Vec<_> =
         exports.filter(|name| !["abi_version", "buffer", "buffer_stays", "_initialize"].contains(name)).collect();
     assert_eq!(guest, own);

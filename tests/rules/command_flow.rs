@@ -1,6 +1,7 @@
-//! The command flows one way: it reads its arguments, calls the library, and prints the result.
+//! Tests that the code of the `raftbox` command depends in one direction: it reads its arguments, calls the library,
+//! and prints the result.
 //!
-//! Each step is a folder of `host/src/cli`, and uses only the parts that come after it in [`PARTS`].
+//! Each part is a module of `host/src/cli`, and may use only the parts that come after it in [`PARTS`].
 
 use crate::tidy::{absent, code, sources};
 
@@ -67,6 +68,7 @@ fn a_use_against_the_flow_is_found() {
 #[test]
 fn printers_and_results_start_no_runs() {
     for part in ["output", "results"] {
+        // `absent` fails if a source in the folder has one of the words. The empty list exempts no file.
         absent(&format!("{FOLDER}/{part}"), &RUN_STARTERS, &[], "the command computes a value before it prints");
     }
 }

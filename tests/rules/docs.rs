@@ -1,4 +1,5 @@
-//! The manual says what the code does: it has each setting of a node, and its links lead somewhere.
+//! Tests the Markdown manual in `docs`: it lists each setting of the built-in Raft node, its links and paths exist, and
+//! rustdoc and the README include each page.
 
 use raftbox_mutants::here as root;
 use std::collections::BTreeSet;
@@ -120,6 +121,7 @@ fn every_label_of_a_link_has_a_definition() {
     for page in pages() {
         let text = read(&page);
         let prose = Vec::from_iter(sections(&text).into_iter().flat_map(|section| section.lines)).join("\n");
+        // Drops the text in backticks, so that only reference links such as `[text][label]` have `][`.
         let prose: String = prose.split('`').step_by(2).collect();
         let labels = prose.split("][").skip(1).filter_map(|rest| rest.split(']').next());
         let labels = labels.filter(|label| definitions(&text).all(|(defined, _)| defined != *label));
@@ -131,6 +133,7 @@ fn every_label_of_a_link_has_a_definition() {
 #[test]
 fn rustdoc_has_every_page_and_every_link_between_pages() {
     let source = read("host/src/manual.rs");
+    // The macro `pages!` has strings: each file name is followed by the anchors that other pages link to.
     let (mut listed, mut files) = (BTreeSet::new(), Vec::new());
     for word in source.split_once("\npages! {").unwrap().1.split('"').skip(1).step_by(2) {
         if word.ends_with(".md") {
@@ -163,9 +166,9 @@ fn the_readme_lists_every_page() {
 
 #[test]
 fn the_manual_names_no_commit_of_raftbox() {
-    // A commit is the only version that some software of others has.
+    // The page of findings is exempt: it cites other projects, and some of them have no version but a commit.
     let pages = docs().into_iter().filter(|page| page != "docs/reports/findings.md");
-    // Digests are longer than a short hash, and shorter than a whole one.
+    // A commit hash has 7 to 12 digits, or all 40. The digest of a run has a length in between, so it does not match.
     let is_hash = |word: &&str| {
         let has_both = word.contains(|c: char| c.is_ascii_digit()) && word.contains(char::is_alphabetic);
         matches!(word.len(), 7..=12 | 40) && has_both && word.chars().all(|c| c.is_ascii_hexdigit())
@@ -189,7 +192,7 @@ fn every_path_in_the_architecture_exists() {
         .filter(|code| code.contains('/') && !code.contains([' ', '<', '*', '{', ':']));
     // Paths may leave out the folder that their table is about.
     let exists = |path: &str| ["", "host", "web"].iter().any(|top| root().join(top).join(path).exists());
-    // A release builds these.
+    // These paths exist only after a build or a release.
     let paths = paths.filter(|path| !path.starts_with("target/") && !path.contains("VERSION"));
     let gone: Vec<_> = paths.filter(|path| !exists(path)).collect();
     assert!(gone.is_empty(), "ARCHITECTURE.md or CONTRIBUTING.md names {gone:?}");

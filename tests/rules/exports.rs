@@ -1,5 +1,8 @@
-//! Nothing becomes a promise by accident: `raftbox` exports single names, and `tests/released/api` lists each
-//! documented one, with each documented method. The exported layers get no new names at all.
+//! Tests that nothing becomes public API by accident.
+//!
+//! The crate `raftbox` must export single names, and no globs or whole modules of other crates. Each exported item and
+//! method is either `#[doc(hidden)]` or *guarded*: `tests/released/api` pins its signature. The *layers* are the
+//! internal crates that `host/src/api` re-exports for compatibility. They get no new names at all.
 
 use super::outline::{Name, Outline};
 use super::tidy::{code, sources};
@@ -34,7 +37,7 @@ fn outline() -> Outline {
     outline
 }
 
-/// Returns the items and methods that the guard lists, by the paths of their definitions.
+/// Returns the items and methods that `tests/released/api` lists, by the paths of their definitions.
 fn guarded(outline: &Outline) -> BTreeSet<String> {
     let mut listed = BTreeSet::new();
     for (_, text) in sources("tests/released/api") {
@@ -44,10 +47,12 @@ fn guarded(outline: &Outline) -> BTreeSet<String> {
             let indent = line.len() - line.trim_start().len();
             let line = line.trim_start().replace("const fn", "fn");
             let Some((keyword, rest)) = line.split_once([' ', '[']) else { continue };
+            // Skips the generic parameters in a line such as `struct[T] Name<T>`.
             let rest =
                 if line[keyword.len()..].starts_with('[') { rest.split_once("] ").unwrap_or_default().1 } else { rest };
             let names = rest.split([':', '<', '[', '(', '{', '=', ';']).next().unwrap().split(',').map(str::trim);
             for name in names {
+                // The indentation tells a module from its items, and an item from its methods and constants.
                 match (indent, keyword) {
                     (4, "mod") => module = rest.trim_end_matches(" {").to_owned(),
                     (8, _) => {
@@ -67,6 +72,7 @@ fn guarded(outline: &Outline) -> BTreeSet<String> {
 fn mistakes(outline: &Outline) -> BTreeSet<String> {
     let (guarded, members) = (guarded(outline), outline.documented_members());
     let mut mistakes = BTreeSet::new();
+    // Each module to visit comes with whether it is hidden, or inside a hidden one.
     let mut modules = vec![("raftbox".to_owned(), false), ("raftbox_abi".to_owned(), false)];
     while let Some((module, is_in_hidden)) = modules.pop() {
         for Name { name, is_hidden, .. } in outline.names(&module).filter(|name| name.is_public) {

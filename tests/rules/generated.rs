@@ -9,14 +9,15 @@ use std::fs;
 pub(crate) const BEGIN: &str = "<!-- generated: ";
 const END: &str = "<!-- end -->";
 
-/// Returns the text of a part.
+/// Generates the text of a part. `name` is the `KIND ARGUMENTS` of its marker, such as `keys network`.
 pub(crate) fn part(name: &str) -> String {
     match name.split_once(' ').unwrap_or((name, "")) {
         ("keys", table) => crate::keys::reference(table),
         ("profiles", _) => crate::keys::profiles(),
         ("scenarios", _) => crate::keys::scenarios(),
         ("fields", place) => {
-            // Further paths have the structs that it flattens.
+            // The arguments are source files and then the name of a struct. Files after the first have the structs that
+            // it flattens.
             let (paths, name) = place.rsplit_once(' ').expect("a path and a struct");
             let fields = crate::source::fields(&String::from_iter(paths.split(' ').map(read)), name);
             table(["field", "meaning"], fields.into_iter().map(|field| [format!("`{}`", field.name), field.doc]))

@@ -1,4 +1,7 @@
-//! Generates the words of `raftbox help` from the tables of the manual. `UPDATE_GOLDENFILES=1` rewrites their file.
+//! Generates `words.tsv`, the dictionary of `raftbox help`, from the tables of the manual. `UPDATE_GOLDENFILES=1`
+//! rewrites it.
+//!
+//! Each line has a word, its kind, the page that describes it, and its meaning, separated by tabs.
 
 use crate::docs::read;
 use crate::generated::part;
@@ -6,7 +9,8 @@ use std::fs;
 
 const FILE: &str = "host/src/cli/output/words.tsv";
 
-/// The generated references: the name of each, the kind of its words, and its page.
+/// The tables of the manual that supply words. Each has its name for `generated::part`, the kind of its words, and the
+/// page or command that shows it.
 const REFERENCES: [[&str; 3]; 21] = [
     ["properties of guests", "a property", "docs/checkers.md"],
     ["properties of single steps", "a rule for each step", "docs/checkers.md"],
@@ -42,6 +46,7 @@ fn plain(markdown: &str) -> String {
     text
 }
 
+/// Splits a row of a Markdown table into plain cells. An escaped `|` stays inside its cell.
 fn cells(row: &str) -> Vec<String> {
     row.replace("\\|", "\0").trim_matches('|').split('|').map(|cell| plain(&cell.trim().replace('\0', "|"))).collect()
 }
@@ -54,6 +59,7 @@ fn lines(text: &str, kind: &str, page: &str) -> String {
     let last = titles.len() - 1;
 
     let mut lines = String::new();
+    // The first two rows are the titles and the line below them.
     for row in &rows[2..] {
         let mut meaning = row[last].clone();
         for column in (1..last).filter(|column| !row[*column].is_empty()) {

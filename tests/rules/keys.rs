@@ -1,8 +1,9 @@
 //! Generates the references of scenarios, cluster files and lessons, and checks that each key of a parser has one row.
 //!
-//! The part `keys TABLE` has a row for each comment in the definition of a table. A comment that begins with
-//! `For GROUP: ` is in the part `keys TABLE for GROUP` instead. The default is that of [`Scenario::default`], unless
-//! the comment ends with `Default: VALUE.`
+//! A *part* is a generated piece of the manual; `generated.rs` inserts it. The part `keys TABLE` has a row for each key
+//! of a TOML table, with the comment that the key has in the Rust source. A key whose comment begins with `For GROUP: `
+//! is in the part `keys TABLE for GROUP` instead. The default is that of [`Scenario::default`], unless the comment ends
+//! with `Default: VALUE.`
 
 use crate::docs::read;
 use crate::generated::{BEGIN, table};
@@ -40,6 +41,7 @@ fn forms(file: &str, opening: &str) -> Vec<Member> {
 pub(crate) fn fault_fields(name: &str) -> Vec<Member> {
     let source = source("faults");
     match members(&source, "kinds! {").iter().find(|kind| kind.name == name) {
+        // The macro `kinds!` defines `struct $name` with the common fields, and each of its entries adds its own.
         Some(kind) => [fields(&source, "$name"), members(&kind.code, "{")].concat(),
         None => fields(&source, name),
     }
@@ -150,6 +152,8 @@ fn fault_row(kind: &Member) -> [String; 3] {
 }
 
 fn verb_row(verb: &Member) -> [String; 4] {
+    // A verb is written `Verb("crash", &["node"], &["effect"], ...)`. Split at the brackets, piece 0 has the name,
+    // piece 1 the required keys, and piece 3 the optional ones.
     let lists = Vec::from_iter(verb.code.split(['[', ']']).map(|list| quoted(list.split('"').skip(1).step_by(2))));
     [lists[0].clone(), lists[1].clone(), lists[3].clone(), verb.doc.clone()]
 }
@@ -174,7 +178,10 @@ pub(crate) fn scenarios() -> String {
     part.trim_start().into()
 }
 
-/// Returns the sorted keys of each table that a parser knows. A table answers an unknown key with the list of its keys.
+/// Returns the sorted keys of each table that a parser knows. `first_mistake` parses a file, and returns its error.
+///
+/// The error for an unknown key lists the valid ones. So this puts an unknown key into the top table, then tries each
+/// listed key as a table and as a list of tables, and so on.
 fn parsed_tables(first_mistake: fn(Table) -> Option<String>) -> BTreeSet<Vec<String>> {
     const UNKNOWN: &str = "zzzzzzzz";
     // A path has the keys that lead to a table, each with whether it holds a list of tables.
@@ -206,7 +213,8 @@ fn parsed_tables(first_mistake: fn(Table) -> Option<String>) -> BTreeSet<Vec<Str
     tables
 }
 
-/// Asserts that some pages together have each of these tables, with one row for each key.
+/// Asserts that the text of `pages` has each of these tables, with one row for each key. `count` is the fewest tables
+/// that `parsed` must have.
 fn assert_documented(parsed: &BTreeSet<Vec<String>>, count: usize, pages: &str) {
     assert!(parsed.len() >= count, "the search found only {parsed:?}");
     let mut rows = BTreeMap::<&str, Vec<String>>::new();

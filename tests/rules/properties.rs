@@ -1,7 +1,15 @@
-//! Generates the tables of docs/checkers.md.
+//! Generates the tables of docs/checkers.md from comments in the source of the checkers.
 //!
-//! The header of its file describes a property of guests, and the comment of its name any other one. The first
-//! paragraph says what must hold. Items such as "- Inconclusive without: a commit" fill the other columns.
+//! A *property* is a promise that each run must keep, such as `election-safety`. It applies to *guests*, the Raft nodes
+//! written for raftbox, or to *servers*, which are ordinary programs, or to both.
+//!
+//! A property of guests is described by the `//!` header of its checker's file. Any other property is described by the
+//! doc comment of the constant with its name. The first paragraph says what must hold. List items fill the other
+//! columns:
+//!
+//! - `- Inconclusive without: a commit` names what a run must contain for a verdict.
+//! - `- Servers need: ...` says what a server must supply, and puts the property into the table for servers.
+//! - `- For servers: ...` replaces the first paragraph in that table.
 
 use crate::docs::read;
 use crate::generated::table;
@@ -65,7 +73,8 @@ fn names<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     Vec::from_iter(names.into_iter().map(|name| format!("`{name}`"))).join(", ")
 }
 
-/// Returns the table of the step rules, or of the other properties of guests.
+/// Returns a table of properties of guests: those that check each single step of a node if `step_rules`, or else all
+/// others.
 pub(crate) fn of_guests(step_rules: bool) -> String {
     let all = described().into_iter().filter(|one| one.is_of_guests && is_step_rule(&one.name) == step_rules);
     let rows = all.map(|one| [names([&*one.name]), one.item("Inconclusive without").unwrap_or_default(), one.rule()]);
@@ -79,6 +88,7 @@ pub(crate) fn of_servers() -> String {
     table(["property", "needs", "what must hold"], rows)
 }
 
+/// Returns the table of the properties that need each kind of note. A note is a guest's report of its own state.
 pub(crate) fn notes() -> String {
     let judged = Checkers::new(3, 1).verdicts().into_iter().map(|(name, _)| name);
     let without = judged.filter(|name| NEEDS.iter().all(|need| !need.properties.contains(name)));
@@ -86,6 +96,7 @@ pub(crate) fn notes() -> String {
     table(["notes, in this order", "properties"], [["none".into(), names(without)]].into_iter().chain(rows))
 }
 
+/// Returns the table of the duties: steps that a node should take, such as a reply. Each must have a lesson.
 pub(crate) fn duties() -> String {
     for duty in Duty::ALL {
         assert!(!read(&format!("host/scenarios/lessons/{}.toml", duty.lesson())).is_empty());

@@ -89,7 +89,7 @@ fn typed_table(keys: &[Member]) -> Value {
     table(keys, |key| schema_of(key.type_name()))
 }
 
-/// A kind of fault is a table, or a switch.
+/// Returns the schema of `[faults]`. The value of each kind of fault is a table or a boolean.
 fn faults() -> Value {
     let kinds = members(&source("faults"), "faults! {");
     table(&keys("faults"), |key| match kinds.iter().any(|kind| kind.name == key.name) {

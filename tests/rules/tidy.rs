@@ -1,4 +1,9 @@
-//! The house rules, held by a test. Each is an absence, so that the code can be trusted without being read.
+//! Enforces the project's coding rules by searching its source text. Most rules forbid some words outside a few files.
+//!
+//! A typical rule is `absent(folder, words, exempt paths, message)`. The *host* (`host`) is the simulator with its
+//! tools. A *guest* (`node-guest`) is a Raft node in WebAssembly, and the *boundary* is the interface between them. An
+//! *engine* runs guests. The *page* (`web`) is the browser application, and the *layers* are the host's internal
+//! crates.
 
 use raftbox_mutants::here as root;
 use std::fs;
@@ -51,7 +56,8 @@ fn code_around_tests_is_read() {
     assert_eq!(code(text), expected);
 }
 
-/// Fails with every place below `folder`, but for the `allowed` files, whose code holds one of the words.
+/// Fails if the code below `folder` contains one of `words`, and prints `rule` with each place. Files whose paths begin
+/// with an entry of `allowed` are exempt.
 pub(crate) fn absent(folder: &str, words: &[&str], allowed: &[&str], rule: &str) {
     let mut places = Vec::new();
     for (path, text) in sources(folder) {
@@ -126,11 +132,13 @@ fn the_browser_is_named_in_the_web_engine_alone() {
 #[test]
 fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
     let manifest = |path: &str| fs::read_to_string(root().join(path)).unwrap();
+    // Returns the crates of this project that a manifest depends on.
     let own = |text: &str| -> Vec<String> {
         let names = text.lines().filter(|line| line.starts_with("raftbox"));
         names.filter_map(|line| Some(line.split(['.', ' ', '=']).next()?.to_owned())).collect()
     };
-    // The page works on the open types of the layers, and on none that builds or runs programs.
+    // The page may depend on these layers, none of which builds or runs programs. Its other dependencies are listed
+    // exactly.
     let layers =
         ["check", "event", "explain", "observe", "scenario", "sim", "tools"].map(|name| format!("raftbox-{name}"));
     let others = |path| Vec::from_iter(own(&manifest(path)).into_iter().filter(|name| !layers.contains(name)));
@@ -144,11 +152,14 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         own(&manifest("web/build/Cargo.toml")),
         ["raftbox-guest-build", "raftbox-guest-bytes", "raftbox-mutants"]
     );
+
     for package in ["web", "web/engine", "web/intro", "web/analysis", "web/worker"] {
         let manifest = manifest(&format!("{package}/Cargo.toml"));
         let mut host = manifest.lines().filter(|line| line.starts_with("raftbox"));
         assert!(!host.any(|line| line.contains("features")), "{package} takes more of the host than it needs");
     }
+
+    // No crate of the host or the guest depends on the page, and no layer has default features.
     let layers = [
         "event",
         "observe",
@@ -175,7 +186,10 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
 
 #[test]
 fn nothing_that_makes_a_run_reads_the_machine() {
+    // A run must be deterministic. Words 0 to 3 read the time or the environment, 4 to 6 bring randomness or a random
+    // order, and 7 and 8 are floats.
     let words = ["std::time", "Instant", "SystemTime", "std::env", "thread_rng", "HashMap", "HashSet", "f32", "f64"];
+
     // These files build programs, keep them, or choose seeds. None of them is part of a run.
     let outside = ["host/src", "host/toolchain", "host/sim/src/cache.rs", "host/tools/src/search"];
     let outside = [&outside[..], &["host/sim/src/engine/wasmtime", "host/programs/src/program/tiers.rs"]].concat();
@@ -183,14 +197,18 @@ fn nothing_that_makes_a_run_reads_the_machine() {
     let values = ["host/debug/src/value", "host/debug/src/expression"];
     absent("host", &words[..4], &[&outside[..], &values].concat(), "time is the plan's");
     absent("host", &words[4..7], &values, "chance and order are the plan's");
-    // The gate and the rewrite of Rust name floats, to rewrite them. Programs with floats test this.
+
+    // The gate, which validates guests, and the rewriter of Rust programs name floats in order to rewrite them.
+    // Programs with floats test this.
     let gate =
         ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli", "host/programs/src/rewrite/lower"];
     // serde demands methods for floats of each reader. This one refuses all floats. `unix.rs` declares the integer
     // `off64_t`.
     let allowed = [&gate[..], &values, &["host/scenarios/src/reader.rs", "host/toolchain/rust/unix.rs"]].concat();
     absent("host", &words[7..], &allowed, "a float differs between engines");
+
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
+
     // Places on a screen are floats, and a browser's timers take a duration; neither reaches a run.
     absent("web/src", &words[1..7], &[], "time, chance and order are the plan's");
     absent("web/src", &["std::time", "f32", "f64"], &["web/src/page"], "time is virtual, and a float differs");
@@ -210,7 +228,7 @@ fn the_world_and_the_scheduler_never_decode_raft() {
 fn only_the_events_know_how_signals_and_scopes_are_stored() {
     // The clients of the scheduler and of the first page write requests.
     let writers = ["host/event", "host/sim/src/scheduler/workload", "web/intro/src/cluster"];
-    // `Disk::sync_file` is released with the number of a scope.
+    // The published signature of `Disk::sync_file` takes the scope of a sync as a number.
     let numbers = ["host/event", "host/sim/src/world/disk/syncs.rs"];
     for folder in ["host", "web"] {
         absent(folder, &["Cause::Request", "AddedCause::"], &writers, "read `cause.input()`");
@@ -220,6 +238,7 @@ fn only_the_events_know_how_signals_and_scopes_are_stored() {
 
 #[test]
 fn only_released_functions_read_the_text_of_a_violation() {
+    // The API of earlier releases has a violation only as text. Only the code that keeps this API may parse it.
     let edges = ["check/src/compat", "scenarios/src/compat/released", "explain/src/compat", "tools/src/compat"];
     let edges = edges.map(|folder| format!("host/{folder}"));
     let words = ["Breach::from_released", "Ruling::from_released", "Failure::load"];
@@ -228,6 +247,7 @@ fn only_released_functions_read_the_text_of_a_violation() {
     }
 }
 
+/// The story is a run in sentences, and the film is its animation. Their code must not parse the text that it writes.
 #[test]
 fn the_story_and_the_film_never_read_their_own_words() {
     let words = [".starts_with(", ".ends_with(", ".strip_prefix(", ".split_once(", ".contains(\"", ".replacen("];
@@ -240,7 +260,7 @@ fn the_story_and_the_film_never_read_their_own_words() {
 
 #[test]
 fn runs_are_explained_from_their_events_alone() {
-    // The compiler keeps the direction of all other layers.
+    // Only this dependency needs a test: the compiler enforces the direction between all other layers.
     assert!(!fs::read_to_string(root().join("host/explain/Cargo.toml")).unwrap().contains("raftbox-sim"));
 }
 
