@@ -17,7 +17,8 @@ fn a_guest_in_rust_needs_no_wasm() {
 
 #[test]
 fn what_breaks_is_told_with_the_seed_and_how_to_see_it_again() {
-    // A leader that cannot hear the others leads for ever, because nobody votes against a leader that it hears.
+    // Without `check_quorum`, a leader that cannot hear the others leads for ever, because nodes do not vote while they
+    // hear from a leader. Seed 7 has that situation.
     let campaign = Campaign::wasm(BYTES).set("check_quorum", Setting::Switch(false)).seeds(6..10);
     let report = campaign.run().unwrap();
     let message = campaign.message(&report).unwrap();
@@ -27,7 +28,7 @@ fn what_breaks_is_told_with_the_seed_and_how_to_see_it_again() {
     assert!(story.contains("leads term") && story.contains("liveness: Violated"), "{story}");
 }
 
-/// Makes claims about the node. It counts the alarms.
+/// Adds assertions of its own to the built-in node. The number counts the alarms (timer wake-ups) since the boot.
 #[derive(Clone)]
 struct Claims(u64);
 
@@ -66,6 +67,7 @@ fn claims(duration: &str) -> (Report, Option<String>) {
 fn what_a_guest_says_of_itself_is_counted_and_what_never_was_is_told() {
     let (report, message) = claims("10s");
     assert!(report.broken.is_empty(), "{:?}", report.broken);
+    // Returns how often the node reported an assertion, and how often it was true.
     let counts = |kind: &str, name: &str| report.tally.properties[&(kind.to_owned(), name.to_owned())];
     assert!(counts("sometimes", "an alarm rings at an odd time")[1] > 0);
     assert!(counts("always", "a datagram is short")[0] > 100);

@@ -1,7 +1,7 @@
 //! Runs the golden files in `tests/scripts/check`. They test that the checkers accept correct traces and reject wrong
 //! ones.
 //!
-//! A golden file is a handwritten run: the Raft state that its nodes report in notes, and the replies that its clients
+//! A golden file is a scripted run: the Raft state that its nodes report in notes, and the replies that its clients
 //! get. A command adds one event or a few, and prints the properties that they violate. `UPDATE_GOLDENFILES=1` rewrites
 //! the outputs. `3@1` is the entry with index 3 and term 1.
 //!
@@ -9,20 +9,20 @@
 //! |---|---|
 //! | `cluster 3 clients=2` | a new run, of 3 nodes and 2 clients |
 //! | `S1/S2 start` | the nodes boot with an empty disk, and all nodes as voters (`all start`: all nodes) |
-//! | `S1 boot`, `S1 config 1/2/3 outgoing=3/4/5 index=2` | the same, in steps: a boot and its members |
+//! | `S1 boot`, `S1 config 1/2/3 outgoing=3/4/5 index=2` | `start` in single steps: a boot, and its members |
 //! | `S1 recovered term=2 vote=1 log=1@1/2@1 snapshot=1@1` | the state that it finds on its disk |
 //! | `S1 crash`, `S1 crash-in-turn`, `S1 halt`, `S1 trap` | the end of a boot |
 //! | `S1 follower 2`, `S1 candidate 2`, `S1 leader 2` | the role and the term |
 //! | `S1 hard 2 vote=3` | term and vote are durable |
 //! | `S1 elected 2 by=1/2` | these nodes have a durable vote for it in that term, and it leads |
-//! | `S1 append 1@1 2@1 as=x kind=no-op` | entries, by index and term; another command than by default |
-//! | `S1 stores 1@1` | append and durable |
+//! | `S1 append 1@1 2@1 as=x kind=no-op` | appends entries; `as` names their command, which is otherwise `INDEX@TERM` |
+//! | `S1 stores 1@1` | appends the entry, and reports it as durable |
 //! | `S1 writes`, `S1 syncs 0`, `S1 synced 0`, `S1 failed 0` | a write to disk, a sync by its number, and its answer |
 //! | `S1 wipe`, `S1 alarm 300ms` | the disk of a node that is down is wiped; a node sets its alarm |
 //! | `S1 lies`, `S1 rot 7` | its disk confirms syncs and keeps nothing; byte 7 of file 0 changes |
 //! | `C1 altered` | the network changes a request of the client to S1 |
-//! | `wait 12s` | so much time passes |
-//! | `S1 truncate 2`, `S1 durable 2`, `S1 commit 2`, `S1 apply 1@1 as=x result=y` | as the notes |
+//! | `wait 12s` | 12 seconds pass |
+//! | `S1 truncate 2`, `S1 durable 2`, `S1 commit 2`, `S1 apply 1@1 as=x result=y` | the node reports this in a note |
 //! | `S1 snapshot log=1@1/2@1`, `S1 install log=1@1/2@1` | a snapshot of that log |
 //! | `S1 apply 1@1 of=C1.0 number=2` | the command returns that number (or `length`, `swapped`) |
 //! | `S1 answers C1 n=0 number=2` | a node sends that result |
@@ -34,11 +34,13 @@
 //! | `S2 sends S1 0`, `S1 gets S2 0` | the message with that number leaves, and arrives |
 //! | `S1 script` | a node promises complete notes, as a Raft in JavaScript does |
 //! | `S2 hears-ask S1 term=2`, `S2 denies S1 term=2` | a request arrives, and is denied |
-//! | `warnings`, `duty` | the warnings; the duty that would explain a standstill now |
-//! | `S1 wakes` | a new turn begins |
+//! | `warnings`, `duty` | prints the warnings; prints the missing step that would explain a standstill now |
+//! | `S1 wakes` | a new turn (one call into the node) begins |
+//! | `S1 clock jump=5 ppm=100` | its clock jumps, and then drifts at this rate |
+//! | `S1 reads C1 3 n=0`, `S1 lease 900` | it serves a read at index 3; it has a lease until that time |
 //! | `S1 recovered snapshot=9@2 last=9@2`, `S1 install last=9@2` | a log without a hash |
-//! | `C1 append a1 "x;" n=0`, `C1 increment c1 5 n=0`, `C1 get a1 n=0`, `C1 put a1 x n=0` | operation 0 is asked |
-//! | `C1 ok n=0`, `C1 value "x;" n=0`, `C1 redirect n=0`, `C1 undefined n=0` | and answered |
+//! | `C1 append a1 "x;" n=0`, `C1 increment c1 5 n=0`, `C1 get a1 n=0`, `C1 put a1 x n=0` | C1 sends its operation 0 |
+//! | `C1 ok n=0`, `C1 value "x;" n=0`, `C1 redirect n=0`, `C1 undefined n=0` | C1 gets this reply to it |
 //! | `verdicts`, `verdict notes` | all verdicts, or that of one property |
 
 use crate::golden::{BoxError, ids, key, number, position, span};
@@ -68,8 +70,8 @@ fn a_verdict_is_a_word_or_an_object() {
     assert_eq!(serde_json::to_string(&Verdict::Pass).unwrap(), r#""pass""#);
 }
 
-/// Old ledgers and released functions have only the text of a violation. They must get the same cause and the same
-/// account from it.
+/// Asserts that parsing the text of a violation gives back its fields. Result files and functions of earlier releases
+/// have only that text, and must group and explain the violation in the same way.
 fn assert_released_form_agrees(ruling: &Ruling) {
     assert_eq!(ruling.inconclusive(), ruling.verdict().1.inconclusive());
     let Some(breach) = ruling.breach() else { return };
@@ -78,12 +80,13 @@ fn assert_released_form_agrees(ruling: &Ruling) {
     assert_eq!(fields(breach), fields(&read), "{breach}");
 }
 
-/// A run that is written by hand.
+/// The state of the run that a golden file describes.
 struct Trace {
     nodes: u32,
     group: u32,
     checkers: Checkers,
-    /// The same, but each of them sees every event. Their verdicts must not differ.
+    /// A second set of checkers, without the shortcut that gives each checker only some events. Its verdicts must not
+    /// differ.
     all_checkers: Checkers,
     duties: Duties,
     events: u64,
@@ -91,8 +94,9 @@ struct Trace {
     waited: u64,
     /// The correct answer to each operation, by its client and its number.
     operations: Vec<((u32, u64), Answer)>,
-    /// The current length of each key that gets appends, and the value of each that gets increments.
+    /// The current length of each key that gets appends.
     lengths: BTreeMap<String, u64>,
+    /// The current value of each key that gets increments.
     numbers: BTreeMap<String, i64>,
     /// The command of each operation, as its hash.
     commands: BTreeMap<(u32, u64), u64>,
@@ -118,6 +122,7 @@ impl Runner for Trace {
         match name {
             "cluster" => *self = Self::new(number(&mut args)?, key(&mut args, "clients", 2)?),
             "settle" => {
+                // Only `within` matters here: the faults end at a time that no golden file reaches.
                 let (healed, within) = (u64::MAX / 2, span(&mut args)?);
                 let expected =
                     Expected { healed, within, core: vec![], agree: false, acted: false, auditor: 1, keys: 0 };
@@ -219,6 +224,7 @@ impl Trace {
             }
             let when = if event == index { String::new() } else { format!(" (event {event})") };
             writeln!(self.output, "{name}{when}: {what}").unwrap();
+            // `first_violation` must not be later than this one, except for properties that are judged at the end.
             let judged_at_the_end = ["acknowledged-writes", "linearizability"].contains(&name);
             assert!(first.is_some_and(|(_, first)| first <= event) || judged_at_the_end);
         }
@@ -464,7 +470,7 @@ impl Trace {
     }
 }
 
-/// What a command returned, if an argument says that.
+/// Reads the result of an operation from the argument `number`, `length` or `swapped`, if there is one.
 fn returned(args: &mut ArgumentConsumer<'_>) -> Result<Option<Outcome<'static>>, BoxError> {
     Ok(match (args.take_key("number"), args.take_key("length"), args.take_key("swapped")) {
         (Some(number), ..) => Some(Outcome::Number(number.parse()?)),
@@ -480,7 +486,7 @@ fn encoded(reply: &Reply<'_>) -> Vec<u8> {
     bytes
 }
 
-/// The notes that are one word and its arguments.
+/// Builds the note for a command that only reports one, such as `S1 commit 2`.
 fn body(node: u32, verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, BoxError> {
     let role = |role, term| Body::Role { role, term, leader: if role == Role::Leader { node } else { 0 } };
     Ok(match verb {
@@ -545,6 +551,7 @@ fn end(log: &Log) -> (u64, u64) {
     log.last().map_or((0, 0), |(index, term, _)| (*index, *term))
 }
 
+/// Returns the chained hash of all entries, by which the checkers compare logs.
 fn prefix(log: &Log) -> u64 {
     log.iter().fold(0, |prefix, (_, term, hash)| chain(prefix, *term, EntryKind::Command, *hash))
 }
@@ -555,7 +562,7 @@ fn log(args: &mut ArgumentConsumer<'_>) -> Result<Vec<(u64, u64, u64)>, BoxError
     entries.map(|entry| position(entry).map(|(index, term)| (index, term, command(index, term, content)))).collect()
 }
 
-/// The hash of a command: of its name, if it has one.
+/// Returns the hash of an entry's command: of `content` if the golden file gives one, or else of `INDEX@TERM`.
 fn command(index: u64, term: u64, content: Option<&str>) -> u64 {
     content.map_or_else(|| hash(format!("{index}@{term}").as_bytes()), |name| hash(name.as_bytes()))
 }

@@ -8,7 +8,7 @@ use raftbox_node::raft::{
     Term, Ticket, Verdict,
 };
 
-/// A disk with one sync under way at most.
+/// A disk with at most one pending sync. `hard_state`, `snapshot` and `entries` are its durable content.
 #[derive(Default)]
 pub(crate) struct Disk {
     hard_state: HardState,

@@ -1,4 +1,9 @@
-//! What the story says of unsynced writes is true: the real disks of the world lost, tore and saved the same ones.
+//! Tests that the explanations of a run agree with its simulated disks about unsynced writes.
+//!
+//! The *story* (`Timeline`) and the web page (`Recording`) see only the events of a run. They rebuild each disk's
+//! unsynced writes in an `Unsynced`. The simulator (`World`) has the real disks. At each boot, both must report the
+//! same `Fate`: how many of those writes were saved, torn and lost. Further tests cover swapped, restored and slow
+//! disks.
 
 use raftbox::check::Verdict;
 use raftbox::event::trace::Keep;
@@ -13,7 +18,8 @@ use raftbox::scenario::step::{Act, Damage, Step, Target, When};
 use raftbox::sim::simulation::Simulation;
 use raftbox_test_support::{finished, header, header_of, native, on_all_cores, recorded};
 
-/// Chaos with every fault of disks, also those that Raft does not survive.
+/// Returns the scenario `chaos` with every disk fault, including those that Raft does not survive. Times are in
+/// microseconds.
 fn broken_disks(seed: u64) -> Header {
     header("chaos", seed, |scenario| {
         scenario.duration = Span(12_000_000);
@@ -28,7 +34,8 @@ fn broken_disks(seed: u64) -> Header {
     })
 }
 
-/// A node gets an old copy of its own disk, or that of another node.
+/// Returns steps that back up the disk of a node, and 5 s later crash the node and restore a backup. S1 and S2 get
+/// their own, S4 gets that of S1, and S3 and S5 get that of S5.
 fn old_backup(node: NodeId) -> [Step; 4] {
     let (time, target) = (u64::from(node) * 700_000, Target::Node(node));
     let from = Some(Target::Node(1 + node % 2 * 4)).filter(|_| node > 2);
@@ -41,18 +48,20 @@ fn old_backup(node: NodeId) -> [Step; 4] {
     ]
 }
 
-/// What the world's disks and the fold say of each boot, and whether the disks were exchanged and syncs failed before.
+/// Counts the situations in a run, so that the test can assert that each of them occurred.
 #[derive(Default)]
 struct Seen {
     boots: u32,
     swaps: u32,
     restores: u32,
+    /// The failed syncs.
     failed: u32,
+    /// The sum over all boots.
     all: Fate,
 }
 
-/// Runs a plan. After each step, the fold has the same writes in doubt as the real disks, and after each boot the same
-/// fate.
+/// Runs a simulation. Asserts after each step that `Unsynced` has the same writes as each real disk, and after each
+/// boot the same fate.
 fn compare(header: &Header) -> Seen {
     let mut simulation = Simulation::new(native(), header, Keep::All).unwrap();
     let mut disks = vec![Unsynced::default(); header.plan.scenario.nodes as usize];
@@ -98,7 +107,7 @@ fn compare(header: &Header) -> Seen {
         seen.all.torn += real.torn;
         seen.all.lost += real.lost;
     }
-    // The page shows the same bytes in doubt.
+    // At the end, the web page must show the same unsynced writes.
     let mut recording = Recording::new(&header.plan.scenario);
     recording.follow(&simulation.record().trace, |_| None);
     let view = recording.view(recording.events() - 1);
@@ -168,7 +177,7 @@ const LOST_COMMIT: &str = r#"
     ]
 "#;
 
-/// The verdicts of a scenario without random faults, with the remarks about its steps.
+/// Runs a scenario. Returns its violations, and the remarks about its steps, such as that one was ignored.
 fn outcome(text: &str) -> (Vec<String>, Vec<String>) {
     let simulation = finished(native(), &header_of(text, 1), Keep::Nothing);
     let verdicts = simulation.record().checkers.verdicts().into_iter();

@@ -1,4 +1,11 @@
-//! Tests that the host contains guests that misbehave. The guests are written in WebAssembly text.
+//! Tests that the simulator (the host) survives and reports Raft nodes (guests) that misbehave.
+//!
+//! The guests are variants of one module in WebAssembly text, which does nothing but wake once after each boot.
+//! `edited` replaces its placeholders: `IMPORT` with imports, `MORE` with definitions, and `BOOT` and `WAKE` with the
+//! code of those exports. `guest(import, wake, buffer, more)` is a short form. Address 64 of the module has the text "a
+//! reason".
+//!
+//! A *turn* is one call into a guest. `metered` gives each turn a *budget* of loops, calls and stack.
 
 use raftbox::check::Verdict;
 use raftbox::event::trace::Keep;
@@ -16,7 +23,7 @@ use raftbox_test_support::hostile::{
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Runs it alone, for a second without clients' business.
+/// Runs a guest with a budget, as the only node, for one simulated second.
 fn run(bytes: &[u8], options: &Options) -> Result<Record, String> {
     run_admitted(bytes, gate::admit(bytes, None).map_err(|refusal| refusal.to_string())?.metered(), options)
 }
@@ -30,7 +37,7 @@ fn run_admitted(bytes: &[u8], admitted: gate::Admitted, options: &Options) -> Re
     Ok(simulation.record().clone())
 }
 
-/// Runs it, and returns what was logged when it trapped.
+/// Runs a guest that must trap, and returns the first line of the log, which has the reason.
 fn trap(bytes: &[u8]) -> String {
     let record = run(bytes, &Options::default()).unwrap();
     let traps = record.trace.iter().filter(|(_, event)| matches!(event, Event::Effect(Effect::Trapped { node: 1 })));
@@ -88,7 +95,8 @@ fn a_panic_of_a_guest_has_its_message_file_and_line() {
 #[test]
 fn a_log_keeps_the_first_lines_and_those_before_a_failure_within_a_limit() {
     let import = r#"(import "raftbox" "log" (func $log (param i32 i32 i32)))"#;
-    // 30,000 lines, whose length is their number, and then a trap.
+    // The guest logs 5,000 lines whose length is their number, then "a reason" 30,000 times, and then traps. The log
+    // keeps the first 10,000 lines and at least 1,000 before the trap, and cuts each line at 1,000 bytes.
     let wake = "(local $n i32) (loop $next
         (call $log (i32.const 3) (i32.const 1024) (local.tee $n (i32.add (local.get $n) (i32.const 1))))
         (br_if $next (i32.lt_u (local.get $n) (i32.const 5000))))
@@ -158,7 +166,7 @@ fn a_text_that_never_ends_is_none_and_the_node_goes_on() {
     assert_eq!(node.describe(b"anything"), None);
 }
 
-/// A program of WASI: it logs the time, two random bytes, and what it is given of its environment.
+/// The WASI imports for the next test.
 const PROGRAM: &str = r#"
     (import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))
     (import "wasi_snapshot_preview1" "clock_time_get" (func $time (param i32 i64 i32) (result i32)))
@@ -168,6 +176,8 @@ const PROGRAM: &str = r#"
         (func $open (param i32 i32 i32 i32 i32 i64 i64 i32 i32) (result i32)))
     (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))"#;
 
+/// The guest prints two lines, and traps unless the clock shows 2000-01-01, `random_get` fills exactly 11 bytes, the
+/// environment is empty, and `path_open` fails. Then it prints to standard error, and exits with code 3.
 #[test]
 fn a_program_of_wasi_runs_as_a_guest() {
     let wake = r#"
@@ -193,7 +203,8 @@ fn a_program_of_wasi_runs_as_a_guest() {
     let text = r#"(data (i32.const 512) "one\0atwo\0a")"#;
     let record = run(&edited(&[(IMPORT, PROGRAM), (WAKE, wake), (MORE, text)]), &Options::default()).unwrap();
     let lines: Vec<_> = record.log.iter().map(|(_, line)| (line.level, line.line.as_str())).collect();
-    // Once more at the end, when all nodes restart.
+    // Standard output has log level 3, and standard error level 1. The lines repeat, because the node restarts at the
+    // end of the run.
     assert_eq!(lines, [(3, "one"), (3, "two"), (1, "o")].repeat(2));
     let halts = record.trace.iter().filter(|(_, event)| matches!(event, Event::Effect(Effect::Halted { code: 3, .. })));
     assert_eq!(halts.count(), 2);

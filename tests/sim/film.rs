@@ -1,4 +1,11 @@
-//! Films: how fast runs are shown, what is said meanwhile, and what a stage draws.
+//! Tests the *film* of a run: the animation with captions that the web page plays.
+//!
+//! A `Recording` has the events of a run. The `pace` of a `Film` maps simulated time to screen time, both in
+//! microseconds. Its `script` has the sentences (`Told`), and its `captions` say when each one appears. A *beat* is a
+//! notable event, such as a won election. A `Picture` is the state that the page draws at one moment.
+//!
+//! Names such as "tour" are built-in scenarios, in `host/scenarios`. The times and the nodes in the tests come from
+//! those.
 
 use raftbox::event::Micros;
 use raftbox::explain::view::Recording;
@@ -12,23 +19,24 @@ use raftbox::observe::nodes::State;
 use raftbox::sim::draw::{Concern, Draw};
 use raftbox_test_support::{header, header_of, recorded};
 
+/// Returns the film at the lowest level of detail, which shows only the main events.
 fn film(recording: &Recording) -> Film {
     Film::new(recording, Speed::Detail(0), Vec::new())
 }
 
-/// A scenario of one's own, laid over `scripted`, as it is recorded under seed 1.
+/// Records a run of 3 s with these steps, with the profile `scripted` and seed 1.
 fn scripted(steps: &str) -> Recording {
     let text = format!("name = \"mine\"\nabout = \"\"\nprofile = \"scripted\"\nfor = \"3s\"\n{steps}");
     recorded(&header_of(&text, 1))
 }
 
-/// All that is said of a run.
+/// Returns all sentences of the film of a run.
 fn said(recording: &Recording) -> Vec<String> {
     film(recording).script.iter().map(|told| format!("{} {}", told.text, told.more)).collect()
 }
 
-/// How long each election is on the screen: from when the winner begins to ask for votes until it leads. That its timer
-/// runs out before takes 1.7 seconds more.
+/// Returns the screen time of each election, from the winner's first request for votes until it leads. The film shows
+/// the election timeout before that, for another 1.7 seconds.
 fn elections(recording: &Recording, film: &Film) -> Vec<Micros> {
     let took = recording.tables().beats.all().iter().filter_map(|beat| match beat.what {
         What::Leads { since, .. } => Some(film.pace.film(beat.moment.at) - film.pace.film(since)),
@@ -56,11 +64,11 @@ fn each_sentence_stays_for_as_long_as_it_takes_to_read() {
         let film = film(&recording);
         assert!(film.captions.len() > 5, "{name}: {}", film.captions.len());
         for pair in film.captions.windows(2) {
-            // What breaks is told at once, whatever is said then.
+            // A sentence stays for at least 0.6 s, unless the next one is urgent, such as a violation.
             let (told, next) = (&film.script[pair[0].told], &film.script[pair[1].told]);
             assert!(next.weight == Weight::Now || pair[1].from - pair[0].from >= 600_000, "{name}: {told:?}");
         }
-        // What is told stands in the script in its order, and is never told before it happens.
+        // No sentence appears more than 50 ms before its event.
         for caption in &film.captions {
             let happens = film.pace.film(film.script[caption.told].moment.at);
             assert!(caption.from + 50_000 >= happens, "{name}: {:?}", film.script[caption.told]);
@@ -86,7 +94,7 @@ fn a_split_is_named_by_who_reaches_whom() {
     ));
     let three = split(r#"[["S1"], ["S2", "S3"], ["S4", "S5"]]"#);
     assert!(has(&three, "The network splits into three. S1; S2 and S3; S4 and S5."), "{:?}", said(&three));
-    // One reaches both sides.
+    // S3 is in no group, so it reaches both sides, and the film must not call this a split.
     let bridge = split(r#"[["S1", "S2"], ["S4", "S5"]]"#);
     assert!(!said(&bridge).iter().any(|said| said.starts_with("The network splits")), "{:?}", said(&bridge));
     assert!(!said(&scripted("")).iter().any(|said| said.contains("reach")), "nothing splits by itself");
@@ -168,12 +176,13 @@ fn a_repair_is_shown_and_told() {
     assert!(longer > shorter + 2_500_000, "{longer} {shorter}");
 }
 
-/// Whether a sentence is true in a picture; `None` if it is about something that has passed.
+/// Returns whether a sentence is true in a picture, or `None` if the picture cannot decide it.
 fn claimed(told: &Told, picture: &Picture) -> Option<bool> {
     let node = |claim: &str| {
         let id = told.text.strip_suffix(claim)?.strip_prefix('S')?.parse::<usize>().ok()?;
         picture.nodes.get(id - 1)
     };
+    // A sentence about one write must count the voters that have its entry on disk.
     if let Some(subject) = &told.subject {
         let has = |node: &&Node| {
             let entry = node.log.iter().find(|entry| entry.index == subject.index);
@@ -192,6 +201,9 @@ fn claimed(told: &Told, picture: &Picture) -> Option<bool> {
             told.text == on || have == 0 && (told.text.ends_with(&writes) || told.text.ends_with("is on no server."))
         });
     }
+
+    // Any other sentence must match the state of its node or of the network. If it makes no such claim, it must not
+    // name a write that is still in flight.
     let flies =
         picture.flights.iter().filter(|flight| matches!(flight.shape, Shape::Append(1..)) && flight.text != NOOP);
     let is_named = flies.into_iter().any(|flight| told.text.split([' ', '.', ',']).any(|word| word == flight.text));
@@ -214,6 +226,7 @@ fn at_random_moments_the_sentence_and_the_picture_agree() {
         let recording =
             recorded(&header(name, 1, |scenario| scenario.duration.0 = scenario.duration.0.min(12_000_000)));
         let film = film(&recording);
+        // This is only a source of random numbers: the seed and the `Concern` are arbitrary.
         let mut draw = Draw::new(32, Concern::Tie, [place, 0, 0]);
         for _ in 0..40 {
             let at = draw.below(recording.at());

@@ -5,6 +5,7 @@ use raftbox::event::units::Span;
 use raftbox::sim::simulation::Simulation;
 use raftbox_test_support::{header, native, run, wasmtime};
 
+/// Returns a built-in scenario with this seed, shortened to 3 s, with faults from 0.3 s to 2.8 s.
 fn short(name: &str, seed: u64) -> raftbox::scenario::plan::Header {
     header(name, seed, |scenario| {
         scenario.duration = Span(3_000_000);
@@ -28,7 +29,7 @@ fn a_run_taken_up_from_a_saved_moment_ends_as_the_run_did() {
             }
         }
         assert!(moments.len() >= 3);
-        // Backwards, so that each moment is taken up in a world that is ahead of it.
+        // Goes backwards through the saved states. Each is restored into a simulation that has already run past it.
         for moment in moments.iter().rev() {
             simulation.restore(moment);
             assert!(simulation.record().trace.digest() != whole.trace.digest());

@@ -1,4 +1,8 @@
-//! Histories of raftbox, written and read again, and histories in the formats of others.
+//! Tests the linearizability checker and the parser of client histories, on raftbox's own runs and on the formats of
+//! other tools, such as Jepsen's EDN.
+//!
+//! A *place* is the position of an invocation or a response in the order of a history. The *culprit* is the operation
+//! that the checker blames if a history is not linearizable.
 
 use raftbox::check::history::linearizability::{Options, Verdict, check};
 use raftbox::check::history::{Answer, Call, History, Operation, edn};
@@ -17,7 +21,9 @@ fn the_history_of_a_run_is_written_and_read_again_and_a_lie_in_it_is_found() {
         };
         assert_eq!(calls(&history), calls(&read));
         assert_eq!(check(&read, Options::default()).verdict, Verdict::Linearizable, "seed {seed}");
-        // Somebody reads a value that was there, long after it is gone.
+
+        // Plants a stale read: the last read of a register, whose key begins with "r", returns the value of the first
+        // read.
         let mut lie = read;
         let is_get = |one: &&mut Operation| {
             one.key.starts_with(b"r")
@@ -36,15 +42,17 @@ fn the_history_of_a_run_is_written_and_read_again_and_a_lie_in_it_is_found() {
 }
 
 /// Reads and writes of 20 processes, drawn with a seed. Each takes effect at its end. If `is_stale`, one read after
-/// nine tenths of them gets a value that was overwritten 30 writes before. Returns the history and the place of that
+/// nine tenths of them gets a value that was overwritten 30 writes before. Returns the history and the index of that
 /// read.
 fn long(count: u64, keys: usize, is_stale: bool) -> (History, Option<usize>) {
     let (mut state, mut place, mut written, mut done) = (1_u64, 0, 0_u64, 0);
+    // A linear congruential generator, which returns a number less than `below`.
     let mut draw = |below: usize| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(state >> 33).unwrap() % below
     };
     let (mut history, mut stale) = (History::default(), None);
+    // `open` has the index of the pending operation of each process, and `values` all values written to each key.
     let mut open = vec![None::<usize>; 20];
     let mut values = vec![Vec::<Vec<u8>>::new(); keys];
     while done < count || open.iter().any(Option::is_some) {
@@ -91,7 +99,7 @@ fn the_cost_grows_with_the_history_and_the_old_read_is_blamed_at_any_length() {
             assert_eq!(culprit, stale, "{count} operations of {keys} keys: {:?}", report.verdict);
             report
         });
-        // Eight times the operations.
+        // Eight times the operations must cost less than twelve times the search states.
         let (before, after) = (small.configurations, large.configurations);
         assert!(after < 12 * before, "{before} and {after} states, {keys} keys, stale: {is_stale}");
         for (count, report) in [(5_000, small), (40_000, large)] {

@@ -1,4 +1,9 @@
-//! A hunt finds values that leak into a run, and its results do not depend on the number of threads.
+//! Tests the *hunt*, which runs a scenario with many seeds and checks each run.
+//!
+//! A hunt must find a *leak*: a value that a node reads from outside the simulation, and that makes the run
+//! nondeterministic. Its results must not depend on the number of threads. A *note* is a report of a node that becomes
+//! an event of the run. The *causes* are the input events, from which a replay computes all others. A `Tally` counts
+//! the faults that were planned (`drawn`) and those that took effect (`befell`).
 
 use crate::hooked::{HookedEngine, Hooks};
 use raftbox::check::{Checkers, Observed, Verdict};
@@ -19,12 +24,12 @@ use std::marker::PhantomData;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// Something that a node reads, and that nobody gave it.
+/// A source of a value that does not come from the simulator.
 trait Leak: Clone + 'static {
     fn leaks() -> u64;
 }
 
-/// The order of a hash map, which is another in every process, and in every map.
+/// The iteration order of a hash map, which differs from map to map.
 #[derive(Clone)]
 struct HashOrder;
 
@@ -48,7 +53,7 @@ impl Leak for WallClock {
     }
 }
 
-/// What a boot leaves to the next, and a run to the next one.
+/// A static variable, which survives from one boot or run to the next.
 #[derive(Clone)]
 struct Static;
 
@@ -59,7 +64,7 @@ impl Leak for Static {
     }
 }
 
-/// Nothing.
+/// A constant, which leaks nothing.
 #[derive(Clone)]
 struct Nothing;
 
@@ -69,11 +74,11 @@ impl Leak for Nothing {
     }
 }
 
-/// Notes at each boot a value that nobody gave to the node.
+/// Reports the value of `L` in a note at each boot.
 #[derive(Clone)]
 struct Leaky<L>(PhantomData<L>);
 
-/// The kind of the note: one of the guest's own.
+/// The kind of that note, from the range that nodes may use freely. Reports print it as 2147483649.
 const LEAK: u32 = 0x8000_0001;
 
 impl<L: Leak> Hooks for Leaky<L> {
@@ -92,6 +97,7 @@ fn short() -> Header {
     })
 }
 
+/// Runs `short` twice, and returns the first difference.
 fn found<E: Engine<Turn>>(engine: impl Fn() -> Rc<E>) -> Option<Difference> {
     twice([engine(), engine()], &short()).unwrap()
 }
@@ -162,7 +168,7 @@ fn every_kind_of_fault_that_chaos_has_is_drawn_and_bites() {
 
 #[test]
 fn what_is_violated_or_cannot_be_judged_is_told_and_what_was_not_seen_is_not() {
-    // A second is too short for anybody to read all keys.
+    // One millisecond after the faults is too short for the final read of all keys.
     let header = header("calm", 1, |scenario| scenario.settle = Span(1_000));
     let outcome = judge(wasmtime(), &header).unwrap();
     let (record, _) = run(wasmtime(), &header, Keep::Nothing).unwrap();
@@ -194,7 +200,8 @@ fn the_shortcuts_for_frequent_events_change_nothing() {
     }
 }
 
-/// Counts the crashes and pauses of a run with this identity.
+/// Counts the crashes and pauses of a run. `identity` is the header as bytes, whose format selects the behaviour of a
+/// release.
 fn count_crashes_and_pauses(header: &Header, identity: &[u8]) -> usize {
     let mut simulation = Simulation::with_identity(wasmtime(), header, identity, Keep::All).unwrap();
     simulation.run().unwrap();
@@ -212,6 +219,7 @@ fn the_end_of_the_faults_crashes_no_node_if_crashes_are_off_except_in_an_old_lin
         assert_eq!(count_crashes_and_pauses(header, &header.bytes()), 0);
     }
 
+    // Links in format 5 must keep their runs, in which the end of the faults crashed or paused nodes regardless.
     let old_counts = headers.iter().map(|header| count_crashes_and_pauses(header, &header.load().identity(5)));
     assert!(old_counts.sum::<usize>() > 0);
 }

@@ -1,4 +1,9 @@
-//! The page that explains Raft: each chapter shows what its text says, with real nodes.
+//! Tests the web page that introduces Raft: in each chapter, real nodes must do what the text says.
+//!
+//! A `Tale` plays one chapter, in which the reader stores a *word* in a cluster. An *act* is a button, such as
+//! `crash:1` (crashes S1), `start:1`, `campaign:4` (S4 times out), `cut:3,4` (splits the network), `mend` (heals it),
+//! `ask` (sends the write) or `go` (lets time continue). Each chapter asks a question, and its *answer* is the name of
+//! the outcome that the cluster has shown. The last argument of `Tale::new` is whether the reader has typed the word.
 
 use raftbox::event::units::Size;
 use raftbox::sim::draw::{Concern, Draw};
@@ -13,7 +18,7 @@ use raftbox_web_intro::tale::Tale;
 
 use std::rc::Rc;
 
-/// A frame of the screen.
+/// The length of an animation frame in microseconds. There are 60 in a second.
 const FRAME: u64 = 16_667;
 
 type Engine = Rc<Wasmtime<Turn>>;
@@ -40,7 +45,7 @@ fn play(nodes: &Engine, chapter: Chapter, acts: &[&str]) -> (Option<&'static str
         if tale.answer().is_some() {
             return (tale.answer(), said, frame / 60);
         }
-        // Nobody presses a button at once. In some chapters, time stands still for the question.
+        // Some chapters stop time for their question. In the others, the test presses at most one button in a second.
         let stops = matches!(chapter, Chapter::Majority | Chapter::OldLog | Chapter::Bug);
         let is_asked = if stops { tale.is_held } else { frame % 60 == 59 };
         if is_asked
@@ -57,6 +62,7 @@ fn play(nodes: &Engine, chapter: Chapter, acts: &[&str]) -> (Option<&'static str
 #[test]
 fn each_chapter_shows_its_answer() {
     let nodes = nodes();
+    // Each case has the chapter, the acts, the expected answer, and a part of a sentence that must appear.
     let chapters: [(Chapter, &[&str], &str, &str); 18] = [
         (Chapter::OneComputer, &[], "yes", "On one server."),
         (Chapter::Copy, &["crash:1"], "yes", "Still on S2. One crash can’t take it away."),
@@ -106,6 +112,7 @@ fn an_early_answer_skips_to_the_question() {
 #[test]
 fn the_first_screen_stores_words_for_as_long_as_a_majority_is_connected() {
     let mut tale = Tale::new(nodes(), Chapter::Welcome, "plum", false).unwrap();
+    // `stores` is whether the cluster goes on storing words after this button.
     for (button, says, stores) in [
         ("Split the network", "S3 goes on without S1 and S2.", true),
         ("Crash one too many", "No three servers reach each other.", false),
@@ -119,6 +126,8 @@ fn the_first_screen_stores_words_for_as_long_as_a_majority_is_connected() {
         assert!(tale.sentence().1.ends_with("Words lost: 0."));
         assert_eq!(tale.clusters[0].words.len() > before + 1, stores, "{button}");
     }
+
+    // The count of lost words must be real: it changes when three logs are erased.
     tale.clusters[0].nodes[..3].iter_mut().for_each(|node| node.log.clear());
     assert!(!tale.sentence().1.ends_with("Words lost: 0."));
 }
@@ -127,6 +136,7 @@ fn the_first_screen_stores_words_for_as_long_as_a_majority_is_connected() {
 fn a_split_and_a_repair_lose_a_word_at_any_moment_but_only_without_the_rule() {
     let nodes = nodes();
     let play = |tale: &mut Tale<_>, frames| (0..frames).for_each(|_| tale.frame(FRAME).unwrap());
+    // The nodes of `RuleOff` are broken on purpose, and those of `Welcome` are correct.
     for (chapter, lost) in [(Chapter::RuleOff, "Words lost: 1."), (Chapter::Welcome, "Words lost: 0.")] {
         for frames in (0..600).step_by(13) {
             let mut tale = Tale::new(Rc::clone(&nodes), chapter, "plum", false).unwrap();

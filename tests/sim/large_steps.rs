@@ -1,4 +1,22 @@
-//! Large steps do what their words say, and a walk of them is a list of steps like any other.
+//! Tests *large steps*: steps of a scenario that each stand for a whole exchange of Raft, such as an election.
+//!
+//! A *walk* is a run of random large steps. The tests write one step on each line, and use these verbs and keys:
+//!
+//! | word | meaning |
+//! |---|---|
+//! | `lead` | `node` times out until it leads |
+//! | `ask` | `node` gets a write, or the request in `what` |
+//! | `talk` | the messages in flight arrive; with `node`, that node times out first |
+//! | `reboot` | `node` crashes and restarts; `survive` or `keep` chooses the unsynced writes that it keeps |
+//! | `replace` | a removed node restarts with an empty disk |
+//! | `redeliver` | the `nth` message on a link in an earlier `step`, counted from 1, arrives now |
+//! | `calm` | the faults end, and the nodes commit a new write; nodes outside `among` crash |
+//! | `stall`, `complete` | ordinary steps that hold back and finish the syncs of a node |
+//! | `among` | only these nodes and `node` exchange messages |
+//! | `rounds`, `rest` | the most rounds of messages; `rest = 'hold'` keeps later ones in flight |
+//!
+//! A node is printed as `follower term 2 [1 1] 2`: its role, its term, and the terms of its entries, with the committed
+//! ones in brackets.
 
 use raftbox_event::trace::Keep;
 use raftbox_event::{Effect, Event};
@@ -24,7 +42,8 @@ fn scenario(keys: &str, steps: &str) -> Result<Scenario, String> {
     Scenario::read("a.toml", &text, None).map_err(|mistake| mistake.to_string())
 }
 
-/// Runs steps, which must break no property. Returns the nodes after each, or the reason why it failed.
+/// Runs steps, which must break no property. Returns a text for each step: the nodes after it, separated by `|`, or the
+/// reason why it failed.
 fn after(keys: &str, steps: &str) -> Vec<String> {
     let header = header(scenario(keys, steps).unwrap(), 1);
     assert_eq!(judge(wasmtime(), &header).unwrap().failures, []);
@@ -62,6 +81,7 @@ fn a_restart_keeps_the_chosen_writes_and_an_old_message_arrives_late() {
     let start =
         "do = 'lead', node = 'S1'\ndo = 'stall', node = 'S2', then = '0s'\ndo = 'ask', node = 'S1', among = ['S2']";
     let last = |step: &str| after(THREE, &format!("{start}\n{step}")).pop().unwrap();
+    // Returns one node after the start and one more step. Place 0 is S1.
     let node = |step: &str, place| last(step).split(" | ").nth(place).unwrap().to_owned();
     assert_eq!(node("do = 'reboot', node = 'S2'", 1), "follower term 1 [] 1");
     assert_eq!(node("do = 'reboot', node = 'S2', survive = 'all'", 1), "follower term 1 [] 1 1");
@@ -166,7 +186,7 @@ fn a_wrong_large_step_is_refused() {
     }
 }
 
-/// Shrinking relies on this.
+/// A walk that is written to a file as fixed steps must repeat exactly. Shrinking a failed walk relies on this.
 #[test]
 fn the_steps_of_a_walk_in_a_file_give_the_same_effects() {
     let run = |header: &Header| {
@@ -193,7 +213,7 @@ fn the_steps_of_a_walk_in_a_file_give_the_same_effects() {
 }
 
 /// Returns whether the walks of some seeds stop a snapshot between its parts, and whether they repeat a read across a
-/// restart.
+/// restart. `without` lists the faults that are off.
 fn interruptions(without: &str) -> [bool; 2] {
     let scenario = Scenario::read("a", &format!("profile = 'deep'\nfaults.without = [{without}]"), None).unwrap();
     let mut found = [false; 2];

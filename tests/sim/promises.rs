@@ -11,10 +11,10 @@ use raftbox_test_support::{header_of, run};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// How long one record is.
+/// The length of a record in bytes.
 const RECORD: u64 = 8;
 
-/// Writes a number each millisecond, syncs it at once, and sees to all that the host has promised.
+/// A guest that writes a number to file 0 each millisecond, syncs it at once, and asserts each guarantee of the host.
 #[derive(Clone)]
 struct Trusting {
     /// The next number.
@@ -44,7 +44,7 @@ impl Trusting {
 
 impl Guest for Trusting {
     fn boot<I: Imports>(imports: &mut I, _: &Boot<'_>) -> Self {
-        // File 1 tells how many numbers were durable, and was written after that was known.
+        // File 1 has the count of the durable numbers. The node writes it only after their syncs have completed.
         let known = read(imports, 1, 0).unwrap_or(0);
         for place in 0..known {
             assert_eq!(read(imports, 0, place), Some(place), "what was synced survives");
@@ -65,6 +65,7 @@ impl Guest for Trusting {
         imports.disk_sync(self.next);
         self.asked.push_back(self.next);
         self.next += 1;
+        // The second alarm replaces the first, which must never ring.
         self.set(imports, 50);
         self.set(imports, 1_000);
     }
@@ -77,7 +78,8 @@ impl Guest for Trusting {
     }
 }
 
-/// How many syncs were asked and answered in a run with so long syncs.
+/// Runs a cluster whose syncs take the time `sync`, in TOML. Returns how many syncs were requested, and how many
+/// completed.
 fn syncs(seed: u64, sync: &str) -> [usize; 2] {
     let steps = r#"
         { at = "300ms", do = "pause", node = "S1" },

@@ -1,7 +1,8 @@
 //! Runs the golden files in `tests/scripts/raft`. Each tests the Raft core in one situation.
 //!
-//! A golden file drives a cluster of cores by hand. Messages are held until delivered, syncs until completed, and time
-//! stands still until moved. What happens is printed, one change a line:
+//! A *core* is the Raft algorithm of the built-in node, without any I/O. A golden file drives a cluster of cores step
+//! by step. Messages are held until a command delivers them, syncs wait until a command completes them, and time stands
+//! still until a command moves it. The output has one line for each change:
 //!
 //! ```text
 //! 1 candidate in term 2            what a node notes about itself
@@ -39,6 +40,8 @@
 //! | `double` | `double to=2 n=1` | puts copies of held messages at the end |
 //! | `sync` | `sync 1 2` | completes the sync under way on these nodes, or on all |
 //! | `fail` | `fail 1` | fails the sync under way on node 1 |
+//! | `damage` | `damage 2` | node 2 will find the next snapshot that it receives damaged |
+//! | `rot` | `rot 1` | node 1 finds its own newest snapshot damaged |
 //! | `run` | `run 1 2` | delivers and syncs among these nodes, or all, until nothing is left to do |
 //! | `crash` | `crash 1` | node 1 goes down and loses what was not synced |
 //! | `restart` | `restart 1` | node 1 boots from its disk |
@@ -83,9 +86,10 @@ struct Node {
     disk: Disk,
     draws: Draws,
     alarm: Option<Micros>,
-    /// How far its clock is ahead of the time.
+    /// How far its clock is ahead of the time of the cluster.
     ahead: Micros,
     applied: Index,
+    /// The state machine: the applied commands, concatenated.
     machine: Vec<u8>,
     /// Whether its disk damages the next snapshot that a leader sends.
     damaged: bool,
@@ -106,6 +110,7 @@ struct Cluster {
     nodes: BTreeMap<NodeId, Node>,
     held: Vec<Held>,
     now: Micros,
+    /// The number of requests of any kind so far. Each gets the next number as its token.
     proposals: u64,
     show_alarms: bool,
     out: String,
@@ -347,7 +352,7 @@ impl Cluster {
         let now = self.now + node.ahead;
         node.core = Some(Raft::new(id, config, membership, restored, now, &mut node.draws));
         (node.machine, node.applied) = node.disk.machine();
-        // A node that boots tells which members it goes by; those of the start were just said.
+        // A node first reports its configuration at each boot. The initial one, at index 0, is not printed.
         let told = node.core.as_mut().and_then(Raft::poll);
         let Some(Output::Note(note @ Note::Config { index, .. })) = told else { panic!("{told:?} came first") };
         if index > 0 {
@@ -365,7 +370,7 @@ impl Cluster {
         self.drain(id);
     }
 
-    /// Does what a node wants done, and shows it.
+    /// Performs all pending outputs of a node, and prints them.
     fn drain(&mut self, id: NodeId) {
         let node = self.nodes.get_mut(&id).expect("a node");
         let Some(core) = &mut node.core else { return };
@@ -455,7 +460,8 @@ impl Cluster {
                 }
                 Output::Read { token, result: Err(_), .. } => format!("refuses read {token}"),
                 Output::Note(note) => {
-                    // What comes of an entry is noted after it was written.
+                    // A new configuration is noted between an entry's `Append` note and its write, so it must not
+                    // replace `noted`.
                     if !matches!(note, Note::Config { .. }) {
                         node.noted = Some(note.clone());
                     }
@@ -513,7 +519,7 @@ impl Cluster {
         panic!("the cluster does not come to rest");
     }
 
-    /// The places of the held messages that the arguments choose.
+    /// Returns the indexes of the held messages that the arguments choose.
     fn select(&self, args: &mut ArgumentConsumer<'_>) -> Outcomes<Vec<usize>> {
         let mut places: Vec<usize> = (0..self.held.len()).collect();
         while let Some((key, value)) = args.next_key() {
