@@ -1,4 +1,5 @@
-//! The time from the start of the experiments' page to its first curves, and from "Run" to 100 more seeds.
+//! Benchmarks the web page `experiments.html`, which plots statistics of many simulated runs. It measures the time
+//! until the first curves appear, and the time from a click on "Run" until 100 more runs are plotted.
 //!
 //! `cargo bench -p raftbox-benches --bench experiments` prints the figures. It needs Chromium with its driver.
 
@@ -9,7 +10,8 @@ mod browser;
 #[path = "../tests/system/page/stage.rs"]
 mod stage;
 
-/// Presses the button as soon as the page shows its curves. Each time ends after the browser has drawn them.
+/// JavaScript that presses the button as soon as the page shows its curves, and returns both times in milliseconds.
+/// `turn()` yields to the browser's event loop, so each time ends after the browser has drawn the curves.
 const MEASURE: &str = "
     const runs = () => Number($('#count').textContent.replaceAll(',', '').split(' ')[0]);
     await until('showed the curves', () => !$('#page').inert && runs() >= 100);

@@ -1,6 +1,9 @@
 //! Benchmarks the web page: its frame times, its load time, and its speed of simulation compared with wasmtime.
 //!
 //! `cargo bench -p raftbox-benches --bench page` prints the figures. It needs Chromium and its driver.
+//!
+//! The scripts use helpers of `stage.rs`: `over()` waits until the run is simulated to its end, and `go(15)` moves to
+//! its 15th second. A `Header` has all that determines a run, such as its scenario and its seed.
 
 #![allow(dead_code, reason = "the tests of the page use the rest of these modules")]
 
@@ -131,6 +134,7 @@ fn speed_of_both_engines() {
 fn time_until_the_first_picture_moves() {
     with_page(|page| {
         page.devtools("Network.enable", &json!({}));
+        // The throughput is in bytes per second, and -1 removes the limit.
         let speed = |bytes: i64| json!({ "offline": false, "latency": 40, "downloadThroughput": bytes, "uploadThroughput": bytes });
         page.devtools("Network.emulateNetworkConditions", &speed(500_000));
         page.devtools("Network.setCacheDisabled", &json!({ "cacheDisabled": true }));

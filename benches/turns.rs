@@ -16,7 +16,8 @@ use raftbox_abi::client::Reply;
 use raftbox_test_support::load;
 use std::rc::Rc;
 
-/// The memory of each guest under the load, in bytes: enough for some seconds of it, since nothing is compacted yet.
+/// The memory of each node, in bytes. It is enough for some seconds of the benchmark's writes, since nothing is
+/// compacted yet.
 const ARENA: u64 = 16 << 20;
 
 /// The size of one run.

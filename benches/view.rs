@@ -1,4 +1,4 @@
-//! Benchmarks [`Recording`], from which the page shows a run: building it, seeking to an event, and the queries.
+//! Benchmarks [`Recording`], from which the web page shows a run: building it, seeking to an event, and the queries.
 //!
 //! Run it with `cargo bench -p raftbox-benches --bench view`. The scenario `tour` has more than 10,000 events, and a
 //! longer run of `chaos` shows how the costs grow. The page does the same work in a browser, a few times slower.
@@ -49,6 +49,8 @@ fn bench_run(criterion: &mut Criterion, name: &str, header: &Header) {
         });
     });
 
+    // The queries: an event in words, the Raft rule behind it, why entry 100 is committed or not, the causal past and
+    // future of an event, and a diagram of messages.
     group.bench_function("sentence", |bencher| bencher.iter(|| recording.sentence(random_event())));
     group.bench_function("why", |bencher| bencher.iter(|| recording.why(random_event())));
     group.bench_function("why committed", |bencher| bencher.iter(|| recording.why_committed(random_event(), 100)));

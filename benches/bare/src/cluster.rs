@@ -1,4 +1,6 @@
 //! Five nodes of raft-rs in a bare loop: no disks, no checks and no digest, and messages move as structs.
+//!
+//! This is the baseline for raftbox's speed. A *turn* is one input to one node, with all the work that it causes.
 
 use anyhow::{Result, ensure};
 use raft::eraftpb::{ConfState, Entry, Message};
@@ -10,10 +12,11 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 const NODES: usize = 5;
-/// The times between two ticks of a node and between two writes, and the shortest and the longest latency, in
-/// microseconds.
+/// The time between two ticks of a node, in microseconds.
 const TICK: u64 = 10_000;
+/// The time between two writes to node 0, in microseconds.
 const WRITE: u64 = 5_000;
+/// The shortest and the longest latency of a message, in microseconds.
 const LATENCY: [u64; 2] = [1_000, 5_000];
 
 /// The input of a turn.
@@ -27,8 +30,11 @@ enum Input {
 
 struct Network {
     now: u64,
+    /// The future inputs, each with its time.
     queue: BinaryHeap<Reverse<(u64, Input)>>,
+    /// The messages in flight. `Message` has no order, so the queue holds only an index into this list.
     slots: Vec<Option<Message>>,
+    /// The indexes of the empty slots.
     free: Vec<usize>,
     chance: Pcg64Mcg,
 }
@@ -134,6 +140,7 @@ pub(crate) fn run(duration: u64) -> Result<u64> {
         };
         nodes[node].end_turn(&mut network)?;
     }
+    // The last few writes can still be in flight.
     ensure!(nodes.iter().all(|node| node.applied + 10 > duration / WRITE), "the nodes have not applied the writes");
     Ok(turns)
 }

@@ -1,5 +1,6 @@
-//! Prints the turns per second of a command `raftbox`, as a share of those of raft-rs in a bare loop. Both run in
-//! turns, so that noise hits them alike.
+//! Compares the speed of a `raftbox` executable with that of raft-rs in a bare loop, in turns per second. A *turn* is
+//! one input to one node, such as a message. raftbox runs its *guests*, Raft nodes in WebAssembly. The two measurements
+//! alternate, so that noise hits them alike.
 //!
 //! `cargo run --release --manifest-path benches/bare/Cargo.toml -- target/release/raftbox`
 
@@ -33,7 +34,8 @@ fn speed(work: impl FnOnce() -> Result<u64>) -> Result<f64> {
 
 fn main() -> Result<()> {
     let command = std::env::args().nth(1).context("expected the path of the command raftbox")?;
-    // A hunt does not count its turns, but its runs are the same.
+    // `raftbox hunt`, which runs a range of seeds, is timed below but prints no count of turns. So `raftbox run` counts
+    // the turns of the same seeds first.
     let turns_of = |seed| raftbox(&command, &["run", &format!("--seed={seed}")])?["turns"].as_u64().context("no turns");
     let turns = (0..SEEDS).map(turns_of).sum::<Result<u64>>()?;
     let mut ratios = Vec::new();
