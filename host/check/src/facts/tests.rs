@@ -11,6 +11,19 @@
 //! 2 wipe                       S2 loses its disk
 //! 2 ?1 a leader term=2         a fact of S2, of the node with the ID `a` in its group 1
 //! ```
+//!
+//! `Change` in `raftbox_observe::facts` defines all facts. These are the less obvious ones:
+//!
+//! ```text
+//! start index=3 log-term=2     the node has read its disk, and this is its last entry
+//! start tap=a                  a tap (raftbox's patch of a Raft library) prints all kinds of facts; `a` is any name
+//! start replies=queued         `vote` and `ack` only queue a reply, which leaves in a later packet
+//! term term=2 vote=1           the node begins to save this term and vote; they are durable after the next `sync`
+//! ack term=2 index=1           the node acknowledges its log up to this index
+//! heard from=2 term=2          the node receives a vote of S2, or with `index` an acknowledgement
+//! override                     a user replaces the node's state, against the rules of Raft
+//! race term=3 higher=4         hashicorp/raft saves term 3, although another goroutine has begun to save term 4
+//! ```
 
 use super::*;
 use crate::LibraryBug;
@@ -84,7 +97,9 @@ const COPIED: &str = "2 append index=1 term=2; 2 sync; 2 ack term=2 index=1; 1 h
 fn each_wrong_step_is_found_and_a_similar_right_one_passes() {
     let restart = "2 boot; 2 start tap=a term=2 vote=1";
     let change = "1 commit index=1; 1 append index=2 term=2 voters=1,2; 1 members voters=1,2;";
+    // S3 makes itself the only voter and leads term 3, so S1's term is over.
     let contradicted = "3 term term=3 vote=3; 3 candidate term=3; 3 sync; 3 members voters=3; 3 leader term=3;";
+    // Each row has a rule, a script that violates it, and one that does not. Both follow `s1_leads`.
     for (rule, wrong, right) in [
         ("saved-before-reply", "2 append index=1 term=2; 2 ack term=2 index=1; 2 sync".into(), COPIED.to_owned()),
         ("commit-rule", COPIED.replace("1 heard from=2 term=2 index=1;", "1 commit index=1"), format!("{COPIED} 1 commit index=1")),
@@ -215,6 +230,7 @@ fn a_start_without_a_promised_entry_leads_to_that_promise() {
     );
     let rulings = judged(&script, &[]).rulings;
     let lost = rulings.iter().filter_map(Ruling::breach).find(|breach| breach.property == "durable-state-monotonic");
+    // The clues are S2's start, its append 7 events earlier, and its acknowledgement 3 events earlier.
     let [start, append, ack] =
         [0, 7, 3].map(|before| crate::Clue::Fact(2, EventNumber::new(lost.unwrap().event.get() - before)));
     assert_eq!(lost.unwrap().clues, [start, append, ack]);
@@ -234,6 +250,8 @@ fn s2_leads_after(lengths: [u64; 3]) -> String {
 
 #[test]
 fn nodes_may_have_a_past_and_are_judged_beyond_it() {
+    // Two clusters with entries from before the run: one with logs of unequal lengths, and one in which only S2 has
+    // any.
     let unequal = s2_leads_after([4, 3, 3])
         + "2 append index=4 term=2; 1 boot; 1 start tap=a term=1 index=4 log-term=1; 1 truncate from=4; 1 append index=4 term=2;";
     let backup = s2_leads_after([0, 4, 0]) + "1 term term=2; 1 install index=4 term=1; 1 sync; 1 ack term=2 index=4;";
@@ -269,6 +287,7 @@ fn a_cleared_vote_forgotten_members_and_returned_entries_are_wrong_steps() {
          3 snapshot index=1 term=2; 3 boot; 3 start tap=a term=2 snapshot=1 ",
         s1_leads()
     );
+    // Each script above stops inside its last fact. A row adds a wrong and a right end, and a part of the message.
     for (before, wrong, right, words) in [
         (&voted, "term=2 vote=", "term=3 vote=", "S2 cleared its vote for S1 within term 2"),
         (&voted, "term=2 vote=", "term=2", "cleared its vote"),
@@ -307,6 +326,7 @@ fn entries_behind_a_snapshot_return_only_if_the_library_had_removed_them() {
 #[test]
 fn nodes_with_one_id_are_accused_only_if_each_of_them_would_be_wrong() {
     let start = "start tap=a term=0 index=0 log-term=0 replies=queued";
+    // The *twins* are two nodes on S2, in different groups, that both have the ID 2.
     let twins = format!("1 {start}; 2 ?1 2 {start}; 2 ?2 2 {start}; 2 sync;");
     let acknowledges =
         |twin| format!("2 ?{twin} 2 term term=2; 2 ?{twin} 2 append index=1 term=2; 2 ?{twin} 2 ack term=2 index=1;");
@@ -356,6 +376,7 @@ fn votes_are_judged_without_facts_about_roles_or_entries() {
 fn a_rule_that_is_off_is_named_and_does_not_hold() {
     let unsaved = s1_leads() + "2 append index=1 term=2; 2 ack term=2 index=1";
     let twins = "1 ?1 1 start term=0 index=0 log-term=0; 1 ?2 1 start term=0 index=0 log-term=0; 1 ?1 1 leader term=2; 1 ?2 1 leader term=2";
+    // Each row has a script, the servers that never sync on purpose, the rule that is off, and a part of the reason.
     for (script, unsynced, rule, needs) in [
         (&*unsaved, &[2][..], "saved-before-reply", "`syncs = true`"),
         (&unsaved.replace("2 sync;", ""), &[], "saved-before-reply", "has written no file"),
@@ -394,6 +415,7 @@ fn a_wrong_line_leaves_no_result() {
 /// The facts come from the user, so no order of them may stop raftbox.
 #[test]
 fn any_facts_get_a_result() {
+    // Each `#` becomes a random digit from 0 to 3.
     const KINDS: [&str; 14] = [
         "start term=# index=# log-term=# snapshot=#",
         "start term=# index=1 log-term=# voters=#,#",

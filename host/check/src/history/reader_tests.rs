@@ -1,5 +1,8 @@
 //! Tests that the reader of histories understands an input, rejects it, or reports it as left out. It must never give a
 //! verdict on an input that it has misread.
+//!
+//! A history comes in the format of Jepsen (EDN) or of Porcupine. In Porcupine's, `:Op` 0 is a get, 1 a put, and 2 an
+//! append.
 
 use super::edn::{Recorded, parse_by_time};
 use super::judgement::InconclusiveReason;
@@ -83,6 +86,7 @@ fn input_without_a_known_meaning_is_refused() {
 
 #[test]
 fn answers_in_other_forms_are_judged() {
+    // Each row has the start of a history, a linearizable end, and a wrong end.
     for (start, right, wrong) in [
         ("write 1 = \"Ok\"", "cas [2 3] = false", "cas [1 3] = false"),
         (r#"write "\udc80" = nil"#, r#"read = "\udc80""#, r#"read = "\udc81""#),
@@ -102,6 +106,7 @@ fn a_client_of_porcupine_continues_after_a_timeout() {
     for (last, holds) in [(":Value b", true), (":Value a", false)] {
         let puts = [(":Op 1 :Value a", ""), (":Op 1 :Value b", ":Unknown true")];
         let text = porcupine(&[puts[0], puts[1], (":Op 0", ":Value a"), (":Op 0", ":Value b"), (":Op 0", last)]);
+        // The put of `b` has timed out. A recorder can also express that by a very late return, in place of time 15.
         let late = |end| text.replace(":Unknown true}, :Return 15", &format!("}}, :Return {end}"));
         for text in [&text, &late(i64::MAX), &late(1_000)] {
             assert_eq!(verdict(text), Ok(holds), "{text}");
@@ -113,6 +118,7 @@ fn a_client_of_porcupine_continues_after_a_timeout() {
 fn only_a_later_version_of_an_absent_key_has_no_key() {
     let [create, update] = [":Op 1 :Value a :Version 0", ":Op 1 :Value b :Version 1"];
     let (done, absent) = ((create, ":Err OK"), ":Err ErrNoKey");
+    // `ErrNoKey` is right only for a put that expects a version above 0 while the key is absent.
     let all = [[(update, absent), done], [done, (update, absent)], [(create, absent), done]];
     assert_eq!(all.map(|operations| verdict(&porcupine(&operations))), [Ok(true), Ok(false), Ok(false)]);
 }
@@ -136,6 +142,7 @@ fn a_damaged_line_of_a_log_leaves_no_verdict() {
 
 #[test]
 fn a_history_without_an_observed_effect_is_no_pass() {
+    // In the first part of each row, no answer shows the effect of a write. The second part adds such an answer.
     for (start, test) in [
         ("0 invoke write 1; read = nil; read = nil", "read = 1"),
         ("read = []; add 1 = 1", "read = [1]"),
@@ -160,6 +167,8 @@ fn rules_for_registers_do_not_apply_to_collections() {
 
 #[test]
 fn an_answer_overlaps_the_requests_of_other_processes_at_its_time() {
+    // Process 9 reads 1 until time 6, and again from time 6 on. A write of 2 that ends at time 6 overlaps the second
+    // read. One that ends at time 5 precedes it, so the read is stale.
     let joined = |end| {
         let own = "write 1, :time 1 = 1, :time 2; read nil, :time 3 = 1, :time 6; read nil, :time 6 = 1, :time 7";
         verdict(&edn(&format!("{own}; 0 invoke write 2, :time 4; 0 ok write 2, :time {end}")))

@@ -1,7 +1,20 @@
 //! Tests that a pass of real servers is earned: excuses are narrow, no line is dropped, and a held property was tested.
 //!
-//! An *excuse* keeps a failure from failing the run, because a fault explains it. Each test runs a script. In
-//! `eio; exit`, a sync of S1 fails and S1 then exits, which is excused. [`events`] defines the steps.
+//! An *excuse* keeps a failure from failing the run, because a fault explains it. Each test runs a script. In `eio;
+//! exit`, a sync of S1 fails and S1 then exits, which is excused. [`events`] defines all steps, among them:
+//!
+//! ```text
+//! eio, full        a sync fails; a write fails
+//! failed write     like `full`, and the machine also records that file 1 was hit
+//! rot, swap        a byte of file 1 changes; the server exchanges its disk with the other one
+//! read             the server reads damaged or foreign bytes
+//! old boot         a boot on a machine of an old release, which does not record reads
+//! exit, done       the program exits with code 1; with code 0
+//! applied 3 c      any other text is a printed line; this one reports entry 3 with the hash `c`
+//! ```
+//!
+//! Each row has a script and its result: the text of the excuse, `violated`, `held`, `unknown` (the check could not
+//! decide), or `unobserved` (it had nothing to check).
 
 use super::*;
 use crate::{Status, state_machine_safety, term_monotonic};
@@ -81,6 +94,7 @@ fn run(mut programs: Programs, script: &str) -> Programs {
     programs
 }
 
+/// Returns the checkers for two servers. `groups` has the name of each server's Raft group.
 fn cluster(members: &[NodeId], groups: [&str; 2]) -> Programs {
     let rules = vec![("applied", "applied {index} {hash}".into()), ("term", "term {term}".into())];
     let progress = Progress::new(rules, true, members.into()).with_groups(groups.map(String::from).into());
@@ -105,6 +119,7 @@ fn check(property: &str, cases: &[(&str, &str)]) {
     for (script, expected) in cases {
         let [on, off] = [true, false].map(|are_on| run(cluster(&[1, 2], ["", ""]).with_excuses(are_on), script));
         assert_eq!(result(&on, property), *expected, "{}", quote(script));
+        // Only the text of an excuse has a space.
         assert_eq!(result(&off, property), if expected.contains(' ') { "violated" } else { expected });
         assert_eq!(off.excuses(), []);
     }

@@ -1,5 +1,8 @@
 //! Tests the checks of real servers and clients as a whole. Each test passes a few events to [`Programs`], such
 //! as boots, printed lines and exits, and looks at the verdicts.
+//!
+//! The node `SERVERS_MAX + 1` is the first client, C1. The arguments of `Programs::new` are the Raft group of each
+//! server, the rules that parse the servers' logs, and the time after the faults in which a server must lead.
 
 use super::exits::{KILLED, TERMINATED};
 use super::*;
@@ -21,7 +24,8 @@ fn judged(lines: &[&str], code: u32) -> Programs {
     programs
 }
 
-/// Returns the verdict on the history in these lines. It follows that on the exits of the programs.
+/// Returns the verdict on the history in these lines. It is the second verdict; the first is about the exits of the
+/// programs.
 fn history(lines: &[&str]) -> Option<(&'static str, Verdict)> {
     judged(lines, 0).verdicts().into_iter().nth(1)
 }
@@ -81,6 +85,7 @@ fn two_leaders_of_a_term_are_found_in_the_logs() {
 
 #[test]
 fn a_term_falls_only_in_a_restart() {
+    // An empty line stands for a restart of that server.
     let judge = |lines: &[(NodeId, &str)]| {
         let progress = Progress::new(vec![("term", "term {term}".into())], true, vec![1, 2]);
         let mut programs = Programs::new(vec![0, 0], Logs::new(2, Vec::new()), None).with_replicas(progress, None);
@@ -178,7 +183,8 @@ fn a_check_of_the_client_counts_unless_an_answer_is_wrong() {
     assert_eq!(violated(&[&line, WRITE, &WRITE.replace("invoke", "ok"), READ, &read(2)]), [crate::LINEARIZABILITY]);
 }
 
-/// Whether a server with a patience of 10 µs stands still, if its client prints these lines 20 µs apart.
+/// Whether the checker reports a standstill, if it allows 10 µs without a success and the client prints these lines 20
+/// µs apart.
 fn stands_still(lines: &[String]) -> bool {
     let mut programs = Programs::new(vec![0], Logs::new(1, Vec::new()), None);
     programs.majority = Some(Majority::new(10, vec![0]));
@@ -207,7 +213,8 @@ fn a_standstill_during_the_faults_is_found_in_each_form_of_history() {
     }
 }
 
-/// Judges entries such as `0 invoke write x 1`, in which the first word is the process.
+/// Judges entries such as `0 invoke write x 1`, in which the first word is the process. With `write_only_new_values`,
+/// no value that a client writes can be in the servers from before the run.
 fn status_of_entries(entries: &str, write_only_new_values: bool) -> crate::Status {
     let mut programs = Programs::default().with_clients(Clients { write_only_new_values, ..Clients::default() });
     for (index, entry) in (0..).zip(entries.split("; ")) {
@@ -227,6 +234,7 @@ fn a_value_of_our_client_is_no_first_value_of_a_server_without_data() {
     let with_default = [read("d", 0), write("d", 9, "ok"), read("d", 9)].join("; ");
     assert_eq!(status_of_entries(&with_default, true), crate::Status::Held);
 
+    // Each of these fits only if `x` had the value 1 before the run, which is a value that a client writes.
     for entries in [
         [read("x", 1), write("x", 1, "ok")],
         [write("x", 1, "fail"), read("x", 1)],

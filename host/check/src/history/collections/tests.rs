@@ -2,6 +2,9 @@
 //!
 //! The first test compares their verdicts on random histories with a brute-force search over all orders. The others
 //! give a history a right and a wrong end, in the short form of [`reader_tests::edn`]: `add 1 = 1; read = [1]`.
+//!
+//! There, `read = [1]` is a whole operation with its answer. `0 invoke add 1` only begins an operation of process 0. As
+//! in Jepsen, it ends with `ok`, with `fail` if it had no effect, or with `info` if its outcome is unknown.
 
 use crate::history::edn;
 use crate::history::entry::EntryType::{self, Fail, Info, Ok as Done};
@@ -67,7 +70,7 @@ fn has_order(ops: &[&Op], placed: u64, state: &[usize], tried: &mut BTreeSet<(u6
 
     for (index, op) in remaining().filter(|(_, op)| op.start < first_end) {
         let (possible, placed_after) = match op.f {
-            // It has no result, so it may take one element after the other.
+            // A drain here has no known answer. It may dequeue any number of elements, so it stays unplaced.
             "drain" => (outcomes(&Op { f: "dequeue", ..(*op).clone() }, state), placed),
             _ => (outcomes(op, state), placed | (1 << index)),
         };
@@ -122,6 +125,7 @@ fn to_porcupine(Op { key, f, argument, version, answer, result, start, end }: &O
     format!("{{:Input {{{input}}} :Output {{{output}}} :Call {start} :Return {end}}}\n")
 }
 
+/// Whether the checker finds no violation. A history that is too weak for a verdict counts as accepted.
 fn is_accepted(text: &str) -> bool {
     verdict(text).unwrap_or_else(|reason| {
         assert!(reason.shows_nothing(), "{reason}\n{text}");
@@ -167,7 +171,7 @@ impl Cases {
             let key = self.below(key_count);
             let f = names[self.below(names.len())];
             let (start, end) = self.interval_around(step);
-            // The small elements are left for the ends that the tests add.
+            // Elements below 10 are reserved for the endings that the tests append, such as `GROWING`.
             let argument = 10 + self.below(value_count);
             let result = results[self.below(results.len())];
             // The current version, or one beside it.
@@ -224,12 +228,15 @@ fn each_model_has_the_verdict_of_a_search_of_all_orders() {
             assert_eq!(is_accepted(&text), expected, "{model:?}\n{text}");
             violations += usize::from(!expected);
         }
+        // The comparison needs enough histories of both kinds.
         assert!((CASES / 10..CASES * 3 / 4).contains(&violations), "{model:?}: {violations}");
     }
 }
 
-/// Ends of a history, as the start, a right end, and a wrong end. `@` stands for the elements before them, and `+` for
-/// the operation that adds.
+/// Endings for a random correct history. Each row has a common beginning, a right continuation, and a wrong one. `@`
+/// stands for the elements that the collection has before, and `+` for its operation that adds or acquires.
+///
+/// These rows are for sets and lists. The tables below have the same form.
 const GROWING: &[(&str, &str, &str)] = &[
     ("+ 1 = 1", "read = [@ 1]", "read = [@]"),
     ("+ 1 = 1", "read = [@ 1]", "read = [@ 1 1]"),
@@ -273,6 +280,7 @@ fn each_forbidden_damage_is_found_after_a_correct_history() {
         for ((start, right, wrong), count) in damages.iter().cycle().zip(0..100) {
             let (ops, state) = cases.correct_history(model, count, &[Done, Done, Done, Fail]);
             let elements = Vec::from_iter(state.iter().map(usize::to_string)).join(" ");
+            // The rows of `LOCKS` expect a free lock, so its owner releases it first.
             let free = if model == Lock && !state.is_empty() { "release @ = @; " } else { "" };
             for (end, expected) in [(right, true), (wrong, false)] {
                 let end = format!("{free}{start}; {end}")

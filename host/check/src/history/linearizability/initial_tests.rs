@@ -17,6 +17,7 @@ fn write(value: &str) -> (Call, Answer) {
     (Call::Put(value.into()), Answer::Done)
 }
 
+/// A compare-and-set, with its answer.
 fn swap(old: &str, new: &str, swapped: bool) -> (Call, Answer) {
     (Call::CompareAndSet(Some(old.into()), new.into()), Answer::Swapped(swapped))
 }
@@ -116,12 +117,14 @@ fn passes_with_any_value(history: &History, letters: &[u8], longest: usize) -> b
     is_linearizable_from(history, None) || values.iter().any(|value| is_linearizable_from(history, Some(value)))
 }
 
+/// The verdict of the real checker. With `by_key`, it checks each key separately.
 fn passes_with_unknown_value(history: &History, by_key: bool) -> bool {
     let report = check_from(history, &Initial::Unknown, Options { by_key, ..Options::default() });
     report.verdict == Verdict::Linearizable
 }
 
-/// Whether a search in pieces finds the first answer that no first value explains.
+/// Asserts that the checker finds the first answer that no initial value explains, even if it cuts the history into
+/// pieces of 1 to 3 answers. `fits` is the brute-force verdict.
 fn pieces_agree(history: &History, fits: impl Fn(&History) -> bool) -> Result<(), TestCaseError> {
     let impossible = first_impossible(history, fits);
     for size in 1..4 {

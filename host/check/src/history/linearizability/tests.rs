@@ -1,5 +1,8 @@
 //! Compares the checker of linearizability with a brute-force search, which tries all orders of small random histories.
 //! The last tests check its cost and its limits.
+//!
+//! The checker searches a long history in *pieces* of some answers, one after the other. The *culprit* of a violation
+//! is the operation with the first impossible answer.
 
 use super::*;
 use crate::history::{Call, Operation};
@@ -90,7 +93,8 @@ pub(super) fn calls() -> impl Strategy<Value = Call> {
 
 /// Histories of a store that executes operations in some order, and sometimes gives an arbitrary answer.
 pub(super) fn histories(calls: impl Strategy<Value = Call>, key_count: u8) -> impl Strategy<Value = History> {
-    // The call, its key, the tick at which it takes effect, the ticks since its request, and its fate.
+    // The call, its key, the tick at which it takes effect, the ticks since its request, and its fate: a number that
+    // selects one of the mishaps below, or none.
     let operation = (calls, 0..key_count, 0..12_u64, 0..6_u64, 0..20_u8);
     prop::collection::vec(operation, 1..8).prop_map(|mut drawn| {
         drawn.sort_by_key(|(_, _, tick, _, _)| *tick);
@@ -258,7 +262,8 @@ fn the_histories_that_are_tried_are_of_both_kinds() {
     assert!((300..800).contains(&count), "{count} of 1000 are linearizable");
 }
 
-/// Sums of numbers, none of which equals the answer to the read. Only a long search shows that.
+/// 39 unanswered increments by different powers of two, and a read of -1. No subset of them has that sum, but only a
+/// long search shows that.
 fn hard_history() -> History {
     let add = |number: u64| Operation {
         process: number,
@@ -275,6 +280,8 @@ fn hard_history() -> History {
 
 #[test]
 fn the_work_grows_with_the_number_of_writes_that_nobody_reads() {
+    // 16 clients write the numbers below `writes`, overlapping in time, and then one reads `seen`. Returns the outcome
+    // and the cost of the search.
     let steps = |writes: u64, seen: u64| {
         let operation = |number: u64, call, answer| Operation {
             process: number % 16,
@@ -295,6 +302,7 @@ fn the_work_grows_with_the_number_of_writes_that_nobody_reads() {
     let (short_outcome, short_steps) = steps(2_000, 1_999);
     let (long_outcome, long_steps) = steps(20_000, 19_999);
     assert_eq!([short_outcome, long_outcome], [Outcome::Linearizable; 2]);
+    // Ten times the writes may cost only about ten times the steps.
     assert!(long_steps < 12 * short_steps, "{short_steps} {long_steps}");
     assert!(matches!(steps(2_000, 1_000).0, Outcome::Impossible(_)));
 }
@@ -308,6 +316,8 @@ fn lengths_show_that_unanswered_appends_had_no_effect() {
         asked: 2 * number,
         answered: length.map(|length| (2 * number + 1, Answer::Length(length))),
     };
+    // 20 appends get no answer. Then 300 appends of 4 bytes return the new length, and the last one returns `last`. It
+    // can be 1204 if an unanswered append takes effect late, but never less than 1200.
     let verdict = |last| {
         let answered = (1..=300).map(|count| append(20 + count, Some(if count == 300 { last } else { 4 * count })));
         let operations = (0..20).map(|number| append(number, None)).chain(answered).collect();
@@ -334,6 +344,8 @@ fn a_check_ends_when_its_caller_says_so_and_says_how_far_it_came() {
         answered: Some((2 * number + 1, Answer::Value(None))),
     };
     let history = History { operations: (0..2_000).map(get).collect(), empty_is_absent: false };
+    // The caller lets this many polls of `should_stop` pass, and then stops the check. In the result, `reached` is the
+    // time up to which the last key was checked, and `decided` counts the finished keys.
     let until = |questions: u64| {
         let asked = std::cell::Cell::new(0);
         let should_stop = || asked.replace(asked.get() + 1) >= questions;
