@@ -14,7 +14,7 @@ pub(crate) fn config(kind: &str) -> Config {
     serde_json::from_value(config).unwrap()
 }
 
-/// The servers of the tests begin to misbehave after this step, shortly before the faults end.
+/// The servers of the tests begin to misbehave after this step, shortly before the faults end. A step is one operation.
 const LAST_GOOD_STEP: u64 = 90;
 
 /// Runs a workload, and returns how it ends:
@@ -35,6 +35,7 @@ fn run_workload(kind: &str, seed: u64, other_reply: impl Fn(u64, Action, &Reply)
 
     let mut store = BTreeMap::<u32, Vec<u64>>::new();
     for step in 0..1_000 {
+        // The faults end at a different step in each seed.
         let is_healed = step > 100 + 20 * seed;
         let (operation, final_step) = workload.next(is_healed);
         let stored = store.entry(operation.key).or_default();
