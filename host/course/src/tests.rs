@@ -1,12 +1,14 @@
-//! The helpers of the unit tests: [`Lab`] plays a student's Raft, one step at a time, in front of a [`Watcher`].
+//! The helpers of the unit tests. A [`Watcher`] checks a student's Raft, written in Go for a course's lab, by observing
+//! its RPCs. [`Lab`] plays such a Raft, one step at a time.
 //!
-//! It writes the same *records* as `host/toolchain/go/course`, and decides nothing itself. So a test can script any
-//! order of RPCs, right or wrong, and then assert what the watcher reports. A [`Message`] has a word for each field of
-//! its Go type, with a letter for the kind: `i` integer, `b` bool, `y` bytes, `a` any, and `[ … ]` a list.
+//! It writes the same *records* (binary reports of RPCs, commands and faults) as `host/toolchain/go/course`, and
+//! decides nothing itself. So a test can script any order of RPCs, right or wrong, and then assert what the watcher
+//! reports. A [`Message`] has a word for each field of its Go type, with a letter for the kind: `i` integer, `b` bool,
+//! `s` string, `y` bytes, `a` any, and `[ … ]` a list. Each value is one number, and a list begins with its length.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `accounts` | the accounts of elections, standstills and key/value services |
+//! | `accounts` | the explanations of wrong elections, standstills and key/value services |
 //! | `correct` | correct Rafts that look wrong |
 //! | `services` | the messages on `applyCh` |
 //! | `partial` | labs of which the watcher sees too little |
@@ -52,7 +54,7 @@ fn snapshot(term: i64, index: i64) -> Message {
     Message("iTerm iLastIncludedIndex yData", vec![term, index, 9])
 }
 
-/// The fields of a message on `applyCh` since 2021.
+/// The fields of a message on `applyCh`, on which a Raft delivers committed commands, in the labs since 2021.
 const APPLY: &str = "bCommandValid aCommand iCommandIndex bSnapshotValid ySnapshot iSnapshotIndex";
 
 /// The command that `Lab::commit` gives to an index.
@@ -73,9 +75,11 @@ struct Call {
 struct Lab {
     watcher: Watcher,
     now: Micros,
+    /// The last number that was given to a boot, a call, a type of message or a place in the sources.
     last_number: i64,
-    /// The number of each server's last boot, and its saved state.
+    /// The number of each server's last boot.
     boots: BTreeMap<i64, i64>,
+    /// The state that each server has persisted.
     saved: BTreeMap<i64, Vec<u8>>,
 }
 
@@ -236,7 +240,8 @@ impl Lab {
         self.deliver(id, &Message(APPLY, vec![1, command(index), index, 0, 0, 0]));
     }
 
-    /// Returns the finding and the rules that are off, one on each line. A test that `has_failed` gets a diagnosis.
+    /// Returns the violation that the watcher found and the rules that it switched off, one on each line. If the
+    /// course's test `has_failed`, the watcher also looks for the reason of a standstill.
     fn result(mut self, has_failed: bool) -> String {
         let report = self.watcher.finish(self.now, has_failed);
         let mut lines = Vec::from_iter(report.finding.map(|finding| finding.summary()));
@@ -256,7 +261,7 @@ impl Lab {
         assert!(result.starts_with(start) && result.lines().count() == 1, "{result}");
     }
 
-    /// Asserts that it reports a wrong step with a text, or nothing at all.
+    /// Asserts a report that begins with `start` if the Raft `is_wrong`, and otherwise no report.
     #[track_caller]
     fn assert_reports_if(self, is_wrong: bool, start: &str) {
         if is_wrong { self.assert_reports(start) } else { self.assert_silent() }

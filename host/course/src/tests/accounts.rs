@@ -1,5 +1,9 @@
 //! Tests the *accounts*, the explanations that a student gets: of wrong elections, of a lack of progress, and of wrong
 //! answers of a key/value service. Each test scripts the RPCs of a Raft with [`Lab`].
+//!
+//! An entry is written `[index, term]`. `elect` takes the candidate, its voter, the term and the last entry. `append`
+//! takes the term, the previous entry, the new entries and the commit index. `Lab::running()` has three servers that
+//! have applied entry 1, and S1 leads term 1.
 
 use super::{APPLY, Lab, Message, SECOND, append, granted, numbers, snapshot, success, text, vote};
 use crate::record::RecordKind;
@@ -10,7 +14,8 @@ impl Lab {
         self.watcher.finish(self.now, true).finding.map(|finding| finding.to_string()).unwrap_or_default()
     }
 
-    /// A clerk calls a server with these fields, and gets those.
+    /// A clerk, the client of the key/value service, calls a server. `request` and `reply` are fields such as `Key=k
+    /// Value=x`. An empty `reply` means that the call got no answer.
     fn ask(&mut self, server: i64, method: &str, request: &str, reply: &str) {
         let fields = |fields: &str| Vec::from_iter(fields.split([' ', '=']).flat_map(text));
         let number = self.new_number();
@@ -59,6 +64,7 @@ fn rejections_between_snapshots_are_no_slow_backup() {
 fn a_standstill_without_a_diagnosis_has_the_last_states() {
     assert_eq!(Lab::running().account(), "");
     let mut lab = Lab::running();
+    // This record says that S3 has applied the fewest commands when the test's time is over.
     lab.report(RecordKind::Stuck, 3, &[numbers(&[1])]);
     let account = lab.account();
     for fact in [

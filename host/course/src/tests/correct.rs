@@ -3,6 +3,18 @@
 //!
 //! [`Lab`] plays the Raft. `Lab::running()` has three servers with entry 1, and S1 leads term 1. An entry is written
 //! `[index, term]`, but `[term, command]` in the list of an `append`.
+//!
+//! The helpers take these arguments:
+//!
+//! ```text
+//! campaign(candidate, receiver, term, last entry)     sends a RequestVote
+//! elect(candidate, voter, term, last entry)           a whole RequestVote that is granted
+//! append(term, previous entry, entries, commit)       an AppendEntries request
+//! accept(from, to, request)                           a whole AppendEntries that succeeds
+//! start(leader, entry, command)                       the leader appends a client's command
+//! commit(index, followers)                            S1 appends an entry, and these followers accept it
+//! call, handle, reply                                 an RPC is sent, its handler begins, and it returns
+//! ```
 
 use super::{Lab, Message, SECOND, append, command, granted, snapshot, success, vote};
 
@@ -52,6 +64,7 @@ fn a_handler_that_began_earlier_can_run_later() {
 
 #[test]
 fn a_leader_can_have_entries_that_it_has_never_sent() {
+    // After its restart, the server claims entries up to index 5. Only S1 has led term 1, so only S1 can have them.
     for id in [1, 2] {
         let mut lab = Lab::running();
         lab.crash(id);
@@ -96,6 +109,7 @@ fn a_late_pre_vote_is_no_vote() {
 
 #[test]
 fn a_vote_for_the_last_leader_can_be_saved_already() {
+    // S3 grants the vote of term 3 without saving anything. That is wrong for any candidate but S2, the last leader.
     for candidate in [2, 1] {
         let mut lab = Lab::running();
         lab.elect(2, 3, 2, [1, 1]);
@@ -338,6 +352,7 @@ fn many_quick_rejections_are_no_standstill() {
 
 #[test]
 fn a_service_need_not_get_an_empty_entry_at_the_end_of_the_log() {
+    // The command 0 stands for an entry without a command.
     for own in [0, command(2)] {
         let mut lab = Lab::running();
         lab.start(1, [2, 1], own);

@@ -3,6 +3,19 @@
 //!
 //! [`Lab`] plays the Raft. `Lab::running()` has three servers with entry 1, and S1 leads term 1. A [`Message`] has a
 //! word for each field, with a letter for its kind, and then the values.
+//!
+//! An entry is written `[index, term]`, but `[term, command]` in the list of an `append`. The helpers take these
+//! arguments:
+//!
+//! ```text
+//! campaign(candidate, receiver, term, last entry)     sends a RequestVote
+//! elect(candidate, voter, term, last entry)           a whole RequestVote that is granted
+//! append(term, previous entry, entries, commit)       an AppendEntries request
+//! accept(from, to, request)                           a whole AppendEntries that succeeds
+//! start(leader, entry, command)                       the leader appends a client's command
+//! commit(index, followers)                            S1 appends an entry, and these followers accept it
+//! call, handle, reply                                 an RPC is sent, its handler begins, and it returns
+//! ```
 
 use super::{Lab, Message, SECOND, append, command, granted, snapshot, success, vote};
 use crate::record::RecordKind;
@@ -27,6 +40,8 @@ fn entries_travel_without_a_previous_index() {
 
 #[test]
 fn entries_follow_a_snapshot_in_the_same_request() {
+    // With `bytes` = 0 the snapshot is empty. Then the rules stay on, and find that the request puts command 2 at index
+    // 1.
     for (bytes, result) in [(9, "the rules on logs are off: AppendEntries has a snapshot"), (0, "log-matching")] {
         let mut lab = Lab::running();
         lab.commit(2, &[2]);
@@ -91,6 +106,7 @@ fn a_group_starts_from_an_unseen_state() {
 
 #[test]
 fn a_test_kills_a_server_and_goes_on() {
+    // `killed` is the number of servers that get `Kill`: only S1, or all of them.
     for killed in [1, 3] {
         let mut lab = Lab::running();
         (1..=killed).for_each(|id| lab.report(RecordKind::Kill, id, &[]));

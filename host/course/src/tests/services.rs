@@ -3,9 +3,14 @@
 //!
 //! [`Lab`] plays the Raft. `Lab::running()` has three servers that have applied entry 1, and S1 leads term 1. A
 //! [`Message`] has a word for each field, and then the values.
+//!
+//! The values of `APPLY` are `CommandValid`, `Command`, `CommandIndex`, `SnapshotValid`, `Snapshot` and
+//! `SnapshotIndex`. So `[0, 0, 0, 1, 9, 3]` is a snapshot up to index 3, with arbitrary data. The command 0 stands for
+//! an entry without a command. `lab.apply(server, index)` delivers the usual command of an index.
 
 use super::{APPLY, Lab, Message, append, command, snapshot, success};
 
+/// The property that a gap in the applied indexes violates.
 const SKIPS: &str = "state-machine-safety";
 const NO_ORDER: &str = "the check of the order on applyCh is off: ";
 
@@ -86,6 +91,7 @@ fn with_second_entry(second_command: i64, is_started: bool) -> Lab {
 
 #[test]
 fn a_raft_can_keep_its_own_entries_from_the_service() {
+    // S2 skips entry 2. That is wrong only if the entry has a command that the service passed to `Start`.
     for (second_command, is_started) in [(0, false), (0, true), (7, false), (7, true)] {
         let mut lab = with_second_entry(second_command, is_started);
         lab.apply(2, 3);
