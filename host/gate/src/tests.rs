@@ -1,4 +1,6 @@
-//! Tests of admitted modules. Refusals, memory sizes and random bytes have a file each.
+//! Tests of modules that the *gate* admits. The gate checks whether a WebAssembly module can run deterministically as a
+//! *guest*, a Raft node in the simulator, and rewrites it where needed. The submodules test refusals, memory sizes,
+//! rewriting and damaged bytes.
 //!
 //! Each case is one small guest in wasm text with something replaced.
 
@@ -51,6 +53,7 @@ fn guest(edits: &[(&str, &str)]) -> Vec<u8> {
     wat::parse_str(text).unwrap()
 }
 
+/// Returns the messages with which the gate refuses a module.
 fn findings(bytes: &[u8], arena: Option<u64>) -> Vec<String> {
     let refusal = admit(bytes, arena).expect_err("it is admitted");
     refusal.findings.iter().map(ToString::to_string).collect()

@@ -1,6 +1,8 @@
 //! Tests that the gate gives a module the memory size that the user asks for, its *arena*.
 //!
 //! [`guest`] returns a small valid module with 2 pages of 64 KiB, after some replacements in its text.
+//!
+//! The *gate* checks whether a WebAssembly module can run deterministically as a *guest*, a Raft node in the simulator.
 
 use super::{guest, refused};
 use crate::admit;
@@ -55,6 +57,7 @@ fn an_arena_may_be_smaller_than_what_was_linked_down_to_the_heap_base() {
 fn numbers_that_are_longer_than_needed_are_left_alone() {
     let bytes = guest(&[]);
     let at = bytes.windows(6).position(|window| window == [5, 4, 1, 1, 2, 2]).unwrap();
+    // The same memory section, with its length and both limits as LEB128 numbers of two bytes.
     let long = [&bytes[..at], &[5, 0x86, 0, 1, 1, 0x82, 0, 0x82, 0], &bytes[at + 6..]].concat();
     assert_eq!(admit(&long, Some(131_072)).unwrap().bytes, long);
     assert_eq!(admit(&long, Some(3 << 16)).unwrap(), admit(&bytes, Some(3 << 16)).unwrap());

@@ -2,6 +2,8 @@
 //!
 //! [`refused`] takes replacements for the text of a small valid module, a memory size, and the expected messages.
 //! [`BODY`] marks the code of its function `deliver`, and [`MORE`] the place for further definitions.
+//!
+//! The *gate* checks whether a WebAssembly module can run deterministically as a *guest*, a Raft node in the simulator.
 
 use super::{BODY, MORE, guest, refused};
 use crate::admit;

@@ -1,5 +1,7 @@
 //! Damages valid modules at random. The gate must admit or refuse each one without a panic, and all modules that it
 //! writes must be valid.
+//!
+//! The *gate* checks whether a WebAssembly module can run deterministically as a *guest*, a Raft node in the simulator.
 
 use super::{BODY, MORE, guest};
 use crate::{FEATURES, FINDINGS_MAX, admit};

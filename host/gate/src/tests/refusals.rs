@@ -2,6 +2,8 @@
 //!
 //! [`refused`] takes replacements for the text of a small valid module, a memory size (the *arena*), and the expected
 //! messages. [`IMPORTS`], [`BODY`] and [`MORE`] mark the places for further imports, code and definitions.
+//!
+//! The *gate* checks whether a WebAssembly module can run deterministically as a *guest*, a Raft node in the simulator.
 
 use super::{BODY, IMPORTS, MORE, findings, guest, refused};
 use crate::{BROWSER_MODULE_BYTES_MAX, FINDINGS_MAX, Finding, MODULE_BYTES_MAX, admit, fits_browser};
@@ -73,6 +75,7 @@ fn all_is_found_and_the_first_twenty_are_spelled_out() {
     for n in 0..30 {
         write!(more, "(func $f{n} (table.set (i32.const 0) (ref.null func)) (return_call $tick))").unwrap();
     }
+    // Each of the 30 functions has two problems, and the misspelled export is the 61st.
     let refusal = admit(&guest(&[(MORE, &more), (r#""boot""#, r#""root""#)]), None).unwrap_err();
     assert_eq!((refusal.findings.len(), refusal.total), (FINDINGS_MAX, 61));
     let text = refusal.to_string();

@@ -2,6 +2,9 @@
 //!
 //! [`guest`] returns a small valid module, after some replacements in its text. [`IMPORTS`], [`BODY`] and [`MORE`] mark
 //! the places for further imports, code and definitions.
+//!
+//! The *gate* checks whether a WebAssembly module can run deterministically as a *guest*, a Raft node in the simulator.
+//! The second argument of `admit` is the *arena*, the size of the guest's memory in bytes.
 
 use super::{BODY, GUEST, IMPORTS, MORE, guest};
 use crate::{Global, admit};
@@ -52,6 +55,7 @@ fn a_memory_that_may_grow_and_never_does_keeps_the_size_that_it_was_linked_with(
 #[test]
 fn a_memory_that_grows_has_room_for_it() {
     let grow = (BODY, "(drop (memory.grow (i32.const 1)))");
+    // Each row has the declared limits, and the pages without an arena: the declared maximum, or else at least 64.
     for (limits, pages) in [("2", 64), ("2 3", 3), ("2 2", 2), ("70", 70)] {
         let bytes = guest(&[grow, (r#""memory") 2 2"#, &format!(r#""memory") {limits}"#))]);
         assert_eq!(admit(&bytes, None).unwrap().memory_bytes, pages << 16, "{limits}");
@@ -61,6 +65,7 @@ fn a_memory_that_grows_has_room_for_it() {
 
 #[test]
 fn a_budget_changes_neither_the_state_nor_the_report() {
+    // `metered` adds the budget: counters that end endless loops.
     let admitted = admit(&wat::parse_str(GUEST).unwrap(), None).unwrap();
     let metered = admitted.clone().metered();
     assert_ne!(metered.bytes, admitted.bytes);
