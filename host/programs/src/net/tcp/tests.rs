@@ -61,6 +61,7 @@ struct Network {
     in_flight: BTreeMap<(Nanos, usize), (usize, Vec<u8>)>,
     /// Everything that was sent: the time, the sender's index, and the description.
     log: Vec<(Nanos, usize, String)>,
+    /// Whether the network drops every datagram.
     is_cut: bool,
     /// The chance that a fault hits a datagram, in percent.
     fault_percent: u64,
@@ -105,6 +106,7 @@ impl Network {
                     let (least, most) = self.latency;
                     let late = if fault == Some(Fault::Delay) { 50 * most } else { Nanos::ZERO };
                     let time = self.now + least + Nanos::new(self.random.below((most - least).as_nanos() + 1)) + late;
+                    // The number makes the key unique: each logged datagram has at most two copies.
                     self.in_flight.insert((time, 2 * self.log.len() + copy), (receiver, datagram));
                 }
             }
@@ -254,6 +256,7 @@ fn heartbeats_that_nobody_answers_share_acknowledgements() {
         network.write(CLIENT, client, b"beat").unwrap();
         network.run(95 * MILLISECOND);
     }
+    // The server delays its acknowledgements, so each one covers two of the 20 heartbeats.
     assert_eq!(network.take_log().iter().filter(|text| *text == "0 ok").count(), 10);
 }
 
@@ -292,5 +295,6 @@ fn a_program_can_change_the_settings_of_its_sockets() {
         network.run(SECOND);
     }
     assert_eq!(network.read(CLIENT, client), failed(Errno::TimedOut));
+    // The connection ends at about its `UserTimeout` of 9 s.
     assert!((8..=10).contains(&((network.now - start).as_nanos() / SECOND.as_nanos())));
 }

@@ -1,5 +1,5 @@
-//! Randomised tests of TCP. No datagram may break a machine, bytes must arrive in order, and closed connections must
-//! go.
+//! Randomised tests of TCP. No datagram may break a machine, bytes must arrive in order, and closed connections must be
+//! freed.
 //!
 //! Each test runs a function with many seeds. `tests.rs` has the `Network`, with a server and a client.
 
@@ -86,6 +86,7 @@ fn converse(seed: u64) -> usize {
     network.is_cut = false;
     network.fault_percent = 0;
     for machine in [SERVER, CLIENT] {
+        // Shut down only the writing direction.
         network.machines[machine].shut_down(sockets[machine], false, true, network.now).unwrap();
     }
     for _ in 0..200 {

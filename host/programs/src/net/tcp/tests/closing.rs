@@ -27,6 +27,7 @@ fn one_direction_can_end_before_the_other() {
 /// The answers were seen with plain Go on Linux 6.18.
 #[test]
 fn errors_after_a_reset_come_in_the_order_of_linux() {
+    // The server writes `answer`, and closes with unread bytes, which sends a reset.
     let reset = |answer: &[u8]| {
         let mut network = Network::new(1);
         let [server, client, _] = network.connect();
@@ -52,6 +53,7 @@ fn errors_after_a_reset_come_in_the_order_of_linux() {
     let [server, client, _] = network.connect();
     network.machines[SERVER].close(server, network.now);
     network.run(5 * MILLISECOND);
+    // After an orderly close, the first write succeeds and provokes the reset.
     assert_eq!(network.write(CLIENT, client, b"x"), Ok(1));
     assert_eq!(network.write(CLIENT, client, b"x"), failed(Errno::BrokenPipe));
     assert_eq!(network.read(CLIENT, client), Ok(Vec::new()));
@@ -91,6 +93,8 @@ fn closing_sends_what_was_written_unless_the_program_wants_a_reset() {
 
     let mut network = Network::new(1);
     let [server, client, _] = network.connect();
+
+    // With a linger time of 0, `close` sends a reset.
     network.machines[CLIENT].set(client, SocketOption::Linger(Some(0))).unwrap();
     network.machines[CLIENT].close(client, network.now);
     network.run(5 * MILLISECOND);

@@ -20,6 +20,7 @@ fn a_dial_is_refused_or_gives_up() {
     let closed = network.machines[CLIENT].dial(None, at(SERVER_IP, 7001), network.now).unwrap();
     network.run(2 * SECOND);
     network.machines[CLIENT].close(closed, network.now);
+    // A dial repeats its `SYN` six times, with doubling pauses, and gives up after 127 s.
     network.run(124 * SECOND);
     assert_eq!(network.machines[CLIENT].connected(dead), failed(Errno::Again));
     network.run(SECOND);
@@ -53,11 +54,13 @@ fn lost_bytes_are_repeated_with_growing_pauses() {
     network.run(10 * SECOND);
     assert_eq!(network.read(SERVER, server).unwrap(), b"one two");
     let sent = network.sent(CLIENT, start);
+    // The retransmission timeout begins at 202 ms, and doubles each time.
     assert_eq!(sent.iter().map(|(millis, _)| *millis).collect::<Vec<_>>(), [0, 202, 606, 1414, 3030, 6262, 12_726]);
     assert_eq!(sent[3..].iter().filter(|(_, text)| text == "7 bytes").count(), 4, "{sent:?}");
 
     network.is_cut = true;
     network.write(CLIENT, client, b"three").unwrap();
+    // The client gives up after the first transmission and 15 retransmissions.
     network.run(13 * MINUTE);
     assert!(!network.machines[CLIENT].is_readable(client));
     network.run(3 * MINUTE);
@@ -106,6 +109,7 @@ fn an_idle_connection_notices_a_vanished_machine_after_150_seconds() {
     network.machines[CLIENT].set(client, SocketOption::Keepalive(true)).unwrap();
     network.log.clear();
     network.run(151 * SECOND);
+    // A keepalive probe every 15 s makes 10 probes and their 10 answers.
     assert_eq!(network.take_log().len(), 20, "only one end probes");
     network.is_cut = true;
     network.run(148 * SECOND);
@@ -119,6 +123,7 @@ fn each_dial_makes_one_connection_whatever_is_doubled() {
     let mut network = Network::new(1);
     let listener = network.machines[SERVER].listen(at(ANY, 7000)).unwrap();
     let client = network.machines[CLIENT].dial(None, at(SERVER_IP, 7000), network.now).unwrap();
+    // This is the `SYN`. It arrives three times, and once more after the connection has closed.
     let first = network.machines[CLIENT].take_datagrams(network.now).remove(0).1;
     for _ in 0..3 {
         network.machines[SERVER].receive(CLIENT_IP, &first, network.now);
@@ -143,6 +148,7 @@ fn a_new_connection_replaces_one_that_only_the_other_machine_remembers() {
     network.machines[CLIENT].dial(from, at(SERVER_IP, 7000), network.now).unwrap();
     network.run(SECOND);
     let old = network.machines[SERVER].accept(listener).unwrap();
+    // The client reboots, and dials from the same port.
     network.machines[CLIENT] = Sockets::new(CLIENT_IP, 1);
     let client = network.machines[CLIENT].dial(from, at(SERVER_IP, 7000), network.now).unwrap();
     network.run(2 * SECOND);
