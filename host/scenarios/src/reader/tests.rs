@@ -15,7 +15,8 @@ const VALUES: &str =
 const SERDE_WORDS: &str = "invalid type|invalid value|invalid length| field|sequence|a map|struct |tuple|array|string|integer|boolean|\
                         floating|u8|u16|u32|u64|i32|i64|usize|unknown variant|it there";
 
-/// Checks the answers to all values of all keys, and returns the number of keys.
+/// Checks the error message for each of the `VALUES` in each key of `T`, and returns the number of keys. `read_text` is
+/// the public reader of such a file.
 fn try_all<T: DeserializeOwned>(read_text: impl Fn(&str) -> Option<Mistake>) -> usize {
     let values = VALUES.parse::<Table>().unwrap();
     let tables = table_schemas::<T>();
@@ -30,7 +31,7 @@ fn try_all<T: DeserializeOwned>(read_text: impl Fn(&str) -> Option<Mistake>) -> 
                 assert!(!SERDE_WORDS.split('|').any(|word| what.contains(word)), "{text}{what}");
                 assert!(error.path.is_empty() || error.offset(&text, &[]).is_some(), "{text}{what}");
             }
-            // No key takes this type, so it also tests the whole way from a text.
+            // No key takes a float, so the public reader must reject this text too, and name the key and its position.
             if value.is_float() {
                 let Mistake { place, what, .. } = read_text(&text).expect(&text);
                 assert!(!place.is_empty() && what.replace('`', "").contains(&format!("{key} is ")), "{text}{what}");
@@ -49,6 +50,7 @@ fn each_wrong_type_of_each_key_gets_our_words_and_its_place() {
         try_all::<Declaration>(|text| Declaration::read(text).err()),
     ];
     println!("{keys:?} keys");
+    // These lower bounds show that the search for keys still finds them.
     assert!(keys[0] > 350 && keys[1] > 50 && keys[2] > 1);
     let in_map = read_file::<BTreeMap<String, String>>("a", "term = 1").unwrap_err();
     assert!(in_map.to_string().starts_with("a:1:8: term is 1; expected a text in quotation marks"));

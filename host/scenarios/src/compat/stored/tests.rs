@@ -58,10 +58,11 @@ const CLUSTER: &str = r#"
     admin = [{ request = "POST /compact", every = "1s" }]
 "#;
 
-/// The same for the keys that only guests take.
+/// The newer keys that only scenarios of guests take. A guest is a Raft node in WebAssembly, and not a whole server
+/// program.
 const GUESTS: &str = "faults.walk = true\nfaults.unsafe_replace = true\nfaults.comebacks = true";
 
-/// The same for the keys that a lock, or a program in `[setup]`, rules out.
+/// The newer keys that `CLUSTER` cannot have, because of its lock workload or its program in `[setup]`.
 const REGISTERS: &str = r#"
     program.go = "."
     setup.request = "POST /init"
@@ -76,6 +77,7 @@ fn read(text: &str) -> Scenario {
 /// Returns the keys of a table, which serde lists when it meets an unknown one.
 fn keys<T: serde::de::DeserializeOwned>() -> BTreeSet<String> {
     let error = serde_json::from_str::<T>("{\"?\":0}").err().unwrap().to_string();
+    // The message is: unknown field `?`, expected one of `a`, `b`. Take each quoted word after the first.
     error.split('`').skip(3).step_by(2).map(str::to_owned).collect()
 }
 
@@ -85,6 +87,7 @@ fn the_cluster_has_each_newer_key() {
     let mut faults = keys::<crate::Faults>();
     faults.remove("pace");
 
+    // Each row has the paths under which a table occurs in the examples, and the keys that its stored type lacks.
     let newer = [
         (&[""][..], &keys::<Scenario>() - &keys::<stored::Scenario>()),
         (&["disk."], &keys::<crate::Disk>() - &keys::<stored::Disk>()),
@@ -107,6 +110,7 @@ fn the_cluster_has_each_newer_key() {
 
 #[test]
 fn a_scenario_is_the_same_after_a_run_file() {
+    // A variant without the built-in client, in which the operator has its own program.
     let alone = CLUSTER.split("[client]").next().unwrap().replace("{ remove", "{ program.go = '.', remove");
     let mut all = vec![read(CLUSTER), read(GUESTS), read(REGISTERS), read(&alone)];
     for (name, text) in LIBRARY {
@@ -126,6 +130,7 @@ fn a_scenario_is_the_same_after_a_run_file() {
 #[test]
 fn users_of_the_added_keys_read_and_write_the_same_bytes() {
     let stored = read(CLUSTER).store();
+    // `added` unpacks the newer keys from the stored form, and `set_added` packs them again.
     let (mut again, mut added) = (stored.clone(), stored.added());
     again.set_added(&added);
     assert_eq!(again, stored);
