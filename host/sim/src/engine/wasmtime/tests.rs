@@ -135,8 +135,8 @@ impl Generator {
             _ => ("f64.reinterpret_i64", "i64"),
         };
         let converted = format!("({operator} {})", self.value(from, depth));
-        // wasmtime's own setting leaves the bits of a NaN to the processor here, unlike the gate. The product has fixed
-        // bits.
+        // For these two operators, wasmtime's NaN canonicalization leaves the bits of a NaN to the processor, but
+        // admission fixes them. A multiplication by 1 makes them canonical in both forms.
         match operator {
             "f32.demote_f64" | "f64.promote_f32" => format!("({kind}.mul ({kind}.const 1) {converted})"),
             _ => converted,
@@ -254,6 +254,7 @@ fn admitted_programs_behave_as_before() {
         wasmparser::validate(&metered.bytes).unwrap();
 
         let expected = wake_twice(&canonicalizing_engine, &original);
+        // The depth at which the stack overflows differs between the forms.
         if expected.has_trap("stack") {
             continue;
         }

@@ -9,7 +9,8 @@ use super::*;
 use raftbox_abi::client::Reason;
 use std::collections::BTreeSet;
 
-/// A workload for three nodes, with one registered client and the auditor.
+/// A workload for three nodes, with the auditor and one client. That client has session 9, and gives up after 3
+/// attempts.
 fn registered() -> (Workload, Queue) {
     let mut workload = Workload::new(1, &Clients { count: 1, attempts: 3, ..Clients::default() }, 3);
     let mut queue = Queue::new(1);
@@ -18,13 +19,14 @@ fn registered() -> (Workload, Queue) {
     (workload, queue)
 }
 
+/// Gives client 1 a reply to an attempt, at the time 100 µs.
 fn answer(workload: &mut Workload, queue: &mut Queue, operation: u64, attempt: u64, reply: Reply<'_>) {
     let mut body = Vec::new();
     reply.encode(&mut body);
     workload.observe_reply(100, 1, Attempt { operation, attempt }.pack(), &body, queue);
 }
 
-/// The session of a request.
+/// The session of a request. It is 0 if the client asks for a new one.
 fn session(cause: Option<Cause>) -> u64 {
     let Some(Cause::Request { body, .. }) = cause else { panic!("{cause:?} is no request") };
     Request::decode(&body).unwrap().session
@@ -65,6 +67,8 @@ fn a_client_escapes_a_redirect_loop() {
 
 #[test]
 fn a_client_pauses_if_two_nodes_name_each_other() {
+    // S1 and S3 redirect to each other. From the third redirect on, the client pauses before it retries. `is_old`
+    // selects the behaviour of old releases, which never pause.
     for (is_old, pause) in [(false, CIRCLE_PAUSE), (true, 0)] {
         let (mut workload, _) = registered();
         workload.spec.attempts = 10;

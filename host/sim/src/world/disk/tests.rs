@@ -2,6 +2,10 @@
 //!
 //! `sync` and `sync_file` start a sync, and `synced(number, ok)` ends it. `recover` is a crash and the next boot. Its
 //! argument lists the sectors of unsynced writes that survive, so `recover(&[])` loses all of them.
+//!
+//! Files have numbers, and `write` takes the file, the offset and the bytes. The syncs of a boot are numbered from 0.
+//! The argument of `sync` is not that number but an arbitrary *ticket*, which `synced` returns. A `Survivor` names an
+//! unsynced operation by its position, from 0, and a range of its sectors of 512 bytes.
 
 use super::*;
 use raftbox_event::{NAMES_FILE, Survivor};
@@ -9,6 +13,7 @@ use raftbox_event::{NAMES_FILE, Survivor};
 #[test]
 fn a_write_whose_sync_failed_is_saved_with_the_next_write_to_its_page() {
     let mut disk = Disk::default();
+    // A page has 4096 bytes, so `ab` is on the first page and `cd` on the second. Only the second is written again.
     for (offset, bytes, ok) in [(4094, &b"abcd"[..], false), (4098, b"e", true)] {
         disk.write(1, offset, bytes);
         let sync = disk.sync_file(1);
@@ -59,6 +64,7 @@ fn removed_files_need_no_memory() {
 #[test]
 fn old_versions_of_overwritten_bytes_are_freed_unless_a_sync_needs_them() {
     const MIB: usize = 1 << 20;
+    // With `kept_bytes` set, `drop_overwritten` may free old versions.
     let mut disk = Disk { kept_bytes: Some(0), ..Disk::default() };
     disk.write(1, 0, &vec![200; MIB]);
     let sync = disk.sync_file(1);
@@ -83,6 +89,7 @@ fn old_versions_of_overwritten_bytes_are_freed_unless_a_sync_needs_them() {
             byte[0]
         })
     };
+    // Operations 0 and 1 are the two small writes. After them, each version has three operations.
     assert_eq!(after_crash(0), [200, 201, 0], "a write that is partly overwritten stays");
     assert_eq!(after_crash(1), [200, 0, 202], "a write to another file stays");
     assert_eq!(after_crash(2), [200, 0, 0], "version 0 is freed");
@@ -134,6 +141,7 @@ fn a_disk_that_lies_keeps_nothing_until_it_is_honest_again() {
 fn rot_changes_only_durable_bytes_and_reads_see_it() {
     let mut disk = Disk::default();
     disk.write(0, 0, b"abc");
+    // `rot` takes the file, the offset and the bits to flip. It returns whether that byte is durable.
     assert!(!disk.rot(0, 1, 1), "it is not durable yet");
     disk.sync(1);
     disk.synced(0, true);
@@ -227,6 +235,7 @@ fn a_sync_of_a_file_covers_it_and_the_names_alone() {
     disk.write(4, 1, b"later");
     disk.write(3, 1, b"c");
     assert_eq!(disk.synced(0, true), Some(0));
+    // Three writes with 7 bytes remain: `a`, `later` and `c`.
     assert_eq!(disk.unsynced(), (3, 7));
     assert_eq!(contents(&mut disk, 3), b"ac");
     disk.sync_file(3);
