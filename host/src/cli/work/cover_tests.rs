@@ -14,14 +14,14 @@ use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::io::Write;
 
-/// Builds the test program with a name again, with its line tables.
+/// Takes the name of a test program, and builds that program again with its line tables.
 pub(crate) type BuildAgain<'a> = Box<dyn Fn(&str) -> Result<DebugBuild, Error> + 'a>;
 
 #[derive(Default)]
 pub(crate) struct TestCoverage<'a> {
     pub(crate) is_wanted: bool,
     files: Vec<CoverFile>,
-    /// `None` for a ready module or a pack, which has no sources.
+    /// `None` if there are no sources: for a compiled module, or for a pack (a file of built programs).
     pub(crate) build_again: Option<BuildAgain<'a>>,
     sum: Coverage,
 }
