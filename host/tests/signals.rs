@@ -90,8 +90,8 @@ fn an_interrupted_hunt_is_no_success_and_its_files_are_complete() {
 
 #[test]
 fn the_second_interrupt_ends_long_seeds_and_still_prints_the_result() {
-    // The first interrupt can arrive before any seed has started. Then the command has nothing to wait for, and starts
-    // again.
+    // The first interrupt can arrive before any seed has started. Then the command has nothing to wait for and exits,
+    // so the test starts it again.
     let waiting = (0..100).find_map(|_| {
         let mut hunt = Hunt::start(&["calm", "--for", "24h", "--seeds", "0..4"]);
         hunt.signal_after("seeds 0 to 3", "INT");
@@ -107,6 +107,7 @@ fn the_second_interrupt_ends_long_seeds_and_still_prints_the_result() {
 fn a_failure_counts_more_than_an_interrupt() {
     let folder = tempfile::tempdir().unwrap();
     let scenario = folder.path().join("unmet.toml");
+    // No run has 9 elections, so each seed fails.
     fs::write(&scenario, "for = '1s'\nexpect.facts = ['elections = 9']").unwrap();
     let mut hunt = Hunt::start(&[scenario.to_str().unwrap(), "--seeds", "0..1000000", "--verbose"]);
     hunt.signal_after("✗ seed 0", "INT");
@@ -186,6 +187,8 @@ fn interrupt_after(awaited: &'static str, signal: Signal, command: &str, flags: 
 #[test]
 fn the_verdict_comes_before_the_trials_and_outlasts_an_interrupt() {
     for seeds in ["--seeds=1", "--seeds=0..4"] {
+        // The *trials* are the further runs that find the faults that a failure needs. Their result is the row
+        // `needed`.
         let (before, after, code) = interrupt_after("Account of seed", Signal::Interrupt, "cluster", &[seeds]);
         let (before_account, _) = before.split_once("Account of seed").unwrap();
         assert!(before_account.contains("programs-end-well") && !before.contains("needed"), "{before}");
