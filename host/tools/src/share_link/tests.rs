@@ -2,6 +2,10 @@
 //!
 //! Each link must decode to what it was made of, also in later releases. Any other text must give an error message, and
 //! no panic.
+//!
+//! A link also has the start of the hash of its *guest* (the Raft node's module), the start of the run's *digest* (the
+//! hash of its events), and a *cursor*, the event to show. A *profile* is a named set of defaults for a scenario.
+//! `RELEASES` has the built-in scenarios of each release, the oldest first.
 
 use super::*;
 use proptest::prelude::*;
@@ -129,7 +133,7 @@ fn a_link_of_a_release_keeps_its_scenario_when_that_changes_or_is_removed() {
         }
     }
 
-    // The same scenario with a later guest is that of the release too, if it is no longer built in.
+    // A link with an unknown guest also finds the scenario in the releases, if that scenario is no longer built in.
     let later = Written { link: ShareLink { guest: [1; 4], ..whole.link }, format: 2 };
     let none = Library { scenarios: &[], profiles: PROFILES };
     assert_eq!(Written::decode_with(none, &later.encode()), Ok(later));
@@ -138,6 +142,7 @@ fn a_link_of_a_release_keeps_its_scenario_when_that_changes_or_is_removed() {
 #[test]
 fn a_link_tells_whether_a_run_is_its_own() {
     let link = link(tour(), Vec::new());
+    // `is_of` compares only the upper 8 bytes of a digest, and `is_by` only the first 4 bytes of the guest's hash.
     assert_eq!(link.is_of(Digest(0x1122_3344_5566_7788 << 64 | 5)), Some(true));
     assert_eq!(link.is_of(Digest(1)), Some(false));
     assert_eq!(ShareLink { digest: None, ..link.clone() }.is_of(Digest(1)), None);
@@ -187,6 +192,7 @@ fn each_invalid_link_has_its_own_message() {
         change(&mut bytes);
         with_checksum(&bytes)
     };
+    // The first byte is the number of the format.
     let newer = edited(|bytes| bytes[0] = 9);
     assert_eq!(error_of(&newer), "this link has format 9, and this raftbox reads formats 1 to 6; use a newer raftbox");
     let unknown = "open the link with the raftbox that made it";
