@@ -1,4 +1,14 @@
-//! A failure has an account, and more runs find its faults and the moment that made it certain.
+//! Tests *accounts*: the explanations of a failure in a few events, which the `raftbox` command prints. Further runs
+//! find the faults that the failure needs (the row `needed`), and the moment that made it certain (`--likelihood`).
+//!
+//! In JSON, the events are the `chain`, each with a `mark` and a `text`. A *cause* is a group of similar failures in a
+//! search, and a *ledger* is a file with the result of each seed.
+//!
+//! Most tests use a server that exits with code 20 when it restarts, because its file `wal` exists. In the cluster
+//! `ONE_CRASH`, S1 pauses, S2 crashes at 1 s, S3 is isolated, and S2 restarts at 2 s. So only the crash is needed.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
+//! failure, 2 for wrong input, and 3 if there is no result.
 
 use raftbox_scenario::judgement::Failure;
 use raftbox_test_support::accounts::{check_picture, check_program_account};
@@ -7,6 +17,7 @@ use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module, with_
 use raftbox_tools::search::{About, Summary};
 use serde_json::Value;
 
+/// Returns a folder with this cluster file as `c.toml`, and the server that cannot restart as `server.wasm`.
 fn folder(cluster: &str) -> Folder {
     let folder = Folder::new();
     folder.write("server.wasm", wat::parse_str(fails_after_a_restart()).unwrap());
@@ -47,7 +58,8 @@ fn each_command_tells_the_server_the_fault_and_the_lost_bytes() {
     assert_eq!((library.server.as_deref(), &*library.property), (Some("S2"), "programs-end-well"));
 }
 
-/// Returns the marks and the texts of the lines of an account, which must be true, and its row `needed`.
+/// Runs a command, and checks its account against the events of the run. Returns the account's lines, each as its mark
+/// and its text, and its row `needed`.
 fn lines(folder: &Folder, command: &str) -> (Vec<String>, String) {
     let found = account(&folder.command(&format!("{command} --format json")).0);
     let events = folder.command(&format!("{command} --events --format json")).0;
@@ -144,7 +156,7 @@ fn each_cause_gets_an_account_and_a_picture_in_which_text_stays_text() {
                 "{command}: no {part} in {report}"
             );
         }
-        // The control.
+        // The check itself works: it rejects a picture whose texts are too long.
         assert!(check_picture(&second.replace("textLength='", "textLength='1")).is_err());
         std::fs::remove_file(folder.path("bug.md")).unwrap();
     }
@@ -189,6 +201,7 @@ fn the_faults_in_force_come_before_the_steps_and_a_kill_is_named() {
     folder.write("c.toml", cluster(repairs));
     let found = account(&folder.command("run @c.toml --format json").0);
     assert_eq!(found["faults"], serde_json::json!(["killed: S4"]));
+    // The account names SIGKILL, and not its exit code 137.
     assert!(lines(&folder, "run @c.toml").0.iter().all(|line| !line.contains("137")));
 }
 
@@ -225,7 +238,7 @@ fn a_failure_becomes_certain_with_its_fault() {
     assert!(rise["rare"]["at_us"].as_u64() < crash["at_us"].as_u64(), "{found}");
     assert_eq!(rise["certain"]["at_us"], crash["at_us"], "{found}");
     assert_eq!(measure(2), found, "the number of threads changes nothing");
-    // A step of the scenario is in every seed.
+    // A scripted crash happens in every seed, so the failure is certain from the start.
     folder.write("c.toml", ONE_CRASH);
     assert!(
         folder.command("run @c.toml --likelihood").0.contains("certain    from the start: all 12 other seeds fail")
@@ -285,7 +298,7 @@ fn a_cause_is_the_same_in_an_old_ledger_and_in_other_words() {
     folder.command("cluster @c.toml --seeds 0..3 --ledger @l.jsonl");
     let ledger = std::fs::read_to_string(folder.path("l.jsonl")).unwrap();
     let mut lines = Vec::from_iter(ledger.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
-    // Format 3 has no such key.
+    // Ledgers of format 3 have no key `causes`.
     lines[0].as_object_mut().unwrap().remove("causes").unwrap();
     lines[1]["broken"][0]["what"] = "a later version says this".into();
     folder.write("l.jsonl", String::from_iter(lines.iter().map(|line| format!("{line}\n"))));
@@ -301,6 +314,7 @@ fn the_commonest_violation_comes_first() {
         [("short", Some(1)), ("common", Some(9)), ("common", Some(8))].into_iter().chain([("undecided", None); 3]);
     let seeds = (0..).zip(failures.map(|(property, event)| vec![Failure::new(property, event, property.to_owned())]));
     let summary = Summary::from_failures(About::default(), 6, seeds);
+    // Each cause is represented by the seed that fails earliest. `undecided` has no failing event, so it comes last.
     assert_eq!(Vec::from_iter(summary.causes_by_frequency().iter().map(|cause| cause.seed)), [2, 0, 3]);
 }
 
@@ -349,6 +363,7 @@ fn a_killed_leader_restarts_without_its_crown() {
 
     let (said, _) = folder.command("run @c.toml --format json");
     let account = account(&said);
+    // The picture of an account draws a crown on a leader. Only the first span of time may have one.
     let crowns = Vec::from_iter(account["spans"].as_array().unwrap().iter().map(|span| span["phase"]["leader"] == 1));
     assert!(crowns.len() > 2 && crowns[0] && !crowns[1..].contains(&true), "{account}");
 }

@@ -1,11 +1,18 @@
-//! Faults of programs that are aimed hit their target, and nothing else.
+//! Tests that aimed faults in clusters of programs hit their target and nothing else: a majority, the leader, a named
+//! file, or the moment of a printed line.
+//!
+//! A *story* is the printed timeline of one run. A *bridge* splits the network into two groups that only one server
+//! connects. A *pack* is a file with built programs.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
+//! failure, 2 for wrong input, and 3 if there is no result.
 
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::manual::toml_blocks;
 use raftbox_test_support::wasi::{module, with_file};
 
-/// Returns the stories of six seeds. Each server syncs the file `a.blk`, and prints "ready". Then it prints "tick" each
-/// second.
+/// Returns the stories of six seeds, with `keys` added to the cluster file. Each server syncs the file `a.blk`, and
+/// prints "ready". Then it prints "tick" each second.
 fn stories(keys: &str) -> Vec<String> {
     let serves = "(i32.store (i32.const 0) (i32.const 200)) (i32.store (i32.const 4) (i32.const 3))
         (drop (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8))) (drop (call $sync (local.get $fd)))
@@ -17,7 +24,7 @@ fn stories(keys: &str) -> Vec<String> {
     folder.write("c.toml", format!("nodes = 3\nfor = '5s'\nprogram.wasm = 'server.wasm'\n{keys}"));
     let story = |seed| {
         let (said, code) = folder.command(&format!("cluster @c.toml --seeds {seed}"));
-        // The servers send no messages, so a bridge tests nothing.
+        // A run whose fault had no effect has no result. The servers send no messages, so that includes each bridge.
         assert_eq!(code, if first_fault(&said).is_some() && !keys.contains("bridge") { 0 } else { 3 }, "{said}");
         said
     };
@@ -43,6 +50,7 @@ fn a_blackout_hits_a_majority_at_once() {
 #[test]
 fn a_bridge_leaves_one_server_with_all_links() {
     for story in stories("faults.bridge = { every = '3s', lasts = '100ms' }") {
+        // The fault names only the two servers that it separates.
         assert_eq!(first_fault(&story).unwrap().1.matches('S').count(), 2, "{story}");
     }
 }

@@ -1,5 +1,12 @@
-//! The output without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs` has the commands that depend
-//! on their folder.
+//! Tests the output of the `raftbox` command without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs`
+//! tests the commands that depend on their working directory.
+//!
+//! A *story* is the printed timeline of a run, in which `↯` marks a fault and `✗` a failure. A *cause* is a group of
+//! similar failures, and its *account* explains it in a few events.
+//!
+//! A new `Folder` has `guests.toml` (built-in Raft nodes that never elect a leader) and `servers.toml` (a cluster of
+//! `server.wasm`, which panics). Each seed of both fails. The exit code is 0 for a pass, 1 for a failure, 2 for wrong
+//! input, and 3 if there is no result.
 
 use raftbox::cli::{Environment, definitions};
 use raftbox_test_support::command::{brief_streams, environment};
@@ -23,7 +30,7 @@ fn assert_fits(text: &str, height: usize) {
     assert!(text.lines().all(|line| line.chars().count() <= COLUMNS), "a line is too wide:\n{text}");
 }
 
-/// Returns the line before the next commands.
+/// Returns the verdict: the last line before the suggested commands, which begin with `next`.
 fn verdict(text: &str) -> &str {
     text.lines().take_while(|line| !line.starts_with("next  ")).last().unwrap()
 }
@@ -197,7 +204,8 @@ fn help_explains_commands_properties_faults_and_terms() {
     }
 }
 
-/// The facts of a node of hashicorp/raft whose term falls from 4 to 3.
+/// The lines with which a node of hashicorp/raft reports that its term falls from 4 to 3. With `is_race`, it also
+/// reports the race that is a known bug of that library.
 fn falling_term(is_race: bool) -> String {
     let race = if is_race { "race term=3 higher=4" } else { "commit index=0" };
     let facts = ["start tap=hashicorp term=0 index=0 log-term=0", race, "follower term=4", "follower term=3"];
@@ -215,6 +223,7 @@ fn folder_with_server(texts: &[&str]) -> Folder {
 #[test]
 fn a_librarys_bug_gets_a_table_that_accepts_nothing_else() {
     let folder = folder_with_server(&[&falling_term(true)]);
+    // raftbox suggests a `[[known]]` table for the cluster file, which accepts failures with this cause.
     let table_in =
         |text: &str| String::from_iter(text.split_inclusive('\n').skip_while(|line| *line != "[[known]]\n").take(4));
     let table = table_in(&screen(&folder, "cluster @a.toml --seeds 0..2 --ledger @a.jsonl", 1));

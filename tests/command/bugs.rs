@@ -1,4 +1,5 @@
-//! A panic of the host is a bug in raftbox, and never a result of the user's code.
+//! Tests that a panic of the *host*, raftbox's own code around a simulated program, is reported as a bug in raftbox. It
+//! must never count as a result of the user's code.
 
 use raftbox::sim::engine::native::Native;
 use raftbox::sim::engine::{Call, Engine, Node as _};
@@ -14,7 +15,8 @@ use std::process::Command;
 
 const MESSAGE: &str = "an internal check failed in seed 2 (a planted bug); this is a bug in raftbox";
 
-/// A part of the host that panics in seed 2. It runs inside a system call, on the stack of the program.
+/// A part of the host that panics in seed 2. Its field is the seed. It runs inside a system call, on the stack of the
+/// program.
 struct Planted(u64);
 
 impl Monitor for Planted {
@@ -30,6 +32,7 @@ impl Monitor for Planted {
     }
 }
 
+/// Runs the seeds 0 to 8 of a program that prints one byte. `ledger` is a file that gets a line for each finished seed.
 fn search(ledger: &Path) -> Result<Summary, Error> {
     let prints = module(r#"(func (export "_start") (call $print (i32.const 16) (i32.const 1)))"#);
     let program = &Program::with_compiler(&prints, None, Compiler::Baseline).unwrap();
@@ -85,7 +88,7 @@ fn a_panic_in_an_import_is_no_trap_of_a_native_guest() {
     let plan = raftbox::scenario::plan::Plan { scenario, seed: 0, interventions: Vec::new() };
     let setup = raftbox::scenario::plan::Header::new(plan, String::new()).setup();
     let ((_, boots), engine) = (&setup.nodes[0], Native::<raftbox_node::Node>::new());
-    // This turn has not begun, so it has no disk.
+    // A turn is one call into a node. This one was never set up, so the host panics when the node reads its disk.
     let turn = Box::new(Turn::new(Injector::default()));
     let (_, ended) = Engine::<Turn>::node(&engine, 0).unwrap().call(turn, Call::Boot(&boots[0].1));
     assert!(ended.unwrap_err().0.ends_with("this is a bug in raftbox"));

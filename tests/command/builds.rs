@@ -1,4 +1,8 @@
 //! Clusters whose nodes run different builds: an old one and a new one, at the same time or one after the other.
+//!
+//! A *guest* is a Raft node as a WebAssembly module, and `BYTES` is the built-in one. In a command line and its output,
+//! `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a failure, 2 for wrong input, and 3
+//! if there is no result.
 
 use raftbox::event::trace::{Keep, difference};
 use raftbox::event::units::Span;
@@ -67,10 +71,11 @@ fn every_second_node_runs_the_old_build() {
     assert!(code == 0 && text.contains("no violations"), "{text}");
 }
 
-/// The built-in node, without the declaration that it survives `replace`.
+/// The built-in node, without its declaration that it survives the fault `replace`, which wipes a member's disk.
 fn undeclared() -> Vec<u8> {
     let (mut module, claim) = (BYTES.to_vec(), br#"survives = ["replace"]"#);
     let place = BYTES.windows(claim.len()).rposition(|text| text == claim).unwrap();
+    // The declaration is TOML, so this turns the line into a comment.
     module[place] = b'#';
     module
 }
@@ -124,7 +129,7 @@ fn a_build_that_cannot_read_the_disk_of_the_other_is_named() {
     assert!(!text.contains("traps"), "{text}");
 }
 
-/// A run of two builds whose nodes change them.
+/// Returns the header of a run in which the nodes switch to the build `./new` at their second boot.
 fn upgrade() -> Header {
     let mut scenario = Scenario::built_in("rolling-upgrade", None).unwrap();
     scenario.duration = Span(3_000_000);
@@ -139,6 +144,7 @@ fn a_saved_moment_has_the_builds_of_that_time() {
     let header = upgrade();
     let engine = wasmtime_by(&[&rebuilt(), BYTES], header.plan.scenario.arena).unwrap();
     let mut simulation = Simulation::new(engine, &header, Keep::All).unwrap();
+    // Save the simulation every 400 ms. From each saved state, the rest of the run must be the same.
     let mut moments = Vec::new();
     while simulation.step(|_| ()).unwrap() {
         if simulation.record().trace.at() / 400_000 >= moments.len() as u64 {

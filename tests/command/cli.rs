@@ -1,4 +1,5 @@
-//! Runs the golden files in `tests/scripts/cli`. Each tests one subject of the command, as a user would type it.
+//! Runs the golden files in `tests/scripts/cli`. Each tests one subject of the `raftbox` command, as a user would type
+//! it.
 //!
 //! Each file starts in an empty folder. `UPDATE_GOLDENFILES=1` writes the outputs anew. What depends on the machine or
 //! on the build of the guest (wall time, digests, hashes of modules) is masked.
@@ -22,6 +23,9 @@
 //! | `forge a b 2000` | a run file like `a`, without the first effect from event 2000 on |
 //! | `bare a b` | a run file like `a`, without its guests |
 //! | `list` | lists the files |
+//!
+//! A *guest* is a Raft node as a WebAssembly module. A *run file* stores a run with its guests and its events. An event
+//! is a *cause* (an input, such as a delivery) or an *effect* (a node's reaction).
 
 use goldenscript::{Command, Context, Runner};
 use raftbox::cli::Environment;
@@ -85,6 +89,7 @@ fn mask(text: &str) -> String {
         } else if line.trim_start().starts_with("\"wall_us\"") {
             masked += "  \"wall_us\": (masked),\n";
         } else {
+            // Mask hashes, which are recognised by the length of a run of hex digits.
             let mut run = String::new();
             for c in line.chars().chain(['\n']) {
                 if c.is_ascii_hexdigit() {
@@ -114,7 +119,8 @@ impl Done {
     }
 }
 
-/// Runs a command that listens, from a checkout whose page is built, at a port that somebody has.
+/// Runs a command that listens, at a port that is already in use. It gets a checkout with a built web page, so only the
+/// port is wrong.
 fn taken(line: &str) -> Result<String, Box<dyn Error>> {
     let holder = std::net::TcpListener::bind("127.0.0.1:0")?;
     let port = holder.local_addr()?.port().to_string();
@@ -133,7 +139,7 @@ fn place(text: &str, len: usize) -> Result<usize, Box<dyn Error>> {
     Ok(usize::try_from(from + place)?)
 }
 
-/// Writes a run file that lacks an effect, and is whole otherwise.
+/// Copies a run file without its first effect from event `first` on. The copy is otherwise valid.
 fn forge(from: &str, to: &str, first: usize) -> Result<(), Box<dyn Error>> {
     let file = RunFile::read(&fs::read(from)?)?;
     let is_gone =

@@ -1,4 +1,15 @@
-//! Clusters of programs: machines that crash, with small WASI commands.
+//! Tests clusters of programs: simulated machines that run small WASI commands, and suffer crashes, signals and disk
+//! faults.
+//!
+//! The programs are WebAssembly text. `$print(address, length)`, `$sleep(nanoseconds)` and `$exit(code)` are helpers,
+//! and `$read`, `$write` and `$sync` are WASI's calls. Their iovec is at address 0, and their byte count goes to
+//! address 8. `with_file(path, oflags, code)` opens a file as `$fd` and runs the code; the flag 1 creates the file.
+//!
+//! Many tests use `counts_starts`. Its output `0 1 2` means three starts, each of which found the writes of all earlier
+//! ones.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
+//! failure, 2 for wrong input, and 3 if there is no result.
 
 use raftbox::check::programs::Failure;
 use raftbox::event::trace::{Keep, causes};
@@ -21,11 +32,14 @@ use std::rc::Rc;
 const WAIT: &str = "(call $sleep (i64.const 3600000000000))";
 const SYNC: &str = "(if (call $sync (local.get $fd)) (then (call $exit (i32.const 9))))";
 
-/// What is seen of a run.
+/// The result of a run.
 #[derive(Debug, PartialEq)]
 struct Seen {
+    /// All printed lines, joined with spaces.
     output: String,
+    /// The name of each failed program, and its message.
     failures: Vec<(String, String)>,
+    /// The simulated time at the end.
     seconds: u64,
 }
 
@@ -49,7 +63,7 @@ fn simulate(kinds: &[Kind], toml: &str, seed: u64) -> (Header, Simulation<Progra
     (header, simulation)
 }
 
-/// Does the same, and replays the run.
+/// Runs a cluster like `simulate`, and asserts that a replay gives the same run.
 fn run(kinds: &[Kind], toml: &str, seed: u64) -> Seen {
     let (header, simulation) = simulate(kinds, toml, seed);
     let (engine, record) = (Rc::new(Programs::new(kinds.to_vec())), simulation.record());
@@ -74,12 +88,13 @@ fn steps(steps: &[(u32, &str)]) -> String {
     steps.iter().map(step).collect()
 }
 
-/// A program that prints how often it was started, as far as its file knows, and then waits.
+/// A program that prints the number of its earlier starts, which is the length of its file. It then runs the code
+/// `before`, appends a byte, runs the code `sync`, and waits.
 fn counts_starts(before: &str, sync: &str) -> Kind {
     counts_from(b'0', before, sync)
 }
 
-/// The same, with a letter for no earlier start.
+/// Like `counts_starts`, but it counts from the character `none`: with `b'a'`, it prints `a`, `b` and so on.
 fn counts_from(none: u8, before: &str, sync: &str) -> Kind {
     let then = format!(
         r#"(i32.store (i32.const 0) (i32.const 500))
@@ -126,6 +141,8 @@ fn some_nodes_run_another_program_and_an_upgraded_one_finds_its_files() {
         starts.sort_unstable();
         starts.join(" ")
     };
+    // The three programs count from `0`, `a` and `A`. S1 starts three times, and `boot` is the start from which it runs
+    // the third program. So in the first case S1 prints `0 B C`, S2 `0`, and S3 `a`.
     assert_eq!(printed("nodes = [\"S3\"]", "nodes = [\"S1\"]\nboot = 2"), "0 0 B C a");
     assert_eq!(printed("nodes = [\"S1\", \"S2\"]", "nodes = [\"S1\"]\nboot = 3"), "0 C a a b");
     for (wrong, what) in [
@@ -233,6 +250,7 @@ fn random_signals_restart_programs_and_only_sigkill_ends_one_that_ignores_sigter
         codes
     };
     let every = |kind: &str| format!("faults.{kind} = {{ every = '2s', lasts = '100ms' }}");
+    // The exit code is 143 after SIGTERM, and 137 after SIGKILL.
     assert_eq!(exits(&counts_starts("", ""), &every("terminate")), [143]);
     assert_eq!(exits(&ignores, &every("terminate")), [137]);
     assert_eq!(exits(&ignores, &every("kill")), [137]);
@@ -255,6 +273,7 @@ fn a_synced_file_keeps_its_new_name_on_ext4_only() {
     };
     let output = |names, seed| run(&[counts_starts("", SYNC)], &toml(names), seed).output;
     assert_eq!([output("disk.names = 'ext4'", 1), output("disk.names = 'posix'", 0)], ["0 1", "0 0"]);
+    // Without `disk.names`, even seeds have ext4, and odd seeds POSIX.
     assert_eq!([output("", 2), output("", 3)], ["0 1", "0 0"]);
 }
 
@@ -294,6 +313,7 @@ fn a_read_of_damaged_bytes_excuses_an_exit_until_a_later_write_is_synced() {
     const WAIT_A_SECOND: &str = "(call $sleep (i64.const 1000000000))";
     const REWIND: &str = "(drop (call $seek (local.get $fd) (i64.const 4) (i32.const 0) (i32.const 24)))";
     let rot = "do = 'rot'\nfile = 1\noffset = 5\nxor = 1";
+    // The last column is the number of failures. It is 0 if the damage excuses the exit.
     for (fault, calls, expected) in [
         (rot, &[READ, READ][..], 0),
         (rot, &[READ, READ, WAIT_A_SECOND, WAIT_A_SECOND], 0),
@@ -413,6 +433,7 @@ fn picture(recording: &Recording, milliseconds: u64) -> Picture {
 #[test]
 fn the_picture_has_the_votes_and_commits_in_the_logs() {
     let run = recording(&["ask 4", "for s1 in 3", "for s1 in 4", "safe 41", "hello"]);
+    // Each pair is the votes of the candidate S1, and the number that it needs.
     let votes = [1_500, 2_500, 3_500].map(|at| picture(&run, at).nodes[0].votes);
     assert_eq!(votes, [(1, 2), (1, 2), (2, 2)], "S2 voted in another term, and S4 and S5 have no role");
     let news: Vec<String> = picture(&run, 6_000).nodes.into_iter().map(|node| node.more.join(", ")).collect();
@@ -576,6 +597,7 @@ fn a_saved_run_needs_neither_its_programs_nor_their_files() {
     let (said, code) = command(&["serve", released.to_str().unwrap()]);
     assert!(code == 2 && said.contains("only `raftbox replay` opens it"), "{said}");
     let whole = fs::read(folder.path("well.run")).unwrap();
+    // Replace the file's first line, of 22 bytes, with that of an unknown format.
     let newer = [b"{\"raftbox_cluster\":9}\n", &whole[22..]].concat();
     for (bytes, why) in [(&whole[..whole.len() / 2], "incomplete"), (&newer, "format 9")] {
         folder.write("well.run", bytes);

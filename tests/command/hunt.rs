@@ -1,11 +1,14 @@
-//! The command `hunt` in everyday use: budgets, full disks, and output for programs. `host/tests/signals.rs` interrupts
-//! it.
+//! Tests `raftbox hunt`, which runs a scenario with many seeds, in everyday use: time budgets, full disks, and JSON
+//! output. `host/tests/signals.rs` tests its interruption.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
+//! failure, 2 for wrong input, and 3 if there is no result.
 
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
 use serde_json::Value;
 
-/// Seeds of this scenario fail quickly.
+/// Seeds of this scenario fail quickly: S2's disk only pretends to sync, so its crash loses acknowledged data.
 const LIE: &str = "nodes = 3\nfor = \"3s\"\n[[step]]\nat = \"500ms\"\ndo = \"lie\"\nnode = \"S2\"\n\
                    [[step]]\nat = \"1500ms\"\ndo = \"crash\"\nnode = \"S2\"\n\
                    [[step]]\nat = \"2s\"\ndo = \"restart\"\nnode = \"S2\"\nsurvive = \"none\"\n";
@@ -53,6 +56,7 @@ fn a_full_disk_hides_no_verdict_and_the_error_names_the_file() {
     folder.write("lie.toml", LIE);
     folder.write("a.toml", "nodes = 1\nfor = '1s'\nprogram.wasm = 'server.wasm'");
     assert_eq!(folder.command("run @lie.toml --out @a.run").1, 1);
+    // Each row has a command, its flags that write a file, and a part of its verdict.
     let commands: [(&str, &[&str], &str); 6] = [
         ("run calm --for=1s", &["--out", "--history"], "properties held"),
         ("hunt calm --for=1s --seeds=0..2", &["--ledger", "--junit"], "2 seeds, no violations"),
@@ -73,6 +77,7 @@ fn a_full_disk_hides_no_verdict_and_the_error_names_the_file() {
 
 #[test]
 fn a_node_without_notes_gets_a_hint_and_the_built_in_one_does_not() {
+    // *Notes* are the reports of a node about its state, which the checkers need. `mute.wasm` makes none.
     let (folder, hint) = (Folder::new(), "\"Notes\" in docs/guests.md");
     folder.write("mute.wasm", raftbox_test_support::hostile::guest("", "", "", ""));
     for line in ["run calm --for=1s", "hunt calm --for=1s --seeds=0..1"] {

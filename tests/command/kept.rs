@@ -1,4 +1,12 @@
-//! `keep`, and the way in which `test` runs kept files and several files. `tests/system/kept.rs` has real code.
+//! Tests `raftbox keep`, and how `raftbox test` runs kept files and several files. `tests/system/kept.rs` does that
+//! with real code.
+//!
+//! `keep` turns the last failure into a regression test: a *kept file* in `raftbox-kept`, which names the cluster file
+//! and the faults that the failure needs. `test` runs kept files before its search of seeds.
+//!
+//! The folder of a `Project` also has `guests.toml` (built-in Raft nodes that never elect a leader) and `servers.toml`
+//! (another cluster of `server.wasm`). The exit code is 0 for a pass, 1 for a failure, 2 for wrong input, and 3 if
+//! there is no result.
 
 use crate::cli::CURRENT_FOLDER;
 use raftbox::cli::Environment;
@@ -16,12 +24,13 @@ pause = { every = '500ms', lasts = '50ms' }
 crash = { every = '1s', lasts = '10ms' }
 clock = { every = '500ms', jump = '1s', drift = 0 }
 ";
+/// The kept file. It is named after the violated property.
 const KEPT: &str = "raftbox-kept/programs-end-well.toml";
 
 /// A cluster with its own cache, and so with its own last failure.
 struct Project {
     folder: Folder,
-    /// The last failure belongs to the folder of the process.
+    /// The last failure is remembered for the working directory, so no other test may change that directory meanwhile.
     _current_folder: RwLockReadGuard<'static, ()>,
 }
 
@@ -55,6 +64,7 @@ impl Project {
     }
 }
 
+/// Returns the commands that `raftbox test` says it runs: one for each kept file or search.
 fn commands(text: &str) -> Vec<&str> {
     text.lines().filter_map(|line| line.strip_prefix("running raftbox ")).collect()
 }
@@ -101,6 +111,7 @@ fn a_wrong_property_or_path_is_no_pass() {
     let project = Project::with_kept_failure();
     let file = project.folder.read(KEPT);
     project.fix_server();
+    // Each row has a replacement in the kept file, the exit code, and a part of the output.
     for (old, new, code, why) in [
         ("end-well", "end-wel", 3, "has no property programs-end-wel;"),
         ("programs-end-well", "linearizability", 3, "linearizability was not judged"),

@@ -1,10 +1,17 @@
 //! Each command and flag works for each kind of input, or says why it cannot.
+//!
+//! The kinds are a scenario of *guests* (built-in Raft nodes), a cluster of server programs, and a single test program.
+//! A new `Folder` has one of each: `guests.toml`, `servers.toml` and `server.wasm`. Each seed of each fails.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
+//! failure, 2 for wrong input, and 3 if there is no result.
 
 use raftbox::scenario::Faults;
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
 
-/// An exit code, and a part of the output. After `FILE:`, it is a part of that file.
+/// An exit code, and a part of the output. A text such as `hunt.xml:<failure` instead means that this file contains the
+/// part after the colon.
 type Expected = (u8, &'static str);
 
 const NO_SCENARIO: Expected = (2, "run a program with `raftbox test`");
@@ -13,11 +20,13 @@ const ALONE: Expected = (2, "a test runs alone until it ends");
 /// A test has no run file, so the command that should write it has failed.
 const NO_FILE: Expected = (2, "there is no such file");
 
+/// Returns a row in which guests and servers have the same result, and the test has its own.
 const fn of_clusters(expected: Expected, of_test: Expected) -> [Expected; 3] {
     [expected, expected, of_test]
 }
 
-/// Commands in order, with their results for Raft guests, servers, and a test.
+/// Commands, with their results for Raft guests, servers, and a test. `INPUT` stands for the file of that kind. The
+/// commands run in order, and later ones read the files of earlier ones.
 const TABLE: &[(&str, [Expected; 3])] = &[
     ("run INPUT --seed 1 --out @1.run", [(1, "✗ liveness"), (1, "panic: planted"), NO_SCENARIO]),
     ("run INPUT --seed 2 --out @2.run --for 2s", of_clusters((1, "for 2s"), NO_SCENARIO)),
@@ -112,6 +121,8 @@ fn check_reads_a_coloured_store_and_names_knossos_only_if_that_would_differ() {
     let folder = Folder::new();
     std::fs::create_dir_all(folder.path("store/latest")).unwrap();
     assert_eq!(folder.command("check @store").1, 2);
+    // Each row has the answers of two reads after a write of 3. Knossos, a checker of Jepsen, accepts any read of
+    // `nil`, so it would pass the second row.
     for (values, code, differs) in [(["3", "3"], 0, false), (["nil", "3"], 1, true), (["nil", "4"], 1, false)] {
         let reads = values.map(|value| format!("1\t:invoke\t:read\tnil\n1\t:ok\t:read\t\x1b[32m{value}\x1b[0m\n"));
         folder

@@ -1,9 +1,17 @@
-//! A teacher's own lesson: the example of the manual, and its mistakes.
+//! Tests `raftbox lesson` with a teacher's own lesson: the example in `docs/page.md`, and mistakes in it.
+//!
+//! A lesson explains a run in *beats*: sentences about one moment each, with facts that must hold then. Its *goal* is a
+//! task for the student. In the example, the leader S1 commits x=1, is cut off at 400 ms, and then cannot commit x=2.
+//! The line numbers in the tests are those of the example's `my.toml`, whose three beats begin in the lines 9, 13 and
+//! 19.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 2 for wrong input.
 
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::manual::toml_blocks;
 
-/// Returns an example of the manual: the scenario, the lesson without the comment that names its file, or its goal.
+/// Returns a TOML block of the manual: 0 is the scenario, 1 the lesson without the comment that names its file, and 2
+/// its goal.
 fn block(place: usize) -> String {
     toml_blocks(include_str!("../../docs/page.md"))[place].trim_start_matches("# my.toml\n").to_owned()
 }
@@ -69,6 +77,7 @@ fn equal_rows_of_nine_servers_and_the_start_of_a_long_log_are_folded() {
 
 #[test]
 fn a_mistake_is_named_with_its_line_and_a_false_claim_with_its_figure() {
+    // Each row below has a replacement in the lesson, the line of the error, and a part of its message.
     let long = "so ".repeat(25);
     for (old, new, line, why) in [
         ("commit of S1 = 2", "commit of S1 = 3", 22, "at 1s, \"commit of S1 = 3\" is false; the value is 2"),
@@ -99,6 +108,8 @@ fn a_mistake_is_named_with_its_line_and_a_false_claim_with_its_figure() {
         let (said, code) = run(|text| text.replace(old, new).into());
         assert!(code == 2 && said.contains(&format!("my.toml:{line}:")) && said.contains(why), "{new}: {said}");
     }
+
+    // A goal is valid only if its own steps reach it, and the run does not reach it by itself.
     let goal = |fact: &str| block(2).replace("answer to C1 = done", fact);
     for (fact, wanted, why) in
         [("C1 = done", 0, "◆ Let the second"), ("C1 = none", 2, "by itself"), ("C1 = 7", 2, "the value is done")]
@@ -121,6 +132,8 @@ fn a_goal_has_the_variant_of_its_lesson() {
     }
 }
 
+/// This lesson has the older form of release 0.1.3, with steps in place of beats. The line numbers are those of its
+/// file.
 #[test]
 fn a_mistake_in_a_lesson_with_steps_is_named_with_its_line() {
     for (old, new, line, why) in [
@@ -140,6 +153,7 @@ fn a_mistake_in_a_lesson_with_steps_is_named_with_its_line() {
     }
 }
 
+/// *Broken nodes* are builds of the Raft node with a planted bug, which some lessons run.
 #[test]
 fn a_command_without_broken_nodes_prints_all_that_it_can() {
     let (said, code) = Folder::new().command("lesson leader-crash");

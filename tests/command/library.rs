@@ -1,4 +1,11 @@
-//! The types at the root of `raftbox` give the results of the command.
+//! Tests that the types at the root of the crate `raftbox` give the same results as the `raftbox` command.
+//!
+//! A new `Folder` has `guests.toml` (built-in Raft nodes that never elect a leader) and `servers.toml` (a cluster of
+//! `server.wasm`, which panics). Each seed of both fails. In a command line and its output, `@` stands for the test's
+//! temporary folder.
+//!
+//! An outcome's `broken` lists its violated properties, and its `digest` is the hash that identifies the run. A *pack*
+//! is a file with a cluster's built programs.
 
 use raftbox::{Cluster, Error, Test};
 use raftbox_test_support::folder::Folder;

@@ -1,4 +1,11 @@
-//! A search measures its runs: `--measure`, `--compare`, their files, and `merge`.
+//! Tests the measurements of a search over seeds, such as the time without a leader: `--measure`, `--compare`, their
+//! files, and `merge`.
+//!
+//! `--compare nodes=3,5` runs the seeds once for each value, which gives one *series* each. A *ledger* is a file with
+//! the result of each seed. A *shard* is a part of the seeds, and `raftbox merge` joins the ledgers of shards.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
+//! failure, 2 for wrong input, and 3 if there is no result.
 
 use raftbox_test_support::command::{brief_streams, environment};
 use raftbox_test_support::folder::Folder;
@@ -38,6 +45,7 @@ fn measured(folder: &Folder, line: &str) -> Value {
     folder.json(line)["measured"].take()
 }
 
+/// Runs a command without `--verbose`. Returns its output with its errors, and its exit code.
 fn brief(folder: &Folder, line: &str) -> (String, u8) {
     let words = Vec::from_iter(line.split(' ').map(|word| word.replace('@', &folder.path(""))));
     let (out, err, code) = brief_streams(&environment(), &Vec::from_iter(words.iter().map(String::as_str)));
@@ -46,6 +54,8 @@ fn brief(folder: &Folder, line: &str) -> (String, u8) {
 
 #[test]
 fn the_numbers_are_those_that_the_steps_imply() {
+    // The empty value after the comma is the scenario without a variant. In `recovers`, no leader exists from the crash
+    // at 1 s until S2 wins at 1.503001 s, and the two writes are 1.4 s apart.
     let series = measured(&folder(), "hunt @scripted.toml --seeds 0 --compare variant=recovers,");
     let [recovers, stays_down] = [0, 1].map(|index| &series[index]["runs"][0]);
     for (name, expected) in
@@ -55,7 +65,8 @@ fn the_numbers_are_those_that_the_steps_imply() {
     }
     assert_eq!(recovers["never_recovered"], false);
 
-    // The repair after `for` brings a leader back.
+    // In the plain scenario, no leader exists until the measured time ends at 2 s. The simulator then repairs all
+    // faults, and a leader is elected.
     assert_eq!((&stays_down["leaderless_us"], &stays_down["down_at_end"]), (&json!(1_000_000), &json!(true)));
     assert_eq!(stays_down["never_recovered"], false);
     assert_eq!(series[1]["statistics"]["leaderless_us"]["worst"]["open"], true);
@@ -106,6 +117,7 @@ fn shards_threads_and_a_ledger_give_the_same_files() {
         [folder.read("a.csv"), folder.read("a.svg")]
     };
     let whole = files(&format!("{hunt} --jobs 1"));
+    // The table has a heading, and 4 seeds for each of the 2 values.
     assert_eq!(whole[0].lines().count(), 9);
     assert!(whole[0].lines().nth(1).unwrap().starts_with("\"nodes=5\",0,") && whole[1].contains("nodes=3: 4 runs"));
 

@@ -1,4 +1,5 @@
-//! No system call breaks an invariant of the machine, however odd or wrong it is.
+//! Fuzzes the system calls of the simulated machine. A generated WebAssembly program makes random calls with odd or
+//! wrong arguments. Each may fail with an error code, but none may trap or break an invariant of the machine.
 
 use raftbox::event::trace::Keep;
 use raftbox::scenario::Scenario;
@@ -9,11 +10,13 @@ use raftbox_test_support::{finished, seed_count};
 use std::fmt::Write as _;
 use std::rc::Rc;
 
-/// The paths, and the room for each in the memory.
+/// The paths that the calls use.
 const PATHS: [&str; 10] = ["tmp", "a", "b", "a/b", "a/", ".", "..", "/dev/zero", "/etc/hosts", "/tmp/b"];
+/// The room for each path in the memory, from address 0 on.
 const PATH_BYTES: usize = 16;
 
-/// Each kind of argument, with its type and its values. `path` stands for an address and a length.
+/// Each kind of argument, with its type and its values. A repeated value is more likely. The values of `page`,
+/// `buffers`, `flock` and `out` are addresses, and `program` puts data at some of them.
 const ARGUMENTS: [(&str, &str, &[i64]); 11] = [
     ("fd", "i32", &[4, 4, 4, 5, 5, 6, 7, 8, -1]),
     ("folder", "i32", &[3, 3, 3, 4, 5]),
@@ -28,7 +31,8 @@ const ARGUMENTS: [(&str, &str, &[i64]); 11] = [
     ("out", "i32", &[1024, 1024, 1024, -1]),
 ];
 
-/// The calls, each with its arguments.
+/// The calls, each with its arguments. An argument is a kind from `ARGUMENTS`, a constant `i32`, `path` for the address
+/// and the length of one of the `PATHS`, or `whole` for an `i64` of 0.
 const CALLS: [&str; 29] = [
     "path_open folder flags path flags rights rights flags out",
     "path_open folder 1 path 1 rights rights 0 out",
@@ -73,6 +77,7 @@ fn argument(word: &str) -> (&str, String) {
 
 /// Returns the body of a function that returns one of these values, at random.
 fn one_of(values: &[String]) -> String {
+    // Each value is taken with a chance of 1 in the number of values left, so all are equally likely.
     let choice = |(left, value)| format!("(if (i32.eqz (call $below (i32.const {left}))) (then {value} return))");
     (1..=values.len()).rev().zip(values).map(choice).collect::<String>() + "unreachable"
 }

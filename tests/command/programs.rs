@@ -1,4 +1,13 @@
-//! Programs under the host of `raftbox test`: small WASI commands as WebAssembly text.
+//! Tests the simulated machine on which `raftbox test` runs a single program. The programs are small WASI commands in
+//! WebAssembly text.
+//!
+//! `$print(address, length)` and `$sleep(nanoseconds)` are helpers. `$clock`, `$random`, `$open`, `$read`, `$write`,
+//! `$sync` and `$exit` are WASI's calls. `$reorder(n)` is the call with which Go's scheduler lets the seed choose a
+//! position in its run queue, from 0 to `n`. `with_file(path, oflags, code)` opens a file as `$fd` and runs the code;
+//! the flag 1 creates the file. If the open fails, the program exits with the errno.
+//!
+//! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
+//! failure, 2 for wrong input, and 3 if there is no result.
 
 use raftbox_programs::{Compiler, Ending, Order, Outcome, Program, Schedule, Settings};
 use raftbox_test_support::folder::Folder;
@@ -102,6 +111,7 @@ fn files_are_read_from_the_machine_and_written_in_memory() {
     std::fs::write(&file, "old text").unwrap();
     let settings = Settings { mounts: vec![("/data".into(), folder.path().to_owned())], ..settings() };
     let run = |body: &str| program(body).run(&settings, 0, Schedule::USUAL).unwrap();
+    // Opens the file again, to read it from its start. Its path is at address 100, and has 10 bytes.
     let again = "(drop (call $open (i32.const 3) (i32.const 1) (i32.const 100) (i32.const 10) (i32.const 0)
         (i64.const 2) (i64.const 0) (i32.const 0) (i32.const 16)))
         (local.set $fd (i32.load (i32.const 16)))";
@@ -112,6 +122,7 @@ fn files_are_read_from_the_machine_and_written_in_memory() {
         run(&with_file("tmp/n.txt", 1, &[WRITE, again, READ].concat()).replace("const 10)", "const 9)")).output,
         b"new"
     );
+    // 44 is `ENOENT` in WASI.
     assert_eq!(run(&with_file("tmp/n.txt", 0, READ)).ending, Ending::Exit(44), "each run begins anew");
     assert_eq!(run(&with_file("etc/hosts", 0, READ)).output, b"127.0.0.1 localhost\n");
 }
@@ -147,7 +158,8 @@ fn both_compilers_give_a_loop_the_same_pauses() {
     );
     let [optimized, baseline] = [Compiler::Optimizing, Compiler::Baseline].map(|compiler| {
         let program = Program::with_compiler(&wat::parse_str(&text).unwrap(), None, compiler).unwrap();
-        // The usual head start would take this loop minutes.
+        // The head start is the work that a busy loop may do before it is paused. The usual one would take this loop
+        // minutes.
         let schedule = Schedule { head_start: 40_000_000, ..Schedule::USUAL };
         numbers(&program.run(&Settings::new("program".into()), 0, schedule).unwrap())
     });
@@ -177,6 +189,7 @@ fn unsupported_calls_fail_and_are_named() {
         0,
     );
     let said = "raftbox: the program calls sock_recv in TestIt, which raftbox does not support; the call fails\n";
+    // 52 is `ENOSYS` in WASI.
     assert_eq!((outcome.ending, String::from_utf8_lossy(&outcome.output).as_ref()), (Ending::Exit(52), said));
 }
 
