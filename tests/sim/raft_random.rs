@@ -1,9 +1,10 @@
-//! The Raft core under chance: clusters on a network that loses, doubles and reorders, with nodes that crash and lose
-//! what they had not synced.
+//! Tests the Raft core with random faults. The network drops, duplicates and reorders messages, and nodes crash and
+//! lose their unsynced writes. This file has its own small simulator. All times are in microseconds.
 //!
-//! Each seed is one run. Throughout it, the five properties of Figure 3 are checked against what all nodes ever said
-//! (but Leader Append-Only, which the core cannot break without breaking Log Matching); at its end all faults heal,
-//! and the cluster must elect, commit and agree. A failing seed is printed; it fails the same way again.
+//! Each seed is one run. During the run, `History` checks the outputs of all nodes against the properties in Figure 3
+//! of the Raft paper. It omits Leader Append-Only, which the core cannot break without breaking Log Matching. At the
+//! end all faults heal, and the cluster must elect a leader, commit an entry and agree on its log. A failing seed is
+//! printed, and fails in the same way each time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
@@ -15,7 +16,7 @@ use raftbox_node::raft::{
     Role, Step, Term,
 };
 
-/// SplitMix64 (Steele, Lea and Flood 2014): small, and its own.
+/// The random number generator SplitMix64 (Steele, Lea and Flood 2014).
 struct Random(u64);
 
 impl Random {
@@ -40,19 +41,21 @@ impl Entropy for Random {
 
 #[derive(Default)]
 struct Node {
+    /// `None` while the node is down.
     core: Option<Raft>,
     disk: Disk,
     alarm: Option<Micros>,
     applied: Index,
-    /// The hash of all that was applied, twice: the second for what gets lost of a snapshot on its way.
+    /// The state machine: a hash of all applied entries. It is stored twice in a row, which makes its snapshot 16 bytes
+    /// long.
     machine: Vec<u8>,
-    /// The index of the configuration in force, as noted.
+    /// The index of the configuration that the core has last reported.
     configured: Index,
-    /// The durable term and vote, as noted: never to go back, also across boots.
+    /// The last term and vote that are known to be durable. They must survive a crash.
     durable: (Term, Option<NodeId>),
 }
 
-/// What is due at some time.
+/// A scheduled event.
 enum Due {
     Deliver { from: NodeId, to: NodeId, message: Message },
     Synced { node: NodeId, boot: u64 },
@@ -62,40 +65,51 @@ enum Due {
 struct Cluster {
     random: Random,
     config: Config,
+    /// The initial members.
     membership: Configuration,
+    /// The number of further nodes, which start outside the cluster. If it is 0, the members never change.
     spare: u32,
     nodes: BTreeMap<NodeId, Node>,
+    /// How often each node has booted. A sync from an earlier boot never completes.
     boots: BTreeMap<NodeId, u64>,
+    /// The scheduled events, by their time and then by a value of `counter`.
     agenda: BTreeMap<(Micros, u64), Due>,
+    /// The source of unique numbers, for events and for the tokens of requests.
     counter: u64,
     now: Micros,
+    /// Whether the faults have ended.
     healed: bool,
-    /// Nodes cut off from the others, both ways.
+    /// One side of a partition. These nodes reach only each other.
     cut: BTreeSet<NodeId>,
     history: History,
 }
 
-/// What all nodes ever said.
+/// The outputs of all nodes so far, as far as the checks need them. Its counters show that a run has tested something.
 #[derive(Default)]
 struct History {
     leaders: BTreeMap<Term, NodeId>,
-    /// What was committed: the entry, and the term in which that was first known.
+    /// Each committed entry, with the term of the node that first applied it.
     committed: BTreeMap<Index, (Entry, Term)>,
-    /// For each entry ever appended, by place and term: itself, and the term of the entry before it.
+    /// Each entry that was ever appended, by its index and term, with the term of the entry before it.
     appended: BTreeMap<(Index, Term), (Entry, Term)>,
     /// The machine after each index that was ever applied.
     machines: BTreeMap<Index, Vec<u8>>,
-    /// Snapshots that were taken, and that came from a leader.
+    /// The number of snapshots that nodes took.
     snapshots: u64,
+    /// The number of snapshots that nodes installed from a leader.
     installed: u64,
-    /// For each read that waits, by node and token, what was committed when it was asked; those that were answered, and
-    /// those of them by lease.
+    /// The pending reads, by node and token. Each has the highest committed index at its start, and whether it may use
+    /// a lease.
     reads: BTreeMap<(NodeId, u64), (Index, bool)>,
+    /// The number of answered reads.
     answered: u64,
+    /// The number of answered reads that were allowed to use a lease.
     leased: u64,
-    /// Truncates, and configurations that came into force and were lost again, to see that a run is worth its name.
+    /// How often a node truncated its log.
     truncates: u64,
+    /// How often a node adopted a later configuration.
     configured: u64,
+    /// How often a node went back to an earlier configuration.
     rolled_back: u64,
 }
 
@@ -111,20 +125,20 @@ impl History {
         }
     }
 
-    /// Log Matching: with the same place and term come the same entry and the same log before it.
+    /// Log Matching: entries with the same index and term are equal, and so are the terms of the entries before them.
     fn appends(&mut self, index: Index, entry: &Entry, before: Term) {
         let said = (entry.clone(), before);
         let first = self.appended.entry((index, entry.term)).or_insert_with(|| said.clone());
         assert_eq!(*first, said, "two logs differ up to {index}@{}", entry.term);
     }
 
-    /// State Machine Safety; and Leader Completeness again, for leaders who were elected before this was known.
+    /// State Machine Safety: all nodes apply the same entry at an index. Also records the entry for `leads`.
     fn applies(&mut self, index: Index, entry: &Entry, term: Term) {
         let first = self.committed.entry(index).or_insert_with(|| (entry.clone(), term));
         assert_eq!(first.0, *entry, "two entries applied at {index}");
     }
 
-    /// State Machine Safety again: a machine is what the log up to there makes of it.
+    /// State Machine Safety for snapshots too: all nodes have the same state at an index.
     fn becomes(&mut self, index: Index, machine: &[u8]) {
         let first = self.machines.entry(index).or_insert_with(|| machine.to_vec());
         assert_eq!(first, machine, "two machines at {index}");
@@ -132,7 +146,7 @@ impl History {
 }
 
 impl Cluster {
-    /// A cluster, and beside it so many nodes that are no members yet.
+    /// Boots a cluster with a random size and random settings, and `spare` more nodes that are not members yet.
     fn new(seed: u64, spare: u32) -> Self {
         let mut random = Random(seed);
         let size = [1, 2, 3, 3, 3, 4, 5, 5][usize::try_from(random.below(8)).unwrap()];
@@ -142,7 +156,7 @@ impl Cluster {
             heartbeat_us: 10_000,
             election_min_us: 40_000,
             election_max_us: 80_000,
-            // Without either, a node that was removed and does not know it unseats every leader.
+            // Without pre-vote or a sticky leader, a node that has missed its own removal deposes every leader.
             pre_vote: random.one_in(2) || spare > 0 && !sticky_leader,
             sticky_leader,
             lease,
@@ -217,6 +231,7 @@ impl Cluster {
         }
     }
 
+    /// Performs all pending outputs of a node.
     fn drain(&mut self, id: NodeId) {
         // A crash may hit between any two outputs.
         let crash_after = if !self.healed && self.random.one_in(300) { self.random.below(6) } else { u64::MAX };
@@ -275,7 +290,7 @@ impl Cluster {
             }
             Output::Store { offset, data } => node.disk.store(offset, &data),
             Output::Check { snapshot, image } => {
-                // Now and then a disk has damaged it.
+                // The core asks whether a received snapshot is intact. During the faults, one in eight is not.
                 let whole = self.healed || !self.random.one_in(8);
                 let node = self.nodes.get_mut(&id).unwrap();
                 let core = node.core.as_mut().unwrap();
@@ -301,7 +316,7 @@ impl Cluster {
                 self.history.rolled_back += u64::from(index < node.configured);
                 node.configured = index;
             }
-            // Linearizability, of a read that leaves no entry: it sees all that anybody knew to be committed before.
+            // A read must be linearizable: it sees each entry that any node had applied before the read began.
             Output::Read { token, result: Ok(index), .. } => {
                 let (committed, lease) = self.history.reads.remove(&(id, token)).expect("answered once");
                 assert_eq!(index, node.applied, "it sees what was applied");
@@ -316,6 +331,7 @@ impl Cluster {
     }
 
     fn transmit(&mut self, from: NodeId, to: NodeId, message: &Message) {
+        // During the faults, 10% of the messages are dropped, and 10% are duplicated.
         let copies = match self.random.below(if self.healed { 1 } else { 20 }) {
             _ if self.healed => 1,
             0 | 1 => 0,
@@ -323,14 +339,14 @@ impl Cluster {
             _ => 1,
         };
         for _ in 0..copies {
-            // Now and then far behind others: reordered by much, or from an earlier term.
+            // Some copies arrive very late, possibly in a later term.
             let spread = if !self.healed && self.random.one_in(30) { 200_000 } else { 3_000 };
             let delay = 500 + self.random.below(spread);
             self.schedule(delay, Due::Deliver { from, to, message: message.clone() });
         }
     }
 
-    /// Does what is due next: an alarm, or something of the agenda.
+    /// Runs the next event: the alarm of a node, or an entry of `agenda`.
     fn turn(&mut self) {
         let alarms = self.nodes.iter().filter_map(|(&id, node)| node.alarm.map(|at| (at, id)));
         let alarm = alarms.min();
@@ -351,7 +367,7 @@ impl Cluster {
                     }
                     Due::Synced { node, boot } if boot == self.boots[&node] => {
                         if let Some(ticket) = self.nodes.get_mut(&node).unwrap().disk.synced() {
-                            // A crash may also fall between the sync and the news of it.
+                            // The term and the vote are durable now, even if the node crashes before it reports that.
                             let at = self.nodes.get_mut(&node).unwrap();
                             let restored = at.disk.restored();
                             at.durable = (restored.term, restored.vote);
@@ -366,6 +382,7 @@ impl Cluster {
         }
     }
 
+    /// Picks a random node, and may give it a fault or a request. The width of each range is its chance in percent.
     fn disturb(&mut self) {
         let size = u64::try_from(self.nodes.len()).unwrap();
         let id = NodeId::try_from(1 + self.random.below(size)).unwrap();
@@ -382,7 +399,7 @@ impl Cluster {
                 self.history.reads.insert((id, self.counter), (committed, lease && self.config.lease));
                 self.step(id, Input::Read { token: self.counter, lease });
             }
-            // A forced timeout. It is as if a clock ran fast, and breaks what a lease rests on.
+            // A forced timeout acts like a fast clock. Leases assume correct clocks, so runs with leases skip it.
             4 if self.random.one_in(4) && !self.config.lease => self.step(id, Input::Alarm),
             5..40 => self.propose(id),
             40..50 if self.spare > 0 => self.change(id),
@@ -405,7 +422,7 @@ impl Cluster {
         self.step(id, Input::Propose { token: self.counter, command });
     }
 
-    /// Asks a node for other members.
+    /// Asks a node for a random membership change.
     fn change(&mut self, id: NodeId) {
         self.counter += 1;
         let all = self.nodes.len() as u64;

@@ -1,5 +1,8 @@
-//! A number that is used again can split the built-in node. Random faults reach that case, and each violation names the
-//! wipe.
+//! Tests the fault `replace`, which removes a node, wipes its disk, and lets it return with the same node ID.
+//!
+//! That can break even a correct Raft: a node with an outdated configuration may still count the empty node as a voter.
+//! raftbox avoids such wipes unless the scenario sets `unsafe_replace`. With that key, random faults must reach the
+//! case, and each violation must name the wipe as the fault that broke an assumption of Raft.
 
 use raftbox_check::Caveat;
 use raftbox_event::trace::Keep;
@@ -10,6 +13,7 @@ use raftbox_test_support::{header_of, wasmtime};
 use raftbox_tools::shrink::shrink_until;
 use std::sync::atomic::AtomicBool;
 
+/// A scenario with a *walk*: a random sequence of large steps, such as the election of a chosen node.
 const WALK: &str = "profile = 'deep'\nfor = '20s'\nfaults.unsafe_replace = true";
 
 fn header(text: &str, seed: u64) -> Header {

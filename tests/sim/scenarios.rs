@@ -6,15 +6,15 @@
 //! | `scenario` | `scenario nodes=3 for=4s` | begins a scenario; keys of the top level |
 //! | any section | `network loss=1/5 late=1` | keys of `[network]`; also `disk`, `clock`, `clients`, `node`, `faults` |
 //! | `step` | `step at=2s do=isolate node=leader` | a `[[step]]` |
-//! | `act` | `act after=500 do=pause node=S1` | the same as an intervention, as a person makes it |
-//! | `run` | `run seed=7` | runs it, twice, and again from its causes, and tells its story, unless `quiet` |
+//! | `act` | `act after=500 do=pause node=S1` | a step that a user adds to a running simulation |
+//! | `run` | `run seed=7` | runs it twice, replays its recorded inputs, and prints its story unless `quiet` |
 //! | `events` | `events S1 boots max=3` | the event lines that contain all the words, and how many more there are |
-//! | `between` | `between 1 1.01 S1` | the lines from the one time to the other, in seconds, that hold all the words |
-//! | `expectations` | `expectations` | what was expected, and what is instead where it is not so |
-//! | `remarks` | `remarks` | what is told of steps that did nothing |
+//! | `between` | `between 1 1.01 S1` | the lines between two times, in seconds, that contain all the words |
+//! | `expectations` | `expectations` | each expectation of the scenario, and the actual state if it is not met |
+//! | `remarks` | `remarks` | the warnings about steps that did nothing |
 //! | `count` | `count loses` | how many lines hold all the words |
-//! | `verdicts` | `verdicts` | the properties that do not pass, or that all do |
-//! | `tally` | `tally` | what became of the clients' operations |
+//! | `verdicts` | `verdicts` | the properties that do not pass, or a line that all pass |
+//! | `tally` | `tally` | the number of client operations with each outcome |
 
 use crate::golden::{keys, words};
 use goldenscript::{Command, Context};
@@ -41,8 +41,11 @@ fn scripts() {
 /// The state of one golden file.
 #[derive(Default)]
 struct Runner {
+    /// The TOML that the commands have built so far.
     scenario: String,
+    /// The TOML of the `act` commands.
     acts: String,
+    /// The event lines of the last run. The following fields are also results of that run.
     lines: Vec<String>,
     verdicts: Vec<(&'static str, Verdict)>,
     tally: String,
@@ -116,10 +119,13 @@ impl Runner {
         let seed = arguments.take_key("seed").map_or(Ok(1), str::parse)?;
         let quiet = arguments.next_pos() == Some("quiet");
         let scenario = Scenario::read("script", &self.scenario, None)?;
+        // The acts are parsed as the steps of a dummy scenario, and then checked against the real one.
         let interventions = Scenario::read("acts", &format!("nodes = 9\n{}", self.acts), None)?.step;
         scenario.check_steps("act", &interventions).map_err(|(_, what)| what)?;
         let engine = wasmtime_with(scenario.arena);
         let header = Header::new(Plan { scenario, seed, interventions }, sha256(BYTES));
+
+        // Run it. An extra instance of the node only turns messages into text.
         let mut describer = engine.node(0)?;
         let mut text = Text::new(|datagram: &[u8]| describer.describe(datagram));
         let mut story = Timeline::new(&header.plan.scenario);
@@ -140,12 +146,15 @@ impl Runner {
         let mark = |expectation: &Expectation| if expectation.is_met() { '✓' } else { '✗' };
         let told = |expectation: &Expectation| format!("{} {expectation}\n", mark(expectation));
         self.expectations = simulation.expectations().iter().map(told).collect();
+
+        // Check that the run is deterministic. The causes are the recorded inputs of its nodes.
         let mut again = Simulation::new(Rc::clone(&engine), &header, Keep::Nothing)?;
         again.run()?;
         assert_eq!(digest, again.record().trace.digest(), "the same seed gives the same run");
         let causes = causes(simulation.record().trace.iter());
         let (replayed, _) = replay(engine, &header, &causes, Keep::Nothing, |_| ())?;
         assert_eq!(digest, replayed.trace.digest(), "the same causes give the same run");
+
         let told = story.take().into_iter();
         let told = told.map(|entry| format!("{:>9}  {} {}\n", seconds(entry.at), entry.mark, entry.text));
         Ok(if quiet { String::new() } else { told.collect() })

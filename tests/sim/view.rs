@@ -1,4 +1,5 @@
-//! Runs the golden files in `tests/scripts/view`. They test what the page shows of a run, which is a [`Recording`].
+//! Runs the golden files in `tests/scripts/view`. They test [`Recording`], the model from which raftbox's web page
+//! shows a run.
 //!
 //! A golden file first makes a run. It either simulates one, or writes the events by hand if a real cluster would not
 //! produce them. Then it moves a cursor to an event, and prints parts of the state there.

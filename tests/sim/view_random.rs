@@ -1,5 +1,8 @@
-//! Tests the page's view of random runs with every fault. Seeking to an event must give the same state from any
-//! direction, and that state must agree with the simulator and with the nodes' own reports.
+//! Tests `Recording`, the model from which raftbox's web page shows a run, on random runs with every fault.
+//!
+//! A `View` is the state of the cluster after one event. Seeking to an event must give the same view from any
+//! direction, and that view must agree with the simulator and with the nodes' own reports. A *lane* is the node or
+//! client to which an event belongs.
 
 use raftbox::check::Observed;
 use raftbox::event::trace::{Keep, Trace};
@@ -17,7 +20,7 @@ use raftbox_abi::note::Body;
 use raftbox_test_support::{finished, header, native};
 use std::collections::BTreeSet;
 
-/// Chaos, in less time.
+/// Returns the inputs of a run of the built-in scenario `chaos`, with a length of 6 s. Spans are in microseconds.
 fn chaos(seed: u64) -> Header {
     header("chaos", seed, |scenario| {
         scenario.duration = Span(6_000_000);
@@ -38,12 +41,13 @@ fn chaos(seed: u64) -> Header {
 fn record(header: &Header) -> (Recording, Trace) {
     let trace = finished(native(), header, Keep::All).record().trace.clone();
     let mut recording = Recording::new(&header.plan.scenario);
+    // The closure would describe each message as text, which these tests do not need.
     recording.follow(&trace, |_| None);
     recording.finish();
     (recording, trace)
 }
 
-/// Numbers below a bound, all over it.
+/// Returns `count` numbers that are scattered over `0..below`.
 fn spread(below: u64, count: u64) -> impl Iterator<Item = u64> {
     (0..count).map(move |n| n.wrapping_mul(0x9e37_79b9_7f4a_7c15) % below.max(1))
 }
@@ -87,6 +91,7 @@ fn a_recording_in_pieces_is_the_whole() {
     assert!(format!("{:?}", pieces.tables()) == format!("{:?}", whole.tables()), "the tables differ");
     assert_eq!(pieces.last(), whole.last());
     assert_eq!(pieces.story(), whole.story());
+    // `parts_from` returns the first event in which two runs differ.
     assert_eq!(pieces.parts_from(&whole), None);
 }
 
@@ -156,7 +161,7 @@ fn every_event_has_a_sentence_and_no_question_is_without_an_answer() {
 fn values_are_proven_on_every_node_and_agree() {
     for seed in 0..3 {
         let mut header = chaos(seed);
-        // All are to be there in the end.
+        // All nodes must work at the end. So heal them all, not only a majority, and corrupt no disk.
         (header.plan.scenario.faults.core, header.plan.scenario.faults.rot) = (false, None);
         let (recording, _) = record(&header);
         let last = recording.last();
@@ -169,14 +174,15 @@ fn values_are_proven_on_every_node_and_agree() {
             view.nodes().map(|(_, node)| of(node)).collect()
         };
         let all = values(last);
-        // A message that came back in the last instant may have made an entry that not all have heard of yet.
+        // A late message may have added an entry just before the end, so a node may lag by one entry.
         let most = all.iter().map(|(applied, _)| *applied).max().unwrap();
         assert!(all.iter().all(|(applied, values)| applied + 1 >= most && !values.is_empty()), "seed {seed}");
         for (applied, values) in &all {
             let same = all.iter().filter(|(other, _)| other == applied);
             assert!(same.into_iter().all(|(_, others)| others == values), "seed {seed}");
         }
-        // A client reads at the end what the nodes are shown to hold.
+
+        // The last client is the auditor, which reads all keys at the end. It must get the value that the view shows.
         let operations = &recording.tables().operations;
         let (_, auditor) = operations.clients().last().unwrap();
         let read = auditor.iter().find(|operation| &*operation.words == "get c0").unwrap();
@@ -184,6 +190,8 @@ fn values_are_proven_on_every_node_and_agree() {
         let held = all[0].1.iter().find(|(key, _)| key == b"c0").map(|(_, value)| value);
         let held = held.map_or("no such key".to_owned(), |value| format!("\"{}\"", value.escape_ascii()));
         assert_eq!(**answer, held);
+
+        // `values` panics if the store of a node is unknown at an event.
         for event in spread(recording.events(), 50) {
             values(&recording.view(event));
         }
@@ -200,6 +208,8 @@ fn operations_end_as_the_timeline_counts_them() {
             timeline.observe(&Observed { index, at, event: &event, note: None });
         }
         timeline.finish();
+        // The timeline counts neither the opening of sessions nor the last client, which only reads all keys at the
+        // end.
         let (mut done, mut others) = (0, 0);
         for (client, operations) in recording.tables().operations.clients() {
             for operation in
@@ -222,7 +232,8 @@ fn past_and_future_are_those_of_happens_before() {
     let (recording, _) = record(&header);
     let events: Vec<_> =
         recording.iter(0).take(1500).map(|(moment, event)| (moment.event, lane(&event), event)).collect();
-    // Who comes directly before: in the same lane, and where the message left.
+    // The direct predecessors of each event: the previous event in its lane, and for a delivery, the sending. A
+    // delivery that the node has ignored (`moot`) does not count.
     let mut before: Vec<Vec<usize>> = vec![Vec::new(); events.len()];
     let mut last: std::collections::BTreeMap<Endpoint, usize> = std::collections::BTreeMap::new();
     for (place, (event, lane, body)) in events.iter().enumerate() {
@@ -234,6 +245,7 @@ fn past_and_future_are_those_of_happens_before() {
             before[place].push(usize::try_from(sent).unwrap());
         }
     }
+    // The cone of an event is its causal past and future. Its past must be the transitive closure of `before`.
     for picked in spread(events.len() as u64, 40) {
         let start = usize::try_from(picked).unwrap();
         let Some(cone) = recording.cone(picked) else { continue };
@@ -281,7 +293,7 @@ fn what_cannot_be_read_is_told_and_what_came_before_is_there() {
         assert!(read.is_err() || recording.bytes() == damaged.len() as u64);
         let last = recording.events().saturating_sub(1);
         assert_eq!(recording.view(last), *recording.last());
-        // Whatever was written there, it can be looked at.
+        // No query may panic on damaged events.
         assert_eq!(recording.sentences(0, usize::MAX).len() as u64, recording.events());
         for event in spread(recording.events(), 20) {
             assert!(recording.why(event).is_none_or(|why| !why.headline.is_empty()));

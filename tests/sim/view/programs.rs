@@ -1,4 +1,5 @@
-//! Tests how the page shows a run of programs, that is, of real servers and clients in place of the built-in Raft.
+//! Tests how raftbox's web page shows a run of programs, that is, of real servers and clients in place of the built-in
+//! Raft.
 //!
 //! All tests use one run whose events are written by hand. It has the servers S1 and S2, and the client machine C1. C1
 //! prints a history in Jepsen's format, whose only process is P0.
