@@ -5,16 +5,18 @@ use crate::header;
 use raftbox::event::units::{Size, Span};
 use raftbox::scenario::plan::{Header, sha256};
 
-/// A guest whose exports do nothing, but for the given ones; and one more import.
+/// Returns the idle guest below with code for four places: one more import, the start of `wake` and of `buffer`, and
+/// more functions.
 ///
 /// # Panics
-/// If that is no module.
+/// If the result is not a valid module.
 #[must_use]
 pub fn guest(import: &str, wake: &str, buffer: &str, more: &str) -> Vec<u8> {
     edited(&[(IMPORT, import), (WAKE, wake), (BUFFER, buffer), (MORE, more)])
 }
 
-/// A guest whose exports do nothing. It wakes once after each boot.
+/// The idle guest, whose exports do nothing. It wakes once after each boot. Its comments mark the places for edits. Its
+/// memory has 1 MiB, and the host calls `buffer` to get an address for each input.
 const GUEST: &str = r#"(module
     (import "raftbox" "wake_at" (func $wake_at (param i64)))
     ;; import
@@ -28,21 +30,21 @@ const GUEST: &str = r#"(module
     (func (export "wake") (; wake ;))
     (func (export "request") (param i32 i64 i32) (; request ;))
     (func (export "synced") (param i64 i32) (; synced ;)))"#;
-/// The places in it for more code.
+/// The place for more imports.
 pub const IMPORT: &str = ";; import";
-/// For more functions.
+/// The place for more functions.
 pub const MORE: &str = ";; more";
-/// In `buffer`.
+/// The start of the export `buffer`.
 pub const BUFFER: &str = "(; buffer ;)";
-/// All that `boot` does.
+/// The whole code of the export `boot`.
 pub const BOOT: &str = "i64.const 1 call $wake_at";
-/// In `wake`.
+/// The body of the export `wake`.
 pub const WAKE: &str = "(; wake ;)";
 
-/// That guest with some of its text replaced.
+/// Returns the idle guest after some edits. Each edit replaces the first occurrence of a text.
 ///
 /// # Panics
-/// If that is no module.
+/// If the result is not a valid module.
 #[must_use]
 pub fn edited(edits: &[(&str, &str)]) -> Vec<u8> {
     let text = edits.iter().fold(GUEST.to_owned(), |text, (from, to)| {
@@ -59,6 +61,7 @@ const LOOPS: &str = "it did more than 200 million loops and calls in one turn";
 const STACK: &str = "it recursed too deeply";
 const UNREACHABLE: &str = "wasm trap: wasm `unreachable` instruction executed";
 const BOUNDS: &str = "wasm trap: out of bounds memory access";
+/// The memory ends at 1,048,576, so these 7 bytes exceed it by one.
 const OUTSIDE: &str = "7 bytes at 1048570 lie outside the guest's memory";
 
 /// Guests that misbehave in a turn.
@@ -266,7 +269,7 @@ pub const UNABLE_TO_START: &[Misbehaving] = &[
     ("speak another version", &[("(; version ;)", "i32.const 7 return")], "the guest speaks version 7 of the boundary"),
 ];
 
-/// The header of a run of such a guest, alone, for a second without clients' business.
+/// Returns the inputs of a run of one second, in which this guest is the only node.
 #[must_use]
 pub fn alone(guest: &[u8]) -> Header {
     let mut header = header("calm", 1, |scenario| {

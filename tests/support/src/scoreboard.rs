@@ -79,7 +79,7 @@ impl<'a> Broken<'a> {
         let mut scenario = scenario(&mutant.scenario)?;
         // A violation must show as a failure, even if the scenario expects one.
         scenario.expect = None;
-        // The known seeds are those with the default settings, and without bursts of faults.
+        // The known seeds were found without randomly drawn settings, and without bursts of faults.
         scenario.draw.clear();
         scenario.faults.burst = None;
         Ok(Self { mutant, engine: wasmtime_of(guest, scenario.arena)?, sha256: sha256(guest), scenario })

@@ -9,6 +9,8 @@
 //! phrases   "appends #@#" with [4, 2]    S2 must note the entry with index 4 and term 2 in this turn
 //!           "it is in term #" with [3]   S2 must be in term 3 after this turn
 //! ```
+//!
+//! A guest is a Raft node compiled to WebAssembly. `4@2` is the entry with index 4 and term 2.
 
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{Body, Role};
@@ -30,6 +32,7 @@ use std::rc::Rc;
 struct Run<'a> {
     servers: NodeId,
     events: Vec<(Micros, Event<'a>)>,
+    /// The decoded note of each event, if it is one.
     notes: Vec<Option<Note>>,
 }
 
@@ -37,9 +40,13 @@ struct Run<'a> {
 struct ClaimedTurn<'a> {
     run: &'a Run<'a>,
     node: NodeId,
+    /// The indexes of its events in the run.
     events: Range<usize>,
+    /// The state of all nodes before the turn.
     before: Nodes,
+    /// Their state after the turn.
     after: Nodes,
+    /// Their state at the end of `run`.
     at_violation: Nodes,
 }
 
@@ -191,6 +198,7 @@ impl ClaimedTurn<'_> {
                 before.durable >= index && before.log.term(index) == term && after.log.term(index) != term
             }
             ("it loses #@#", &[index, term]) => before.log.term(index) == term && after.log.term(index) != term,
+            // `hard` is the node's durable term and vote.
             ("it loses its vote for S# in term #", &[vote, term]) => {
                 (before.hard.0, before.hard.1.into()) == (term, vote) && end.hard != before.hard
             }
@@ -327,6 +335,7 @@ fn without_details(text: &str) -> String {
 /// Checks one line. `story` has the sentences of the run's timeline, each with the number of its event.
 fn check(run: &Run<'_>, story: &[(u64, String)], Line { event, at, text, .. }: &Line) -> Result<(), String> {
     let index = usize::try_from(*event).map_err(|error| error.to_string())?;
+    // A turn begins with a cause, which is an input from the simulator. Only `Decide` happens inside a turn.
     let begins_turn =
         |event: &usize| matches!(&run.events[*event].1, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. }));
     let start = (0..=index).rfind(begins_turn).unwrap_or(0);
@@ -371,7 +380,7 @@ pub fn true_account<E: Engine<Turn>>(
     {}
     let story = Vec::from_iter(timeline.take().into_iter().map(|entry| (entry.event, entry.text)));
 
-    // Build the account, as the command does.
+    // Build the account as the `raftbox` command does. A breach is a violation.
     let record = simulation.record();
     let rulings = record.rulings();
     let breach = record

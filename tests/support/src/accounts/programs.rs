@@ -113,6 +113,8 @@ impl Run<'_> {
             text.strip_prefix("the last success: ").or(text.strip_prefix("the last operation: ")).unwrap_or(text);
         let event_is = |who: &str, what: &str, detail: &str| self.matches(index, who, what, detail);
 
+        // Only the guards matter in this `match`: the first pattern that fits the text decides. `[..2]` cuts out the
+        // name of a machine, such as `S1`.
         Some(match () {
             // A quoted log line, such as `S1: disk full`.
             () if let Some(captures) = fits(text, "*: *").filter(|captures| captures[0].len() == 2) => {
