@@ -1,4 +1,27 @@
-//! An account follows wrong data back to its file, its snapshot or its delete.
+//! Tests the *account* of a failure, the explanation that raftbox prints. It must trace wrong data back to its file,
+//! its snapshot or its delete.
+//!
+//! The account's `chain` lists steps. The mark `!` is on the *wrong step*, which broke the rule, and `unknown` has a
+//! note if raftbox cannot identify one. The *harm* is the step at which the violation shows. A *standstill* is a
+//! failure in which the cluster makes no progress.
+//!
+//! All servers and clients are the program `tests/programs/evidence`. `playing` gives it a script, such as `scribble
+//! /tmp/a; sleep 1s; exit`. The script from `node(GROUP, VOTERS, ROLE)` reports the start of a Raft node.
+//!
+//! | verb | the program |
+//! |---|---|
+//! | `say TEXT` | prints the text; `@raft g 1 ...` reports a step of node 1 in the Raft group `g` |
+//! | `save TEXT` | writes the text to `/tmp/data`, and syncs that file but not its folder |
+//! | `scribble PATH` | creates a file and syncs its folder, then writes to it without a sync |
+//! | `refuse-empty PATH` | panics if the file exists and is empty |
+//! | `refuse-data` | panics if `/tmp/data` has any content |
+//! | `start-from-data` | reports its start, with the term and the vote from `/tmp/data` |
+//! | `operation write 7 ok` | logs a client's operation with its value and its outcome |
+//! | `answer-after-peer 7` | syncs once, and answers one read with 7 when a peer's message arrives |
+//! | `confirm-after TIME` | connects to S1, and sends that message after this time |
+//! | `ask` | reads a value from S1, and logs that operation |
+//! | `send SIZE`, `read-full SIZE` | sends messages of this size to S1, or receives them |
+//! | `give-up` | fails, because this is no known verb |
 
 use super::evidence::{node, playing};
 use crate::tools::{command_in, folder_with, needs_go, on_cluster};
@@ -15,10 +38,14 @@ fn account(cluster: &str) -> Value {
     serde_json::from_str::<Value>(&said).unwrap_or_else(|_| panic!("{said}"))["accounts"][0].clone()
 }
 
+/// Returns the first step of an account that contains a text.
 fn step<'a>(account: &'a Value, text: &str) -> Option<&'a Value> {
     account["chain"].as_array().unwrap().iter().find(|line| line["text"].as_str().unwrap().contains(text))
 }
 
+/// Returns the account of a server that crashes, loses all unsynced data, and plays its script again. `names` says when
+/// a new file's name is durable: with `posix` after a sync of its folder, and with `ext4` after a sync of any changed
+/// file too.
 fn after_a_crash(names: &str, script: &str) -> Value {
     let disk = format!("disk = {{ names = '{names}', survive = '0' }}");
     account(&format!("nodes = 1\nfor = '3s'\n{disk}\n{CRASH}\nprogram = {{ {} }}", playing(script)))
@@ -143,6 +170,7 @@ fn an_own_snapshot_that_hides_a_newer_one_is_a_step() {
     }
 }
 
+/// Returns the account of a run in which the client plays a script, and the server does nothing.
 fn of_client(script: &str) -> Value {
     account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {} }}\nclient = {{ {} }}", playing(""), playing(script)))
 }

@@ -1,4 +1,7 @@
-//! Clusters of Go programs that speak TCP.
+//! Tests clusters of Go programs that speak TCP, with the servers and the client in `tests/programs/register`.
+//!
+//! An *account* is the explanation that raftbox prints for a failure. Its line `promise` states the property that was
+//! violated.
 
 use crate::tools::{OPTIMIZING, needs_go, output, raftbox, raftbox_in};
 use raftbox_test_support::in_checkout;
@@ -44,8 +47,10 @@ fn go_programs_speak_tcp_and_their_history_is_checked() {
     fs::write(&good, with_args("")).unwrap();
     fs::write(&bad, with_args("'-careful=false'")).unwrap();
     let [good, bad, small] = [&good, &bad, &small].map(|path| path.to_str().unwrap());
+
     let (said, code) = command(&["cluster", good, "--seeds", "0..4", "--twice"]);
     assert_eq!(code, 0, "{said}");
+
     // Many seeds fail. The version of Go decides which.
     let (said, code) = command(&["cluster", bad, "--seeds", "3..64", "--fail-fast", "--shrink", small]);
     assert!(code == 1 && said.contains("linearizability by event "), "{said}");

@@ -1,4 +1,9 @@
-//! The Raft lab of a course: each rule and each diagnosis fires on a planted bug, and none on the correct Raft.
+//! Tests raftbox on a *lab*: the Raft that a student writes in Go for a course. raftbox *watches* its RPCs and checks
+//! rules on them. Each rule and each diagnosis must fire on a planted bug, and none on the correct Raft.
+//!
+//! The lab is in `tests/programs/course`, and `COURSE_BUG` selects a planted bug or a correct variant. An *account* is
+//! the explanation that raftbox prints for a failure. In it, `!` marks the step that broke the rule, and `✗` the step
+//! at which the violation shows. A *standstill* is a failure in which the cluster makes no progress.
 
 use crate::tools::{command_in, needs_go, output, raftbox_in};
 use raftbox_test_support::accounts::{WIDTHS, check_picture, true_lab_account};
@@ -94,6 +99,7 @@ fn watching_changes_no_run() {
 
 #[test]
 fn each_rule_fires_and_names_its_place() {
+    // Each row has a rule, a bug that breaks it, a flag that the bug needs, and the function that the report must name.
     let rules = [
         ("election-safety", "leader-never-steps-down", "--faults", "sendEntries"),
         ("stale-term", "appends-in-old-term", "", "AppendEntries"),
@@ -124,7 +130,7 @@ fn each_rule_fires_and_names_its_place() {
 /// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true and have
 /// a legible picture.
 ///
-/// It uses a released schedule, in which each seed keeps its run.
+/// `--schedule 6` selects the random choices of an earlier release, so each seed keeps its run.
 fn traced(bug: &str, seed: &str, width: u16) -> (String, String) {
     let (folder, pictures) = (in_checkout(LAB).join("raft"), tempfile::tempdir().unwrap());
     let mut command = test_in("raft", bug, &format!("--faults --schedule 6 --seeds {seed} --width={width} --report"));
@@ -148,6 +154,9 @@ fn each_line_of_an_account_is_true_and_only_a_wrong_step_is_marked() {
             seed.map(|seed| (seed, WIDTHS.map(|width| traced(bug, seed, width).1.contains(" s  ! "))))
         );
     }
+
+    // Each row has two texts that the account must contain. `step` begins with `!` if the account must mark a wrong
+    // step.
     for (bug, seed, step, place) in [
         ("snapshot-drops-log", "9", "InstallSnapshot in term 6, up to entry 7 of term 6", "in InstallSnapshot\n"),
         ("snapshot-loses-term", "0", "calls Snapshot for index", "in Snapshot\n"),
@@ -162,7 +171,7 @@ fn each_line_of_an_account_is_true_and_only_a_wrong_step_is_marked() {
         let [(said, account), _] = WIDTHS.map(|width| traced(bug, seed, width));
         assert_eq!(account.contains(" s  ! "), step.starts_with('!'), "{bug}: {account}");
         assert!(account.contains(step) && account.contains(place), "{bug}: {account}");
-        // The control.
+        // The control: with a wrong server in its marked steps, such as S12 for S2, the account must fail the check.
         assert!(
             true_lab_account(&said.replace(" s  ! S", " s  ! S1").replace(" s  ✗ S", " s  ✗ S1"), &folder).is_err(),
             "{bug}: {account}"
@@ -218,6 +227,7 @@ fn servers_that_are_processes_are_watched() {
 
 #[test]
 fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
+    // Imitate an old lab: no `go.mod`, other names of fields, a space in the path, byte order marks and CRLF.
     let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lab of 2018");
     drop(fs::remove_dir_all(&root));
     for package in ["labrpc", "raft"] {
@@ -233,6 +243,8 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
             fs::write(root.join("src").join(package).join(file.file_name()), text).unwrap();
         }
     }
+
+    // raftbox does not know the field `Yes`, until one line in `raftbox.toml` names it.
     let folder = root.join("src/raft");
     let run = || output(raftbox_in(&folder, "go test --faults --seeds 0..12").env("COURSE_BUG", "votes-twice"));
     let (said, _) = run();
@@ -241,10 +253,12 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
     fs::write(folder.join("raftbox.toml"), "\u{feff}vote_granted = \"Yes\"\r\n").unwrap();
     let (said, _) = run();
     assert!(said.contains("one-durable-vote") && !said.contains("warning") && !said.contains("left out"), "{said}");
+
     // Before the lab had snapshots, a service outlived a crash.
     let (said, code) =
         output(raftbox_in(&folder, "go test --faults --seeds=0..8").env("COURSE_BUG", "resumes-applying"));
     assert!(code == 0 && !said.contains("left out"), "{said}");
+
     fs::write(folder.join("raftbox.toml"), "granted = \"Yes\"").unwrap();
     let (said, code) = run();
     assert!(code == 2 && said.contains("raftbox.toml:1:1: unknown key \"granted\""), "{said}");

@@ -1,4 +1,8 @@
-//! An edit compiles only a part of a Go program, and the cache never changes a run.
+//! Checks that raftbox compiles only a part of a Go program after an edit, and that its cache never changes a run.
+//!
+//! raftbox *splits* a program's WebAssembly module. The *base* has the functions of an earlier build, whose machine
+//! code is cached, and the *delta* has the changed ones. *Fuel* is the count of executed instructions. An *account* is
+//! the explanation that raftbox prints for a failure.
 
 use crate::tools::{folder_with, needs_go, output, raftbox_in};
 use raftbox_programs::{Compiler, Ending, Outcome, Program, Schedule, Settings};
@@ -57,7 +61,7 @@ func main() {
 }
 "#;
 
-/// The kinds of edits. Each adds lines behind marks of the program, and `#` stands for a number.
+/// The kinds of edits. Each pair names a comment in `PROGRAM`, and the code to add below it. `#` stands for a number.
 const EDITS: [&[(&str, &str)]; 6] = [
     &[("STATEMENTS", r#"fmt.Println("a new string #")"#)],
     &[("STATEMENTS", "number ^= #")],
@@ -77,6 +81,7 @@ fn edited_programs(count: u64) -> Vec<String> {
         if step % 4 == 3 {
             applied.remove(random % applied.len());
         } else {
+            // Cycle through the kinds. The steps that undo an edit do not count.
             applied.push((EDITS[(programs.len() - programs.len() / 4) % EDITS.len()], random + 2));
         }
 
@@ -184,6 +189,7 @@ fn no_state_of_the_cache_changes_the_digest_or_the_account_of_a_cluster() {
         let paths = entries().into_iter().map(|entry| entry.path);
         Vec::from_iter(paths.filter(|path| path.extension().is_some_and(|own| own == extension)))
     };
+    // With `loop=send-first`, the server sends before it saves, and the account names that line.
     assert!(run().0.contains("(main.go:81)"));
 
     // This edit moves the function that sends too early into the delta, and its call by one line.
@@ -210,7 +216,8 @@ fn no_state_of_the_cache_changes_the_digest_or_the_account_of_a_cluster() {
     });
     assert_eq!(files("base").len(), 2);
 
-    // Damaged indexes do no harm either, and the limit applies to them too.
+    // Damaged `.base` files, the indexes of the bases, do no harm either. The size limit of the cache applies to them
+    // too.
     for file in files("base") {
         flip_a_bit(&file);
     }

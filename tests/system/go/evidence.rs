@@ -1,14 +1,30 @@
-//! A pass needs evidence. Each broken cluster has a twin that passes.
+//! Checks that a cluster passes only with evidence: raftbox must have judged something, and must say what it left out.
+//! Each broken cluster here has a similar one that passes.
+//!
+//! All servers and clients are the program `tests/programs/evidence`, which plays a script such as `sleep 2s; exit`.
+//! raftbox exits with 0 for a pass, 1 for a failure, 2 for an error, and 3 for a run without a result.
+//!
+//! | verb | the program |
+//! |---|---|
+//! | `say TEXT`, `slog TEXT` | prints or logs the text; `@raft GROUP NODE ...` is a *fact*, a report of a Raft step |
+//! | `operation write 7 ok` | logs a client's operation with its value and its outcome |
+//! | `save TEXT` | writes the text at the start of `/tmp/data`, and syncs that file |
+//! | `refuse-data` | panics if `/tmp/data` has any content |
+//! | `sync-all` | calls `sync` |
+//! | `send SIZE` | sends messages of this size to S1 |
+//! | `read-once SIZE`, `read-full SIZE` | receives them; the first fails if a single read gets only a part |
+//! | `stay-in-hour` | fails if the hour changes within a minute |
 
 use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::in_checkout;
 
-/// Returns the keys of a program that plays a script. Its lines end with `;`.
+/// Returns the TOML keys of a program that plays a script. `;` separates the lines of the script.
 pub(super) fn playing(script: &str) -> String {
     let lines = Vec::from_iter(script.split(';').map(str::trim).filter(|line| !line.is_empty()));
     format!("go = {:?}, args = {lines:?}", in_checkout("tests/programs/evidence"))
 }
 
+/// Runs two seeds of a cluster file, and checks the exit code and that the output contains `text`.
 #[track_caller]
 fn check(cluster: &str, flags: &str, right_code: i32, text: &str) {
     needs_go();
@@ -42,6 +58,7 @@ fn logged_facts_are_judged_and_counted_for_each_group() {
 
 #[test]
 fn an_own_client_must_succeed_after_the_faults() {
+    // raftbox replaces `{faults_left}` with the time until the faults end.
     for (ending, code, text) in [
         ("sleep {faults_left}; operation read 7 ok", 0, "judged: linearizability"),
         ("sleep {faults_left}; operation read 8 ok", 1, "no order of the operations"),
@@ -112,6 +129,7 @@ fn only_bytes_that_were_not_rewritten_excuse_a_panic() {
         let server = playing(&format!("refuse-data; save old; sleep 1s; save new; sleep 1s; {end}"));
         format!("nodes = 1\nfor = '6s'\ndisk.names = 'ext4'\nstep = {steps}\nprogram = {{ {server} }}")
     };
+    // The sync of "new" fails. Rewriting all three bytes leaves no excuse for the panic, but rewriting only one does.
     check(&cluster("save all"), "", 1, "cannot load all");
     check(&cluster("save a"), "", 0, "excused: 2 failures");
     check(&cluster("save all; sync-all"), "", 3, "S1 calls sync, which saves nothing");

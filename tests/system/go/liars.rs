@@ -1,4 +1,8 @@
-//! Each kind of reply is judged, in each protocol and workload: a server that lies only there fails.
+//! Checks that raftbox's built-in client judges each kind of reply, in each protocol and workload.
+//!
+//! The server `tests/programs/liar` gives one kind of wrong reply to every third operation of one kind, and each such
+//! lie must fail the run. For example, with `write` and `rejected` it performs the write, but replies that it has not.
+//! raftbox exits with 0 for a pass, 1 for a failure, 2 for an error, and 3 for a run without a result.
 
 use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::in_checkout;
@@ -50,6 +54,7 @@ fn check_protocol(can_reject: bool, client: impl Fn(&str) -> Option<String>) {
         let Some(client) = client(workload) else { continue };
         let lies =
             operations.iter().flat_map(|(operation, replies)| replies.iter().map(|reply| (*operation, *reply, 1)));
+        // The controls must pass: no lie, an unknown outcome, and the rejection of an operation that had no effect.
         let controls = [("none", "none", 0), ("each", "unknown", 0), ("each", "true-rejection", 0)];
 
         for (operation, reply, expected_code) in lies.chain(controls) {
@@ -104,6 +109,7 @@ fn each_reply_of_an_adapter_is_judged() {
 
 #[test]
 fn a_violation_that_rests_on_a_default_status_gives_no_result() {
+    // The file does not say whether status 409 means a mismatch or a rejection, and only the first is a violation.
     let (said, code) = run(&http("register"), "register", "cas", "mismatch");
     assert!(code == 3 && said.contains("`mismatch`") && said.contains("`rejected`"), "{said}");
 

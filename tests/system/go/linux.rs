@@ -1,5 +1,6 @@
-//! Go programs see the same machine in raftbox as on Linux. One program prints all that it can see, in plain Go and in
-//! raftbox. The differences that remain stand in a table of docs/machine.md.
+//! Checks that Go programs see the same machine in raftbox as on Linux. The program `tests/programs/linux` prints all
+//! that it can see, once natively and once in raftbox. A table in docs/machine.md must list exactly the differences.
+//! The first argument of the program selects other checks.
 
 #![cfg(target_os = "linux")]
 
@@ -15,12 +16,14 @@ use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// The user of the plain program. Nothing is forbidden to root.
+/// The user ID for the native program if the test runs as root, for whom no permission check would fail.
 const USER: u32 = 1000;
 
 /// The program on both systems.
 struct Both {
+    /// The native executable.
     plain: PathBuf,
+    /// The same program, compiled for raftbox.
     program: Program,
     settings: Settings,
     _folder: tempfile::TempDir,
@@ -37,6 +40,7 @@ impl Both {
         let mut build = Command::new("go");
         build.args(["build", "-o"]).arg(&plain).arg(".").current_dir(&source).env("CGO_ENABLED", "0");
         assert!(build.status().unwrap().success());
+
         let cache = cache().unwrap();
         let flags = Flags { folder: Some(source), packages: vec![".".into()], ..Flags::default() };
         let go = Toolchain::find(&cache.join("go"), &flags).unwrap();
@@ -89,6 +93,8 @@ fn a_program_sees_linux() {
     let raftbox = String::from_utf8(outcome.output).unwrap();
     assert_eq!(outcome.ending, Ending::Exit(0), "{raftbox}");
     assert_eq!(linux.lines().count(), raftbox.lines().count(), "{raftbox}");
+
+    // Each line has the form `TOPIC: CASE: RESULT`. A pair that differs becomes a row of the table.
     let different = linux.lines().zip(raftbox.lines()).filter(|(linux, raftbox)| linux != raftbox);
     let row = |(linux, raftbox): (&str, &str)| {
         let [linux, raftbox] = [linux, raftbox].map(|line| line.splitn(3, ": ").collect::<Vec<_>>());
@@ -104,6 +110,7 @@ fn a_program_sees_linux() {
         "new differences:\n{new}differences in docs/machine.md that are gone:\n{mended}"
     );
 
+    // Each way to end must give the same exit code and the same first line.
     for way in ["five", "large", "panic", "terminate", "kill", "deadlock", "pipe"] {
         let (code, out, err) = both.on_linux(&["exit", way]);
         let outcome = both.in_raftbox(&["exit", way]);
@@ -111,6 +118,7 @@ fn a_program_sees_linux() {
         assert_eq!(outcome.ending, Ending::Exit(u32::try_from(code).unwrap()), "{way}: {text}");
         assert_eq!(text.lines().next(), (out + &err).lines().next(), "{way}");
     }
+
     in_a_cluster(&both);
     dirty_pages();
     failed_syncs_times_and_holes();
@@ -160,6 +168,8 @@ fn in_a_cluster(both: &Both) {
 /// A kill loses no page of a mapping. A loss of power keeps those that `msync` has saved, and can lose each other one.
 fn dirty_pages() {
     let source = in_checkout("tests/programs/linux");
+    // The program sets a byte in each of two pages to 1, and syncs only the first page. This returns both bytes after a
+    // restart. `survive` is the chance that an unsynced sector survives a crash.
     let found = |fault: &str, at: &str, survive: &str, seed: u32| {
         let steps =
             format!("{{ at = '{at}', do = '{fault}', node = 'S1' }}, {{ at = '3s', do = 'restart', node = 'S1' }}");
@@ -187,10 +197,13 @@ fn failed_syncs_times_and_holes() {
     let text = format!("nodes = 1\nfor = '4s'\ndisk.size = '1MiB'\nstep = [{steps}]\n{program}");
     let (said, code) = on_cluster(&text, "cluster c.toml");
     let lines = [
+        // A sparse file of 2 MiB fits, but allocating it fails. Allocating 8 KiB works.
         "room <nil> no space left on device <nil>",
+        // A failed sync is reported once to each descriptor that was open, but not to a new one.
         "syncs input/output error <nil> input/output error <nil>",
         "msync [-1 input/output error]",
         "msync [0 <nil>]",
+        // After the crash: the mapped byte, three checks of modification times, and the number of used blocks.
         "kept x 1s true -1s 3",
     ];
     assert!(code == 0 && lines.iter().all(|line| said.contains(&format!("S1: {line}\n"))), "{said}");
@@ -225,6 +238,9 @@ fn tests_for_linux_run_if_they_compile() {
     assert!(code == 1 && lines.iter().all(|line| text.contains(line)), "{text}");
     let (text, code) = test("-bench=. -run=Another ./runs -v");
     assert!(code == 0 && text.contains("runs_test.go:19: runs 1\n"), "{text}");
+
+    // Exit code 3 means that no test ran to its end: `TestSkips` skips, `Typo` matches none, and `TestQuits` exits
+    // early. `TestStartsShell` and `TestOnLinux` fail.
     for (pattern, wanted) in [
         ("Another", 0),
         ("Another|Skips", 0),
@@ -252,6 +268,7 @@ fn a_package_that_does_not_build_fails_each_report_until_it_builds() {
     let folder = tempfile::tempdir().unwrap();
     let [root, ledger, junit] = ["", "ledger", "junit"].map(|name| folder.path().join(name).display().to_string());
     fs::write(folder.path().join("go.mod"), "module a\ngo 1.25").unwrap();
+    // The last source builds. It has no tests, so its exit code is 3, for no result.
     for (source, wanted) in [("var a int = true", 1), ("import _ \"a/missing\"", 1), ("", 3)] {
         fs::write(folder.path().join("a.go"), format!("package a\n{source}")).unwrap();
         for words in [&["go", "test", "-C", &root, "--ledger"][..], &["merge"]] {

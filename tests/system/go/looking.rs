@@ -1,4 +1,8 @@
-//! Looking at a Go test changes no run.
+//! Tests `raftbox go test` with the tests in `tests/programs/looking`.
+//!
+//! Looking into a failure must not change it: a seed gives the same run with `-v`, with more logging, and when its test
+//! runs alone. The other tests here cover timing, common flakes and the flags of `go test`. `--schedule=N` selects the
+//! random choices of an earlier release, and `--late` limits how long raftbox delays a goroutine.
 
 use crate::tools::{command, needs_go, raftbox};
 use raftbox_test_support::in_checkout;
@@ -36,6 +40,7 @@ fn failures(tests: &[&str], flags: &[&str]) -> BTreeMap<(u64, String), String> {
 
 #[test]
 fn a_failure_stays_with_more_output_and_in_a_test_alone() {
+    // The overlay replaces the function `hot` with one that logs.
     let temporary = tempfile::tempdir().unwrap();
     let (logs, overlay) = (temporary.path().join("hot.go"), temporary.path().join("overlay.json"));
     fs::write(&logs, "package looking\n\nimport \"log\"\n\nfunc hot(values ...any) { log.Printf(\"%v\", values) }\n")

@@ -1,5 +1,9 @@
-//! The operator changes, replaces and upgrades servers, and the checks know the members. S1 of these servers takes all
-//! requests.
+//! Tests the *operator*: raftbox's simulated administrator, which adds, removes, replaces and upgrades servers. The
+//! checks of a run must follow those changes of the members.
+//!
+//! The servers are `tests/programs/replicas`, in which S1 takes all requests and the others copy its changes. An
+//! *account* is the explanation that raftbox prints for a failure. raftbox exits with 0 for a pass, 1 for a failure, 2
+//! for an error, and 3 for a run without a result.
 
 use crate::tools::{folder_with, needs_go, output, raftbox};
 use raftbox_test_support::in_checkout;
@@ -11,17 +15,24 @@ const OPERATOR: &str = "[operator]\nadd = 'PUT /voter/{node}'\nadd_learner = 'PU
 const REMOVE: &str = "do = 'members', gone = ['S3']";
 const ADD: &str = "do = 'members', voters = ['S4']";
 
-/// A cluster file. Its steps are the keys of inline tables, and happen after 300 ms unless they have a time.
+/// The parts of a cluster file.
 #[derive(Clone, Copy, Default)]
 struct File<'a> {
+    /// The keys at its top level.
     top: &'a str,
+    /// The servers' planted bug, or empty for none.
     bug: &'a str,
+    /// The keys of each step. A step without `at` or `once` happens at 300 ms.
     steps: &'a [&'a str],
+    /// More keys for `[program]`.
     program: &'a str,
+    /// More keys for `[client]`.
     client: &'a str,
+    /// More tables, in which `SOURCE` stands for the servers' folder.
     tables: &'a str,
 }
 
+/// Returns a cluster with an operator, three voters and the spare machine S4.
 fn operated<'a>(steps: &'a [&'a str]) -> File<'a> {
     File { top: "nodes = 4\nvoters = 3\nfor = '2s'", steps, tables: OPERATOR, ..File::default() }
 }
@@ -49,6 +60,7 @@ impl File<'_> {
     }
 }
 
+/// Runs raftbox in a folder, and checks its exit code and some texts in their order. Returns its output.
 #[track_caller]
 fn check(folder: &TempDir, words: &[&str], code: i32, texts: &[&str]) -> String {
     let (said, actual) = output(raftbox(words).current_dir(folder));

@@ -1,4 +1,5 @@
-//! Packages get their files for Linux, and those that need native code are named before the build.
+//! Tests how raftbox builds Go packages. Although the target is WASI, a package gets its files for Linux. A package
+//! that needs native code is named before the build. The expected texts come from `tests/programs/modules`.
 
 use crate::tools::{command, folder_with, needs_go, on_cluster, output};
 use raftbox_test_support::{cache, in_checkout};

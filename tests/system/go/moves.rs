@@ -1,4 +1,11 @@
-//! Levers, moves and requests at chosen servers find the mistakes in the code around hashicorp/raft.
+//! Checks that raftbox finds mistakes in the code around hashicorp/raft, with three tools:
+//!
+//! - A *lever* is an action that raftbox asks of a server's Raft library, such as a snapshot.
+//! - A *move* is a named sequence of faults that leads the servers into one situation.
+//! - An *order* is a client's request that a step sends to a chosen server.
+//!
+//! The servers are `tests/programs/around`, whose header lists their modes. Each mode is one mistake, or a *twin*
+//! without it: `right` or `right-disk`.
 
 use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::in_checkout;
@@ -20,6 +27,7 @@ fn run(mode: &str, keys: &str, words: &str) -> (String, i32) {
     on_cluster(&format!("nodes = 3\n{program}\n{keys}\n{CLIENT}"), words)
 }
 
+/// Runs some seeds, and returns their result in JSON with the exit code. Its `scope` says what was tested.
 fn search(mode: &str, keys: &str, seeds: &str) -> (Value, i32) {
     let (said, code) = run(mode, keys, &format!("cluster c.toml --seeds={seeds} --jobs=1 --format=json"));
     let json = said.lines().find_map(|line| serde_json::from_str(line).ok());
@@ -61,6 +69,7 @@ fn each_move_finds_its_mistake_and_spares_the_twin() {
 
 #[test]
 fn a_variation_adds_its_request_and_its_second_fault() {
+    // Counts the deletes that raftbox orders, and the jumps of a clock.
     let events = |keys: &str| {
         let step = format!("{{ at = '600ms', do = 'move', what = 'lagging-leader', by = '1500ms'{keys} }}");
         let (said, code) = run("right", &format!("for = '3s'\nstep = [{step}]"), "run c.toml --seed=0 --events");
@@ -86,7 +95,7 @@ fn a_short_reign_has_two_elections_and_each_voter_leads_at_the_end() {
 
 #[test]
 fn a_move_that_misses_is_repaired_and_reported() {
-    // No election ends within this patience.
+    // The move waits only 30 ms (`by`), and no election ends so soon. The later steps check that its cuts are healed.
     let keys = "for = '2s'\nstep = [{ at = '600ms', do = 'move', what = 'short-reign', by = '30ms' }, \
                 { at = '900ms', do = 'expect', that = 'S1 reaches S2' }, { then = '0s', do = 'expect', that = 'S2 reaches S3' }]";
     let (said, code) = run("right", keys, "cluster c.toml --seeds=0..2 --jobs=1");

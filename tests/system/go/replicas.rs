@@ -1,14 +1,20 @@
 //! The built-in client judges sets, logs, queues and locks, and raftbox compares the replicas.
+//!
+//! The servers are `tests/programs/replicas`, in which S1 takes all requests and the others copy its changes. `bug`
+//! names their planted bug. An *account* is the explanation that raftbox prints for a failure. raftbox exits with 0 for
+//! a pass, 1 for a failure, 2 for an error, and 3 for a run without a result.
 
 use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::accounts::check_program_account;
 use raftbox_test_support::in_checkout;
 
+/// This constant and the next four are the keys of `[client]` for one workload each.
 const SET: &str = "workload = 'set'\nwrite = 'POST /add/{value}'\nread = 'GET /all'\n";
 const LOG: &str = "workload = 'log'\nwrite = 'POST /add/{value}'\nread = 'GET /all'\n";
 const QUEUE: &str = "workload = 'queue'\nwrite = 'POST /add/{value}'\nread = 'POST /take'\n";
 const LOCK: &str = "workload = 'lock'\nwrite = 'POST /acquire/{value}'\nrelease = 'POST /release/{value}'\n";
 const MAP: &str = "read = 'GET /kv/{key}'\nwrite = 'PUT /kv/{key}?{value}'\ndelete = 'DELETE /kv/{key}'\n";
+/// Tells raftbox which log line has the applied index of a server and the hash of its state.
 const RULE: &str = "log.applied = 'applied {index} {hash}'";
 
 /// Runs two seeds with more keys for the program and the client. The seeds draw the bug from a list of one.
@@ -30,6 +36,7 @@ fn command(bug: &str, program: &str, client: &str, words: &str) -> (String, i32)
 #[test]
 fn each_bug_is_found_and_the_correct_servers_pass() {
     let asks = format!("{SET}state = 'GET /state'");
+    // Each bug comes with a text that its failure must contain.
     for (program, client, bugs) in [
         ("", SET, &[("loses", "get of \"element 1")][..]),
         ("", MAP, &[("never-deletes", "delete of")]),
@@ -116,7 +123,8 @@ fn the_client_of_redis_deletes_if_the_servers_can() {
 
 #[test]
 fn a_reader_finds_a_stale_follower_and_the_account_names_the_key_for_that() {
-    // A worker leaves a follower at its first write, and a single worker has no readers.
+    // A worker of the client moves to S1 at its first write, so only a pure reader stays with a follower. A client with
+    // a single worker has no such reader.
     for (workers, code) in [(2, 1), (1, 0)] {
         let (said, actual) = command("stale", "", &format!("{MAP}workers = {workers}"), "cluster c.toml");
         assert!(actual == code && said.contains("if this is intended, `stale_reads = true`") == (code == 1), "{said}");
@@ -125,6 +133,7 @@ fn a_reader_finds_a_stale_follower_and_the_account_names_the_key_for_that() {
 
 #[test]
 fn a_crash_finds_the_moment_between_two_rare_saves() {
+    // The fault `rare` aims its crashes at rare writes. Crashes at random times miss the bug.
     for (bug, kind, code) in [("index-first", "rare", 1), ("data-first", "rare", 0), ("index-first", "crash", 0)] {
         let rest = format!("workload = 'none'\nstate = 'GET /state'\n[faults.{kind}]\nevery = '100ms'\nlasts = '10ms'");
         let (said, actual) = run(bug, "", &rest);

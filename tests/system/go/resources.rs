@@ -1,4 +1,7 @@
-//! Failing reads and opens, growth, and cycles of locks.
+//! Tests that raftbox finds mishandled resources: ignored errors of reads and opens, leaks, and cycles of locks.
+//!
+//! The server is `tests/programs/resources`, and its mode selects a mistake. The modes `careful` and `ordered` have
+//! none. raftbox exits with 0 for a pass, 1 for a failure, 2 for an error, and 3 for a run without a result.
 
 use crate::tools::{command_in, needs_go, on_cluster};
 use raftbox_test_support::in_checkout;
@@ -14,7 +17,7 @@ fn run(mode: &str, keys: &str, words: &str) -> (String, i32) {
     on_cluster(&format!("nodes = 1\nfor = '2s'\nprogram = {program}\n{keys}"), words)
 }
 
-/// Returns a marked line as `FILE:LINE`.
+/// Returns the line with the comment `// line: MARK`, as `FILE:LINE`.
 fn marked_line(file: &str, mark: &str) -> String {
     let text = fs::read_to_string(in_checkout(SOURCE).join(file)).unwrap();
     let index = text.lines().position(|line| line.ends_with(&format!("// line: {mark}"))).unwrap();
@@ -26,6 +29,7 @@ fn a_server_may_halt_after_a_failed_call_but_must_not_forget_its_data() {
     let restart = "{ then = '100ms', do = 'kill', node = 'S1' }, { then = '100ms', do = 'restart', node = 'S1' }";
     for (call, error) in [("read", "input/output error"), ("open", "too many open files")] {
         let fault = format!("{{ then = '100ms', do = 'fail-{call}', node = 'S1' }}");
+        // The first step changes nothing. It only gives the next `then` a start.
         let steps = format!("step = [{{ at = '1ms', do = 'clock', node = 'S1' }}, {restart}, {fault}, {restart}]");
 
         let (said, code) = run("careful", &steps, "run c.toml --seed=0 --events");
@@ -62,6 +66,7 @@ fn healing_restarts_a_server_that_a_failed_read_has_stopped() {
     assert_eq!((code, boots.count()), (0, 3), "{said}");
 }
 
+/// Returns the *census* of the server: the memory, tasks, descriptors and disk space that it holds when a run ends.
 fn census(mode: &str) -> Value {
     let (said, code) = run(mode, "", "cluster c.toml --seeds=0..2 --measure --format=json");
     assert_eq!(code, 0, "{said}");
@@ -76,6 +81,9 @@ fn a_census_counts_each_leak_and_names_its_line() {
 
     // The program has its standard streams, and its journal has one byte.
     assert_eq!(["tasks", "descriptors", "disk"].map(|key| careful[key].as_u64().unwrap()), [1, 3, 1], "{careful}");
+
+    // The leak is 20 goroutines, 30 files and 8 MiB. A listener, a connection and a goroutine that writes 100,000 bytes
+    // to it come on top.
     assert!((20..=21).contains(&growth("tasks")), "{leaky}");
     assert_eq!([growth("descriptors"), growth("socket_write")], [32, 100_000], "{leaky}");
     assert!((8 << 20..9 << 20).contains(&growth("memory")), "{leaky}");

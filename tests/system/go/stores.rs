@@ -1,4 +1,9 @@
-//! The scoreboard of small stores: the built-in client finds each of their bugs, and accuses no correct store.
+//! Checks that raftbox's built-in client finds each planted bug of the small stores in `tests/programs/stores`, and
+//! accuses no correct store. In their sources, `has("NAME")` switches on a bug.
+//!
+//! An *account* is the explanation that raftbox prints for a failure. It lists steps, each with a mark and its place in
+//! the source. The mark `!` is on the *wrong step*, which broke the rule. If there is none, the account has the field
+//! `unknown`.
 
 use crate::tools::{OPTIMIZING, folder_with, needs_go, output, raftbox};
 use raftbox_test_support::accounts::check_program_account;
@@ -23,7 +28,8 @@ fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
     command("cluster", changes, flags)
 }
 
-/// The step of a bug with its mark, and the words of its place. No other step of any bug may be marked as wrong.
+/// Each row has a bug, the start of a step in its account, and a part of the source location of that step. An account
+/// may identify a wrong step only if its row here has `!`.
 const STEPS: [(&str, &str, &str); 13] = [
     ("no-sync", "! S2 writes to /tmp/journal", SAVE),
     ("answers-before-sync", "! S2 writes to /tmp/journal", SAVE),
@@ -42,7 +48,7 @@ const STEPS: [(&str, &str, &str); 13] = [
 const SAVE: &str = "write in main.(*journal).save (journal.go:";
 const REPLACE: &str = "rename in main.(*journal).replace (journal.go:";
 
-/// The fact in the account of a bug that leads to its cause.
+/// Each row has a bug, and a text in its account that leads the reader to the cause.
 const FACTS: [(&str, &str); 9] = [
     ("waits-on-a-half-open-connection", "in http.(*Client).do ← main.(*proxy).ask (proxy.go:"),
     ("no-sync", "and begun no sync of that"),
@@ -57,6 +63,7 @@ const FACTS: [(&str, &str); 9] = [
 
 fn check_account(bug: &str, mut account: Value, events: &str) {
     check_program_account(&account, events, &in_checkout(STORES)).unwrap_or_else(|why| panic!("{bug}: {why}"));
+    // For a bug that a table lacks, the defaults match any account.
     let fact = FACTS.iter().find(|(name, _)| *name == bug).map_or("S", |(_, fact)| fact);
     assert!(account.to_string().contains(fact), "{bug}: no {fact:?} in {account}");
     let (_, step, place) = STEPS.iter().find(|(name, ..)| *name == bug).unwrap_or(&("", "", ""));
@@ -66,7 +73,7 @@ fn check_account(bug: &str, mut account: Value, events: &str) {
     };
     let has_step = account["chain"].as_array().unwrap().iter().any(is_it);
     assert!(has_step && account["unknown"].is_null() == step.starts_with('!'), "{bug}: {account}");
-    // The control: the first line is about another server.
+    // The control: with a wrong server in its first line, the account must fail the check.
     let text = &mut account["chain"][0]["text"];
     *text = text.as_str().unwrap().replace("S1", "S3").replace("S2", "S3").into();
     assert!(check_program_account(&account, events, &in_checkout(STORES)).is_err(), "{bug}: {account}");
@@ -110,6 +117,7 @@ fn the_correct_store_passes() {
 
 #[test]
 fn a_mistake_in_the_cluster_file_is_no_violation_and_no_pass() {
+    // Faults never begin. Each row adds one wrong key before `cas`, and must give exit code 3, for no result.
     let calm = ("[faults]", "[faults]\nfrom = '1h'");
     for (new, why) in [
         ("read = 'GET /typo/{key}'\ncas = \"PUT", "no read found a value; last reply: status 200"),

@@ -1,4 +1,9 @@
-//! The tap of a Raft library reports each step of a node, in a cluster and in a test.
+//! Tests the *taps*: code that raftbox adds to a Raft library, so that each node reports its steps in lines with
+//! `@raft`. Taps work in a cluster and in a Go test.
+//!
+//! Most tests use `tests/programs/ready`, a server on etcd's Raft. Its flag `-loop` selects the correct main loop,
+//! `right`, or one with a mistake, such as `send-first`. An *account* is the explanation that raftbox prints for a
+//! failure. In an expected text, `...` skips any text.
 
 use crate::tools::{command_in, folder_with, needs_go, on_cluster, output, raftbox, write_files};
 use raftbox_test_support::shown::missing_line;
@@ -86,7 +91,8 @@ fn a_tap_changes_no_other_event() {
 #[test]
 fn a_fork_that_the_tap_does_not_fit_is_built_without_it() {
     needs_go();
-    // The first fork lacks the place of a hook. The others have each place, but not the fields that the tap reads.
+    // The lines of the tap's patch that begin with `-` are the texts that it looks for. The first fork lacks them. The
+    // others have them as comments, so the patch applies but does not compile.
     let edits = fs::read_to_string(in_checkout("host/toolchain/go/taps/dragonboat.edits")).unwrap();
     let places = String::from_iter(edits.lines().filter_map(|line| Some(format!("//{}\n", line.strip_prefix('-')?))));
     let original = "github.com/lni/dragonboat/v4";
@@ -121,7 +127,8 @@ fn a_renamed_fork_gets_its_tap() {
     assert_eq!(code, 0, "{listing}");
     let library = PathBuf::from(serde_json::from_str::<Value>(&listing).unwrap()["Dir"].as_str().unwrap());
 
-    // A descriptor of Protobuf also has the old path, behind its length. So only imports get the new one.
+    // Rename only the imports. A Protobuf descriptor also has the old path, but with a length prefix that would become
+    // wrong.
     let renamed = |file: &Path| fs::read_to_string(file).unwrap().replace("\"go.etcd.io/raft/v3", "\"example.org/fork");
     let requirements = "go 1.26\nrequire google.golang.org/protobuf v1.36.11\n";
     let uses_fork = "require example.org/fork v0.0.0\nreplace example.org/fork => ./fork\n";
@@ -182,11 +189,13 @@ fn on_hashicorp_raft(switches: &str, rest: &str, flags: &str) -> (String, i32) {
 fn the_falling_term_of_hashicorp_raft_is_named_but_not_that_of_a_store() {
     let (said, code) = on_hashicorp_raft("transfers+slow-terms", "", "--seeds 0..2");
     assert!(code == 1 && said.contains("this is a bug of hashicorp/raft: a term falls"), "{said}");
+    // The output suggests a `[[known]]` table, which excuses this bug of the library.
     let table = String::from_iter(said.split_inclusive('\n').skip_while(|line| *line != "[[known]]\n").take(4));
 
     let (said, code) = on_hashicorp_raft("transfers+slow-terms", &table, "--seeds 0..2");
     assert!(code == 0 && said.contains("only known failures"), "{table}{said}");
 
+    // The same table must not excuse a store that loses its term.
     let restart = "step = [{ at = '1s', do = 'crash', node = 'S1' }, { then = '0s', do = 'restart', node = 'S1' }]";
     let tables = table.clone() + &table.replace("term-monotonic", "durable-state-monotonic");
     let (said, code) = on_hashicorp_raft("lost-term", &format!("{restart}\n{tables}"), "--seeds 0..2");

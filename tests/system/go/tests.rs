@@ -1,4 +1,7 @@
-//! Go tests run under a seed, and interruptions find their bugs.
+//! Tests `raftbox go test`, which runs Go tests under a seed.
+//!
+//! An *interruption* stops a goroutine at a point such as a lock, so that another one runs. Interruptions must find the
+//! concurrency bugs in `tests/programs/reported`. `--schedule=N` selects the random choices of an earlier release.
 
 use crate::tools::{command, needs_go, output, raftbox};
 use raftbox_test_support::in_checkout;
@@ -7,7 +10,8 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// With `--twice`, a digest covers each call of the host. The next test needs this module from both compilers too.
+/// raftbox has two compilers from WebAssembly to machine code. With `--twice`, the digest of a seed covers each call of
+/// the host, and the ledger file lists those digests.
 #[test]
 fn both_compilers_give_the_same_runs() {
     needs_go();
@@ -32,6 +36,7 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     let (said, code) = test(&["-run=Fixed", "--seeds=0..200", "--twice"]);
     // One of these tests polls on purpose.
     assert!(code == 0 && !said.replace("warning: the loop at spin_test.go:", "").contains("warning"), "{said}");
+
     let (list, _) = test(&["-list=Bug", "-v"]);
     let (said, _) = test(&["-run=Bug", "--seeds=0..200", "--format=json"]);
     let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
@@ -50,6 +55,8 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     let held = last["shrunk"]["steps"].as_array().unwrap().iter().rfind(|step| step["kind"] == "interrupted").unwrap();
     assert!(held["action"] == "Mutex.Lock" && held["place"].as_str().unwrap().starts_with("locks_test.go:"), "{last}");
     assert!(std::fs::read_to_string(svg).unwrap().contains("interrupted before Mutex.Lock"));
+
+    // The printed command repeats the failure. `again` has its flags, of which the first two words select the seed.
     let again: Vec<&str> = last["command"].as_str().unwrap().split(' ').skip(4).take(6).collect();
     assert_eq!((again[2], lock_order(&again).1), ("--interrupt", 1));
     assert_eq!(lock_order(&again[..2]).1, 1, "a single seed is the same run as in a range");
