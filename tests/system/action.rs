@@ -1,6 +1,8 @@
 //! Runs the steps of `.github/actions/test`, and the job for GitLab in docs/ci.md, on a project with a kept failure.
 //!
 //! [`Job`] stands in for GitHub's runner. It runs each `run` as written, and keeps caches and uploads in folders.
+//!
+//! A *kept failure* is a failing run that `raftbox keep` has saved in the project, as a regression test.
 
 use crate::tools::{RAFTBOX, command_in, needs_go, output, with_caches};
 use raftbox_test_support::in_checkout;
@@ -12,6 +14,7 @@ use tempfile::TempDir;
 use yaml_rust2::{Yaml, YamlLoader};
 
 const ACTION: &str = ".github/actions/test";
+/// Two lines of the server in `tests/programs/ready`. The planted bug swaps them, so it sends before it saves.
 const RIGHT_ORDER: &str = "s.save(ready.HardState, ready.Entries)\n\t\t\ts.send(ready.Messages)";
 const WRONG_ORDER: &str = "s.send(ready.Messages)\n\t\t\ts.save(ready.HardState, ready.Entries)";
 
@@ -184,6 +187,7 @@ impl Job<'_> {
         fs::read_to_string(outputs).unwrap()
     }
 
+    /// Whether the cache of the `raftbox` command and the cache of the builds were hit.
     fn has_cache_hits(&self) -> [bool; 2] {
         ["command", "builds"].map(|step| self.value(&format!("steps.{step}.outputs.cache-hit")) == "true")
     }
@@ -199,10 +203,12 @@ fn a_kept_failure_fails_a_cold_job_and_its_fix_passes_with_the_caches() {
     let address = repository.archive_address();
     let release = [("archive", address.as_str()), ("sha256", &repository.sha256)];
 
+    // A wrong checksum fails the job, and nothing is cached.
     let tampered = repository.run_action(&[release[0], ("sha256", &"0".repeat(64))]);
     assert!(tampered.has_failed && tampered.log.contains("but the input has 0000"), "{}", tampered.log);
     assert_eq!(shell(&repository.path("caches"), "ls"), "");
 
+    // With empty caches, the job finds the kept failure, and its reports name the line in the server's source.
     let cold = repository.run_action(&release);
     assert!(cold.has_failed && cold.has_cache_hits() == [false, false], "{}", cold.log);
     assert!(

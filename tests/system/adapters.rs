@@ -1,6 +1,9 @@
-//! The built-in client with adapters in Go and Rust: it finds bugs through them, and blames no server for their flaws.
+//! Tests raftbox's built-in client with adapters in Go and Rust. An *adapter* is the user's code that performs the
+//! client's reads and writes in the servers' own protocol. The client must find bugs through an adapter, and must blame
+//! no server for a flaw of the adapter.
 //!
-//! The guide `docs/adapters.md` covers gRPC.
+//! The guide `docs/adapters.md` covers gRPC. In the cluster files, `env.FLAW` and `env.PANICS` plant a flaw in the
+//! adapter. Exit code 1 is a failure, and 2 is an error such as a failed build.
 
 use crate::tools::{OPTIMIZING, folder_with, needs_go, output, raftbox_in};
 use raftbox_test_support::in_checkout;
@@ -10,7 +13,8 @@ use tempfile::TempDir;
 /// The exit code of a run without a result.
 const NO_RESULT: i32 = 3;
 
-/// Returns a folder whose `c.toml` has the stores of Go with their adapter. `client_keys` go into `[client]`.
+/// Returns a folder whose `c.toml` runs the Go servers of `tests/programs/stores` with their adapter. `bug` names the
+/// servers' planted bug, or is `none`. `client_keys` go into `[client]`.
 fn stores(bug: &str, client_keys: &str) -> TempDir {
     needs_go();
     let stores = in_checkout("tests/programs/stores");

@@ -1,8 +1,11 @@
-//! A new version of Go, of Rust or of a crate can lose the *anchor* of an edit: the text or the declaration that it
-//! looks for.
+//! Tests how raftbox copes with a new version of Go, of Rust or of a crate.
 //!
-//! These tests remove one anchor of each group of edits in turn, by a change that leaves the sources correct. The user
-//! must then get a working build whose result names the loss, or the remedy.
+//! raftbox patches their sources with *edits*. The *anchor* of an edit is the text or the declaration that it looks
+//! for, and a new version can lose it. Edits come in *groups*, which apply whole or not at all. Without a `feature`
+//! group only that feature is lost, but without an `essential` group no program can be tested.
+//!
+//! These tests remove one anchor of each group in turn, by a change that leaves the sources correct. The user must then
+//! get a working build whose result names the loss, or the remedy.
 
 #![cfg(unix)]
 

@@ -1,4 +1,8 @@
-//! The commands without arguments: `test` finds the project in its folder, and the next commands take its failure.
+//! Tests the commands that need no arguments. `raftbox test` finds the project in its folder, and `replay`, `shrink`
+//! and `show` then use the last failure there.
+//!
+//! A *guest* is a Raft node that is written for raftbox's interface; `raftbox new` creates one. Exit code 1 is a
+//! failure, and 2 is an error.
 
 use crate::tools::{RAFTBOX, brief_raftbox, folder_with, needs_go, output, with_caches, write_files};
 use raftbox_test_support::folder::Folder;
@@ -27,6 +31,7 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
     run_in(&root, "new mine", 0);
     let guest = &root.path().join("mine");
     let source = fs::read_to_string(guest.join("src/raft.rs")).unwrap();
+    // Plant a bug: the leader also commits entries of earlier terms by counting their copies.
     write_files(guest, &[("src/raft.rs", &source.replace("&& self.term_at(index) == self.term", ""))]);
 
     let warning = "this runs the built-in node, not your guest";
@@ -43,8 +48,9 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
     assert_has(&run_in(guest, "shrink", 1), &["commit-rule", "# It violates"]);
     assert_has(&run_in(guest, "show", 0), &["<svg", "Wrong step"]);
 
-    // Outside the checkout, the command has no page. It then opens the bare picture, which must fit any window.
-    // A copy by this process could be busy, while another test's child holds its descriptor.
+    // Outside the checkout, the command has no web page. It then opens the bare picture, which must fit any window. A
+    // shell makes the copy. If this process wrote it, another test's child could inherit the open descriptor, and
+    // running the copy would fail with `ETXTBSY`.
     let mut shell = with_caches(Command::new("sh"));
     shell.args(["-c", "cp \"$0\" ../raftbox && ../raftbox show", RAFTBOX]);
     let (picture, _) = output(shell.current_dir(guest).env("BROWSER", "cat"));
@@ -52,6 +58,7 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
 
     assert_has(&run_in(&root, "show", 2), &["no failure in this folder"]);
 
+    // Remove the bug again.
     write_files(guest, &[("src/raft.rs", &source)]);
     for (line, code) in [("replay", 0), ("shrink", 2), ("show", 2)] {
         assert_has(&run_in(guest, line, code), &["the last failure does not repeat"]);
@@ -61,6 +68,7 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
 
 #[test]
 fn the_only_cluster_file_is_tested_with_the_flags_of_its_command() {
+    // This folder has the cluster file `servers.toml`, whose servers panic with "planted".
     let files = Folder::new();
     let folder = &files.path("");
     assert_has(&run_in(folder, "test --nodes 1", 1), &["raftbox cluster servers.toml --seeds 0..20 --nodes 1"]);

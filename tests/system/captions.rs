@@ -1,5 +1,8 @@
-//! No caption outlives its fact. This test reads each caption as a person does, and compares it with the picture of the
-//! same frame. It counts the voters itself, from the configurations that the nodes have noted.
+//! Checks that each caption of raftbox's web page is true for as long as it is shown.
+//!
+//! The page plays a recorded run as a *film*. Each frame has a *picture* of the cluster, and a caption (`Told`) with
+//! the sentences `text` and `more`. This test parses those sentences, and compares them with the state in the same
+//! frame. It counts the voters itself, from the configurations that the nodes have reported (`noted`).
 
 use raftbox::event::units::Span;
 use raftbox::event::{Cause, DiskFault, Endpoint, Event, Micros, NodeId};
@@ -21,9 +24,11 @@ use raftbox_test_support::{header, on_all_cores, recorded, recorded_by};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+/// The time of one frame, at 30 frames a second.
 const FRAME: Micros = 33_333;
 
-/// Whether a sentence is true in a picture; `None` if it tells of something that has passed.
+/// Whether a sentence is true in a picture, or `None` if it claims nothing that the picture can show. `subject` is the
+/// node with which the caption begins.
 fn is_true(sentence: &str, subject: Option<&Node>, picture: &Picture) -> Option<bool> {
     let named = |word: &str| picture.nodes.iter().find(|node| format!("S{}", node.id) == word);
     let asks = |node: &Node| node.state.is_up() && matches!(node.role, Some(Role::Candidate | Role::PreCandidate));
@@ -51,7 +56,8 @@ fn is_true(sentence: &str, subject: Option<&Node>, picture: &Picture) -> Option<
     })
 }
 
-/// For the old voters, if there are any, and for the new ones: the number of those that count, and of all.
+/// For each set of voters: how many of them meet a condition, and the size of the set. A joint configuration has two
+/// sets, of which the old one is first.
 struct Count(Vec<(usize, usize)>);
 
 impl Count {
@@ -85,10 +91,11 @@ fn numbers(text: &str) -> Vec<usize> {
 /// Whether a sentence about the copies or the commit of a write is true.
 fn is_true_of_write(sentence: &str, write: &Subject, recording: &Recording, view: &View) -> Option<bool> {
     let noted = |node| &view.node(node).unwrap().noted;
-    // Nobody knows the terms in a snapshot that a node has received.
+    // If a node has received the entry inside a snapshot, its term is unknown, so the copies cannot be counted.
     if view.nodes().any(|(node, _)| noted(node).log.first() > write.index && noted(node).log.term(write.index) == 0) {
         return None;
     }
+    // Whether a node is down, and its disk was wiped meanwhile.
     let is_wiped = |node| {
         let while_down = recording.tables().marks.between(view.node(node).unwrap().changed.role.0, view.at()).iter();
         let own = while_down.filter(|mark| mark.lane == Endpoint::Node(node) && Some(mark.moment) <= view.after);
@@ -130,7 +137,8 @@ fn is_true_of_voters(sentence: &str, node: NodeId, view: &View) -> Option<bool> 
     })
 }
 
-/// Whether a sentence says what will or cannot happen. A cut link is a fact of the present.
+/// Whether a sentence predicts the future, which a caption must not do. "can't reach" is about a cut link, so it is
+/// allowed.
 fn foretells(sentence: &str) -> bool {
     sentence.replace("can't reach", "").split(' ').any(|word| ["can", "can't", "will", "won't"].contains(&word))
 }
@@ -149,19 +157,24 @@ fn claims(told: &Told, recording: &Recording, view: &View) -> Vec<(String, bool)
     sentences.into_iter().filter_map(|text| Some((text.to_owned(), judge(text)?))).collect()
 }
 
-/// Plays a film. Returns the number of claims, the false ones, and those that would be false if each caption stayed
-/// until the next.
+/// Plays a film, and returns three results:
+///
+/// - the number of claims that were shown
+/// - the false ones among them
+/// - as a control, the claims that would be false if each planned caption stayed unchanged until the next
 fn play(recording: &Recording) -> (usize, BTreeSet<String>, BTreeSet<String>) {
     let film = Film::new(recording, Speed::Detail(0), Vec::new());
     let (mut view, mut found) = (recording.start().clone(), (0, BTreeSet::new(), BTreeSet::new()));
     let mut before = None;
     for place in (0..film.pace.length()).step_by(usize::try_from(FRAME).unwrap()) {
+        // `place` is a time on the screen, and `pace.run` converts it to a time of the run.
         let Some(event) = recording.event_at(film.pace.run(place)) else { continue };
         // A frame with the state and the caption of the previous one shows the same.
         if before.replace((event, film.caption(place))) == Some((event, film.caption(place))) {
             continue;
         }
         recording.seek(&mut view, event);
+        // Check the caption both while the film plays and while it is paused (`stands`).
         let said = [false, true].into_iter().filter_map(|stands| film.said(place, recording, &view, stands));
         for (sentence, is_true) in said.flat_map(|told| claims(&told, recording, &view)) {
             found.0 += 1;
@@ -173,7 +186,7 @@ fn play(recording: &Recording) -> (usize, BTreeSet<String>, BTreeSet<String>) {
     found
 }
 
-/// Returns six acts of a reader, in the first part of a run.
+/// Returns six random interventions of a user, at times between 0.1 s and 3 s.
 fn unexpected(scenario: &Scenario, seed: u64) -> Vec<Step> {
     let mut draw = Draw::new(seed, Concern::Clock, [0; 3]);
     let act = |_| {
@@ -194,6 +207,7 @@ fn unexpected(scenario: &Scenario, seed: u64) -> Vec<Step> {
 
 #[test]
 fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
+    // Collect each scenario of the tour, the lessons and the challenges, with the steps of its solution if it has one.
     let mut runs = vec![("tour".to_owned(), Vec::new())];
     for (name, _) in LESSONS {
         let lesson = Lesson::built_in(name).unwrap();
@@ -205,6 +219,8 @@ fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
     let read = |(name, _): &(String, _)| (name.clone(), Scenario::built_in(name, None).unwrap());
     let scenarios: Vec<_> = runs.iter().map(read).collect();
     let guests = guests(&scenarios);
+
+    // Play each twice: as planned, and with random interventions.
     let found = on_all_cores((0..).zip(runs.iter().zip(&scenarios)), |(seed, ((name, by), (_, scenario)))| {
         let ready = Ready::new(scenario, &guests);
         let played = [by.clone(), unexpected(scenario, seed)].map(|acts| {
@@ -214,6 +230,7 @@ fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
         });
         (name.as_str(), played)
     });
+
     let all = || found.iter().flat_map(|(name, played)| played.iter().map(move |one| (name, one)));
     let wrong: Vec<_> = all().filter_map(|(name, (_, wrong, _))| Some((name, wrong.first()?))).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
@@ -224,7 +241,8 @@ fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
         all().filter(|(_, one)| !one.2.is_empty()).count()
     );
     assert!(claims > 10_000, "{claims}");
-    // The control: without their conditions, the captions of these lessons deny the leader in the picture.
+
+    // The control: the planned captions of these lessons become false if they stay, and this test must notice that.
     let lessons = [
         "split-vote",
         "figure-8",
@@ -247,7 +265,7 @@ fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
 #[test]
 fn captions_count_the_voters_in_force_and_a_count_of_machines_is_false() {
     let [joint, lost] = ["joint-consensus", "lost-disk"].map(|name| recorded(&header(name, 1, |_| ())));
-    // Returns the caption at a time, and the false sentences of another caption in its place.
+    // Returns the real caption at a time, and how many sentences of the given caption would be false in its place.
     let compare = |recording: &Recording, at, text: &str, more: &str| {
         let (film, view) =
             (Film::new(recording, Speed::Detail(0), Vec::new()), recording.view(recording.event_at(at).unwrap()));

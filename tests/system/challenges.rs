@@ -1,5 +1,9 @@
-//! Solutions of the challenges: the verdicts of the command on their links, and the two things that clash in their
-//! runs.
+//! Tests how raftbox judges solutions of its challenges.
+//!
+//! A *challenge* asks a student to make a Raft with a planted bug violate a property, with a limited number of *moves*,
+//! such as a crash. A solution is a link from the web page, which encodes the `Plan` of the run: its scenario, seed and
+//! moves. `raftbox lesson --check` judges such links. A *clash* is the evidence of a success: two things in the run
+//! that cannot both be true.
 
 use raftbox::event::trace::Keep;
 use raftbox::explain::view::Recording;
@@ -29,6 +33,7 @@ fn attempt(name: &str, moves: Value) -> Plan {
     Plan { interventions: serde_json::from_value::<Vec<Step>>(moves).unwrap(), ..solution(name) }
 }
 
+/// Builds the WebAssembly module of the Raft with the planted bug that a plan names.
 fn broken_node(plan: &Plan) -> Vec<u8> {
     let name = plan.scenario.guest.as_deref().unwrap();
     let mutants = raftbox_mutants::all(raftbox_mutants::here()).unwrap();
@@ -68,6 +73,8 @@ fn each_line_of_a_class_list_gets_its_verdict() {
     let (tour, _) = complete_command(&["run", "calm", "--for", "1s", "--share", "--format", "json"]);
     let tour: Value = serde_json::from_str(&tour).unwrap();
 
+    // The list mixes separators. It has a byte order mark, a cut link (Hal), a link to no challenge (Ivy), a terminal
+    // escape without a link (Jo), and a link without a name.
     let list = [
         "\u{feff}Name,Link".to_owned(),
         format!("Ada Lovelace,{solved}"),
@@ -153,6 +160,7 @@ fn a_solution_of_an_earlier_release_counts_and_a_failure_of_unknown_nodes_has_a_
     assert_eq!(code, 0, "{said}");
 
     let harmless = attempt("two-truths", json!([{ "at": "6s", "do": "crash", "node": "S2" }]));
+    // The link has the hash of a node that no release knows.
     let (said, _) = complete_command(&["lesson", "--check", &ShareLink::new(harmless.store(), "00000001").encode()]);
     assert!(said.contains("another version of raftbox made this link"), "{said}");
 }

@@ -1,4 +1,7 @@
-//! `--cover`, for servers, tests and guests. Go's own coverage is the judge for Go.
+//! Tests `--cover`, which reports the code that ran, for servers, tests and guests. A *guest* is a Raft node that is
+//! written for raftbox's interface. For Go, the result is compared with Go's own coverage.
+//!
+//! Most expected names and line numbers are those of the programs in `tests/programs/covered`.
 
 use crate::tools::{command_in, folder_with, needs_go, output};
 use raftbox_test_support::in_checkout;
@@ -78,6 +81,7 @@ fn the_lines_of_servers_are_summed_over_machines_boots_and_seeds() {
     assert_eq!(code, 0, "{said}");
     let expected = ["Log.Append", "Log.Truncate", "terms.Swap", "Unused", "afterRestart", "restoreSnapshot"];
     assert_eq!(never_ran(&said), expected);
+    // `Unused` has no code in the module, but `afterRestart` has.
     assert_eq!([3, 4].map(|index| covered(&said)["never_ran"][index]["has_code"].clone()), [false, true]);
 
     let (said, code) = command_in(&folder, "cluster restart.toml --seeds=0..3 --cover=a.info");
@@ -125,7 +129,7 @@ fn a_guest_keeps_its_results_and_a_new_function_never_runs() {
     // Only the page and `replay --node` ask a node to describe itself.
     assert_eq!(never_ran(&said), ["Node::inspect", "Node::describe", "Message::describe", "forgotten"]);
 
-    // A ledger has the digest of each seed.
+    // Coverage must change no run. A ledger is a file with the result of each seed, including a digest of its events.
     assert_eq!(command_in(&folder, &format!("{search} --ledger=without")).1, 0);
     let digests = |name: &str| {
         let ledger = fs::read_to_string(folder.path().join(name)).unwrap();

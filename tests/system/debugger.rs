@@ -104,7 +104,8 @@ impl Project {
         format!("@{}", answer["visits"][0]["position"]["moment"])
     }
 
-    /// Returns the changes of a value before a moment that lines with probes have made. The latest is first.
+    /// Returns the changes of a value before a moment, latest first, each as the new value and the line that wrote it.
+    /// Changes by code without probes are left out.
     fn changes(&self, moment: &str, expression: &str) -> Vec<(String, u64)> {
         let answer = self.ask(&["why", moment, expression]);
         let with_writer = items(&answer["changes"]).iter().filter(|change| !change["writer"].is_null());

@@ -1,4 +1,7 @@
 //! Programs that use the machine as deployed services do: its folders, its limits, and their own exits.
+//!
+//! raftbox exits with 0 for a pass, 1 for a failure, 2 for an error, and 3 for a run without a result. An *account* is
+//! the explanation that raftbox prints for a failure.
 
 use crate::tools::{command_in, folder_with, needs_go, on_cluster, output, with_caches};
 use raftbox_test_support::in_checkout;
@@ -6,6 +9,12 @@ use std::process::Command;
 
 const SOURCE: &str = "tests/programs/deployed";
 
+/// Runs one server of `SOURCE`, with more keys for `[program]`. `mode` is one of these:
+///
+/// - `starts` prints the results of a service's usual first steps.
+/// - `maps` maps 4.5 GiB of addresses, which is more than a WebAssembly program has.
+/// - `fails-before-maps` exits with an error at once.
+/// - `fails-twice` exits with "no seed node answers" at its first boot, and with "the index is corrupt" later.
 fn run(mode: &str, program_keys: &str) -> (String, i32) {
     needs_go();
     let source = in_checkout(SOURCE);

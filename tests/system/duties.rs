@@ -1,10 +1,18 @@
-//! The duties of scripts: each gap in the complete Raft gets its own duty, and no correct style fails.
+//! Tests that raftbox names the step that an incomplete Raft has left out.
+//!
+//! A *duty* is a step that a node should take, such as the reply to a request. The *account* of a failure, its
+//! explanation, names the first missed one. A *script* is a Raft in one file of JavaScript. These tests edit a complete
+//! script: each gap must be reported as its own duty, and no correct variant may fail.
+//!
+//! In the scenarios, `lead` elects a node, `ask` gives it a client's command, and `among` limits the nodes that take
+//! part.
 
 use crate::scripts::{edited, run_in, run_script};
 use crate::tools::folder_with;
 use raftbox_check::duties::Duty;
 use serde_json::Value;
 
+/// Pairs of a text in the complete `raft.js` and its replacement. Only the first occurrence is replaced.
 type Edits = &'static [(&'static str, &'static str)];
 
 const CALM: &str = "profile = 'calm'\nnodes = 3\nfor = '2s'\nsettle = '4s'\nclients.count = 1";
@@ -124,6 +132,7 @@ fn the_complete_raft_passes_the_same_scenarios() {
 
 #[test]
 fn a_script_may_take_its_steps_late() {
+    // This correct variant commits and applies only from a timer, and a new leader delays its first heartbeat.
     let with_timers: Edits = &[
         ("function onStart() {", "function onStart() { setInterval(tick, 30);"),
         (

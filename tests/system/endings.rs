@@ -1,5 +1,7 @@
-//! Each ending of a search looks the same in all outputs, for guests, clusters and tests. `docs/failures.md` has this
-//! table.
+//! Checks that all outputs of a search agree on how it has ended. `docs/failures.md` has the same table.
+//!
+//! A *search* runs many seeds of Raft nodes (`hunt`), of servers (`cluster`) or of tests (`go test`). Its outputs are
+//! the exit code, the text, the JSON, the JUnit report, and the *ledger*, a file with the result of each seed.
 
 use crate::tools::{needs_go, output, raftbox};
 use raftbox_test_support::wasi::HEAD;
@@ -22,12 +24,15 @@ struct Outputs<'a> {
     code: i32,
     /// The sign of the result in the text.
     text: Option<char>,
+    /// The field `result` in the last line of JSON.
     json: Option<&'a str>,
+    /// `<failure` or `<error` if the report has such a tag, `success` if it has only passing cases, or else `none`.
     junit: &'a str,
     /// The exit code of `merge` for the ledger.
     merge: i32,
 }
 
+/// This list and the next three each have a command for Raft nodes, one for servers, and one for tests.
 const PASSES: [&str; 3] = ["hunt calm --for 1s", "cluster waits.toml", "go test ./good -run TestGood"];
 const FAILS: [&str; 3] = ["hunt unmet.toml", "cluster exits.toml", "go test ./good -run TestBad"];
 const TESTS_NOTHING: [&str; 3] =
@@ -81,7 +86,7 @@ fn search(folder: &Path, line: &str, format: &str, disturbance: Disturbance) -> 
     (String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap(), ended.status.code().unwrap())
 }
 
-/// Returns the best sign that starts a line.
+/// Returns the result that a text shows at the start of its lines. A pass wins over no result, and that over a failure.
 fn sign(text: &str) -> Option<char> {
     let signs = [('✓', "✓"), ('✓', "ok "), ('?', "?"), ('✗', "✗"), ('✗', "FAIL"), ('✗', "error: ")];
     signs.into_iter().find(|(_, start)| text.lines().any(|line| line.starts_with(start))).map(|(sign, _)| sign)
@@ -93,6 +98,7 @@ fn all_outputs_agree_on_each_ending() {
     let (temporary, mut wrong) = (tempfile::tempdir().unwrap(), Vec::new());
     let folder = temporary.path();
     write_inputs(folder);
+    // The arguments are the fields of `Outputs`, in order. With a closed pipe, nobody reads the text or the JSON.
     let all = |code, text, json, junit, merge| Outputs { code, text: Some(text), json: Some(json), junit, merge };
     let unread = |code, junit| Outputs { code, text: None, json: None, junit, merge: code };
     for (lines, disturbance, expected) in [
@@ -100,6 +106,7 @@ fn all_outputs_agree_on_each_ending() {
         (&FAILS, Disturbance::None, all(1, '✗', "failure", "<failure", 1)),
         (&TESTS_NOTHING, Disturbance::None, all(3, '?', "no-result", "<error", 3)),
         (&BROKEN[..2], Disturbance::None, all(2, '✗', "failed-build", "<error", 2)),
+        // As in plain `go test`, a package that does not build is a failure, not an error.
         (&BROKEN[2..], Disturbance::None, all(1, '✗', "failed-build", "<error", 1)),
         (&PASSES, Disturbance::Interrupt, all(130, '?', "interrupted", "<error", 3)),
         (&PASSES, Disturbance::ClosedPipe, unread(0, "success")),
@@ -123,7 +130,7 @@ fn all_outputs_agree_on_each_ending() {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 
-    // A machine that stops between two packages has not run the second one.
+    // Cut the ledger after the first of two packages, as if the machine had stopped. `merge` must name the missing one.
     fs::remove_file(folder.join("a.jsonl")).unwrap();
     let run = |line: &str| output(raftbox(&Vec::from_iter(line.split(' '))).current_dir(folder));
     assert_eq!(

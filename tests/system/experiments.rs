@@ -1,4 +1,10 @@
-//! The prepared experiments say what their runs show, and real servers can be measured.
+//! Checks that the prepared experiments in `host/tools/experiments` show the effects that they claim, and that real
+//! servers can be measured too.
+//!
+//! A *series* has the measurements of all seeds with one setting; `--compare` gives one for each value. `leaderless_us`
+//! is the time without a leader, and `down_at_end` counts the seeds that end in an outage. `figure-16.toml` repeats
+//! section 9.3 of the Raft paper: the leader of five servers crashes, heartbeats come every 75 ms, and election
+//! timeouts are at least 150 ms.
 
 #![allow(clippy::float_arithmetic, reason = "these numbers reach no run")]
 
@@ -32,13 +38,16 @@ fn mean(series: &Value, quantity: &str) -> f64 {
 #[test]
 fn figure_16_has_the_setup_of_the_paper() {
     let scenario = fs::read_to_string(in_checkout("host/tools/experiments/figure-16.toml")).unwrap();
+    // Add steps that expect logs of 11, 10, 9 and 8 entries on S2 to S5.
     let lengths =
         (2..=5).map(|node| format!("{{ then = '0s', do = 'expect', that = 'log of S{node} = {}' }},", 13 - node));
     let checked = scenario.replacen("\n]\n", &format!("\n{}\n]\n", String::from_iter(lengths)), 1);
     let (said, code) = on_cluster(&checked, "hunt c.toml --seeds=0..20");
     assert_eq!(code, 0, "{said}");
 
-    // With a fixed delay and hardly any randomness, only the moment of the crash spreads the first wins.
+    // With a fixed delay and hardly any randomness, only the moment of the crash varies. It falls between two
+    // heartbeats, so a successful first election ends 75 to 155 ms later. Each third of that range must have its share
+    // of the seeds.
     let series = &measure("figure-16.toml", "--seeds=0..100 --set=election_max=155ms --set=network.latency=1us")[0];
     let times = series["runs"].as_array().unwrap().iter().map(|run| run["leaderless_us"].as_u64().unwrap());
     let first_wins = Vec::from_iter(times.filter(|time| *time < 160_000));

@@ -1,4 +1,5 @@
-//! Real implementations of Raft as guests: TiKV's in Rust, and etcd's in Go.
+//! Runs real implementations of Raft as guests: TiKV's in Rust, and etcd's in Go. A *guest* is a Raft node in
+//! WebAssembly that is written for raftbox's interface.
 
 use crate::tools::{command, needs_go, output, plain_target};
 use raftbox_test_support::in_checkout;
@@ -6,7 +7,7 @@ use raftbox_test_support::manual::block_with;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The folder of a guest, and the module to build.
+/// Returns the source folder of a guest, and the folder for its build.
 fn paths(name: &str) -> (PathBuf, PathBuf) {
     (in_checkout("tests/guests").join(name), plain_target("guests"))
 }
@@ -17,7 +18,8 @@ fn compile(compiler: &mut Command) {
     assert_eq!(code, 0, "{compiler:?}: {said}");
 }
 
-/// Runs a guest in some cases that every correct node passes, and in one that both libraries fail.
+/// Runs a guest in some cases that every correct node passes, and in one that both libraries fail. `arena` is the size
+/// of its memory.
 fn passes(guest: &Path, arena: &str) {
     let guest = guest.to_str().unwrap();
     let all = ["--only", "calm", "--only", "chaos", "--only", "follower-read", "--seeds", "1..2"];
@@ -29,6 +31,7 @@ fn passes(guest: &Path, arena: &str) {
     std::fs::write(&file, block_with(&manual, "redeliver")).unwrap();
     let (text, code) = command(&["run", file.path().to_str().unwrap(), "--guest", guest, "--arena", arena]);
     assert!(code == 1 && text.contains("✗ read-safety"), "{text}");
+    // The control: the built-in node passes the same steps.
     assert_eq!(command(&["run", file.path().to_str().unwrap()]).1, 0);
 }
 

@@ -1,4 +1,8 @@
-//! The groups of edits in Go's standard library.
+//! Tests builds with a Go whose standard library has changed.
+//!
+//! raftbox patches that library with *edits*, and each edit looks for a text, its *anchor*. A *miss* is an anchor that
+//! is gone. It disables the whole *group* of that edit. raftbox then builds without the group's feature, or with a
+//! tested version of Go if the group is essential.
 
 use super::{Change, groups_in, mirror_with_own_sources};
 use crate::tools::{Shims, folder_with, needs_go, output, raftbox_in};

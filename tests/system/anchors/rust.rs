@@ -1,4 +1,8 @@
-//! The groups of edits in Rust's standard library and in crates, and the choice of another Rust.
+//! Tests builds with a Rust or a crate whose sources have changed, and raftbox's choice of another Rust.
+//!
+//! raftbox patches the standard library and some crates with *edits*, and each edit looks for a text, its *anchor*. A
+//! *miss* is an anchor that is gone. It disables the whole *group* of that edit. raftbox then builds without the
+//! group's feature, or with a tested version of Rust if the group is essential.
 
 use super::{Change, copy_folder, groups_in, mirror_with_own_sources};
 use crate::tools::{Shims, folder_with, output, raftbox_in, write_files};
@@ -46,7 +50,8 @@ fn hide_other_toolchains(shims: &Shims) {
 
 #[test]
 fn each_group_costs_only_its_feature_or_brings_a_tested_rust() {
-    // The Rust of the folder names a copy of its library, and rustup's toolchains name their own.
+    // A wrapper of `rustc` reports a copy of the library as its sysroot, so the test can change it. If raftbox chooses
+    // a toolchain with `RUSTUP_TOOLCHAIN`, it gets the unchanged one.
     let (sysroot, _) = output(Command::new("rustc").arg("--print=sysroot").env_remove("RUSTUP_TOOLCHAIN"));
     let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join("rust-without-anchors");
     assert_eq!(output(Command::new("rustup").args(["component", "add", "rust-src"])).1, 0);
@@ -73,6 +78,7 @@ fn each_group_costs_only_its_feature_or_brings_a_tested_rust() {
         assert!(matches!(notes_in(&said)[..], [note] if note.contains(&expected)), "{group}: {said}");
     }
 
+    // Without another toolchain, a miss in an essential group is an error that names the remedy.
     let (folder, old, new) = ANCHORS[0];
     let _change = Change::new(&library.join(folder), old, new);
     hide_other_toolchains(&shims);

@@ -1,7 +1,7 @@
-//! Quorums and changes of membership, held against the test data of etcd's Raft.
+//! Tests the quorums and membership changes of the built-in Raft against the test data of etcd's Raft.
 //!
-//! A file is a list of cases: a command with arguments, more lines of input, `----`, and what is expected, up to an
-//! empty line. All of it is compared, to the last space.
+//! A file is a list of cases. A case has a command with arguments, more lines of input, `----`, and the expected output
+//! up to an empty line. The output must match exactly, so this file imitates etcd's formats.
 
 use raftbox_node::raft::{Change, ChangeError, Configuration, Tally, committed, tally};
 use std::collections::BTreeMap;
@@ -85,7 +85,8 @@ fn run<T: Default>(folder: &str, mut answer: impl FnMut(&mut T, &Case) -> String
     }
 }
 
-/// How far each voter is, as the data draws it: a bar as long as there are voters before it.
+/// Draws each voter's index as etcd does. A bar has one `x` for each voter with a lower index, and `?` is an unknown
+/// index.
 fn drawn(voters: &BTreeMap<u32, Option<u64>>) -> String {
     let mut ranked: Vec<(u64, u32)> = voters.iter().map(|(id, index)| (index.unwrap_or(0), *id)).collect();
     ranked.sort_unstable();
@@ -106,12 +107,14 @@ fn drawn(voters: &BTreeMap<u32, Option<u64>>) -> String {
 #[ignore = "needs the test data of others in ../shared/data; see CONTRIBUTING.md"]
 fn quorums_decide_as_those_of_etcd_do() {
     run("quorum", |(): &mut (), case| {
+        // `cfg` lists the voters, and `cfgj` the second set of a joint configuration, where `zero` is the empty set.
         let (incoming, outgoing) = (
             case.nodes("cfg"),
             if case.argument("cfgj") == Some(&["zero".to_owned()]) { Vec::new() } else { case.nodes("cfgj") },
         );
         let configuration = Configuration::joint(incoming.clone(), outgoing.clone(), []);
-        // Values are given for the voters of both sets in order, and once for a voter of both.
+        // `idx` or `votes` has one value for each voter, in the order of both sets. A voter in both sets has only one,
+        // and `_` means that the value is unknown.
         let mut voters = incoming;
         voters.extend(outgoing.into_iter().filter(|id| !configuration.voters().contains(id)));
         let given = case.argument("idx").or(case.argument("votes")).unwrap_or_default();
@@ -138,16 +141,17 @@ fn quorums_decide_as_those_of_etcd_do() {
     });
 }
 
-/// A configuration that changes, and when each member came.
+/// The state of one file of membership changes.
 #[derive(Default)]
 struct Changing {
     configuration: Option<Configuration>,
-    /// The number of the command by which each member came, which the data calls its next index.
+    /// For each member, the number of the command that added it. etcd prints that number as the member's `next` index.
     came: BTreeMap<u32, u64>,
+    /// The number of commands so far.
     commands: u64,
 }
 
-/// An error in the words of the data.
+/// Returns etcd's message for an error.
 fn theirs(error: ChangeError) -> &'static str {
     match error {
         ChangeError::NoVoters => "removed all voters",
@@ -158,7 +162,7 @@ fn theirs(error: ChangeError) -> &'static str {
     }
 }
 
-/// A configuration in the words of the data, and a line for each of its members.
+/// Formats a configuration as etcd does, with a line for each member.
 fn told(configuration: &Configuration, came: &BTreeMap<u32, u64>) -> String {
     let list = |ids: &[u32]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     let mut text = format!("voters=({})", list(configuration.voters()));
@@ -212,7 +216,7 @@ fn memberships_change_as_those_of_etcd_do() {
     });
 }
 
-/// A change in the letters of the data.
+/// Parses a change: `v4` makes node 4 a voter, `l4` makes it a learner, and `r4` removes it.
 fn change(text: &str) -> Change {
     let id = text[1..].parse().unwrap();
     match &text[..1] {

@@ -1,4 +1,8 @@
-//! Clusters in Go and Rust. The lines that their servers print are the judge of the answers.
+//! Tests `raftbox debug` on clusters in Go and Rust. Its answers must agree with the lines that the servers print.
+//!
+//! `Project` is a copy of a program in `tests/programs/debugger`. Its methods name a line of that program by its
+//! comment `// stop: NAME`, and `ask` runs `raftbox debug`. A *moment* is a point in the run, such as `failure` or
+//! `@42`. A *visit* is one execution of a line. An *account* is the explanation that raftbox prints for a failure.
 
 use super::{Project, items, line_of, value_text};
 use crate::tools::{needs_go, output};
@@ -48,6 +52,7 @@ fn the_account_leads_to_the_panic_and_from_there_to_the_sender() {
 #[test]
 fn show_draws_the_account_that_was_printed() {
     let project = cluster("cluster-show");
+    // Returns the inodes of the cache files that hold the account of seed 77.
     let memos = || {
         let files = fs::read_dir(Path::new(env!("CARGO_TARGET_TMPDIR")).join("raftbox")).unwrap();
         let files = files.map(|file| file.unwrap().path()).filter(|path| path.extension() == Some("memo".as_ref()));
@@ -57,7 +62,7 @@ fn show_draws_the_account_that_was_printed() {
     };
     project.fail(&["run", "cluster.toml", "--seed=77"]);
 
-    // A new account would replace its file.
+    // If `show` computed the account again, it would replace the cache file, and the inode would change.
     let before = memos();
     let (said, code) = output(project.command(&["show"]).env("BROWSER", "cat"));
     assert!(code == 0 && said.contains("too much"), "{said}");
@@ -88,8 +93,8 @@ fn printed_totals(said: &str) -> Vec<(String, String)> {
     totals
 }
 
-/// Each replay compares its events with the run, and a difference is an error. So each answer shows that they are the
-/// same.
+/// The debugger replays the run for each question, and reports an error if any event differs. So each answer shows that
+/// the question has not changed the run.
 #[test]
 fn random_questions_leave_runs_with_crashes_and_paused_loops_as_they_are() {
     let project = cluster("cluster-random");
@@ -127,7 +132,8 @@ fn random_questions_leave_runs_with_crashes_and_paused_loops_as_they_are() {
     assert!(said.contains("the unoptimised build gives another run"), "{said}");
 }
 
-/// The optimiser changes the points and the slices of Rust. So this build needs the usual one as its guide.
+/// raftbox switches Rust threads at calls of locks and after a number of atomic operations, and the optimiser changes
+/// both. So the unoptimised build for the debugger must follow the switches that the usual build has recorded.
 #[test]
 fn the_unoptimised_build_of_rust_switches_its_threads_as_the_usual_one_does() {
     let project = Project::copy("threads", "src/main.rs", "threads");

@@ -1,4 +1,8 @@
-//! Tests in Go.
+//! Tests `raftbox debug` on failing Go tests. The expected values are those in `values_test.go`.
+//!
+//! `Project` is a copy of a program in `tests/programs/debugger`. Its methods name a line of that program by its
+//! comment `// stop: NAME`, and `ask` runs `raftbox debug`. A *moment* is a point in the run, such as `failure` or
+//! `@42`.
 
 use super::{Project, has_task_at, line_of, value_text};
 use std::fs;

@@ -1,4 +1,5 @@
-//! Delve and gdb look at the same programs on Linux, and must see the same values.
+//! Compares `raftbox debug` with Delve and gdb, the *judges*. They run the same programs on Linux, and must see the
+//! same values at the line with the comment `// stop: values`.
 //!
 //! Each debugger has its own notation. So the *leaves* of two texts are compared: strings, numbers and constants.
 
@@ -29,7 +30,8 @@ fn leaves(text: &str) -> Vec<String> {
     leaves
 }
 
-/// Compares the values of expressions. Each has the words of raftbox and those of the judge.
+/// Compares raftbox's values with the judge's, which are in `judged`. Each expression is a pair: in raftbox's syntax,
+/// and in the judge's.
 fn compare(project: &Project, expressions: &[(&str, &str)], judged: &[&str]) {
     let own = project.values_at("values", &Vec::from_iter(expressions.iter().map(|(own, _)| *own)));
     assert_eq!(own.len(), judged.len(), "{judged:?}");

@@ -1,4 +1,9 @@
-//! Tests in Rust. They share one folder, because each folder would build tokio again.
+//! Tests `raftbox debug` on failing Rust tests. The checks share one folder, because each folder would build tokio
+//! again.
+//!
+//! `Project` is a copy of a program in `tests/programs/debugger`. Its methods name a line of that program by its
+//! comment `// stop: NAME`, and `ask` runs `raftbox debug`. A *moment* is a point in the run, such as `failure` or
+//! `@42`. The method `changes` returns each new value with the line that wrote it, latest first.
 
 use super::{Project, has_task_at, line_of};
 
