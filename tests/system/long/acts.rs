@@ -1,6 +1,9 @@
 //! Tests interventions, such as a crash that a user triggers in the page. With any of them at any moment, the run stays
 //! deterministic, can be replayed, and violates no property of Raft. The golden files in `tests/scripts/scenarios` show
 //! the effect of each one.
+//!
+//! An `Act` is one intervention, and a `Step` is an act with its time. A trace has *causes*, the inputs that determine
+//! a run, and their *effects*. `Span` counts microseconds.
 
 use raftbox::event::trace::{Keep, causes, difference};
 use raftbox::event::units::Span;
@@ -13,7 +16,7 @@ use raftbox::sim::draw::{Concern, Draw};
 use raftbox::sim::simulation::{Simulation, replay};
 use raftbox_test_support::{finished, header, native, run, wasmtime};
 
-/// Makes up acts.
+/// Generates random interventions for a cluster of five nodes and three clients.
 struct Person(Draw);
 
 impl Person {
@@ -37,7 +40,8 @@ impl Person {
         (0..=self.below(2)).map(|_| Name(self.end())).collect()
     }
 
-    /// A message between nodes, most of which come to be.
+    /// Names one of the first 120 messages from a node to another. Most such names belong to a message that is really
+    /// sent.
     fn message(&mut self) -> MessageName {
         let from = self.below(5);
         let to = (from + 1 + self.below(4)) % 5;
@@ -45,6 +49,7 @@ impl Person {
         MessageName { from: Endpoint::Node(from + 1), to: Endpoint::Node(to + 1), n }
     }
 
+    /// Selects one message, or all messages on some links.
     fn mail(&mut self) -> Mail {
         if self.below(2) == 0 { Mail::One(self.message()) } else { Mail::Links(self.names(), self.names()) }
     }
@@ -57,6 +62,7 @@ impl Person {
         if self.below(2) == 0 { Later::By(self.span()) } else { Later::Until(Span(self.span().0 * 10)) }
     }
 
+    /// Selects the disk syncs of a node, or a single sync.
     fn syncs(&mut self) -> Syncs {
         if self.below(2) == 0 {
             return Syncs::Of(self.node());
@@ -64,6 +70,7 @@ impl Person {
         Syncs::One(Sync { node: 1 + self.below(5), boot: 1 + self.below(2), n: u64::from(self.below(90)) })
     }
 
+    /// Returns the request of a client.
     fn ask(&mut self) -> Ask {
         let (key, what) = match self.below(7) {
             0 => ("a0", Question::Append("mine".into())),
@@ -118,7 +125,7 @@ impl Person {
     }
 }
 
-/// A run of two seconds that a person meddles with, before and after its faults' time.
+/// Returns a run of two seconds with 12 random interventions. Some of them come after these two seconds.
 fn meddled(seed: u64) -> Header {
     let name = ["calm", "lossy", "chaos"][usize::try_from(seed % 3).unwrap()];
     let mut header = header(name, seed, |scenario| {
@@ -127,6 +134,7 @@ fn meddled(seed: u64) -> Header {
         scenario.faults.from = Span(500_000);
         scenario.faults.until = Span(0);
     });
+    // The three numbers only select a stream of random numbers.
     let mut person = Person(Draw::new(seed, Concern::Operation, [77, 77, 77]));
     header.plan.interventions = (0..12).map(|_| person.step()).collect();
     header.plan.scenario.check_steps("act", &header.plan.interventions).unwrap();
@@ -155,6 +163,7 @@ fn it_is_the_same_run_in_both_engines_and_every_step_is_taken_or_told_of() {
         let (native, _) = run(native(), &header, Keep::Nothing).unwrap();
         let simulation = finished(wasmtime(), &header, Keep::Nothing);
         assert_eq!(simulation.record().trace.digest(), native.trace.digest(), "seed {seed}");
+        // Each step that is due after the end of the run must be reported as ignored.
         let told = simulation.remarks().iter().filter(|remark| remark.why == "ignored: the run ended first");
         let late = |step: &&Step| match step.when {
             When::At(at) => at.0 > native.trace.at(),
@@ -177,7 +186,7 @@ fn an_act_after_an_event_changes_nothing_before_it() {
             let (after, _) = run(native(), &acted, Keep::All).unwrap();
             let difference = difference(before.trace.iter(), after.trace.iter()).unwrap();
             assert!(difference.event >= events, "{} < {events}", difference.event);
-            // It comes right after the step in which the run got so far.
+            // The runs diverge at the latest after the remaining effects of the cause that was in progress.
             let rest = before.trace.iter().skip(usize::try_from(events).unwrap());
             let effects = rest.take_while(|(_, event)| matches!(event, Event::Effect(_))).count() as u64;
             assert!(difference.event <= events + effects, "seed {seed}, after {events}: {}", difference.event);
@@ -185,6 +194,8 @@ fn an_act_after_an_event_changes_nothing_before_it() {
     }
 }
 
+/// S5 is a *spare*: a node that is not among the voters. A run in format 3, that of release 0.1.2, still counts it as
+/// one, so the message says "of 5 votes".
 #[test]
 fn a_split_vote_of_an_earlier_release_still_counts_a_spare() {
     let mut header = header("calm", 0, |scenario| {

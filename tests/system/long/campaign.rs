@@ -1,6 +1,7 @@
-//! Campaigns: many seeds of a scenario, every property judged, every seed reproducible by its number.
+//! Campaigns: each test runs many seeds of a scenario, and each property must hold in each seed.
 //!
-//! `RAFTBOX_SEEDS=2000 cargo test-system campaign:: ` runs the full number.
+//! The default is 20 seeds. `RAFTBOX_SEEDS=2000 cargo test-system campaign::` runs a full campaign. Times are in
+//! microseconds.
 
 use raftbox::check::{Observed, Verdict};
 use raftbox::event::trace::{Digest, Keep};
@@ -18,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The counts of a run.
 #[derive(Debug, Default)]
 struct Counts {
+    /// The operations that clients began, without their retries.
     asked: usize,
     /// The operations that were acknowledged before, during and after the faults.
     acknowledged: [usize; 3],
@@ -32,11 +34,13 @@ struct Counts {
 
 /// Runs a plan, in which each property must pass.
 fn run(header: &Header) -> (Digest, Counts) {
+    // The auditor is raftbox's own checking client, and has the last number. Its operations do not count.
     let (faults, auditor) = (&header.plan.scenario.faults, header.clients());
     let mut simulation = Simulation::new(wasmtime(), header, Keep::Nothing).unwrap();
     let (mut counts, mut configurations, mut committed) = (Counts::default(), BTreeSet::new(), 0);
     let mut acknowledged = [BTreeSet::new(), BTreeSet::new(), BTreeSet::new()];
     let mut see = |observed: &Observed<'_>| {
+        // The phase is 0 before the faults, 1 during them, and 2 after them.
         let phase = usize::from(observed.at >= faults.from.0) + usize::from(observed.at >= faults.until.0);
         match observed.note.map(|note| &note.body) {
             Some(Body::Config { index, .. }) => drop(configurations.insert(*index)),
@@ -92,8 +96,9 @@ fn chaos_violates_nothing_and_serves_clients_all_along() {
     }
 }
 
-/// What clients ask beside: every 1.5 s other members, another leader, or a snapshot, as the seed draws it.
+/// Returns random administrative requests, one every 1.5 s: a change of members, a leader transfer, or a snapshot.
 fn wishes(seed: u64, nodes: u32) -> Vec<Step> {
+    // A linear congruential generator, with Knuth's constants.
     let mut state = seed;
     let mut below = |bound: u64| -> u32 {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -101,6 +106,7 @@ fn wishes(seed: u64, nodes: u32) -> Vec<Step> {
     };
     let step = |number: u64| {
         let (kind, one, other) = (below(6), below(nodes.into()) + 1, below(u64::from(nodes) - 1) + 1);
+        // Skip `one`, so that the two nodes differ.
         let other = if other < one { other } else { other + 1 };
         let members = |voters, learners, gone| Question::Members { voters, learners, gone };
         let what = match kind {
@@ -118,17 +124,21 @@ fn wishes(seed: u64, nodes: u32) -> Vec<Step> {
     (0..37).map(step).collect()
 }
 
-/// Five to seven nodes under chaos, with snapshots of small logs, every way to read, sessions that expire, other
-/// members, other leaders, snapshots on demand, and nodes of two versions. What a lease rests on are clocks that differ
-/// by less than was promised, so where there are leases, clocks drift within that and do not jump.
+/// Returns a run of five to seven nodes under chaos, with all features: frequent snapshots, each read mode, expiring
+/// sessions, changes of members, leader transfers, and nodes of two versions. `number` is the seed, and also selects
+/// the features.
+///
+/// A lease is only safe if the drift of the clocks is bounded. So the runs with leases have no clock faults.
 fn everything(number: u64) -> Header {
     header("chaos", number, |scenario| {
         scenario.nodes = 5 + u32::try_from(number % 3).unwrap();
         scenario.voters = Some(5);
         scenario.step = wishes(number, scenario.nodes);
-        // The voters change, so nobody knows how many may be damaged for good.
+        // The voters change, so raftbox cannot tell how many disks it may corrupt without destroying a majority.
         scenario.faults.rot = None;
+        // The weights of append, increment, get, put, delete and compare-and-set.
         scenario.clients.mix = [4, 2, 8, 2, 1, 2];
+        // The weights of reads through the log, by read index, by lease, and from a node's own data.
         scenario.clients.reads = [1, 3, 3, 1];
         let mut set = |name: &str, value: u64| scenario.node.insert(name.into(), Setting::Number(value));
         set("snapshot_bytes", [1_000, 4_000, 16_000][usize::try_from(number % 3).unwrap()]);
@@ -148,8 +158,8 @@ fn everything(number: u64) -> Header {
     })
 }
 
-/// S1 to S3 are of an older version until they boot for the second time: they campaign without asking, lead without a
-/// quorum, leave no request unread, and take no snapshots.
+/// S1 to S3 act as an older version until their second boot. They have no pre-vote, no quorum check and no snapshots,
+/// and they handle vote requests even while they hear from a leader.
 fn mixed() -> Vec<Version> {
     let old = ["pre_vote", "check_quorum", "sticky_leader"];
     let set = |value: bool| old.map(|name| (name.to_owned(), Setting::Switch(value)));
@@ -166,6 +176,7 @@ fn mixed() -> Vec<Version> {
 fn chaos_with_everything_violates_nothing() {
     let all = campaign(everything);
     assert!(all.iter().all(|counts| counts.commits_after_healing), "{all:?}");
+    // Whether a count is above `mean`, on average over all runs.
     let exceeds =
         |mean: usize, count: &dyn Fn(&Counts) -> usize| all.iter().map(count).sum::<usize>() > mean * all.len();
     assert!(exceeds(10, &|counts| counts.configurations), "{all:?}");

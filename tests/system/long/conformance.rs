@@ -1,4 +1,7 @@
-//! The command `conformance`.
+//! Tests `raftbox conformance`, which runs a *guest* (a Raft node as a WebAssembly module) through built-in scenarios.
+//!
+//! In a command line, `@` stands for the test's folder. The exit codes are 0 for a pass, 1 for a violation, 2 for
+//! invalid input, and 3 for no result.
 
 use raftbox::cli::Environment;
 use raftbox::tools::conformance::{Verdict, cases};
@@ -43,10 +46,12 @@ fn the_table_fits_a_narrow_terminal_and_has_the_same_text_with_more_threads() {
 #[test]
 fn failures_are_told_apart_from_what_does_not_apply() {
     let folder = Folder::new();
+    // Tests a guest that does nothing, except that it runs these instructions when it boots.
     let only = |boot: &str| {
         folder.write("a.wasm", edited(&[(IMPORT, HALT), (BOOT, boot)]));
         folder.command("conformance @a.wasm --only figure-8 --format json")
     };
+    // The guest halts with the text "a reason", which is in the 8 bytes at address 64.
     let (text, code) = only("(call $halt (i32.const 1) (i32.const 64) (i32.const 8))");
     assert!(text.contains("it refuses the settings: a reason") && code == 3, "{text}");
     let (text, code) = only("");
@@ -73,18 +78,22 @@ fn the_new_node_violates_nothing_until_it_gets_a_bug() {
     assert_eq!(folder.command("new @node").1, 0);
     let (text, code) = folder.command("conformance @node --seeds 0..1");
     assert!(code == 0 && text.contains("because it asks for no pre-votes"), "{text}");
-    // The node meets all expectations of the first one, but it has refused the transfer.
+    // Neither scenario applies to this node. It meets all expectations of the first one, but only after it has refused
+    // the leader transfer.
     for name in ["transfer-to-a-dead-node", "stalled-disk-under-reads"] {
         let (text, code) = folder.command(&format!("conformance @node --only {name}"));
         assert!(code == 3 && text.contains("no scenario applies"), "{text}");
     }
     assert_figure_has_ballots(&folder);
 
+    // Plant a bug: the node grants its vote however old the candidate's log is.
     let source = "node/src/raft.rs";
     folder.write(source, folder.read(source).replace("last >= self.last_entry()", "last >= Position::default()"));
     let (text, code) = folder.command("conformance @node --only election-restriction --only denied-vote");
     assert!(code == 1 && text.matches("  rule: ").count() == 2, "{text}");
 
+    // An *account* explains a failure, and marks the wrong step with `!`. It has source lines if raftbox builds the
+    // crate itself, but not for the bare module.
     let [of_crate, of_module] = ["node", "node/target/wasm32-unknown-unknown/release/node.wasm"].map(|guest| {
         let (text, _) = folder.command(&format!("run election-restriction --guest @{guest} --format json"));
         serde_json::from_str::<serde_json::Value>(&text).unwrap_or_else(|_| panic!("{text}"))["accounts"][0].clone()

@@ -1,9 +1,12 @@
-//! A crash after every call that a node makes to its host, wherever it writes: each is a run of its own, and each must
-//! recover.
+//! Crashes a node after each single call to its host, in each turn that writes to the disk. Each crash gets its own
+//! run, and the cluster must recover from all of them.
 //!
-//! The cluster takes snapshots all the time; S3 is cut off for a while and gets one from the leader, in chunks. Of all
-//! turns of all nodes in which the disk is used, from then on for a while, each effect is the last before a crash, in
-//! three runs: what was not synced is lost, survives, or is torn in the middle of the last write.
+//! A *turn* is one call into a node. Its *cause* is a message, a timer or a completed sync, and its *effects* are the
+//! node's calls to the host.
+//!
+//! The nodes take snapshots all the time. S3 is cut off for a while, and then gets a snapshot from the leader, in
+//! chunks. The test crashes the turns of all nodes in the 100 ms after S3 returns. It tries each crash three times: the
+//! unsynced writes are lost, they survive, or the last one is torn.
 
 use raftbox::check::Verdict;
 use raftbox::event::trace::Keep;
@@ -14,9 +17,9 @@ use raftbox::scenario::plan::Header;
 use raftbox::scenario::step::{Act, CrashPoint, Step, Survive, Target, When};
 use raftbox_test_support::{header, native, run};
 
-/// Cut off for so long.
+/// The start and the end of S3's isolation, in microseconds.
 const AWAY: (u64, u64) = (300_000, 600_000);
-/// Until then turns are tried.
+/// The test crashes no turn from this time on.
 const UNTIL: u64 = 700_000;
 
 fn base() -> Header {
@@ -34,15 +37,19 @@ fn base() -> Header {
     })
 }
 
-/// A turn: the number of its cause, when it was, and how many effects it has; and whether any of them is the disk's.
+/// A turn of a node in the run without a crash.
 struct Turn {
+    /// The index of its cause in the trace.
     cause: u64,
     at: u64,
     node: NodeId,
+    /// The number of its calls after which it can crash: disk operations, sent messages and timers.
     effects: u32,
+    /// Whether any of them is a disk operation.
     writes: bool,
 }
 
+/// Runs a plan, and returns the turns that use the disk.
 fn turns(header: &Header) -> Vec<Turn> {
     let (record, _) = run(native(), header, Keep::All).unwrap();
     let mut turns: Vec<Turn> = Vec::new();
@@ -53,6 +60,7 @@ fn turns(header: &Header) -> Vec<Turn> {
                     Cause::Deliver { message: MessageName { to: Endpoint::Node(node), .. }, .. }
                     | Cause::Wake { node, .. }
                     | Cause::Synced { node, .. } => *node,
+                    // No node has this number, so the turn is dropped below.
                     _ => 0,
                 };
                 turns.push(Turn { cause: index, at, node, effects: 0, writes: false });
@@ -74,7 +82,7 @@ fn a_crash_after_any_call_to_the_host_is_recovered_from() {
     let base = base();
     let (mut crashes, mut snapshots) = (0, 0);
     let tried = turns(&base);
-    // From when S3 is back, and gets a snapshot, while the others take their own.
+    // In this period S3 is back and gets a snapshot, while the others take their own.
     let tried = tried.iter().filter(|turn| (AWAY.1..UNTIL).contains(&turn.at));
     for turn in tried {
         let ways = [Survive::None, Survive::All, Survive::Torn];
@@ -89,6 +97,7 @@ fn a_crash_after_any_call_to_the_host_is_recovered_from() {
             let which = format!("S{}, effect {effect} of the turn of event {}, {survive}", turn.node, turn.cause);
             let mut crashed = 0;
             for (_, event) in record.trace.iter() {
+                // A `Decide` event records a fault inside a turn. Here that can only be the crash.
                 crashed += u32::from(matches!(event, Event::Cause(Cause::Decide { .. })));
                 snapshots += u32::from(matches!(
                     event,

@@ -1,4 +1,10 @@
 //! Tests that a shrunk run has the same violation, and no step that could be removed.
+//!
+//! A *step* is one scripted fault of a scenario. Shrinking turns the random faults of a failing run into steps, and
+//! then removes as many as it can. `Span` counts microseconds.
+//!
+//! The arguments of `shrink` are the engine, an optional *reference* (a correct node that should pass the shrunk run),
+//! the run, the property to keep violated (`None` for the first one), and a progress callback.
 
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Span, Spans};
@@ -9,7 +15,7 @@ use raftbox::tools::shrink::{Shrunk, materialized, shrink, shrink_on, shrink_unt
 use raftbox_test_support::{first_difference, header, header_of, run, wasmtime};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Chaos, with disks that lie.
+/// Returns a run of `chaos` with disks that lie: they acknowledge a sync without saving the data.
 fn lies(seed: u64) -> Header {
     header("chaos", seed, |scenario| {
         scenario.duration = Span(30_000_000);
@@ -19,11 +25,12 @@ fn lies(seed: u64) -> Header {
     })
 }
 
+/// Returns the header with the shrunk plan.
 fn of(header: &Header, shrunk: &Shrunk) -> Header {
     Header { plan: shrunk.plan.clone(), ..header.clone() }
 }
 
-/// The first seed that violates something, and what.
+/// Returns the run of the first seed that violates a property, and the name of that property.
 fn violating(header: impl Fn(u64) -> Header) -> (Header, String) {
     let found = (0..100).find_map(|seed| {
         let header = header(seed);
@@ -71,7 +78,8 @@ fn a_cluster_that_stands_still_is_shrunk_too() {
     assert!(violates(&of(&header, &shrunk), "liveness"));
 }
 
-/// Clients that never pause make each run sensitive to each step. Most steps are of no use all the same.
+/// With clients that never pause, the removal of any step changes the rest of the run. The shrinker must still remove
+/// the steps that the violation does not need.
 #[test]
 fn busy_clients_keep_no_steps_without_a_use() {
     let (header, property) = violating(|seed| {
@@ -133,7 +141,8 @@ fn faults_as_steps_make_the_same_run() {
     }
 }
 
-/// The fault window of `chaos` begins after this failure.
+/// The three steps cause a failure before 2 s, and the random faults begin at 10 s. The shrinker must not trade the
+/// early failure for a later one.
 #[test]
 fn a_failure_before_the_random_faults_does_not_become_later() {
     let early = "[{ at = '500ms', do = 'lie', node = 'S2' }, { at = '1s', do = 'crash', node = 'S2' }, { at = '1100ms', do = 'restart', node = 'S2' }]";

@@ -1,4 +1,10 @@
-//! `hunt deep` finds a bug of a user's node, and the short file that it prints is a scenario like any other.
+//! Tests that `raftbox hunt deep` finds planted bugs in a user's node, and prints a short scenario that reproduces
+//! them.
+//!
+//! The scenario `deep` runs *walks*: random sequences of large steps, such as the election of a chosen node. A *guest*
+//! is a Raft node as a WebAssembly module, here the template of `raftbox new` with one edit. In a command line, `@`
+//! stands for the test's folder. The exit codes are 0 for a pass, 1 for a violation, 2 for invalid input, and 3 for no
+//! result.
 
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::shown::missing_line;
@@ -24,14 +30,17 @@ fn a_guest_whose_followers_never_commit_passes_with_a_warning() {
 
 #[test]
 fn the_counterexample_of_the_readme_is_found_and_repeats() {
+    // The bug of the Raft paper's figure 8: a leader commits entries of earlier terms by counting their copies.
     let folder = new_node("raft.rs", " && self.term_at(index) == self.term", "");
     let hunt = "hunt deep --seeds 0..200 --guest @my-raft";
     let (text, code) = folder.command(&format!("{hunt} --out @short.run"));
     assert_eq!(code, 1, "{text}");
+    // `!` marks the step that breaks a rule, and `✗` the harm that follows. `3@1` is the entry with index 3 and term 1,
+    // and `...` matches any text.
     let harm = "Seed 176, shrunk ...\n 5. ...\n    ! commit-rule: S2 committed 3@1 ...\n 6. ...\n    ✗ leader-completeness: ... without 3@1, ...";
     assert_eq!(missing_line(harm, &text), None, "{text}");
 
-    // Without harm in any seed, the example ends at the wrong step.
+    // If no seed leads to such harm, the example ends at the step that breaks the rule.
     let harmless = folder.command("hunt deep --seeds 85..86 --guest @my-raft").0;
     assert!(harmless.contains("Seed 85, shrunk from 4 steps to 3"), "{harmless}");
 
@@ -76,6 +85,7 @@ fn a_switch_that_the_node_refuses_is_left_out_and_reported() {
 
 #[test]
 fn a_walk_says_that_it_needs_notes_and_takes_no_other_random_faults() {
+    // *Notes* are a guest's reports of its state to the host. This edit replaces `note` with an empty function.
     let folder = new_node("lib.rs", "Role, note, rpc};", "Role, rpc};\nfn note<I>(_: &mut I, _: Body) {}");
     let (text, code) = folder.command("hunt deep --seeds 0..8 --guest @my-raft");
     assert!(code == 3 && text.contains("a walk needs the notes"), "{text}");
@@ -84,6 +94,7 @@ fn a_walk_says_that_it_needs_notes_and_takes_no_other_random_faults() {
     assert!(code == 2 && text.contains("a walk draws its own faults"), "{text}");
 }
 
+/// In a *comeback*, a walk elects a deposed leader again, and then delivers acknowledgements from its earlier term.
 #[test]
 fn only_comebacks_find_a_leader_that_counts_old_acknowledgements() {
     let folder =
@@ -98,6 +109,7 @@ fn only_comebacks_find_a_leader_that_counts_old_acknowledgements() {
 
 #[test]
 fn a_guest_whose_leaders_keep_changing_passes_with_a_warning() {
+    // The heartbeat interval becomes 400 ms, which is longer than any election timeout below.
     let folder = new_node("lib.rs", "number(\"heartbeat\", 50_000)", "400_000");
     folder.write(
         "idle.toml",

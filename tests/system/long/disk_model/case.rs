@@ -6,9 +6,10 @@
 use raftbox::event::draw::{Concern, Draw};
 use std::ops::Range;
 
-/// Two files in each of two folders, and these folders. They are in the [`Case::home`].
+/// Four files, and then their two folders. The paths are relative to [`Case::home`].
 pub(super) const PATHS: [&str; 6] = ["a/0", "a/1", "b/0", "b/1", "a", "b"];
-/// Each kind of folder that a machine has: from its start, from the libraries of Go and Rust, and behind a link.
+/// The folders in which a case can work. They cover each kind that a simulated machine has: those that exist from the
+/// start, those that the libraries of Go and Rust add, and those behind a symbolic link.
 const HOMES: [&str; 12] =
     [".", "tmp", "etc", "dev", "home", "bin", "usr/bin", "var", "var/tmp", "var/lib", "var/run", "proc/self"];
 pub(super) const FILES: usize = 4;
@@ -17,14 +18,16 @@ pub(super) const MAPPINGS: usize = 2;
 pub(super) const PAGE: u64 = 4096;
 /// The offsets of the bytes that the model follows, in two pages. Calls name them by their index.
 pub(super) const BYTES: [u64; 6] = [0, 1, 2, PAGE - 1, PAGE, PAGE + 1];
-/// The size of the disk, and a length that fits only as a hole.
+/// The size of the disk.
 pub(super) const DISK: u64 = 1 << 20;
+/// A file length that exceeds the disk, and so fits only as a hole.
 pub(super) const SPARSE: u64 = DISK + 8 * PAGE;
-/// The most calls of a boot. They must end within its second.
+/// The maximum number of calls in a boot. Each boot lasts one simulated second, and its calls must end before that.
 const CALLS_MAX: usize = 60;
 /// The bytes that `fallocate` reserves.
 pub(super) const RESERVED: u64 = 8 * PAGE;
 
+/// The flag of `open`: none, `O_TRUNC`, `O_APPEND`, `O_DSYNC` or `O_SYNC`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Flag {
     Plain,
@@ -53,7 +56,8 @@ pub(super) enum Call {
     /// Closes the descriptor, and opens a path with it. A missing file is created with this mode.
     Open(Fd, PathIndex, Flag, Mode),
     Close(Fd),
-    /// Writes the same letter to one or two bytes. Every third letter uses `write`, and the others `pwrite`.
+    /// Writes the same letter to one or two bytes; the `u64` is their number. Every third letter uses `write`, and the
+    /// others `pwrite`.
     Write(Fd, ByteIndex, u64, Letter),
     /// Sets the length of the file.
     Truncate(Fd, u64),
@@ -97,6 +101,7 @@ pub(super) struct Case {
     pub(super) boots: Vec<Boot>,
     /// Whether some unsynced writes survive a crash.
     pub(super) has_survivors: bool,
+    /// The scenario's `disk.stale_cache`. If set, the pages of a failed sync stay clean after the program restarts.
     pub(super) has_stale_cache: bool,
 }
 
@@ -188,7 +193,10 @@ impl Generator<'_> {
         }]
     }
 
-    /// A limit of raftbox: a mapping sees the stores of another one late. So each byte belongs to one of them.
+    /// Draws a store to a random byte, or returns `None` if that byte is not mapped.
+    ///
+    /// In raftbox, a mapping sees the stores of another one late. So each byte is only accessed through one mapping:
+    /// that with the number `byte % MAPPINGS`.
     fn store(&mut self) -> Option<Call> {
         let byte = self.below(BYTES.len());
         let is_mapped = self.mapped[byte % MAPPINGS].as_ref()?.contains(&BYTES[byte]);
@@ -197,6 +205,7 @@ impl Generator<'_> {
 
     fn on_mapping(&mut self, mapping: usize) -> Call {
         let bytes = self.mapped[mapping].clone().unwrap();
+        // Choose among the bytes that belong to this mapping; see `store`.
         let byte = self.below(BYTES.len() / MAPPINGS) * MAPPINGS + mapping;
         match (self.below(10), bytes.contains(&BYTES[byte])) {
             (0..4, true) => Call::Store(mapping, byte, Some(self.letter())),
@@ -216,6 +225,7 @@ impl Generator<'_> {
 
 impl Case {
     pub(super) fn random(seed: u64) -> Self {
+        // The last two arguments only select a stream of random numbers.
         let mut draw = Draw::new(seed, Concern::Tie, [0; 3]);
         let mut letter = 0;
         let has_survivors = draw.below(3) > 0;

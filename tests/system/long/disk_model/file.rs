@@ -9,6 +9,10 @@
 //!   makes all of it dirty.
 //! - A store changes the time, and takes its disk space, at some point up to the next sync.
 //! - Only the pages that were written or reserved take disk space.
+//!
+//! A `Promise` is a kind of guarantee that Linux gives, such as a valid size. A `Loss` is a kind of change that a crash
+//! may undo. Calls only write to pages 0 and 1 of a file, unless they append, and the model follows only the bytes at
+//! the offsets in `BYTES`.
 
 use super::case::{BYTES, PAGE, RESERVED};
 use super::model::{Loss, Promise};
@@ -43,7 +47,7 @@ impl<T> History<T> {
         self.values.push(value);
     }
 
-    /// Linux may set this value, and need not.
+    /// Adds a value that Linux may or may not have set. The current value stays possible.
     fn may_set(&mut self, value: T) {
         self.values.push(value);
     }
@@ -74,7 +78,8 @@ impl<T> History<T> {
 #[derive(Clone, Debug)]
 struct Byte {
     value: History<u64>,
-    /// The number of its values from before the last truncation. A sync of the length ends them.
+    /// The number of its values from before the last truncation. Once the length is synced, a crash cannot restore
+    /// them.
     truncated: usize,
     /// The kind of the loss, if a crash takes the current value.
     loss: Option<Loss>,
@@ -97,6 +102,7 @@ pub(super) struct File {
     sizes: RangeInclusive<u64>,
     /// The size without the writes since the last truncation. A failed sync can lose these.
     size_without_writes: u64,
+    /// The pages that the next sync must save.
     dirty: BTreeSet<u64>,
     /// The pages that were ever written.
     written: BTreeSet<u64>,
@@ -114,7 +120,10 @@ pub(super) struct File {
 }
 
 impl File {
-    /// Returns a durable file. It takes at most the space of the files that it can have been before a crash.
+    /// Returns a file whose state is all durable.
+    ///
+    /// After a crash, `before` has the files that its path may now lead to. The new file takes at most their disk
+    /// space.
     pub(super) fn new(seen: Seen, time: RangeInclusive<u64>, before: &[&Self]) -> Self {
         let reserved = Vec::from_iter(before.iter().flat_map(|file| &file.is_reserved.values).copied());
         Self {
@@ -178,7 +187,7 @@ impl File {
         self.size_without_writes = self.size_without_writes.max(RESERVED);
         self.is_reserved.set(true);
         self.time.may_set(now);
-        // A later truncation leaves these reserved.
+        // Pages 0 and 1 can stay reserved after a later truncation, so they count as written.
         self.written.extend(0..2);
     }
 
@@ -199,6 +208,7 @@ impl File {
                 byte.value.save();
             }
         }
+        // Only a sync of both pages is sure to cover all stores.
         self.has_stores &= pages.start > 0 || pages.end < 2;
         self.dirty.retain(|page| !pages.contains(page));
         self.sizes = self.size_without_writes..=self.size;

@@ -21,7 +21,8 @@ const ENOENT: u64 = 2;
 
 const ALL_PAGES: Range<u64> = 0..u64::MAX;
 
-/// A kind of guarantee. After `Result`, each says that this part of the file system has a value that Linux allows.
+/// A kind of guarantee. Each variant but `Result` says that this part of the file system has a value that Linux allows.
+/// `Rights` is the mode of a file, and `Room` is the free space of the disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Promise {
     /// A call succeeds, or fails with the right error.
@@ -37,16 +38,18 @@ pub(super) enum Promise {
 /// A kind of change that a crash may lose. The test demands that each kind is lost in some case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Loss {
+    /// The directory entry of a file that was synced itself.
     NameOfSyncedFile,
     Removal,
     Rights,
     Truncation,
     Write,
+    /// A write through a memory mapping.
     Store,
     AfterFailedSync,
     /// A write to a page outside the range of a later `msync`.
     BesideMappedSync,
-    /// A write to another page than a later one with `O_DSYNC` or `O_SYNC`.
+    /// A write to a page that a later write with `O_DSYNC` or `O_SYNC` does not touch.
     BesideSyncedWrite,
 }
 
@@ -73,16 +76,18 @@ pub(super) struct Findings {
 
 /// The outcome of a call.
 pub(super) struct Outcome {
+    /// The values that the call read. For `Call::Look` they are the size, the time, the mode and the observed bytes.
     pub(super) values: Vec<u64>,
     pub(super) errno: u64,
-    /// The date after the call.
+    /// The wall-clock time after the call, in nanoseconds.
     pub(super) date: u64,
     /// Whether the disk has failed a sync during the call.
     pub(super) disk_fails: bool,
 }
 
 impl Outcome {
-    /// Returns the file that a look has found. The size of a folder does not count.
+    /// Returns the file that a `Call::Look` has found, if any. The paths from `FILES` on are folders, whose size does
+    /// not count.
     fn seen(&self, path: usize) -> Option<Seen> {
         let (&[size, time, rights], bytes) = self.values.split_first_chunk().unwrap();
         let size = if path < FILES { size } else { 0 };
@@ -94,7 +99,7 @@ impl Outcome {
 struct Description {
     file: usize,
     flag: Flag,
-    /// The failed syncs of the file that it no longer reports.
+    /// The number of the file's failed syncs that it has reported already, or that happened before it was opened.
     errors: u32,
 }
 
@@ -120,7 +125,8 @@ impl Model {
         }
     }
 
-    /// Begins with the files that the first calls of a boot have seen.
+    /// Resets the model to the files that the program has seen. Each boot begins with one `Call::Look` for each path,
+    /// and `looks` begins with their outcomes.
     pub(super) fn begin(&mut self, looks: &[Outcome]) {
         let names = std::mem::take(&mut self.names);
         let files = std::mem::take(&mut self.files);
@@ -192,7 +198,8 @@ impl Model {
         &mut self.files[self.descriptions[description.unwrap()].file]
     }
 
-    /// Syncs some pages through a description. Returns the error of the call.
+    /// Syncs some pages through a description. Returns the expected errno. If a crash then loses a write outside these
+    /// pages, that counts as the loss `outside`.
     fn sync(&mut self, description: Option<usize>, pages: &Range<u64>, outside: Loss, disk_fails: bool) -> u64 {
         let description = &mut self.descriptions[description.unwrap()];
         let file = &mut self.files[description.file];

@@ -39,7 +39,7 @@ const MODIFIED: u32 = STATUS + 48;
 
 /// Descriptor `n` of a case is descriptor `FIRST_FD + n` of the program.
 const FIRST_FD: usize = 10;
-/// The descriptor of a case that a call uses if it must open a path for itself.
+/// A spare descriptor for calls that open a path themselves. As for those of a case, `FIRST_FD` is added to it.
 const SCRATCH_FD: usize = 9;
 
 /// The `oflags` and `fdflags` of WASI's `path_open`.
@@ -50,8 +50,9 @@ const O_APPEND: u32 = 1;
 const O_DSYNC: u32 = 2;
 const O_SYNC: u32 = 16;
 
-/// The descriptor of the folder in which the program works, and the address of its path.
+/// The descriptor of the folder in which the program works.
 const HOME: usize = 8;
+/// The address of that folder's path.
 const HOME_PATH: usize = 600;
 
 const WASI: &str = "wasi_snapshot_preview1";
@@ -173,7 +174,8 @@ fn path(path: usize) -> String {
     format!("{} {}", 100 + 10 * path, PATHS[path].len())
 }
 
-/// Returns the address that a byte of the file has in a mapping.
+/// Returns the address that a byte of the file has in a mapping. Each mapping has two pages, from page 4 of the memory
+/// on.
 fn address(mapping: usize, offset: u64) -> u64 {
     (4 + 2 * mapping as u64) * PAGE + offset
 }
@@ -199,6 +201,7 @@ impl Instructions {
         // A file gets all rights of WASI, and a folder only the right to read.
         let rights = if path_index < FILES { 0x1fff_ffff } else { 2 };
         add!(self, "fd_close {}", FIRST_FD + fd);
+        // Descriptor 99 is never open. A failed open leaves this number in place.
         add!(self, "put {OUT} 99");
         add!(self, "path_open {HOME} 1 {} {oflags} {rights} 0 {flags} {OUT}", path(path_index));
         add!(self, "fd_renumber {OUT}@ {}", FIRST_FD + fd);
@@ -225,6 +228,8 @@ impl Instructions {
             }
             Call::Close(fd) => add!(self, "fd_close {}", FIRST_FD + fd),
             Call::Write(fd, byte, len, letter) => {
+                // The buffer gets the letter twice. The `iovec` has the address in its low half, and the length in its
+                // high half.
                 add!(self, "put {BUFFER} {}", 0x101 * u64::from(letter));
                 add!(self, "put {VECTOR} {}", len << 32 | u64::from(BUFFER));
                 if letter.is_multiple_of(3) {
@@ -236,6 +241,7 @@ impl Instructions {
             }
             Call::Truncate(fd, len) => add!(self, "fd_filestat_set_size {} {len}", FIRST_FD + fd),
             Call::Allocate(fd) => add!(self, "fd_allocate {} 0 {RESERVED}", FIRST_FD + fd),
+            // The flag 4 is `FSTFLAGS_MTIM`: only the modification time is set.
             Call::SetTime(fd, time) => add!(self, "fd_filestat_set_times {} 0 {time} 4", FIRST_FD + fd),
             Call::Sync(fd) => add!(self, "fd_sync {}", FIRST_FD + fd),
             Call::DataSync(fd) => add!(self, "fd_datasync {}", FIRST_FD + fd),
@@ -243,6 +249,7 @@ impl Instructions {
                 self.add_call(&Call::Unmap(mapping));
                 let start = page * PAGE;
                 let len = (2 - page) * PAGE;
+                // The last two arguments make the mapping writable and shared.
                 add!(self, "map {} {} {len} {len} {start} 1 1", FIRST_FD + fd, address(mapping, start));
             }
             Call::Store(mapping, byte, Some(letter)) => {
@@ -273,6 +280,7 @@ impl Instructions {
     fn print_values(&mut self, call: &Call) {
         match *call {
             Call::Load(mapping, byte) => add!(self, "get_byte {}", address(mapping, BYTES[byte])),
+            // The argument 1 asks for the free space, and not the total.
             Call::Room => add!(self, "room 1"),
             Call::Look(path_index) => {
                 add!(self, "say {}@", SIZE);
@@ -305,6 +313,8 @@ pub(super) fn encode_boot(calls: &[Call], home: &str, is_first: bool) -> String 
     for (address, byte) in (HOME_PATH..).zip(home.bytes()) {
         add!(code, "put_byte {address} {byte}");
     }
+
+    // Open the home below descriptor 3, as a directory (2) with the right to read (2).
     add!(code, "path_open 3 1 {HOME_PATH} {} 2 2 0 0 {OUT}", home.len());
     add!(code, "fd_renumber {OUT}@ {HOME}");
 

@@ -1,4 +1,7 @@
 //! Simulates a test case on one version of raftbox's machine, and gives the result of each call to the model of Linux.
+//!
+//! The *machine* is the simulated operating system and disk. A *promise* is a guarantee of Linux, and a *loss* is a
+//! kind of change that a crash may undo.
 
 use super::case::{Boot, Call, Case, DISK, PATHS};
 use super::model::{Findings, Model, Outcome};
@@ -26,7 +29,8 @@ fn calls_of(case: &Case) -> Vec<Vec<Call>> {
     boots
 }
 
-/// Returns a scenario in which each boot takes a second.
+/// Returns a scenario in which each boot takes a second. The node crashes or is killed after 900 ms. The program makes
+/// a call every `PAUSE` milliseconds, so the index of a `Call::Fail` gives the time of its fault.
 fn scenario(case: &Case, calls: &[Vec<Call>]) -> Scenario {
     let mut steps = Vec::new();
     for (number, (boot, calls)) in case.boots.iter().zip(calls).enumerate() {
@@ -61,11 +65,13 @@ fn run(case: &Case, calls: &[Vec<Call>], seed: u64, version: Version) -> Vec<Vec
         Kind { program: PROGRAM.clone(), settings }
     };
     let mut kinds = Vec::from_iter(calls.iter().enumerate().map(kind));
+    // The first entry is for the scenario's default program, `a`, which each boot overrides.
     kinds.insert(0, kinds[0].clone());
     let header = Header::by(Plan { scenario, seed, interventions: Vec::new() }, vec![String::new(); kinds.len()]);
     let mut simulation = Simulation::new(Rc::new(Programs::new(kinds)), &header, Keep::All).unwrap();
 
-    // The page derives the unsynced writes from the events. Check that it counts as many as the disk has.
+    // raftbox's web page derives the unsynced writes from the events, with `follow`. Check that it counts as many as
+    // the disk has.
     let mut followed = [Unsynced::default()];
     while simulation.step(|observed| follow(&mut followed, |disk| disk, observed.event)).unwrap() {
         assert_eq!(followed[0].operations(), simulation.world().disk(1).unwrap().unsynced().0, "seed {seed}");
