@@ -1,4 +1,12 @@
-//! The page as people use it, in a real browser: what it shows, and what comes of keys, clicks and taps.
+//! Tests raftbox's web page in a real browser, with keys, clicks and taps. This file has the input helpers of `Page`,
+//! and the general tests of the *sandbox*, the page that simulates a cluster.
+//!
+//! A `Header` has all inputs of a run, and the *digest* is the hash of the run's events. So equal digests show that the
+//! page and the `raftbox` command made the same run. A user's action, such as a crash, creates a *branch*: a new run
+//! with its own digest. In the keys `1c`, the digit selects S1 and `c` crashes it; `z` pauses a node.
+//!
+//! `page/stage.rs` has the fixture and the helpers of the scripts. `over()` waits for the end of the simulation,
+//! `turn()` yields to the event loop, and `until(what, test)` polls. `run=given.run` opens the run of `short()`.
 
 #![cfg(unix)]
 
@@ -46,21 +54,22 @@ use std::fs;
 use std::path::Path;
 use tempfile::TempDir;
 
-/// A run with steps, each after so many events.
+/// Returns the run with these interventions. Each happens after its number of events.
 fn with_steps(header: Header, steps: &[(u64, Act)]) -> Header {
     let step = |(events, act): &(u64, Act)| Step { when: When::After(*events), act: act.clone() };
     let interventions = steps.iter().map(step).collect();
     Header { plan: Plan { interventions, ..header.plan }, ..header }
 }
 
-/// The digest of a plan as wasmtime has it.
+/// Runs a plan in wasmtime, and returns its digest.
 fn digest(header: &Header) -> String {
     let (record, _) = run(raftbox_test_support::wasmtime(), header, Keep::Nothing).unwrap();
     record.trace.digest().to_string()
 }
 
 impl Page<'_> {
-    /// Presses a key and lets it go; `code` is its number where it types no letter.
+    /// Presses and releases a key. `code` is 0 for a key that types a character, and otherwise its Windows virtual key
+    /// code.
     fn key(&self, key: &str, code: u32) {
         let typed = if code == 0 { key } else { "" };
         for kind in [if code == 0 { "keyDown" } else { "rawKeyDown" }, "keyUp"] {
@@ -69,8 +78,8 @@ impl Page<'_> {
         }
     }
 
-    /// The middle of an element on the screen: the one of a CSS selector, the button with a text, or the field of a
-    /// label.
+    /// Scrolls to an element, and returns the coordinates of its centre. `what` is a CSS selector, the text of a
+    /// button, or the label of a field.
     fn middle(&self, what: &str) -> (Value, Value) {
         let script = "
             if (found(args).closest('.side')?.checkVisibility() === false) $('#drawer').click();
@@ -95,13 +104,14 @@ impl Page<'_> {
         }
     }
 
-    /// Goes from the picture of a failure to the ring and its panels.
+    /// Leaves the diagram of a failure for the view of the cluster, with its side panels.
     fn show_cluster(&self) {
         self.eval("await until('showed the picture', () => $('#failure .account')?.checkVisibility())");
         self.click("#show-cluster");
     }
 
-    /// Shares the run in some way, and waits until the button has answered. Its answer stays only for a moment.
+    /// Calls `act`, which must share the run, and waits until the Share button confirms that. The confirmation is
+    /// brief, so an observer records it.
     fn shares(&self, act: impl FnOnce()) {
         let watch = "
             window.hasShared = false;
@@ -148,7 +158,8 @@ impl Page<'_> {
         self.browser.open(&format!("file://{}", file.as_ref().display())).unwrap();
     }
 
-    /// Has the command write a document, and opens it. In the line, `@` stands for the folder. Returns the output.
+    /// Runs `raftbox` with this line and `--html`, and opens the written document. In the line, `@` stands for the
+    /// folder. Returns the output.
     fn open_written(&self, folder: &TempDir, line: &str, expected_code: u8) -> String {
         let (line, root) = (format!("{line} --html @run.html"), format!("{}/", folder.path().display()));
         let words = Vec::from_iter(line.split(' ').map(|word| word.replace('@', &root)));
@@ -180,7 +191,7 @@ impl Page<'_> {
         self.eval("await over(); key('ArrowRight', { altKey: true }); await turn()");
     }
 
-    /// How many events have happened in what is shown.
+    /// Returns the number of events up to the moment that the page shows.
     fn events(&self) -> u64 {
         let told = self.eval("await over(); return happened()");
         told.as_u64().unwrap()
@@ -191,7 +202,7 @@ impl Page<'_> {
         self.js("await until(`showed event ${args}`, () => happened() === args + 1)", &json!(event));
     }
 
-    /// Sets a field as a hand does: the value, and then the event.
+    /// Sets the value of a field, and then dispatches the DOM event that a user's input would cause.
     fn set(&self, field: &str, value: &str, event: &str) {
         let script = "found(args[0]).value = args[1];
             found(args[0]).dispatchEvent(new Event(args[2], { bubbles: true }))";
@@ -249,7 +260,7 @@ fn a_link_leads_to_the_same_branch_and_event() {
         assert_eq!(page.text("#digest"), paused);
         assert_eq!(page.text("#clock"), clock);
         assert_eq!(page.text("#problem"), "");
-        // Whoever opens it reads what was changed.
+        // The opened link lists the changes.
         let changes = page.texts("#changes > *");
         assert!(
             changes.len() == 2 && changes[0].starts_with("crash S1 at ") && changes[1].starts_with("pause S2 at "),
@@ -262,8 +273,8 @@ fn a_link_leads_to_the_same_branch_and_event() {
     });
 }
 
-/// Plays the run to its end by a clock of so many frames a second; how far it is after half a second of that clock, how
-/// many frames there were, and what is shown then.
+/// Plays the run to its end on a fake display with this frame rate. Returns an object: `half` is the slider's position
+/// after half a second, `count` is the number of frames, and `clock` and `digest` are the final texts.
 fn played(page: &Page<'_>, hertz: u32) -> Value {
     let script = "
         await over();
@@ -297,7 +308,7 @@ fn a_quicker_screen_does_not_play_quicker() {
         }
         assert_eq!(slow["digest"], json!(digest(&short())));
         let number = |of: &Value, what: &str| of[what].as_u64().unwrap();
-        // The timeline goes by milliseconds.
+        // The slider counts milliseconds, so it must be at 500 after half a second.
         assert!(number(&slow, "half").abs_diff(500) <= 1 && number(&quick, "half").abs_diff(500) <= 1);
         assert!(number(&quick, "count") > 3 * number(&slow, "count"));
     });
@@ -403,6 +414,8 @@ fn what_cannot_be_opened_is_told_and_changes_nothing() {
             page.click("#problem button");
             assert_eq!(page.text("#problem"), "");
         };
+
+        // Two invalid links, and a missing file.
         let broken = ShareLink::new(short().plan, &short().guests[0]).encode();
         let broken = &broken[..broken.len() / 2];
         for fragment in ["nonsense", broken] {
@@ -416,6 +429,8 @@ fn what_cannot_be_opened_is_told_and_changes_nothing() {
             console.iter().all(|line| line.contains("/missing.run - ")),
             "what the browser says of it, {console:?}"
         );
+
+        // Files that are cut short, are no run files, or need another WebAssembly module as their node.
         let whole = given();
         let mut other = short();
         other.guests = vec!["0123".repeat(16)];
@@ -430,6 +445,7 @@ fn what_cannot_be_opened_is_told_and_changes_nothing() {
             page.pick(&folder, "#open", name, bytes);
             told(words);
         }
+
         page.set("#seed", "seven", "change");
         told("The seed is \"seven\"");
         page.pick(&folder, "#open", "whole.run", &whole);

@@ -1,5 +1,13 @@
-//! What people do to a run by keys, by mouse and by touch, and what comes of it: steps, branches, and how branches
-//! differ.
+//! Tests how a user changes a run in the sandbox by keyboard, mouse and touch. Each action becomes a *step* of the run,
+//! and creates a *branch*: a new run, which the *digest* (the hash of its events) identifies.
+//!
+//! `page.act(keys, old)` types keys, and returns the digest of the new branch. The tests use these keys:
+//!
+//! - A digit selects a node. Then `c` crashes or restarts it, `z` pauses or resumes it, `p` isolates it, and `t` makes
+//!   it time out.
+//! - `l` selects a link, and `m` a message. `x` cuts the link or drops the message; `h` heals the link or holds the
+//!   message.
+//! - `r` sends a request, `b` shows the next branch, and `v` compares two branches.
 
 use super::eyes::prefer;
 use super::stage::{Page, with_browser, with_page};
@@ -79,8 +87,12 @@ fn a_key_does_the_step_that_it_says() {
     });
 }
 
-/// The selected message: its name, a place on the stage where it can be taken, one a little nearer to who sent it, and
-/// the place of who gets it.
+/// Locates the selected message on the canvas. Returns an array:
+///
+/// - Index 0 is its name.
+/// - Indices 1 and 2 are x and y of a point at which the pointer can grab it.
+/// - Indices 3 and 4 are those of a point a little nearer to its sender.
+/// - Indices 5 and 6 are those of its receiver.
 pub(super) fn way(page: &Page<'_>) -> Value {
     let script = "
         if (!$('#more')) $('#open-more').click();
@@ -117,16 +129,18 @@ fn a_message_is_moved_by_keys_by_mouse_and_by_touch() {
             let params = json!({ "type": kind, "x": x, "y": y, "button": "left", "buttons": 1, "clickCount": 1 });
             page.devtools("Input.dispatchMouseEvent", &params);
         };
+        // Drags the message to the point at these two indices of `way`, without releasing it.
         let pull = |way: &Value, to: [usize; 2]| {
             mouse("mousePressed", &way[1], &way[2]);
             mouse("mouseMoved", &way[3], &way[4]);
             mouse("mouseMoved", &way[to[0]], &way[to[1]]);
         };
+        // The verb of the expected step, and the input that must cause it.
         type Move<'a> = (&'static str, Box<dyn Fn(&Value) + 'a>);
         let moves: [Move<'_>; 9] = [
             ("deliver", Box::new(|_| page.key("d", 0))),
             ("delay", Box::new(|_| page.key(";", 0))),
-            // In less than 10 ms it arrives anyway.
+            // This key makes the message arrive 10 ms earlier. It is due sooner than that, so it arrives at once.
             ("deliver", Box::new(|_| page.key(",", 0))),
             ("hold", Box::new(|_| page.key("h", 0))),
             ("drop", Box::new(|_| page.key("x", 0))),
@@ -134,7 +148,7 @@ fn a_message_is_moved_by_keys_by_mouse_and_by_touch() {
             (
                 "deliver",
                 Box::new(|way| {
-                    // What is begun is given up; then the message is brought to where it goes.
+                    // Escape cancels the first drag. The second one takes the message to its receiver.
                     pull(way, [3, 4]);
                     page.key("Escape", 27);
                     mouse("mouseReleased", &way[3], &way[4]);
@@ -294,12 +308,12 @@ fn branches_of_a_run_outlast_another_tree_that_has_the_same_run() {
         plan.interventions.push(Step { when: When::After(cursor), act: Act::Crash(Target::Node(1), None) });
         let link = ShareLink::new(plan, &short().guests[0]).encode();
 
-        // Of the same run once more, as a link leads to it: it is the first of its own tree, and a branch comes of it.
+        // Open the same run through a link. It is then the root of its own tree of branches, and gets a branch there.
         page.open(&link);
         assert_eq!(page.text("#digest"), crashed);
         page.next_fault();
         let both = page.act("2c", &crashed);
-        // And once more as a branch of the tour.
+        // Create the same run again, as a branch of the scenario `tour`.
         page.set("#scenario", "tour", "change");
         assert_eq!(page.other_digest(&both), first);
         page.next_election();
@@ -333,13 +347,13 @@ fn what_was_there_before_is_offered_and_what_did_nothing_is_told() {
         page.key("v", 0);
         page.wait_for("#parting", "They diverge at event");
 
-        // While two are compared, the one that is shown is acted on.
+        // While two branches are compared, an action applies to the current one.
         let paused = page.act("3z", &crashed);
         assert_eq!(page.count(".scene canvas"), 2);
         page.click("#undo");
         assert_eq!(page.other_digest(&paused), crashed);
 
-        // What does not open changes no branch, and none of them is lost.
+        // An invalid link neither changes nor removes a branch.
         let names = || page.eval("return [...document.querySelectorAll('#branches input')].map((name) => name.value)");
         let before = names();
         page.eval("location.hash = 'nonsense'");

@@ -1,5 +1,8 @@
-//! The sandbox and the lessons stay calm: nothing moves by itself or gives the story away, and a disabled button says
-//! why.
+//! Tests that the sandbox and the lessons of the web page do not distract: controls stay in place, the timeline does
+//! not reveal future events, and a disabled button says why it is disabled.
+//!
+//! The *ring* is the drawing of the cluster. The *offers* are the three suggested actions below it, such as "Crash the
+//! leader". `stage.rs` defines the helpers of the scripts, such as `go(seconds)`, `turn()` and `until`.
 
 use super::eyes::{prefer, set_size};
 use super::lessons::at;

@@ -1,4 +1,8 @@
 //! The result of a challenge in the page, and the focus and the room in the sandbox around it.
+//!
+//! A *challenge* asks the user to break a faulty Raft with a few *moves*, such as a network split. After a win, the
+//! page shows the *clash*: the two things that contradict each other, side by side. The *account* is the technical
+//! explanation of the same failure. `raftbox lesson --check` verifies the address of a solution.
 
 use super::eyes::{axe, set_size, with_axe};
 use super::stage::{Page, with_browser, with_page};
@@ -20,6 +24,7 @@ fn a_win_shows_both_writes_and_the_command_accepts_its_address() {
             await go(3);
             return performance.getEntriesByType('resource').some(({ name }) => name.includes('lesson-clash'));";
         assert_eq!(page.eval(before), false, "the view loads only for a win");
+        // This suggested action splits the network, which wins the challenge.
         page.click("#second-offer");
         page.eval("await until('named the run', () => location.hash.includes('link=')); await ahead(); await go(4);");
         page.eval(SHOWS_CLASH);

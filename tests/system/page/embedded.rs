@@ -1,4 +1,7 @@
-//! Runs in a page of somebody else's: `<raft-sandbox>`.
+//! Tests the custom element `<raft-sandbox>`, which embeds a simulated cluster in another site's page, as an iframe.
+//!
+//! `embed.html` has three such elements. Each must show the same run as wasmtime: the *digests*, the hashes of their
+//! events, must be equal. `Truth` checks the words on a canvas against that run.
 
 use super::digest;
 use super::read::Truth;
@@ -51,7 +54,7 @@ fn three_clusters_in_one_page_are_loaded_when_they_are_seen() {
             assert!(one["high"].as_u64() > Some(150), "there is a cluster to be seen: {one:#}");
             assert!(one["cut_off"].as_i64() <= Some(1), "it is as high as it needs to be: {one:#}");
         }
-        // The frames ask nobody else for anything, and lead to the sandbox itself.
+        // The frames load nothing from other sites, and their link opens the same run in the full sandbox.
         let script = "
             const asked = [];
             for (const { contentWindow } of document.querySelectorAll('iframe')) {

@@ -1,5 +1,9 @@
-//! The engine of the page, in a real browser: it makes the same runs as wasmtime, event for event. What people see and
-//! do is tested in `page.rs`.
+//! Tests the web page's simulation engine in a real browser: it must make the same runs as wasmtime, event for event.
+//! `page.rs` tests the user interface.
+//!
+//! A `Header` has all inputs of a run: its *plan* (the scenario, the seed and the interventions) and the hashes of its
+//! *guests*, the WebAssembly modules of the nodes. A *turn* is one call into a guest, and the *arena* is a guest's
+//! memory. `Span` counts microseconds.
 
 use super::browser::Browser;
 use raftbox::event::trace::{Keep, Trace};
@@ -17,17 +21,17 @@ fn with_page(test: impl FnOnce(&Browser)) {
     super::stage::with_page(|page| test(page.browser));
 }
 
-/// A run file that holds a header's plan alone.
+/// Returns a run file with only the header, and no events.
 fn plan(header: &Header) -> Vec<u8> {
     RunFile::of(header.clone(), &Trace::new(&header.bytes(), Keep::Nothing)).write()
 }
 
-/// What a run came to, in whichever engine.
+/// Returns the result of a run, in the form that `in_page` returns too.
 fn outcome(record: &Record, turns: u64) -> Value {
     json!({ "digest": record.trace.digest().to_string(), "events": record.trace.events(), "turns": turns })
 }
 
-/// Opens a run in the page: of a file, by the built-in guest or another.
+/// JavaScript that creates `run` from the run file `args.file`. `args.guest`, if given, replaces the built-in guest.
 const OPEN: &str = "
     const { Plan, Run } = await import('/raftbox.js');
     const plan = Plan.read(new Uint8Array(args.file));
@@ -49,9 +53,11 @@ fn in_page(browser: &Browser, header: &Header, guest: Option<&[u8]>) -> Result<V
     browser.run(&script, &json!({ "file": plan(header), "guest": guest }))
 }
 
-/// Every built-in scenario that leaves things to chance under every profile that does, with several seeds, made short.
+/// Returns short, named runs of each random built-in scenario, under three fault profiles and with four seeds. Faults
+/// are more frequent than usual, so that a short run still has many.
 fn headers() -> Vec<(String, Header)> {
     let mut headers = Vec::new();
+    // A scenario with expected results tells a fixed story, and is left out.
     let tells = |name: &str| Scenario::built_in(name, None).is_ok_and(|scenario| scenario.expect.is_some());
     headers.extend((1..=4).map(|seed| (format!("deep, seed {seed}"), header("deep", seed, |_| ()))));
     for (name, _) in LIBRARY.iter().filter(|(name, _)| !tells(name) && *name != "deep") {
@@ -118,9 +124,10 @@ fn where_no_module_can_copy_between_memories_javascript_does() {
     with_page(|browser| {
         let header = header("chaos", 5, |scenario| {
             scenario.duration = Span(3_000_000);
-            // Another size than other runs have, so that the engine is made anew.
+            // No other run has this size, so the page must create a new engine.
             scenario.arena = Size(5 << 20);
         });
+        // Pretend that the browser lacks multi-memory: the page's feature test fails.
         let knows_one_memory = "globalThis.asked = 0; WebAssembly.validate = () => { asked++; return false; }";
         browser.run(knows_one_memory, &json!(null)).unwrap();
         let (record, turns) = run(wasmtime_with(header.plan.scenario.arena), &header, Keep::All).unwrap();
@@ -165,6 +172,7 @@ fn traps_and_log_lines_have_the_same_words_as_in_the_command() {
     const SEND: &str = r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))
         (import "raftbox" "log" (func $log (param i32 i32 i32)))"#;
     with_page(|browser| {
+        // A trap, an endless loop, and a call of `send` with an invalid buffer.
         for body in ["unreachable", "(loop br 0)", "i32.const 2 i32.const -1 i32.const -1 call $send"] {
             let more = format!("(func $raft::Node::apply {body}) (func $turn (call $raft::Node::apply))");
             let wake =

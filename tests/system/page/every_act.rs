@@ -1,5 +1,8 @@
-//! Each action on a run, by mouse, touch or keyboard: it is the step that its button names, with the same digest as in
-//! the command.
+//! Tests each action that the sandbox offers, by mouse, touch or keyboard. A button must add exactly the intervention
+//! (`Act`) that it names. So the page's run must have the same *digest*, the hash of all events, as a run in wasmtime
+//! with that intervention.
+//!
+//! A row such as `case(s3, "Pause", Act::Pause(target))` selects S3, presses "Pause", and expects that act.
 
 use super::by_hand::way;
 use super::stage::{Page, with_browser};
@@ -13,7 +16,7 @@ use raftbox::tools::share_link::ShareLink;
 use raftbox_test_support::{header, run};
 use serde_json::json;
 
-/// How somebody presses something.
+/// The input device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum By {
     Mouse,
@@ -21,7 +24,7 @@ enum By {
     Key,
 }
 
-/// What is selected first.
+/// The object of an action, which the user selects first.
 #[derive(Clone, Copy, Debug)]
 enum Of {
     Cluster,
@@ -30,19 +33,24 @@ enum Of {
     Message,
 }
 
-/// What is pressed, in order; a field is set to a value first.
+/// One input of the user.
 enum Hand {
+    /// Presses the button with this text or CSS selector.
     Press(&'static str),
+    /// Sets the field with this label or CSS selector to a value.
     Set(&'static str, &'static str),
 }
 
 use Hand::{Press, Set};
 
-/// Something to do: what came before it, each by its button; what is pressed; and what it is.
+/// One action to test.
 struct Case {
     of: Of,
+    /// The actions that prepare it. Each has its object, its button, and the intervention that it adds.
     before: Vec<(Of, &'static str, Act)>,
+    /// The inputs, in order.
     hands: Vec<Hand>,
+    /// The intervention that they must add.
     act: Act,
 }
 
@@ -50,11 +58,12 @@ fn case(of: Of, button: &'static str, act: Act) -> Case {
     Case { of, before: Vec::new(), hands: vec![Press(button)], act }
 }
 
+/// Returns a case whose button is pressed after another one, such as "Restart" after "Crash".
 fn after(of: Of, (first, first_act): (&'static str, Act), button: &'static str, act: Act) -> Case {
     Case { before: vec![(of, first, first_act)], ..case(of, button, act) }
 }
 
-/// A number in the field whose label begins so, and the button beside it.
+/// Returns a case that enters a number in a field, and then presses a button. `field` is the start of the label.
 fn number(of: Of, field: &'static str, value: &'static str, button: &'static str, act: Act) -> Case {
     Case { hands: vec![Set(field, value), Press(button)], ..case(of, button, act) }
 }
@@ -85,7 +94,7 @@ impl Page<'_> {
         }
     }
 
-    /// Has everything listed that can be done to something.
+    /// Selects an object, so that the page lists all its actions.
     fn select(&self, by: By, of: Of) {
         let name = match of {
             Of::Cluster => "The cluster".to_owned(),
@@ -108,7 +117,7 @@ impl Page<'_> {
         self.js("await until('selected it', () => $('#target')?.value === args)", &json!(name));
     }
 
-    /// The message that was sent first of those on their way.
+    /// Selects the oldest message in flight, and returns its name.
     fn first_message(&self) -> String {
         let script = "
             if (!$('#more')) $('#open-more').click();
@@ -122,7 +131,8 @@ impl Page<'_> {
         self.eval(script).as_str().unwrap().to_owned()
     }
 
-    /// At the moment at which things are done: there is a leader, and it has messages on their way.
+    /// Goes to the moment at which all cases act: the first one from 0.7 s on with a message in flight. A leader exists
+    /// by then. Returns the number of events so far.
     fn at_work(&self) -> u64 {
         let script = "
             await over();
@@ -141,7 +151,7 @@ impl Page<'_> {
         self.events()
     }
 
-    /// Presses all that a case asks for, and returns the digest of what comes of it and of what should.
+    /// Performs a case on the run with the digest `first`. Returns the page's new digest, and the expected one.
     fn does(&self, by: By, first: &str, case: &Case) -> (String, String) {
         let mut steps = Vec::new();
         let mut shown = first.to_owned();
@@ -165,9 +175,11 @@ impl Page<'_> {
     }
 }
 
-/// When things are done: the time, and the message that was sent first of those on their way.
+/// The moment at which all cases act.
 struct Moment {
+    /// The oldest message in flight.
     first: MessageName,
+    /// The time, in microseconds.
     at: u64,
 }
 
@@ -211,6 +223,7 @@ fn to_a_node() {
                 "Crash in its next turn, after effect",
                 "2",
                 "#more .number .act",
+                // The form counts effects from 1, and the act from 0.
                 Act::Crash(target, Some("1".parse().unwrap())),
             ),
             after(s3, crash(), "Restart", Act::Restart(target, None)),
@@ -275,10 +288,10 @@ fn to_a_link() {
     });
 }
 
-/// Who leads when things are done.
+/// The leader at the moment at which all cases act.
 const LEADER: u32 = 2;
 
-/// The groups of nodes that begin with the leader, each so large.
+/// Divides the five nodes into groups of these sizes, in circular order from the leader on.
 fn groups(sizes: &[u32]) -> Vec<Vec<Name>> {
     let mut first = LEADER - 1;
     let mut group = |size: &u32| {
@@ -306,7 +319,7 @@ fn to_the_cluster() {
         ..case(all, button, Act::Partition(groups(sizes)))
     };
     let bridge = Case {
-        // The third from the leader on is in no group, and so reaches all.
+        // The third node, counted from the leader, is in no group, and so reaches all others.
         act: Act::Partition(vec![groups(&[2])[0].clone(), groups(&[3, 2])[1].clone()]),
         ..way("Two halves, one node reaches both", &[])
     };

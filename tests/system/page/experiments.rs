@@ -1,4 +1,8 @@
-//! The settings of the sandbox, and the experiments.
+//! Tests the settings dialog of the sandbox, and the web page "Experiments".
+//!
+//! An experiment runs a scenario with many seeds, and plots a measurement, such as the time without a leader. Each set
+//! of settings gives one *curve* and one row of the table, and each run is a dot on its curve. The page ships with the
+//! stored results of 100 runs for each prepared curve. "The command" is `raftbox`, whose numbers the page must match.
 
 use super::eyes::{axe, prefer, resize, with_axe};
 use super::stage::{Page, with_browser, with_page};
@@ -15,7 +19,7 @@ fn open(page: &Page<'_>, fragment: &str) {
     page.eval("await until('started', () => !$('#page').inert)");
 }
 
-/// Waits until the table has these numbers of runs, and the workers rest.
+/// Waits until all simulations have ended, and the rows of the table have these numbers of runs.
 fn wait_for_runs(page: &Page<'_>, counts: &[&str]) {
     let script = "const counts = () => [...document.querySelectorAll('tbody th + td')].map((cell) => cell.textContent);
         await until('finished', () => $('#results').dataset.state === 'done' && counts().join() === args.join())";
@@ -43,6 +47,7 @@ fn command_on(scenario: &str, verb: &str, flags: &[&str]) -> Value {
     objects.map_while(Result::ok).last().unwrap_or_else(|| panic!("{said}"))
 }
 
+/// Sets a control of the settings, and waits until the scenario's TOML text contains `in_text`.
 fn set_control(page: &Page<'_>, id: &str, value: &str, in_text: &str) {
     page.set(&format!("#set-{id}"), value, "change");
     page.js("await until(`wrote ${args}`, () => $('#scenario-text').value.includes(args))", &json!(in_text));
@@ -117,7 +122,7 @@ fn the_page_has_the_numbers_of_the_command_and_a_dot_opens_its_run() {
     });
 }
 
-/// Returns the medians in the table, with `over` for a lower limit.
+/// Returns the medians in the table. A lower bound such as `> 10 s` becomes `over 10 s`, as in the page's sentences.
 fn medians(page: &Page<'_>) -> Vec<String> {
     Vec::from_iter(page.texts("tbody th + td + td").iter().map(|median| median.replace('>', "over")))
 }
@@ -265,7 +270,8 @@ fn a_run_lasts_until_slow_settings_have_recovered_and_opens_with_that_length() {
         assert!(page.texts("tbody .run").iter().all(|value| !value.contains('>')));
         page.wait_for("#answer", &format!("but {} with election timeout 1000–2000 ms and", medians(page)[1]));
 
-        // The outages are those of runs that are long enough for all.
+        // The page extends a run until the cluster recovers. So its outages must equal those of runs that all last 10
+        // s.
         let in_page = serde_json::from_str::<Value>(&saved(page, "#save-json")).unwrap()["measured"][1].take();
         let flags = ["--seeds=0..100", "--measure", "--for=10s"];
         let in_command = command_on(&saved(page, "#save-scenario"), "hunt", &flags)["measured"][0].take();
@@ -281,7 +287,7 @@ fn a_run_lasts_until_slow_settings_have_recovered_and_opens_with_that_length() {
         let link = ShareLink::decode(page.eval(open_worst).as_str().unwrap()).unwrap();
         assert!((3_000_001..6_000_000).contains(&link.plan.scenario.duration.0), "{:?}", link.plan.scenario.duration);
 
-        // Another fault keeps these curves, and names theirs.
+        // An experiment with another fault keeps these curves, and adds their own fault to their names.
         page.click("[href='#experiment=leader-cut-off']");
         wait_for_runs(page, &["100"; 3]);
         let names = page.texts("tbody .name");

@@ -1,4 +1,8 @@
-//! The first page: a reader follows one word through the chapters.
+//! Tests the site's front page, `index.html`, which explains Raft to beginners in chapters. The reader types a word,
+//! and each chapter shows how the cluster stores or loses it. A chapter plays an animation, its *film*, and can then
+//! ask a question.
+//!
+//! `stage.rs` defines the other helpers of the scripts, such as `$`, `key` and `until`.
 
 use super::eyes::set_size;
 use super::stage::{Page, with_browser};
@@ -147,7 +151,8 @@ fn a_flying_word_stops_at_the_rim_of_a_server() {
             computers.message({ name: 'a', from: 1, to: 2, what: 'copy', part: 1000 }, { nodes: [] }, seen, null);
             return computers.spots.get('a')[0];";
         super::eyes::prefer(page, "prefers-reduced-motion", "no-preference");
-        // The word is 96 px wide, and the rim is at 320 px.
+        // The message has reached the end of its way (`part: 1000`). The receiver's rim is at 400 - 80 = 320 px, and
+        // the word is 96 px wide. So its centre must be at 272 px at most.
         let end = page.eval(script).as_f64().unwrap();
         assert!((250.0..=272.0).contains(&end), "{end}");
     });

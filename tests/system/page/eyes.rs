@@ -1,34 +1,35 @@
-//! How somebody looks at the page: with what they prefer, on a screen of some width, or by axe-core.
+//! Helpers that change how the browser shows the web page (media features and window size), and that check its
+//! accessibility with axe-core. Two tests of the cluster's layout follow them.
 
 use super::stage::{Page, with_browser, with_page};
 use serde_json::{Value, json};
 
-/// Returns the script of axe-core, which finds what keeps people out of a page.
+/// Returns the script of axe-core, an accessibility checker.
 pub(super) fn axe() -> String {
     let script = std::fs::read_to_string(raftbox_test_support::in_checkout("web/node_modules/axe-core/axe.min.js"));
     script.expect("this test needs axe-core; run `npm ci --prefix web`")
 }
 
-/// What scripts have at hand for whom axe-core was given.
+/// Defines `serious()`, which returns the serious and critical violations that axe-core finds.
 const SERIOUS: &str = "
     const serious = async () => (await axe.run()).violations.filter(({ impact }) => ['serious', 'critical'].includes(impact))
         .map(({ id, nodes }) => [id, nodes.map((node) => node.html)]);
 ";
 
-/// Runs a script in the page as it is, in which `serious()` tells what axe-core finds there that is serious.
+/// Loads axe-core into the open page, and runs a script that can call `serious()`.
 pub(super) fn with_axe(page: &Page<'_>, axe: &str, body: &str, args: &Value) -> Value {
-    // Not as a script of the page's own, which its policy would refuse.
+    // The page's content security policy would refuse a script element, so DevTools evaluates the code.
     page.devtools("Runtime.evaluate", &json!({ "expression": axe }));
     page.js(&[SERIOUS, body].concat(), args)
 }
 
-/// Has somebody prefer something, as in `prefers-color-scheme`.
+/// Emulates a CSS media feature, such as `prefers-color-scheme`.
 pub(super) fn prefer(page: &Page<'_>, feature: &str, value: &str) {
     let features = json!({ "features": [{ "name": feature, "value": value }] });
     page.devtools("Emulation.setEmulatedMedia", &features);
 }
 
-/// Gives somebody a screen of that width.
+/// Gives the window this width, and a height of 800 px.
 pub(super) fn resize(page: &Page<'_>, width: u32) {
     set_size(page, width, 800);
 }
@@ -39,6 +40,8 @@ pub(super) fn set_size(page: &Page<'_>, width: u32, height: u32) {
     page.devtools("Emulation.setDeviceMetricsOverride", &size);
 }
 
+/// The *stage* is the canvas on which the page draws the cluster. The script tries four sizes of it, each with 1 to
+/// `most` nodes, and three positions for a client beside each node.
 #[test]
 fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_labels() {
     with_page(|page| {

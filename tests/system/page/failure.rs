@@ -1,4 +1,6 @@
-//! The first screen of a saved failure: its first paint, its size and its source.
+//! Tests the first screen of the HTML document that `raftbox run --html` writes for a failure. That screen has a
+//! *picture*: a diagram of the events that explain the failure, with a *lane* for each participant. A static copy of
+//! it, `#poster`, shows until the scripts have started.
 
 use super::eyes::set_size;
 use super::stage::with_any_document;
@@ -15,6 +17,8 @@ fn a_quiet_run_saves_its_picture_and_the_source_of_each_call() {
     needs_go();
     with_any_document(|page| {
         let source = in_checkout("tests/programs/ready");
+        // With `send-first`, this server has a bug in line 81 of its `main.go`: it sends its messages before it saves
+        // its state.
         let program = format!("[program]\ngo = {source:?}\nargs = ['-id={{node}}', '-loop=send-first']");
         let folder = folder_with(&[("c.toml", &format!("nodes = 3\nfor = '1s'\n{program}"))]);
         set_size(page, 1_440, 850);

@@ -1,4 +1,8 @@
 //! The figure of a failure in the sandbox, a teacher's own lesson, and files for slides.
+//!
+//! The figure has the steps that explain a failure. The *wrong step* breaks a rule of Raft, and the *harm* is the
+//! damage that follows. A *walk* is a scenario of large steps, such as `lead`, which elects a node. A *challenge* asks
+//! the user to break a faulty Raft, and a win shows the *clash* of the two things that contradict each other.
 
 use super::eyes::prefer;
 use super::stage::{Page, with_any_document, with_browser};
@@ -86,6 +90,7 @@ fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
     with_browser(|page| {
         prefer(page, "prefers-reduced-motion", "no-preference");
         page.open_endless("lesson=two-truths");
+        // The key `n` splits the network, which wins this challenge.
         let script = "await go(3);
             key('n');
             await until('showed the clash', () => $('#clash')?.checkVisibility());
@@ -130,6 +135,7 @@ fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
 #[test]
 fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
     with_any_document(|page| {
+        // Use the manual's example of a lesson, with HTML in its title and in one sentence.
         let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/page.md")).try_into().unwrap();
         let lesson = [lesson, goal].concat().replace("A leader alone", "</script><b>A").replace("Only S1", "<i>S1");
         let folder = folder_with(&[("cut.toml", &scenario), ("my.toml", &lesson)]);

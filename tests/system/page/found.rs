@@ -1,5 +1,9 @@
-//! What was found: a run opens at its first violation, what contradicts an answer is marked, and the whole is one
-//! document.
+//! Tests how the web page shows a violation, and the standalone HTML *document* that `raftbox run --html` writes.
+//!
+//! A run opens at its first violation. If the history is not linearizable, the clients' timelines (*lanes*) mark the
+//! impossible answer (the *culprit*) and the operations that conflict with it. A document must show the same run
+//! without a server, so it contains each *guest*, the WebAssembly module of a node. The *digest*, a hash of all events,
+//! identifies a run.
 
 use super::guests::usurper;
 use super::read::{Truth, confirm_at};
@@ -17,7 +21,7 @@ use serde_json::json;
 use std::fs;
 use std::path::Path;
 
-/// A run in which disks lie, until what clients are answered makes no sense.
+/// Finds a run whose history is not linearizable, because its disks acknowledge syncs without saving the data.
 fn senseless() -> (Header, Record, Contradiction) {
     let lying = |seed| {
         header("chaos", seed, |scenario| {
@@ -27,6 +31,7 @@ fn senseless() -> (Header, Record, Contradiction) {
             scenario.faults.swarm = false;
             scenario.faults.members = None;
             scenario.faults.replace = None;
+            // The disks of all five nodes may lie, and not only those of a minority.
             scenario.faults.budget = Some(5);
             let lasts = Spans::micros(500_000, 3_000_000);
             scenario.faults.lie = Some(Recurring { every: Span(1_000_000), lasts });
@@ -80,6 +85,7 @@ fn document(file: &Path, args: &[&str]) -> String {
     let (out, code) = complete_command(&[&["run", "-q", "--html", file.to_str().unwrap()], args].concat());
     assert!(code < 2, "{out}");
     let line = out.lines().find(|line| line.contains("digest ")).unwrap_or_else(|| panic!("{out}"));
+    // The line ends with the digest, which has 32 hexadecimal digits.
     line[line.len() - 32..].to_owned()
 }
 
@@ -112,7 +118,7 @@ fn a_run_as_one_document_is_the_same_run_without_a_server() {
         assert_eq!(digest, run(wasmtime(), &header, Keep::Nothing).unwrap().0.trace.digest().to_string());
         page.open_document(&file, &digest);
         confirm_at(page, &Truth::new(recorded(&header)), &[0.2, 3.1]);
-        // A link to it can be made, which takes the module that is loaded when it is needed.
+        // Sharing needs a module that loads on demand, so this shows that the document contains it.
         page.shares(|| page.click("#share"));
         assert!(page.eval("return location.hash").as_str().unwrap().starts_with("#link="));
     });
@@ -130,10 +136,10 @@ fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
         let engine = wasmtime_of(&guest, header.plan.scenario.arena).unwrap();
         let (record, _) = run(engine, &header, Keep::Nothing).unwrap();
         assert_eq!(digest, record.trace.digest().to_string());
-        // It opens at the event that convicts it.
+        // The document opens at the guest's first violation.
         page.open_document(&file, &digest);
         page.wait_for_event(first(&record));
-        // Whoever loads the page anew finds the same run, which the address now names.
+        // The address now names the run, so a reload shows the same one.
         page.eval("await until('named the run', () => location.hash.startsWith('#link='))");
         let address = page.browser.run("return location.href", &json!(null)).unwrap();
         assert!(!address.as_str().unwrap().contains("run="), "{address}");
@@ -143,7 +149,8 @@ fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
     });
 }
 
-/// A scenario whose nodes run the built-in guest and two broken ones.
+/// A scenario whose nodes run the built-in guest and two broken ones. The test replaces `COUNT` and `HEEDED` with their
+/// names.
 const MIXED: &str = "
 about = \"Three kinds of nodes\"
 for = \"3s\"
@@ -184,7 +191,7 @@ fn a_document_of_any_run_holds_all_guests_that_it_needs() {
             assert!(args[0] != "--link" || digest == recorded, "{digest}");
             page.open_document(&file, &digest);
             if args[0] != "--link" {
-                // And for another seed of it.
+                // The document can also simulate another seed.
                 let other = document(&folder.path().join("other.html"), &[&args[..], &["--seed", "2"]].concat());
                 page.set("#seed", "2", "change");
                 page.shows(&other);

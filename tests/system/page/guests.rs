@@ -1,4 +1,9 @@
-//! Guests that somebody brings to the page: what the gate refuses, and what is seen of one that is bad.
+//! Tests the web page with a user's own *guest*: a Raft node as a WebAssembly module. The page must refuse an invalid
+//! module, and show the violations and traps of a faulty one.
+//!
+//! `hostile::guest(import, wake, buffer, more)` builds a guest that does nothing, except for these pieces of
+//! WebAssembly text: an import, the bodies of the exports `wake` (the timer) and `buffer`, and further definitions. The
+//! *digest*, a hash of all events, identifies a run.
 
 use super::digest;
 use super::stage::with_page;
@@ -14,7 +19,8 @@ use raftbox_test_support::{header, hostile, run, wasmtime_of};
 use serde_json::json;
 use std::fmt::Write as _;
 
-/// A guest that says at its first alarm that it leads term 1, whoever else does.
+/// Returns a guest that reports itself as the leader of term 1 when its timer fires. All nodes run it, so they violate
+/// election safety.
 pub(super) fn usurper() -> Vec<u8> {
     let mut note = Vec::new();
     let kind = Note { group: 0, body: Body::Role { role: Role::Leader, term: 1, leader: 1 } }.encode(&mut note);
@@ -30,7 +36,7 @@ pub(super) fn usurper() -> Vec<u8> {
     )
 }
 
-/// The page's first run, by another guest, as wasmtime has it.
+/// Runs the scenario that the tests open first, `tour`, with this guest in wasmtime.
 fn tour_of(guest: &[u8]) -> (Header, Record) {
     let mut header = header("tour", 1, |_| ());
     header.guests = vec![sha256(guest)];
@@ -63,7 +69,7 @@ fn a_bad_guest_is_shown_with_the_event_that_convicts_it() {
         let file = RunFile::of(header, &record.trace).write();
         page.eval("$('#built-in').click()");
         assert_eq!(page.other_digest(&record.trace.digest().to_string()), first, "the built-in one runs again");
-        // A page that has had the guest runs it, and another one does not.
+        // A run file of this guest opens only in a page that has loaded the guest before.
         page.pick(&folder, "#open", "usurper.run", &file);
         page.wait_for("#digest", &record.trace.digest().to_string());
         page.open("");
@@ -84,6 +90,8 @@ fn a_guest_that_traps_is_an_event_and_a_broken_property() {
         let folder = tempfile::tempdir().unwrap();
         let first = page.text("#digest");
         let log = r#"(import "raftbox" "log" (func $log (param i32 i32 i32)))"#;
+        // `inspect` returns the address (512) and the length (8) of its text in one `i64`. The page must not take that
+        // text for HTML.
         let text =
             r#"(data (i32.const 512) "<b>x</b>") (func (export "inspect") (result i64) i64.const 0x20000000008)"#;
         let guest = hostile::guest(log, "i32.const 3 i32.const 512 i32.const 8 call $log unreachable", "", text);

@@ -1,4 +1,8 @@
-//! The page explains a failure of programs: its account, its operations, the output, the files and the likelihood.
+//! Tests how the web page explains a failure of *programs*: real servers that are compiled to WebAssembly.
+//!
+//! The page opens with a diagram of the failure, the *picture*. Its panels then show the *account* (the explanation in
+//! a few events), the clients' operations, the servers' output and files, and the result of `--likelihood`. The *ring*
+//! is the drawing of the cluster. The last test uses *guests* instead: nodes written for raftbox's own interface.
 
 use super::eyes::{axe, resize, with_axe};
 use super::stage::{Page, with_any_document};
@@ -69,6 +73,7 @@ fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
     with_any_document(|page| {
         let stores = in_checkout("tests/programs/stores");
         let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
+        // The further argument `no-sync` makes the servers acknowledge writes without a sync.
         let folder = folder_with(&[("cluster.toml", &text.replace("\"{node}\"", "\"{node}\", 'no-sync'"))]);
         page.open_written(&folder, "cluster @cluster.toml --seeds=0..20 --fail-fast", 1);
         leave_picture(page);

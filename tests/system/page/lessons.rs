@@ -1,11 +1,17 @@
-//! Lessons and challenges: the list, beats and their look, the ways to move between them, tasks, and old addresses.
+//! Tests the lessons and challenges of the web page: their list, their layout, the navigation, and old addresses.
+//!
+//! A lesson is a sequence of *beats*, each one sentence and one figure. Some have a *switch*, which shows the same
+//! story with one rule of Raft off or on. A *task* or a *challenge* asks the user to break a cluster in the sandbox;
+//! there, the key `n` splits the network. A *clicker* is a presenter's remote control, which sends Page Down and Page
+//! Up. The key `f` opens the view for a projector, and `r` flips the switch.
 
 use super::eyes::{axe, prefer, resize, set_size, with_axe};
 use super::stage::{Page, with_browser};
 use raftbox::scenario::lesson::challenge::CHALLENGES;
 use serde_json::{Value, json};
 
-/// `walk` visits each beat of a lesson with the clicker, and returns the flaws, each with its address.
+/// `walk` visits each beat of a lesson with Page Down, and returns the flaws of the layout, each with its beat. `least`
+/// is the smallest allowed font size, in pixels.
 const WALK: &str = "
     const walk = async (name, least) => {
         await new Promise((resume) => {
@@ -22,7 +28,7 @@ const WALK: &str = "
     const titles = Object.fromEntries((await import('./lessons.js')).lessons.map(({ name, title }) => [name, title]));
 ";
 
-/// Opens a task or a challenge of which nothing was done yet, and runs a script there.
+/// Opens a task or a challenge in its initial state, and runs a script there.
 fn taught(page: &Page<'_>, name: &str, body: &str) -> Value {
     if CHALLENGES.iter().any(|(challenge, _)| *challenge == name) {
         page.open_endless(&format!("lesson={name}"));
@@ -54,11 +60,12 @@ fn lesson(page: &Page<'_>, fragment: &str, body: &str) -> Value {
     at(page, &format!("lesson.html#{fragment}"), ".figure text", body)
 }
 
+/// Runs a script that can call `walk`, and `flaws(least)` of `flaws.js`, which finds overlaps, clipping and small text.
 fn flaws(page: &Page<'_>, body: &str, args: &Value) -> Value {
     page.js(&[&include_str!("flaws.js").replace("export ", ""), WALK, body].concat(), args)
 }
 
-/// Walks each beat of each lesson on some screens. Each is a width, a height, and whether it has the lecture view.
+/// Checks each beat of each lesson on some screens. Each is a width, a height, and whether it has the projector's view.
 fn walk_all(screens: &[(u32, u32, bool)]) {
     with_browser(|page| {
         for (width, height, is_presented) in screens {
@@ -69,6 +76,7 @@ fn walk_all(screens: &[(u32, u32, bool)]) {
             let found =
                 names.as_array().unwrap().iter().map(|name| flaws(page, "return walk(...args)", &json!([name, least])));
             let found = Vec::from_iter(found.filter(|flaws| *flaws != json!([])));
+            // `names[25]` shows that at least 26 lessons were checked.
             assert!(found.is_empty() && names[25].is_string(), "{width}x{height}, {least} px: {:#}", json!(found));
         }
     });
@@ -207,6 +215,7 @@ fn slides_have_a_title_each_beat_and_each_question_before_its_answer() {
             return [...$('#deck').children].map((slide) => slide.textContent);";
         let slides: Vec<String> =
             serde_json::from_value(lesson(page, "lesson=figure-8&beat=3&word=kiwi", script)).unwrap();
+        // The title, 20 beats with the rule off, 17 with the rule on, and the summary.
         assert_eq!(slides.len(), 1 + 20 + 17 + 1);
         for (place, text) in [
             (0, "A write looks safe"),

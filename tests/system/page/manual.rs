@@ -1,5 +1,8 @@
 //! The site as a whole: its one header, the manual with its search, the links between all pages, and the page "Test
 //! your Raft".
+//!
+//! `at(page, address, selector, script)` opens a page, waits for an element, and returns the result of a script.
+//! `serious()` returns the accessibility problems that axe-core finds.
 
 use super::eyes::{axe, prefer, set_size, with_axe};
 use super::lessons::at;
@@ -8,6 +11,7 @@ use raftbox_test_support::in_checkout;
 use serde_json::{Value, json};
 use std::fs;
 
+/// The links of the site's header, in order.
 const SECTIONS: [&str; 7] =
     ["What is Raft?", "Lessons", "Sandbox", "Experiments", "Workshop", "Test your Raft", "Manual"];
 

@@ -1,4 +1,7 @@
-//! A seeded monkey presses the buttons of the sandbox. Wasmtime repeats each run, and its commits judge the caption.
+//! A monkey test: it presses random buttons in the sandbox of the web page.
+//!
+//! The sandbox has a caption that says whether new writes can commit. After each press, the test repeats the page's run
+//! in wasmtime, and checks the caption against the commits that really follow. It also checks that no texts overlap.
 
 use super::eyes::set_size;
 use super::stage::{Page, with_browser};
@@ -15,10 +18,17 @@ use std::collections::BTreeMap;
 /// The presses of one session.
 const PRESSES: usize = 6;
 const SCREENS: [(u32, u32); 3] = [(1440, 900), (390, 844), (1280, 720)];
-/// The clients of the sandbox find a leader within this time, and an acknowledgement arrives within the second one.
+/// Two times after a caption. If writes can commit, one does within the first (3 s), in which clients find the leader.
+/// Commits within the second (10 ms) do not count, because their acknowledgements may have been in flight already.
 const WITHIN: (Micros, Micros) = (3_000_000, 10_000);
 
-/// Presses a button: by its words, or else by three numbers. Then it reads the page twice.
+/// Presses a button, and reads the page 2 ms later and again after `wait` milliseconds.
+///
+/// If `kind` is a text, the script presses the suggested action that ends with it. Otherwise `kind` is a random number:
+/// 0 and 1 choose the highlighted action, 2 to 6 any suggested action or Undo, and 7 to 9 an item in the menu of the
+/// node that `first` selects. `second` selects among these buttons.
+///
+/// `isUnannounced` is true if a suggested action stops the writes without saying so, or says so wrongly.
 const PRESS: &str = "
     const [kind, first, second, wait] = args;
     const pick = (what, number) => {
@@ -51,6 +61,7 @@ fn agrees(said: &str, recording: &Recording, events: u64) -> bool {
             election.is_some_and(|election| commit.is_none_or(|commit| election.moment < commit.moment))
         }
         _ if let Some(old) = said.strip_prefix("New writes can commit. But not on S") => {
+            // The old leader must commit nothing, unless it has moved on to a later term.
             let commit_of = |events| {
                 recording
                     .before(events)
@@ -66,7 +77,7 @@ fn agrees(said: &str, recording: &Recording, events: u64) -> bool {
     }
 }
 
-/// Presses a button, and returns the last caption with all that is wrong.
+/// Presses a button; `choice` has the arguments of `PRESS`. Returns the last caption, and a line for each failed check.
 fn press(page: &Page<'_>, choice: &Value) -> (String, Vec<String>) {
     let seen = page.js(&[&include_str!("flaws.js").replace("export ", ""), PRESS].concat(), choice);
     let (link, pressed) = (seen["link"].as_str().unwrap(), &seen["pressed"]);
@@ -82,7 +93,7 @@ fn press(page: &Page<'_>, choice: &Value) -> (String, Vec<String>) {
         if !agrees(said, &recording, events) || look["flaws"] != json!([]) || seen["isUnannounced"] == true {
             wrong.push(format!("{pressed}: {look} in {link}"));
         }
-        // The control: no run agrees with both.
+        // The control: `agrees` must never accept both of these opposite captions.
         let both = ["New writes can commit.", "New writes can't commit. No side has a majority."];
         assert!(!both.iter().all(|said| agrees(said, &recording, events)));
     }
@@ -99,6 +110,7 @@ fn the_caption_agrees_with_the_run_and_nothing_overlaps() {
             set_size(page, width, height);
             sandbox(page, &format!("sessionStorage.clear(); await go(1.{})", draw.below(1000)));
             for _ in 0..PRESSES {
+                // The numbers are the bounds of `kind`, `first`, `second` and `wait`.
                 let (said, found) = press(page, &json!([10, 60, 60, 1500].map(|count| draw.below(count))));
                 *captions.entry(said).or_default() += 1;
                 for what in found {

@@ -1,4 +1,8 @@
-//! Clusters of programs: the page shows a recorded run, and the command runs it again when somebody changes it.
+//! Tests the web page with clusters of *programs*: real servers that are compiled to WebAssembly. The page cannot run
+//! them, so it shows a recorded run. If the user changes that run, `raftbox serve` simulates it again.
+//!
+//! The *ring* is the drawing of the cluster. The *account* explains a failure, and its *wrong step* is the one that
+//! breaks a rule of Raft. The *digest*, a hash of all events, identifies a run.
 
 use super::stage::{Page, with_any_document};
 use crate::go::course;
@@ -47,7 +51,7 @@ impl Write for Lines {
     }
 }
 
-/// Serves a file until the end of all tests, and opens its run.
+/// Runs `raftbox serve` on a cluster file until the process ends, and opens its run.
 #[allow(clippy::disallowed_methods, reason = "a server and who asks it are two threads")]
 fn serve<'a>(page: &Page<'a>, file: &str) -> Page<'a> {
     let environment = Environment { cache: cache(), checkout: Some(in_checkout("")), ..Environment::default() };
@@ -121,6 +125,7 @@ fn a_document_shows_a_recorded_run_without_a_server() {
     });
 }
 
+/// The *lab* is a student's Raft in Go. With `votes-twice`, its servers can vote twice in one term.
 #[test]
 fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
     with_any_document(|page| {

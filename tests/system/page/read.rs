@@ -1,4 +1,9 @@
-//! What a person reads on the page: each word on the canvas and below it is true of the run at that moment.
+//! Tests that each word on the sandbox's canvas, and in the caption below it, is true of the run at that moment.
+//!
+//! A `Read` has the texts that the browser shows. A `Truth` repeats the run outside the browser, and derives the
+//! expected texts. The *film* is the playback of a run: it maps the time on the screen to the simulated time, and has
+//! the captions. The *stage* is the canvas, a `Picture` is the cluster's state as it is drawn, and a `Flight` is a
+//! message on its way. The *first picture* is the animation that plays while the engine is still loading.
 
 use super::eyes::prefer;
 use super::stage::{Page, with_browser, with_page};
@@ -27,22 +32,22 @@ type Words = BTreeMap<String, Vec<String>>;
 struct Read {
     /// How many events have happened.
     events: u64,
-    /// The place in the film, in milliseconds.
+    /// The position of the playback slider, in milliseconds.
     place: u64,
     /// What is written on the canvas.
     cluster: Words,
-    /// What people are told of the canvas who do not see it.
+    /// The canvas's label for screen readers.
     label: String,
-    /// The same of the rows.
+    /// The label for screen readers of the rows that show the nodes' logs.
     rows: String,
-    /// The sentence below it.
+    /// The caption below the canvas.
     said: String,
-    /// What the run is called.
+    /// The title of the run.
     title: String,
 }
 
 impl Read {
-    /// What [`LOOK`] gives.
+    /// Parses the result of [`LOOK`].
     fn of(read: &Value) -> Self {
         let text = |field: &str| read[field].as_str().unwrap_or_default().to_owned();
         let number = |field: &str| read[field].as_u64().unwrap();
@@ -74,7 +79,7 @@ const LOOK: &str = "
         };
     };";
 
-/// A run as the page is to tell of it.
+/// A run that was simulated outside the browser, from which the expected texts follow.
 pub(super) struct Truth {
     recording: Recording,
     film: Film,
@@ -90,13 +95,13 @@ impl Truth {
         Self::new(recorded(header))
     }
 
-    /// The cluster after so many events.
+    /// Returns the cluster's state after this number of events.
     fn picture(&self, events: u64) -> Picture {
         let view = self.recording.before(events);
         Picture::new(&self.recording, &view, view.at())
     }
 
-    /// Whether what is read of the nodes is so when no time has passed. A small stage has only their names.
+    /// Asserts that the nodes' texts are right at time 0. A small canvas may show only their names.
     pub(super) fn confirm_start(&self, cluster: &Value, label: &str) {
         for node in self.picture(self.recording.events_at(0)).nodes {
             let name = format!("S{}", node.id);
@@ -108,18 +113,19 @@ impl Truth {
         }
     }
 
-    /// Whether all that is read is so, on a stage that has room for every word, where nothing moves.
+    /// Asserts that all texts are right. The canvas must have room for every word, and its animations must be off.
     fn confirm(&self, read: &Read) {
         let picture = self.picture(read.events);
         let mut cluster = read.cluster.clone();
         let messages: BTreeSet<String> = cluster.remove("messages").unwrap().into_iter().collect();
         assert_eq!(cluster, words(&picture), "after {} events", read.events);
+
         let view = self.recording.before(read.events);
-        // The place is read in milliseconds, and a sentence may begin within one.
+        // The slider has whole milliseconds, and a caption may change within one. So both ends of it count.
         let told = [0, 999].map(|rest| self.film.said(read.place * 1000 + rest, &self.recording, &view, true));
         let subject =
             told.iter().flatten().find(|told| sentence(told) == read.said).and_then(|told| told.subject.as_ref());
-        // Of writes, only the one that the sentence is about has its words.
+        // If the caption is about a write, the messages of other writes have no text.
         let is_aside = |flight: &Flight| {
             let carries = matches!(flight.shape, Shape::Append(_) | Shape::Request | Shape::AppendReply);
             carries && subject.is_some_and(|write| write.label != flight.text)
@@ -128,7 +134,10 @@ impl Truth {
         let flights: Vec<&Flight> = picture.flights.iter().filter(written).collect();
         let all: BTreeSet<String> = flights.iter().map(|flight| on_message(flight)).collect();
         let arrive = flights.iter().filter(|flight| flight.lost.is_none()).map(|flight| on_message(flight)).collect();
+        // A message that will be lost may lack its text. All others must have it.
         assert!(messages.is_subset(&all) && messages.is_superset(&arrive), "{messages:?}, and there are {all:?}");
+
+        // The labels for screen readers have each node's role and state, and its last entry.
         for node in &picture.nodes {
             let told = read.label.split(". ").find(|told| told.starts_with(&format!("S{}: ", node.id)));
             let told = told.unwrap_or_else(|| panic!("no S{} in {}", node.id, read.label));
@@ -161,7 +170,7 @@ fn status(node: &Node) -> String {
     }
 }
 
-/// What a node is in the cluster.
+/// Returns the expected text for a node's role.
 fn role(node: &Node) -> String {
     let (votes, need) = node.votes;
     match (node.state.is_up(), node.role, node.member) {
@@ -219,7 +228,8 @@ fn opened() -> Header {
     header("first-sight", 1, |scenario| scenario.duration.0 = 13_000_000)
 }
 
-/// The film of the run that the sandbox opens with: what may be written on its nodes, and said below it.
+/// Samples the first 14 s of the opening run's film, at 30 frames a second. Returns each list of the nodes' states and
+/// roles that occurs, and each caption.
 fn opening() -> (BTreeSet<Vec<String>>, BTreeSet<String>) {
     const LASTS: Micros = 14_000_000;
     let Truth { recording, film } = Truth::of(&opened());
@@ -277,7 +287,7 @@ fn the_first_picture_tells_of_the_run_that_it_shows() {
     });
 }
 
-/// The sentence in the page's own text is there before the film, so it must be the film's first.
+/// The static HTML has a caption that shows before the film starts. It must equal the film's first one.
 #[test]
 fn what_stands_there_before_the_film_is_its_first_sentence() {
     let truth = Truth::of(&opened());
@@ -305,7 +315,7 @@ fn nothing_is_said_of_a_run_before_it_is_there() {
         block(json!([]));
         page.browser.leave().unwrap();
         drop(page.browser.console());
-        // It loads until the page says that it cannot.
+        // Until the page reports the error, it may only say that it is loading.
         assert!(told.iter().all(|told| ["", "Loading the run…"].contains(&told.as_str())), "{told:?}");
         page.open("");
     });
@@ -350,7 +360,7 @@ fn the_sandbox_is_read_as_it_is() {
     });
 }
 
-/// A run in which these things are done at 2 s, or soon after.
+/// Returns a run with these interventions, 1 ms apart from 2 s on.
 fn done(acts: Vec<Act>) -> Header {
     let header = header("calm", 1, |scenario| scenario.duration = Span(4_000_000));
     let step = |(at, act)| Step { when: When::At(Span(at)), act };
@@ -386,7 +396,7 @@ fn the_page_and_the_terminal_number_events_alike() {
         let told = recording.sentence(number).unwrap().text;
         let shown = page.text("#event");
         assert!(shown.starts_with(&format!("Event {number} at ")) && shown.ends_with(&told), "{shown}");
-        // A link that was made before selects the event that it did.
+        // The cursor of a link uses the same numbers, so existing links still select their events.
         let header = super::short();
         let link = ShareLink { cursor: Some(1000), ..ShareLink::new(header.plan.clone(), &header.guests[0]) };
         page.open(&link.encode());
@@ -400,6 +410,8 @@ fn an_entry_shows_its_term_first_and_is_solid_once_its_node_has_committed_it() {
     with_browser(|page| {
         page.open("scenario=lecture-commits:own-entry&seed=1");
         page.go(0.8);
+        // Each entry gives its term, its label and its fill colour. `--surface` is the background, so such an entry is
+        // hollow.
         let script = "return [...document.querySelectorAll('.rows .entry')].map((one) => `${one.textContent} ${one.firstChild.getAttribute('fill')}`)";
         let entries = || serde_json::from_value::<BTreeSet<String>>(page.eval(script)).unwrap();
         assert_eq!(Vec::from_iter(entries()), ["1older var(--soft-0)", "2plum var(--surface)"]);

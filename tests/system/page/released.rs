@@ -1,4 +1,7 @@
-//! Runs that earlier releases recorded open in the page, with the digests that they had.
+//! Tests that the run files and links of earlier releases still open in the web page, and give the same *digest*, the
+//! hash of all events. They are in `tests/released`.
+//!
+//! Each release has its own *guest*: the WebAssembly module of its built-in node.
 
 use super::stage::{with_browser, with_page};
 use raftbox::scenario::plan::sha256;
@@ -18,14 +21,14 @@ fn run_files_of_each_release_open_with_their_node_and_their_digest() {
         for release in RELEASES {
             let names = fs::read_dir(file(release, "")).unwrap().map(|entry| entry.unwrap().file_name());
             let names = names.map(|name| name.into_string().unwrap());
-            // The page runs no clusters of programs.
+            // The files `*-cluster.run` are runs of real servers, which the page cannot simulate.
             for name in names.filter(|name| name.ends_with(".run") && !name.ends_with("-cluster.run")) {
                 let bytes = fs::read(file(release, &name)).unwrap();
                 let run = RunFile::read(&bytes).unwrap();
                 let recorded = run.head.digest.unwrap().to_string();
                 page.pick(&folder, "#open", &name, &bytes);
                 page.wait_for("#digest", &recorded);
-                // Nothing tells a run with today's identity and node from a new one.
+                // If a run has today's header bytes and today's node, the page cannot know that it is old.
                 if run.identity() == run.head.header.bytes() && release.guest == sha256(raftbox_guest_bytes::BYTES) {
                     continue;
                 }
@@ -56,7 +59,7 @@ fn links_of_each_release_lead_to_their_runs_and_the_current_node_runs_the_same_p
             assert!(page.text("#release").starts_with("This is the same plan, run with the current node."));
             page.click("Show the recorded run");
             page.wait_for("#digest", &recorded);
-            // Who shares it shares the recorded run.
+            // A link to it leads to the recorded run, and not to that of the current node.
             page.shares(|| page.click("#share"));
             let address = page.eval("return location.hash.slice(1)");
             page.open(address.as_str().unwrap());
@@ -69,7 +72,7 @@ fn links_of_each_release_lead_to_their_runs_and_the_current_node_runs_the_same_p
 fn a_run_that_the_page_saves_holds_its_guest() {
     with_page(|page| {
         page.text("#digest");
-        // What the browser would save is caught before it does.
+        // Intercept the download, and return its bytes.
         let save = "const made = URL.createObjectURL;
             let blob;
             URL.createObjectURL = (given) => { blob = given; return made(given); };

@@ -1,4 +1,9 @@
 //! `raftbox site`: its folder works under a sub-path of a server that only sends files.
+//!
+//! The command writes the web page as static files, and can add a teacher's own lessons and nodes. In each test,
+//! `usual` is the page on the fixture's server, and `page` is the same browser on the written site. A test must end in
+//! `usual`, because the fixture checks where the last document came from. `at(page, address, selector, script)` opens a
+//! page, waits for an element, and returns the result of a script.
 
 use super::lessons::at;
 use super::manual::check_links;
@@ -61,6 +66,8 @@ fn a_site_with_an_own_lesson_and_node_works_under_a_sub_path() {
         assert_eq!(preview, format!("{}preview.png", page.address));
         at(page, "lesson.html#lesson=problem&beat=8", ".roles", "");
         at(page, "lesson.html#lesson=figure-8&beat=12", ".figure text", "");
+
+        // The list links to the teacher's lesson (`own[0]`), and to a sandbox with the teacher's node (`own[1]`).
         let own = at(
             page,
             "lessons.html",
@@ -88,6 +95,7 @@ fn a_site_with_an_own_lesson_and_node_works_under_a_sub_path() {
         let public = "return (await import('./local.js')).localLinkNote(new URL('https://127.example.org/')) ?? ''";
         assert_eq!(page.eval(public), "");
 
+        // A link that the command makes for this node opens in the site.
         let (node, site) = (path("course/mine.wasm"), &page.address);
         let (said, _) =
             complete_command(&["run", "first-write", "--guest", &node, "--share", "--site", site, "--format", "json"]);
@@ -95,6 +103,7 @@ fn a_site_with_an_own_lesson_and_node_works_under_a_sub_path() {
         page.open(run["link"].as_str().unwrap().strip_prefix(&format!("{site}sandbox.html#")).unwrap());
         assert_eq!(page.text("#digest"), run["digest"]);
 
+        // Another page of the same server can embed the sandbox.
         let blog = "<link rel=icon href=data:,><script type=module src=raft/raft-sandbox.js></script><raft-sandbox scenario=first-write></raft-sandbox>";
         fs::write(path("~me/blog.html"), blog).unwrap();
         at(

@@ -21,7 +21,7 @@ pub(crate) fn short() -> Header {
     header("lossy", 11, |scenario| scenario.duration = Span(2_000_000))
 }
 
-/// Returns the run file of [`short`], which is served beside the page.
+/// Returns the run file of [`short`]. The server offers it as `given.run`.
 pub(crate) fn given() -> Vec<u8> {
     let (record, _) = run(raftbox_test_support::wasmtime(), &short(), Keep::All).unwrap();
     RunFile::of(short(), &record.trace).write()
@@ -87,7 +87,13 @@ fn start_browser() -> Result<Browser, String> {
     Ok(browser)
 }
 
-/// The functions that are in scope for the JavaScript of [`Page::js`].
+/// The functions that are in scope for the JavaScript of [`Page::js`]. The less obvious ones are:
+///
+/// - `found(what)` returns the element with a CSS selector, the button with a text, or the field with a label.
+/// - `turn()` yields to the event loop, so that the page can react.
+/// - `until(what, whether)` polls for about a minute. `what` completes the error "the page never …".
+/// - `time()` returns the simulated time that is shown, in seconds, and `scrub(place)` moves the playback slider.
+/// - `over()` waits until the run is simulated to its end. The page then shows its digest, the hash of all events.
 const JS_HELPERS: &str = "
     const $ = (what) => document.querySelector(what);
     const buttonOf = (text) => [...document.querySelectorAll('button')].find((one) => one.textContent === text && one.checkVisibility());

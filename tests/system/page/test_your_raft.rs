@@ -1,4 +1,8 @@
 //! The page "Test your Raft": its commands print what it shows, and its link opens the failure that they find.
+//!
+//! The page shows a terminal session that finds a bug in a Go server, which sends its vote before it saves it. The
+//! repository has the recorded *run* of that failure, and its *account*: the explanation in a few events. `at(page,
+//! address, selector, script)` opens a page, waits for an element, and returns the result of a script.
 
 use super::eyes::set_size;
 use super::lessons::at;
@@ -57,6 +61,7 @@ fn the_link_opens_that_failure_with_the_source_of_each_step() {
             return [...wrong, marked()];";
         let shown = at(page, address.as_str().unwrap(), "#failure .line b", script);
         assert!(shown[0].as_str().unwrap().contains("Wrong step"), "{shown}");
+        // The marked lines of `tests/programs/ready/main.go`, each with its number.
         assert_eq!(shown[1], "81 s.send(ready.Messages)");
         assert_eq!(shown[2], "82 s.save(ready.HardState, ready.Entries)");
     });

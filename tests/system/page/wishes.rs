@@ -1,18 +1,18 @@
-//! What somebody has told the browser that they want: nothing that moves, or colours of their own.
+//! Tests that the web page respects a user's browser preferences: reduced motion, and forced colours.
 
 use super::eyes::prefer;
 use super::stage::{Page, with_browser};
 use serde_json::Value;
 
-/// Runs a script in a page that is opened while the browser says this of who uses it.
+/// Emulates a CSS media feature, opens the sandbox, and runs a script there.
 fn wished(page: &Page<'_>, feature: &str, value: &str, body: &str) -> Value {
     prefer(page, feature, value);
     page.open("");
     page.eval(body)
 }
 
-/// Plays slowly for a second of a clock with 60 frames, and tells how many pictures were drawn, and after how many
-/// events.
+/// Plays slowly for 60 frames of a fake clock. Returns the number of different images on the canvas, and the number of
+/// different events that these frames showed.
 const PICTURES: &str = "
     await over();
     key('ArrowRight', { shiftKey: true });

@@ -1,4 +1,9 @@
-//! The workshop: its editor, its runs, its links, and scripts that misbehave.
+//! Tests the *workshop*, the web page in which a user writes Raft in JavaScript: its editor, its runs, its links, and
+//! scripts that misbehave.
+//!
+//! The fragment `write` opens the *stages*, a series of tasks that build up a Raft. The fragment `break` opens a
+//! complete Raft, with *invitations*: suggested edits that each break one line. The line numbers in these tests are
+//! those of that complete script, `RAFT`.
 
 use super::eyes::{axe, prefer, resize, with_axe};
 use super::site::serve;
@@ -50,14 +55,15 @@ fn wait_until_idle(page: &Page<'_>) {
     page.eval("await until('became idle', () => $('#stop').hidden)");
 }
 
-/// Waits for a mark in the editor, and returns the numbers of its lines.
+/// Waits for a mark in the editor, and returns the numbers of its lines. `kind` is `wrong` for the line that broke a
+/// rule, `caller` for the calls that led there, or `invited` for a line that the page suggests to edit.
 fn marked(page: &Page<'_>, kind: &str) -> Value {
     let lines = "await until('marked a line', () => $(`.listing .${args}`));
         return [...$('.listing').children].flatMap((row, index) => (row.matches(`.${args}`) ? index + 1 : []))";
     page.js(lines, &json!(kind))
 }
 
-/// Returns the fragment of the link to the screen, and the digest that the dialog shows.
+/// Opens the Share dialog. Returns the fragment of its link, and the digest of the run: the hash of its events.
 fn share(page: &Page<'_>) -> (String, String) {
     page.click("#share");
     let shared = page.eval("return [new URL($('#link').value).hash.slice(1), $('#digest').textContent]");
@@ -69,6 +75,7 @@ fn share(page: &Page<'_>) -> (String, String) {
 fn an_edited_line_is_marked_and_its_link_has_the_digest_of_the_command() {
     with_browser(|page| {
         open(page, "break");
+        // Delete the check that a leader commits only entries of its own term. It is in line 170.
         select(page, " && log[n].term === currentTerm");
         page.key("Backspace", 8);
         shortcut(page, CONTROL, "Enter", 13);
@@ -239,7 +246,7 @@ fn the_editor_indents_comments_and_undoes() {
 fn an_endless_loop_gets_its_line_and_a_slow_script_can_be_stopped() {
     with_browser(|page| {
         open(page, "break");
-        // Each turn is within its budget, but all runs together take many minutes.
+        // Each call of the handler stays within its limit, but all runs together would take many minutes.
         let handler = "function onMessage(from, m) {";
         run(page, &RAFT.replace(handler, &format!("{handler} for (let i = 0; i < 200000; i++) {{}}")));
         page.wait_for("#activity", "Run ");

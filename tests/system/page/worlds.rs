@@ -1,10 +1,13 @@
-//! The sandbox goes on as long as somebody watches, computers can join it, and a broken promise is shown beside the
-//! rule that would have kept it.
+//! Tests three features of the web page's sandbox: its run continues for as long as the user watches, and servers can
+//! join it. And if a faulty Raft violates a property, the page compares that run with one that obeys the missing rule.
+//!
+//! `stage.rs` defines the helpers of the scripts. For example, `go(2)` goes to 2 s of simulated time.
 
 use super::stage::{Page, with_browser};
 use serde_json::Value;
 
-/// Opens the run of the sandbox. Its end is not known, so nobody waits for it.
+/// Opens the sandbox's default run, and runs a script there. That run is endless, so this only waits until the playback
+/// slider covers more than 9 s.
 pub(super) fn sandbox(page: &Page<'_>, body: &str) -> Value {
     page.visit("sandbox.html#scenario=first-sight&seed=1");
     let ready = "await until('showed a run', () => $('#clock') && Number($('#scrub').max) > 9000);";
