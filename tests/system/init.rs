@@ -1,11 +1,14 @@
-//! `raftbox init`, and the keys with which a deployment's settings stay as they are.
+//! Tests `raftbox init`, which writes a `cluster.toml` from a project's Dockerfile and Compose file, starts the
+//! servers, and reports what is still wrong. Also tests the keys of that file that let a server keep its deployed
+//! settings.
 
 use crate::tools::{command_in, folder_with, needs_go, output, raftbox_in, write_files};
 use raftbox_test_support::in_checkout;
 use std::fs;
 use tempfile::TempDir;
 
-/// This server keeps its values at the peer that its configuration file names. It needs each setting of its container.
+/// A key-value server that needs each setting of its container. With only `-name`, it forwards all requests to the host
+/// that `conf/primary` names. With a second argument, it stores the values itself. `-spin` also starts a busy loop.
 const SERVER: &str = r#"package main
 
 import (
@@ -57,9 +60,11 @@ func main() {
 }
 "#;
 
+/// The file `ran` would show that `raftbox init` has executed the `RUN` line, which it must not do.
 const DOCKERFILE: &str = "FROM golang AS build\nCOPY . .\nRUN touch ran && go build -o /kv ./cmd/kv\n\
     FROM alpine\nWORKDIR /app\nCOPY --from=build /kv .\nCOPY conf conf\nENV DATA=/data\nVOLUME /data\nENTRYPOINT [\"./kv\"]\n";
 
+/// Each value `hunter…` in these tests stands for a secret, which `raftbox init` must neither copy nor print.
 const COMPOSE_FILE: &str = "\
 x-node: &node
   build: .
@@ -130,6 +135,7 @@ fn the_report_names_the_usual_mistakes_of_a_first_file() {
     assert_eq!(command_in(&project, "init").1, 0);
     let text = cluster_file(&project) + REQUESTS;
 
+    // Each row has a text of the file, its wrong replacement, and the words that the report must then contain.
     for (right, wrong, finding) in [
         ("\":8080\"", "\"127.0.0.1:8080\"", "listening on 127.0.0.1:8080 (only for its own machine)"),
         ("port = 8080", "port = 8081", "another machine tries port 8081, and is refused"),
@@ -199,6 +205,7 @@ fn the_workflow_is_that_of_the_manual_and_replaces_no_other() {
 fn only_a_project_with_raft_is_told_that_no_cluster_ran() {
     needs_go();
     let test = "package a\n\nimport \"testing\"\n\nfunc TestA(t *testing.T) {}\n";
+    // The name `draft` contains "raft", but must not count as a Raft library.
     for (library, has_note) in [("raft", true), ("draft", false)] {
         let go_mod = format!("module a\n\ngo 1.25\n\nrequire b/{library} v1.0.0\n\nreplace b/{library} => ./b\n");
         let library_mod = format!("module b/{library}\n");

@@ -1,4 +1,7 @@
-//! Kept files of real code: they fail after edits that leave the bug, and pass after its fix. The guides keep more.
+//! Tests `raftbox keep`, which saves the last failure as a regression test: a *kept file* in the folder `raftbox-kept`.
+//! Such a file must still fail after edits that leave the bug in place, and pass after the fix.
+//!
+//! The exit codes are 0 for a pass, 1 for a failure, 2 for invalid input, and 3 for no result.
 
 use crate::tools::{brief_raftbox, folder_with, needs_go, output};
 use raftbox_test_support::in_checkout;
@@ -19,6 +22,8 @@ fn edit(file: &Path, old: &str, new: &str) {
     fs::write(file, text.replace(old, new)).unwrap();
 }
 
+/// A *fact* is a server's report of one step of its Raft. A *move* is a short sequence of faults that waits for states
+/// of the servers, such as `crash-in-apply`.
 #[test]
 fn a_server_with_facts_keeps_a_move() {
     needs_go();
@@ -26,20 +31,22 @@ fn a_server_with_facts_keeps_a_move() {
     let root = folder.path();
     assert_eq!(output(Command::new("cp").arg("-R").arg(in_checkout("tests/programs/around/.")).arg(root)).1, 0);
     let cluster_file = &root.join("cluster.toml");
+    // In this mode the server has a bug: it saves its index before its data.
     edit(cluster_file, "node.mode = \"right\"", "node.mode = \"index-first\"");
 
     run(root, "test --fail-fast --quiet --jobs 1", 1);
     let kept = run(root, "keep", 0);
     assert!(kept.contains("crash-in-apply"), "{kept}");
 
-    // Other requests give each seed another run.
+    // This edit changes the client's requests, and so the run of each seed. The kept file must still find the bug.
     edit(cluster_file, "timeout = \"400ms\"", "timeout = \"450ms\"\nkeys = 2");
     assert!(run(root, "test --quiet", 1).contains("FAIL\traftbox-kept/linearizability.toml"));
 
     edit(cluster_file, "node.mode = \"index-first\"", "node.mode = \"right-disk\"");
     assert!(run(root, "test raftbox-kept", 0).contains("seeds, and none failed"));
 
-    // Without the tap, no move can wait for a state.
+    // The *tap* is the code that raftbox adds to the server's Raft library to report facts. Without it, no move can
+    // wait for a state.
     edit(cluster_file, "program = { go", "program = { tap = false, go");
     assert!(run(root, "test raftbox-kept", 3).contains("no seed reached the kept situation"));
 }
@@ -73,6 +80,7 @@ fn a_rust_test_keeps_its_schedule_and_has_no_result_after_a_rename() {
         "{file}"
     );
 
+    // This edit leaves the race in place.
     edit(source, "    counter.store", "    counter.load(SeqCst);\n    counter.store");
     let failed = run(&root.join("src"), "test --annotate", 1);
     assert!(failed.contains("a kept file has failed") && failed.contains("::error file=lib.rs,line=10,"), "{failed}");
@@ -107,6 +115,7 @@ fn a_go_test_is_shrunk_to_its_own_lines_and_only_it_can_pass_its_kept_file() {
     assert_eq!(output(Command::new("go").args(["mod", "vendor"]).current_dir(folder.path())).1, 0);
     run(folder.path(), "test", 1);
     let shrunk = run(folder.path(), "shrink", 1);
+    // `‖` marks the line at which a goroutine was interrupted.
     let interruption = shrunk.lines().find(|line| line.contains('‖')).unwrap_or_default();
     assert!(interruption.ends_with("app_test.go:6") && !shrunk.contains("cell.go"), "{shrunk}");
 

@@ -1,5 +1,12 @@
-//! The lessons of release 0.1.3 still hold, and their steps are beats. The figure shows the evidence of each decision.
-//! The build of the page checks the beats of today's lessons.
+//! Tests the built-in lessons, and the text that `raftbox lesson` prints.
+//!
+//! - A *situation* is a built-in scenario with expected results. `told()` returns all of them.
+//! - A lesson is a list of *beats*. Each is one sentence about one moment of a run, with a figure.
+//! - `LESSONS` has the lessons of release 0.1.3, which had *steps* instead. They must still load, and each step becomes
+//!   a beat. The build of the web page checks the beats of today's lessons.
+//! - A *challenge* asks the user to violate a property with a few faults, its *moves*. A *goal* is a similar task in a
+//!   lesson. `goal.by` has the faults that solve either.
+//! - A *guest* is a build of a Raft node, here often one with a planted bug.
 
 use raftbox::explain::view::board::Board;
 use raftbox::scenario::lesson::challenge::{CHALLENGES, Challenge};
@@ -12,7 +19,7 @@ use raftbox_test_support::{header, recorded};
 use std::collections::BTreeSet;
 use std::fs;
 
-/// Prints a lesson with this text, and returns its words, each after one space.
+/// Runs `raftbox lesson` on a file with this text. Returns the output, with all white space reduced to single spaces.
 fn printed(text: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("lesson.toml");
@@ -77,6 +84,9 @@ fn each_step_of_a_released_lesson_is_a_beat() {
 }
 
 /// Each case is a scenario, the keys of a beat, a text that its figure must have, and one that it must not have.
+///
+/// A name such as `lecture-commits:off` selects a variant of a scenario. `at`, `until` and `then` choose the moment of
+/// the beat, and `shows` the parts of its figure. In a figure, `(3 pear)` is an entry of term 3 with the value "pear".
 #[test]
 fn a_figure_shows_the_evidence_of_its_decision_and_no_other() {
     #[rustfmt::skip]
@@ -112,16 +122,19 @@ fn a_figure_shows_the_evidence_of_its_decision_and_no_other() {
     }
 }
 
+/// The other keys of a minimal lesson file.
 const HEAD: &str = "title = 'A'\ntopic = 'B'\nabout = []\nwhy = 'C'\n";
 
-/// The terms of the logs in figure 7 of the Raft paper.
+/// The *board* is the table of nodes and logs that the lessons of release 0.1.3 draw.
 #[test]
 fn the_figure_and_the_released_board_have_the_logs_of_figure_7() {
+    // The logs in figure 7 of the Raft paper. Each digit is the term of one entry.
     let figure_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"];
     let (said, _) = complete_command(&["lesson", "figure-7"]);
     let terms =
         |row: &str| String::from_iter(row.split_whitespace().skip(4).flat_map(|cell| cell.matches(char::is_numeric)));
     assert_eq!(Vec::from_iter(said.lines().filter(|line| line.starts_with("      S")).take(7).map(terms)), figure_7);
+
     let (file, recording) = (LessonFile::built_in("figure-7").unwrap(), recorded(&header("figure-7", 1, |_| ())));
     let view = recording.before(recording.events_at(file.lesson.step[0].until.0));
     let rows = Board::new(&recording, &view, &file.scenes[0].focus).rows;

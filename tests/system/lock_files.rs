@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 const PACKAGE: &str = "[package]\nname = 'app'\nversion = '0.1.0'\nedition = '2024'\n[workspace]\n";
 
-/// Returns a project with this end of its manifest, and one test.
+/// Returns a project with one test. `dependencies` is appended to its manifest.
 fn project(dependencies: &str) -> TempDir {
     folder_with(&[("Cargo.toml", &format!("{PACKAGE}{dependencies}")), ("src/lib.rs", "#[test]\nfn passes() {}\n")])
 }
@@ -76,7 +76,8 @@ fn an_old_tokio_is_updated_although_another_member_holds_its_mio() {
     );
     let locked = lock(project.path(), &["tokio 1.50.0", "signal-hook-mio 0.2.4"]);
 
-    // The second command finds the private lock file in the cache.
+    // raftbox builds with its own updated lock file, and leaves the project's alone. The second command finds that file
+    // in the cache.
     for _ in 0..2 {
         let (said, code) = command_in(&project, "cluster c.toml");
         let note = said.lines().find(|line| line.contains("built with other crates")).expect(&said);

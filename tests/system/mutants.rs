@@ -1,5 +1,7 @@
-//! Each broken node is found by a seed that is known to show it, and such runs shrink to a few steps. The built-in node
-//! breaks nothing in them. Each line of their accounts is true.
+//! Tests raftbox on *mutants*: copies of the built-in Raft node with one planted bug each.
+//!
+//! Each mutant must fail a seed that is known to expose it, and such a run must shrink to a few steps, which the
+//! correct node passes. Each line of the failure's *account*, its explanation in a few events, must be true of the run.
 
 use raftbox::event::units::Span;
 use raftbox::explain::failure::FailureAccount;
@@ -17,7 +19,9 @@ fn every_broken_node_is_found_and_runs_shrink() {
     let shrunk =
         ["commit_beyond_the_append", "duplicate_votes", "log_not_compared", "quorum_too_small", "vote_forgotten"];
     let check = |broken: &Broken<'_>| {
+        // This call also checks each line of the account. The closure could falsify it first.
         let account = broken.account(|_| ())?;
+        // Exactly one line is marked as wrong if a single step breaks the rule, and none otherwise.
         let marks = account.chain.iter().filter(|line| line.is_wrong()).count();
         if account.chain.is_empty() || marks != usize::from(account.breach.is_wrong_step) {
             return Err(account.to_string());
@@ -45,7 +49,8 @@ fn another_number_in_any_line_of_an_account_is_noticed() {
     assert_each(Some(&["earlier_terms_counted"]), check);
 }
 
-/// The many old messages of this walk only let a node's timeout pass.
+/// Seed 220 of the scenario `deep` delivers many old messages, whose only effect is that a node times out meanwhile.
+/// The shrunk run must do without them.
 #[test]
 fn a_flood_of_old_messages_shrinks_to_a_timeout() {
     let check = |broken: &Broken<'_>| match broken.shrunk_walk(220)? {
@@ -55,6 +60,8 @@ fn a_flood_of_old_messages_shrinks_to_a_timeout() {
     assert_each(Some(&["low_terms_unanswered"]), check);
 }
 
+/// `harm::find` tries further faults after a broken rule, until a client gets a wrong answer. Here the broken rule is
+/// made up, so that the search also runs on the correct node, where all 29 tries must fail.
 #[test]
 fn aimed_faults_harm_a_broken_node_and_no_correct_one() {
     let aim_at = |guest: Option<&str>| {

@@ -8,7 +8,7 @@ use crate::tools::{needs_go, raftbox, write_files};
 use std::path::{Path, PathBuf};
 
 const TEMPORARY: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/portable");
-/// The variables of a machine that is not the user's.
+/// Environment variables that differ on another machine, such as a CI runner. They must not change a run.
 const ELSEWHERE: [(&str, &str); 3] = [("CI", "true"), ("TZ", "Asia/Tokyo"), ("SSL_CERT_DIR", "/certificates")];
 
 /// Prints what it sees, and fails if the variable `MOOD` is set.

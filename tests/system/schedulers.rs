@@ -1,4 +1,8 @@
-//! Hunts as arrays of tasks: in a real Slurm on this machine, and with the variables of other schedulers.
+//! Tests searches over many seeds that a job scheduler splits into an array of tasks. One test starts a real Slurm on
+//! this machine, and one sets the environment variables of Kubernetes and AWS Batch.
+//!
+//! Each task runs one *shard* of the seeds. A *pack* is a file with the built programs, so a task needs no compiler. A
+//! *ledger* is a file with the result of each seed. It lets a task resume, and `raftbox merge` combines the ledgers.
 
 use crate::tools::{OPTIMIZING, RAFTBOX, needs_go, output, raftbox, raftbox_in, with_caches};
 use raftbox_test_support::in_checkout;
@@ -12,7 +16,8 @@ use std::time::Duration;
 /// The searches of each task: the name of the pack and of its ledgers, and the command.
 const SEARCHES: [(&str, &str); 2] = [("node", "hunt node.pack --seeds 0..9"), ("go", "cluster go.pack --seeds 0..12")];
 
-/// The first time, task 2 cancels itself after its first seed of the Go cluster. No task has Go or Rust on its path.
+/// The script of each task. The test replaces `NODE` and `GO` with the two searches. No task has Go or Rust on its
+/// path. In the first submission, task 2 cancels itself after its first seed of the Go cluster.
 const JOB: &str = r#"#!/bin/sh
 PATH=/none "$RAFTBOX" NODE --jobs 1 --ledger 'node-{shard}.jsonl'
 PATH=/none "$RAFTBOX" GO --jobs 1 --ledger 'go-{shard}.jsonl' &
@@ -145,8 +150,10 @@ fn the_job_in_the_manual_finds_its_shard() {
     assert_eq!(run(&["hunt", "lossy", "--for=1s", "--pack=cluster.pack"], &[]).1, 0);
     assert_eq!(run(&words, &[("JOB_COMPLETION_INDEX", "0"), ("RAFTBOX_SHARDS", "3")]).1, 0);
     assert_eq!(run(&words, &[("AWS_BATCH_JOB_ARRAY_INDEX", "2"), ("AWS_BATCH_JOB_ARRAY_SIZE", "3")]).1, 0);
+    // The schedulers count from 0, so shards 1 and 3 have run. Exit code 3 means that the result is incomplete.
     let (said, code) = run(&["merge", "shard-1.jsonl", "shard-3.jsonl"], &[]);
     assert!(code == 3 && said.contains("for --shard 2/3"), "{said}");
+    // The flag wins over the variables.
     let explicit = [&words[..], &["--shard=2/3"]].concat();
     assert_eq!(run(&explicit, &[("JOB_COMPLETION_INDEX", "0"), ("RAFTBOX_SHARDS", "3")]).1, 0);
     let (said, code) = run(&["merge", "shard-1.jsonl", "shard-2.jsonl", "shard-3.jsonl"], &[]);

@@ -1,4 +1,8 @@
-//! Scripts as guests: their interface, their errors, and the build of their interpreter.
+//! Tests Raft nodes that are written in JavaScript: their interface, their errors, and the build of their interpreter.
+//!
+//! `--guest raft.js` makes such a script the code of each node. `RAFT` is a complete and correct one,
+//! `node-guest/script/raft.js`. Most tests edit it, and the line numbers refer to it. The exit codes are 0 for a pass,
+//! 1 for a violation, and 2 for invalid input.
 
 use crate::tools::{RAFTBOX, brief_raftbox, folder_with, output, zig};
 use raftbox_guest_build::script::RAFT;
@@ -10,7 +14,7 @@ const SHORT_RUN: &str = "run calm --for 1s --nodes 3 --guest raft.js";
 /// The start of line 53, which only the first candidate runs.
 const ELECTION: &str = "function startElection() {";
 
-/// Returns the complete Raft, in which each first text is replaced by the second.
+/// Returns the complete Raft with these edits. Each is an old text, and the replacement of its first occurrence.
 pub(crate) fn edited(edits: &[(&str, &str)]) -> String {
     let mut script = RAFT.to_owned();
     for (old, new) in edits {
@@ -44,6 +48,7 @@ fn assert_result((output, code): (String, i32), expected_code: i32, texts: &[&st
     }
 }
 
+/// Asserts that a script traps with this reason in this line, and that the report marks a server's step with `!`.
 #[track_caller]
 fn assert_error(script: &str, line: u32, reason: &str) {
     let texts = ["guest-trap", &format!("raft.js:{line}: {reason}"), &format!("(raft.js:{line})"), "  ! S"];
@@ -77,7 +82,7 @@ fn other_correct_styles_pass() {
         &[("  sendHeartbeats();", "  log.push({ term: currentTerm, command: null }); persist(); sendHeartbeats();")],
         // A leader may send an entry before it saves it.
         &[("command });\n  persist();", "command });"), ("  }\n  advanceCommit", "  }\n  persist();\n  advanceCommit")],
-        // A field of the script's own must survive a crash.
+        // A script may add its own field to an entry, and that field must survive a crash.
         &[
             ("command });", "command, index: log.length });"),
             ("apply(++lastApplied)", "apply(log[++lastApplied].index)"),
@@ -279,7 +284,7 @@ fn an_installed_command_asks_for_zig_and_builds_the_same_interpreter_once() {
     assert_result(run_with(no_zig), 2, &["pip install ziglang=="]);
     assert_eq!(digest(run_with(&zig())), digest(run_in(&folder, SHORT_RUN)));
 
-    // An edit needs neither zig, nor the gate, nor new machine code.
+    // After an edit, raftbox need not build, validate or compile the interpreter again.
     let cache_entries = || fs::read_dir(cache.join("raftbox")).unwrap().count();
     let entries_before = cache_entries();
     fs::write(folder.path().join("raft.js"), with_code("console.log(me);")).unwrap();

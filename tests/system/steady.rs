@@ -1,5 +1,8 @@
-//! A harmless edit keeps the runs of a cluster, and `replay` says where another edit changes them. `.ci/drift` measures
-//! more edits.
+//! Tests that a harmless edit of a server's source, such as a rename, leaves the run of each seed unchanged. After
+//! another edit, `raftbox replay` must say where the run first differs. `.ci/drift` measures more edits.
+//!
+//! The *pace* is the measured duration of an election, which scales all fault times of the profile `chaos`. The key
+//! `faults.pace` sets it to a fixed value.
 
 #![cfg(unix)]
 
@@ -12,8 +15,9 @@ use std::path::Path;
 use std::process::Command;
 use tempfile::TempDir;
 
-/// The order in which the server of `tests/programs/ready` saves and sends, and the wrong one.
+/// The correct order in which the server of `tests/programs/ready` saves and sends.
 const SAVE_AND_SEND: &str = "s.save(ready.HardState, ready.Entries)\n\t\t\ts.send(ready.Messages)";
+/// The wrong order, which the tests plant as a bug.
 const SEND_AND_SAVE: &str = "s.send(ready.Messages)\n\t\t\ts.save(ready.HardState, ready.Entries)";
 
 /// Returns a copy of a folder in `tests/programs`.
@@ -36,7 +40,7 @@ fn report(command: &mut Command) -> Value {
     serde_json::from_slice(&result.stdout).unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&result.stderr)))
 }
 
-/// Returns the events of some seeds. `prepare` can change each command.
+/// Runs 12 seeds, and returns the events of each. `prepare` can change each command.
 fn runs(folder: &Path, flags: &str, prepare: &dyn Fn(&mut Command)) -> Vec<String> {
     let mut runs = Vec::new();
     for seed in 1..=12 {
@@ -63,7 +67,8 @@ fn names_in_go_change_no_run() {
     }
     assert_eq!(count_equal(&before, &runs(folder.path(), "", &|_| ())), 12);
 
-    // The control: the interruptions matter in these seeds, so a further point changes some runs.
+    // The control: raftbox interrupts goroutines in these seeds. So a further call, which adds a point at which that
+    // can happen, must change some runs.
     replace(&folder, "main.go", "s.apply(ready.CommittedEntries)", "s.node.Status(); s.apply(ready.CommittedEntries)");
     assert!(count_equal(&before, &runs(folder.path(), "", &|_| ())) < 12);
 }
@@ -92,6 +97,7 @@ fn names_and_debug_information_in_rust_change_no_run() {
 fn the_printed_command_fixes_the_pace_and_gives_the_same_run() {
     needs_go();
     let folder = copy_of("ready");
+    // No run meets this expectation. So each one fails, and prints the command that repeats it.
     replace(&folder, "cluster.toml", "for = \"1s\"", "profile = \"chaos\"\nexpect.facts = [\"elections = 999\"]");
     let run = |flags: &[&str]| report(raftbox_in(&folder, "run cluster.toml --seed 3").args(flags));
 

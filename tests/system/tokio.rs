@@ -1,5 +1,8 @@
-//! Rust programs and their tests, from `tests/programs/tokio`. Cargo calls the command again as a wrapper of rustc, so
-//! these tests start the real command.
+//! Tests `raftbox cargo test` and `raftbox cluster` on the Rust package `tests/programs/tokio`. Cargo calls raftbox
+//! again as a wrapper of rustc, so these tests start the real binary.
+//!
+//! The test names, counts and line numbers below refer to the files in that package's `tests` folder. The exit codes
+//! are 0 for a pass, 1 for a failure, and 3 for no result.
 
 #![cfg(target_os = "linux")]
 
@@ -81,6 +84,7 @@ fn seeds_wake_threads_and_fail_swaps_without_a_reason() {
 fn a_merge_has_each_program_and_the_last_build() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = folder.path().join("ledger").display().to_string();
+    // Returns the exit codes of the tests, and of `merge` on their *ledger*, the file with the result of each seed.
     let codes = |words: &str, jobs: &str| {
         let mut test = tools::raftbox(&["cargo", "test", "--ledger", &ledger]);
         [run(test.args(words.split(' ')).env("CARGO_BUILD_JOBS", jobs)).1, raftbox(&["merge", &ledger]).1]
@@ -121,6 +125,8 @@ fn code_for_unix_runs_or_is_named() {
     }
 }
 
+/// The *tap* is the code that raftbox adds to a Raft library to report its votes and commits. This crate looks like
+/// raft-rs, but lacks the code that the tap patches.
 #[test]
 fn a_renamed_fork_of_raft_rs_that_the_tap_does_not_fit_gets_a_warning() {
     let manifest = |name| format!("[package]\nname = '{name}'\nedition = '2024'\n");
@@ -167,6 +173,7 @@ fn reports_have_the_fields_of_each_release() {
     }
 }
 
+/// raftbox builds with a patched copy of tokio. If its files were newer than the build, Cargo would compile it again.
 #[test]
 fn a_changed_copy_is_older_than_its_build_so_that_cargo_builds_it_once() {
     assert_eq!(raftbox(&["cargo", "test", "--test", "bugs", "--no-run"]).1, 0);
@@ -185,12 +192,14 @@ fn a_changed_copy_is_older_than_its_build_so_that_cargo_builds_it_once() {
 fn the_built_in_client_judges_a_server() {
     let original = fs::read_to_string(Path::new(PACKAGE).join("cluster.toml")).unwrap();
     let [file, saved] = ["store.toml", "store.run"].map(|name| format!("{TEMPORARY}/{name}"));
+    // Runs the package's cluster file after one replacement in its text.
     let cluster = |from: &str, to: &str, flags: &[&str]| {
         fs::write(&file, original.replace(from, to).replace("\".\"", &format!("{PACKAGE:?}"))).unwrap();
         raftbox(&[&["cluster", &file], flags].concat())
     };
     let (said, code) = cluster("", "", &["--seeds", "0..10", "--twice"]);
     assert_eq!(code, 0, "{said}");
+
     let (said, code) = cluster("[client]", "args = [\"--no-sync\"]\n[client]", &["--seeds", "0..10", "--out", &saved]);
     assert!(code == 1 && said.contains("linearizability by event "), "{said}");
     assert!(said.contains(" in store::execute (src/main.rs:") || said.contains("rename after "), "{said}");
@@ -198,11 +207,14 @@ fn the_built_in_client_judges_a_server() {
     assert!(said.contains("✓ as recorded"), "both compilers give the same run: {said}");
     let (said, code) = raftbox(&["replay", &saved]);
     assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
-    // The server outlives the panics of its tasks, but they are the cause.
+    // With `--small`, tasks of the server panic. The server lives on, but the failure's explanation (its *account*)
+    // must name these panics as the cause.
     let (said, code) = cluster("[client]", "args = [\"--small\"]\n[client]\ndelete = ''", &[]);
     let account = said.split_once("Account of seed").unwrap_or_default().1;
     assert!(code == 1 && account.contains("panicked at src/main.rs:") && account.contains("is full"), "{said}");
     assert!(account.contains("in Barrier::wait ← "), "{said}");
+
+    // The client uses a port on which no server listens.
     let (said, code) = cluster("count = 2", "port = 1", &[]);
     assert!(code == 3 && said.contains("no write succeeded; last error: s1:1: connection refused"), "{said}");
     let (said, code) =

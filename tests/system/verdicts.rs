@@ -1,6 +1,9 @@
 //! Small programs, scenarios and histories that invite a wrong verdict get the right one.
 //!
 //! The inputs are in `tests/programs/verdicts`. Each begins with what it shows, and with its right verdict.
+//!
+//! The expected number in a row is the exit code: 0 for a pass, 1 for a violation, 2 for invalid input, and 3 for no
+//! result.
 
 use crate::tools::{command_in, needs_go};
 use raftbox_test_support::in_checkout;
@@ -52,6 +55,7 @@ fn stale_reads_and_lost_elements_are_violations() {
 fn each_cluster_does_what_its_first_lines_say() {
     needs_go();
     for (name, seeds, expected, text) in [
+        // The cluster file, its seeds, the exit code, and a text that the output must contain.
         ("probes/cas-never-compares", "0..4", 1, "4 of 4 seeds failed"),
         ("probes/cas-racy", "0..4", 1, "4 of 4 seeds failed"),
         ("probes/cas-never-runs", "0", 3, "no cas succeeded; last reply: status 405"),

@@ -1,4 +1,13 @@
-//! The stages, invitations and links of the workshop, and `raftbox workshop`.
+//! Tests `raftbox workshop`, which grades a Raft that a student has written in JavaScript.
+//!
+//! - A *stage* is one task with its rules and its test runs. `SKELETON` is the script that students begin with.
+//! - An *invitation* is a suggested edit that breaks one line of `RAFT`, the complete script. Line numbers refer to
+//!   that script, `node-guest/script/raft.js`.
+//! - A failure has either a *wrong step*, whose line is marked, or a missing *duty*: a step that a node should have
+//!   taken, such as a reply. Its *account* is the explanation.
+//! - A *link* is a URL that contains a script and a run.
+//!
+//! The exit codes are 0 for a pass, 1 for a failure, 2 for invalid input, and 3 for no result.
 
 use crate::scripts::{edited, run_in, run_script};
 use crate::tools::folder_with;
@@ -16,6 +25,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::rc::Rc;
 
+/// A second complete Raft, in another style. Its constant `STAGE` switches off the code of all later stages.
 const STUDENT: &str = include_str!("../guests/workshop/student.js");
 const MISTAKES: &str = include_str!("../guests/workshop/mistakes.toml");
 const STYLES: &str = include_str!("../guests/workshop/styles.toml");
@@ -29,16 +39,22 @@ type Edit = [String; 2];
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Mistake {
+    /// A part of the text of the rule that it breaks.
     breaks: String,
+    /// The edits of `RAFT` that plant it.
     edits: Vec<Edit>,
+    /// The duty, rule or property that the failure must name.
     finds: String,
+    /// The function that must contain the marked line.
     function: String,
 }
 
+/// Returns the planted mistakes, by the stage that must find them.
 fn mistakes() -> BTreeMap<String, Vec<Mistake>> {
     toml::from_str(MISTAKES).unwrap()
 }
 
+/// Returns edits that keep a script correct, by the script (`raft` or `student`) and then by the name of the style.
 fn styles() -> BTreeMap<String, BTreeMap<String, Vec<Edit>>> {
     toml::from_str(STYLES).unwrap()
 }
@@ -79,6 +95,7 @@ fn student_after(stage_number: usize) -> String {
     STUDENT.replace("STAGE = 10", &format!("STAGE = {stage_number}"))
 }
 
+/// Returns `RAFT` with the edit of this invitation.
 fn invited(id: &str) -> String {
     invitations(RAFT).iter().find(|invitation| invitation.id == id).unwrap().apply(RAFT)
 }
@@ -190,7 +207,8 @@ fn each_stage_needs_its_own_task_and_no_later_one() {
     for (done, stage) in stages().iter().enumerate() {
         let script = match stage.id.as_str() {
             "election" => SKELETON.into(),
-            // This stage has no rule of its own. Only its random runs show that the `min` of figure 2 can go back.
+            // This stage has no rule of its own. The edit follows figure 2 of the Raft paper literally, so
+            // `commitIndex` can decrease. Only this stage's random runs show that.
             "chaos" => {
                 edited(&[("commitIndex = Math.max(commitIndex, ", "if (m.leaderCommit > commitIndex) commitIndex = (")])
             }
@@ -207,6 +225,7 @@ fn each_invitation_fails_at_its_wrong_step_or_duty() {
         let stages = grade(&invitation.apply(RAFT), "--stage break-it");
         format!("{} in {}: {}", invitation.id, invitation.line, diagnosis(&stages[0]))
     });
+    // Each row has the invitation, the line that it edits, and the marked line or the missing duty.
     let expected = [
         "vote-not-saved in 72: 75",
         "votes-twice in 69: 71",
@@ -282,6 +301,7 @@ fn all_lessons_exist() {
     }
 }
 
+/// A *flood* is the failure of a script that sends too many messages or bytes, or sets too many timers.
 #[test]
 fn a_flood_ends_its_run_and_that_of_its_link() {
     let echo = edited(&[("  if (m.success &&", "  sendEntries(from); sendEntries(from); if (m.success &&")]);
