@@ -38,10 +38,8 @@ fn two_leaders_of_a_term_are_found_in_each_form() {
                 .replace("term 2", &format!("term {term}"))
         };
         let (said, code) = run([&of("1", "2"), &of("2", "2")], keys);
-        assert!(
-            code == 1 && said.contains("S1 and S2 both led term 2") || said.contains("S2 and S1 both led term 2"),
-            "{line}: {said}"
-        );
+        let names_both = said.contains("S1 and S2 both led term 2") || said.contains("S2 and S1 both led term 2");
+        assert!(code == 1 && names_both, "{line}: {said}");
         assert_eq!(run([&of("1", "2"), "a follower"], keys).1, 0, "{line}");
     }
 }

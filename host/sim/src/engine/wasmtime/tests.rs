@@ -245,6 +245,7 @@ fn admitted_programs_behave_as_before() {
     let plain_engine = Engine::default();
     let mut returned = 0;
     let mut trapped = 0;
+    let mut compared = 0;
 
     for seed in 0..60 {
         let text = Generator { state: seed, functions: 0 }.write();
@@ -266,6 +267,7 @@ fn admitted_programs_behave_as_before() {
             if actual.is_over_budget || actual.has_trap("unreachable") {
                 continue;
             }
+            compared += 1;
             assert_eq!(actual.ends, expected.ends, "seed {seed}\n{text}");
 
             let mut addresses = 0..expected.memory.len().max(actual.memory.len());
@@ -274,4 +276,5 @@ fn admitted_programs_behave_as_before() {
         }
     }
     assert!(returned > 20 && trapped > 10, "{returned} calls returned, {trapped} trapped");
+    assert!(compared > 30, "only {compared} rewritten modules ran far enough for a comparison");
 }
