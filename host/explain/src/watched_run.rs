@@ -74,7 +74,8 @@ pub fn result<'a>(events: impl Iterator<Item = (Micros, Event<'a>)>) -> Option<(
     Some((checked, stored.map(StoredAccount::load)))
 }
 
-/// Returns the account of a watched run, with the background for its picture.
+/// Returns the account of a watched run, with the data for its diagram. Each call of `events` reads the run from its
+/// start.
 pub fn account<'a, I: Iterator<Item = (Micros, Event<'a>)>>(
     header: &Header,
     events: &dyn Fn() -> I,

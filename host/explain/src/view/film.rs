@@ -1,8 +1,8 @@
 //! Turns a run into a film: the replay in the browser, with slow motion and captions.
 //!
-//! A film depends only on the recorded events. So the page, an embedded figure and an exported film show the same run
-//! in the same way. There are two clocks: the time of the run, and the time on the screen. [`Film::new`] has three
-//! steps:
+//! A film depends only on the recorded events. So the web page, an embedded figure and an exported film show the same
+//! run in the same way. A [`Recording`] has all events of a run, and a [`View`] is the state of the cluster after one
+//! of them. There are two clocks: the time of the run, and the time on the screen. [`Film::new`] has three steps:
 //!
 //! 1. The [`Storyboard`] writes a *line*, the text for a caption, about each important event. It also claims time on
 //!    the screen for the event.
@@ -66,9 +66,11 @@ pub struct Film {
 const READ_START: Micros = 700_000;
 /// The time to read one word.
 const READ_WORD: Micros = 190_000;
-/// The maximum delay of an important line, of an optional one, and of one about a write.
+/// The maximum delay of an important line.
 const IMPORTANT_DELAY_MAX: Micros = 4_000_000;
+/// The maximum delay of any other line about an event.
 const OPTIONAL_DELAY_MAX: Micros = 1_200_000;
+/// The maximum delay of a line about a write that fills a quiet time.
 const WRITE_DELAY_MAX: Micros = 3_000_000;
 /// The minimum time of a line on the screen.
 const SHOWN_MIN: Micros = 300_000;
@@ -117,7 +119,8 @@ impl Film {
         }
         let mut line = self.true_line(planned?, recording, view);
 
-        // A line about a write counts its copies now. A brief one does so only when the numbers no longer change.
+        // A line about a write is updated with the current number of copies of its entry. Later writes get a brief
+        // line, which is updated only while the film is paused, or after the write has ended.
         if line.weight == Weight::Calm
             && let Some(write) = &line.subject
             && (is_paused || line.kind != kind::BRIEF || write.has_ended(recording.tables(), view))
@@ -143,7 +146,7 @@ impl Film {
         validity::describe_state(recording, view)
     }
 
-    /// A good time of the run to start: the cluster works, and nothing is wrong.
+    /// Returns a good time of the run at which to start playing: that of the first filler that is not about a write.
     #[must_use]
     pub fn opening(&self) -> Option<Micros> {
         self.script.iter().find(|line| line.weight == Weight::Calm && line.subject.is_none()).map(|line| line.moment.at)
@@ -188,7 +191,8 @@ fn choose_captions(lines: &[FilmLine], pace: &Pace) -> Vec<Caption> {
     captions
 }
 
-/// Adds the fillers that fit between the captions. Each item has the alternatives for one time, which are used in turn.
+/// Adds the *fillers*, the lines for quiet times, that fit between the captions. Each item of `fillers` has the
+/// alternative lines for one time. The choice among them rotates, so that the text varies.
 fn fill_quiet_times(lines: &mut Vec<FilmLine>, captions: &mut Vec<Caption>, pace: &Pace, fillers: Vec<Vec<FilmLine>>) {
     let mut added = 0;
     for mut alternatives in fillers {

@@ -74,7 +74,8 @@ fn appended_word(value: &[u8]) -> String {
         .into()
 }
 
-/// Generated values have a fixed form: of `2.13;....`, only the 13 changes, so the label shows that.
+/// Shortens a value. The simulated clients write values such as `2.13;....`, whose label is the number before the
+/// semicolon, `13`, because only that number changes.
 fn short_value(value: &[u8]) -> String {
     let Some(end) = value.iter().position(|byte| *byte == b';') else { return shortened(value) };
     shortened(value[..end].rsplit(|byte| *byte == b'.').next().unwrap_or_default())

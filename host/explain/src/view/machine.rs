@@ -31,7 +31,7 @@ enum Change {
     Remove,
 }
 
-/// The sequence number of a command, and the hash of its reply.
+/// The sequence number of a session's last command, and the hash of its reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct LastCommand {
     sequence: u64,
@@ -173,6 +173,7 @@ fn is_rejection(result: u64) -> bool {
 mod tests {
     use super::*;
 
+    /// Encodes a request. The id of a session is the index of the entry that has registered it.
     fn command(session: u64, sequence: u64, operation: Operation<'_>) -> Vec<u8> {
         let mut bytes = Vec::new();
         Request { session, sequence, operation }.encode(&mut bytes);

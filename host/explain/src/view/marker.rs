@@ -1,7 +1,7 @@
 //! Collects the markers on a run's time axis: elections, commits, faults, repairs, violations and failed requests.
 //!
-//! The browser jumps from one marker of a kind to the next. A marker's released name is [`Tick`], although it has
-//! nothing to do with a timer.
+//! The browser jumps from one marker of a kind to the next. A marker's name in the published API is [`Tick`], although
+//! it has nothing to do with a timer.
 //!
 //! Each event is a *cause*, an input such as a fault, or an *effect* of a node. A *turning point* is a change of a
 //! node's state, such as a crash or an election, which the caller has already recognised in the event.
@@ -64,7 +64,7 @@ pub struct Tick {
 pub struct Ticks {
     kinds: Map<Kind, Vec<Tick>>,
     violations: Vec<Breach>,
-    /// The time and the direction of the last link change. Links that change together have one marker.
+    /// The time of the last link change, and whether it healed the link. Links that change together have one marker.
     last_link_change: Option<(u64, bool)>,
 }
 
@@ -142,6 +142,7 @@ impl Ticks {
     fn observe_cause(&mut self, cause: &Cause, moment: EventRef) {
         let name = |node: &NodeId| Endpoint::of_node(*node);
         let (kind, text) = match cause {
+            // A decision is a fault that the simulator injects while a node handles an input.
             Cause::Decide { node, decision, .. } => (Kind::Fault, format!("{} {}", name(node), decision.words())),
             Cause::Disk { node, fault } => {
                 let kind = if fault.mends() { Kind::Repair } else { Kind::Fault };

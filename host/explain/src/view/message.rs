@@ -11,7 +11,8 @@
 //! ```
 //!
 //! The kind and the flags determine the [`Shape`] of the message in a picture. Other descriptions are shown as they
-//! are, with [`Shape::Other`]. Released guests write that form, so it must stay. Only [`Message`] parses it.
+//! are, with [`Shape::Other`]. The guests of published versions write that form, so it must stay. Only [`Message`]
+//! parses it.
 //!
 //! raftbox itself decodes the replies to clients, and the packets of *programs*, which are ordinary servers.
 
@@ -107,7 +108,8 @@ pub(crate) enum GuestKind {
 pub struct Message {
     /// Its sender, its receiver, and its number on that link.
     pub name: MessageName,
-    /// The client's packed attempt for a request or a reply, [`DATAGRAM`] for a packet of programs, and otherwise 0.
+    /// For a request or a reply, the numbers of the client's operation and attempt, packed into one. It is [`DATAGRAM`]
+    /// for a packet of programs, and otherwise 0.
     pub operation: u64,
     /// Its length in bytes.
     pub bytes: u64,
@@ -174,7 +176,7 @@ impl Message {
     #[must_use]
     pub fn shape(&self) -> Shape {
         if self.operation == DATAGRAM {
-            // Only callers of the released API come here. raftbox asks `Messages::shape`, which has decoded the bytes.
+            // Only outside users of this crate come here. raftbox asks `Messages::shape`, which has decoded the bytes.
             return match self.kind() {
                 "ok" | "probe" => Shape::Quiet,
                 "connect" | "accept" | "end" | "refuse" | "reset" => Shape::Connection,
@@ -532,6 +534,7 @@ mod tests {
 
     const NAME: MessageName = MessageName { from: Endpoint::Node(1), to: Endpoint::Node(2), n: 0 };
 
+    /// Passes the event with the number `index` to the table. Its time is 10 µs times that number.
     fn observe(messages: &mut Messages, index: u64, event: &Event<'_>, moot: Option<Moot>) {
         let observed = Observed { index, at: index * 10, event, note: None };
         messages.observe(&Seen { observed, moot }, &mut |bytes| Some(String::from_utf8_lossy(bytes).into_owned()));

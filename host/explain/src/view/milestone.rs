@@ -163,9 +163,10 @@ impl Milestones {
         })
     }
 
-    /// The voters that are left after a crash, or those that a node reaches when it asks for votes or wins.
+    /// Returns the voters that a caption about this event counts: those that are still up after a crash, or those that
+    /// a node reaches when it asks for votes or wins.
     ///
-    /// An append has them only if its leader is cut off from the majority.
+    /// An append has a tally only if its leader is cut off from the majority.
     pub(super) fn tally(&self, event: u64) -> Option<Tally> {
         let index = self.tallies.binary_search_by_key(&event, |(event, _)| *event).ok()?;
         let (_, tally) = self.tallies[index];
@@ -222,7 +223,7 @@ impl Milestones {
                 self.campaigns.insert(node, Candidacy { since: at, tries });
 
                 let alarm_set_at = self.last_alarm.filter(|(owner, _)| *owner == node).map(|(_, set)| set);
-                // Without an alarm, only a request of its leader makes a node campaign. Unlike the story, this table
+                // If no alarm has rung, the node's leader must have told it to campaign. This table infers that, and
                 // does not look for the leader's message.
                 let seems_requested = alarm_set_at.is_none() && old_state.leader != node;
                 let told_by = match CampaignReason::find(old_state, seems_requested) {
@@ -249,8 +250,8 @@ impl Milestones {
                 after: self.leaderless_since.take().map(|lost| at.saturating_sub(lost)),
             },
             TurningPoint::StepsDown { role, term, leader } => {
-                // A node notes a reason only if it hears no majority, or if its disk stalls. Unlike the story, this
-                // table takes each other step down without a newer term for a removal.
+                // A node reports its reason only if it hears no majority, or if its disk stalls. Otherwise this table
+                // infers the reason: a newer term if there is one, and else a removal from the cluster.
                 let unnoted = match StepDown::classify(old_state.term, role, term, leader) {
                     StepDown::NewerTerm => Reason::Newer,
                     StepDown::LosesVote | StepDown::Resigns | StepDown::Irregular => Reason::Removed,

@@ -169,7 +169,7 @@ impl Node {
         let nodes::Node { state: old_state, role: old_role, commit: old_commit, .. } = self.noted;
         let old_last_index = self.noted.log.last();
         self.noted.observe(observed);
-        // The machine outlives a process, but the role does not.
+        // When a program exits, its host machine stays up, but it no longer has a Raft role.
         if matches!(observed.event, Event::Effect(Effect::Exited { .. })) {
             self.noted.role = None;
         }

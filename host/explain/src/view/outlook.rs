@@ -44,7 +44,7 @@ pub fn has_majority_without(view: &View, gone: NodeSet) -> bool {
 impl Outlook {
     /// Returns the outlook in a state, or `None` if the nodes are ordinary servers or report no roles.
     ///
-    /// After a violation, a commit promises nothing. So then there is an outlook only if something hinders writes.
+    /// After a violation, even a committed write may be lost. So this then returns `None` in place of `Commits`.
     #[must_use]
     pub fn of(recording: &Recording, view: &View) -> Option<Self> {
         let event = view.after?.event;

@@ -79,9 +79,11 @@ pub(super) struct Report {
 /// The programs of a run: output, connections and state.
 #[derive(Clone, Debug, Default)]
 pub struct Programs {
+    /// For each printed line, the machine that printed it and the event.
     printed: Vec<(NodeId, EventRef)>,
     clients: Vec<ClientChange>,
     paths: Vec<Naming>,
+    /// Reads the Raft state from the printed lines.
     logs: Logs,
     /// The reports of each server, from S1 on.
     reports: Vec<Vec<Report>>,
@@ -89,13 +91,14 @@ pub struct Programs {
     has_votes: bool,
     /// Whether any server reports its entries.
     has_entries: bool,
-    /// The members after each action of the operator that changes them.
+    /// Each action of the operator that changes the members: the number of its event, and the members after it.
     rosters: Vec<(u64, Roster)>,
     /// The operator's machine.
     pub(super) operator: Option<NodeId>,
     /// The names of the programs, if the servers run different ones.
     version_names: Vec<String>,
-    /// For each server, the programs that the scenario gives it, each after the number of its first boot.
+    /// For each server, the programs that the scenario gives it. A pair has the number of the first boot that runs the
+    /// program, and the index of the program.
     planned_programs: Vec<Vec<(u32, usize)>>,
     starts: Vec<Start>,
 }
@@ -315,6 +318,8 @@ mod tests {
 
     #[test]
     fn the_starts_of_an_earlier_server_do_not_count() {
+        // The operator installs a new server on S1 in event 5. Of S1's starts, those in events 0 and 2 belong to the
+        // old server, and those in events 6 and 8 to the new one.
         let mut roster = Roster::default();
         roster.apply(1, 1, Operation::Installs { number: 11, joins_as: None, program: None });
         let starts =

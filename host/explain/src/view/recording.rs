@@ -8,6 +8,9 @@
 //! memory beside the events and the [tables](super::tables) does not grow with the run.
 //!
 //! A recording can grow while the run continues. It also collects the *story*: a sentence for each important event.
+//!
+//! An event is a *cause*, an input such as a message that arrives, or an *effect* of a node. A *step* is one cause with
+//! its effects. A *note* is an effect in which a node reports its Raft state.
 
 use super::causality::Cone;
 use super::client::Outcome;
@@ -58,7 +61,8 @@ pub struct Recording {
     /// The number of events between two kept views.
     spacing: u64,
     tables: Tables,
-    /// Writes the story. The page has none, so that its module is smaller; it gets the story from a [`JudgedRun`].
+    /// Writes the story. The build for the browser has no timeline, to stay small; it gets the story from a
+    /// [`JudgedRun`].
     timeline: Option<Timeline>,
     story: Vec<Entry>,
     /// The story as captions for the replay, if the nodes are ordinary servers.
@@ -103,7 +107,7 @@ impl Recording {
     /// # Errors
     /// The first unreadable event. The recording has the events before it.
     pub fn extend(&mut self, steps: &[u8], mut describe: impl FnMut(&[u8]) -> Option<String>) -> Result<(), Malformed> {
-        // The events borrow the bytes while they change `self`, so the bytes leave it meanwhile.
+        // Decoded events borrow the bytes, and observing them changes `self`. So the bytes are moved out meanwhile.
         let mut bytes = std::mem::take(&mut self.bytes);
         let old_len = bytes.len();
         bytes.extend_from_slice(steps);
@@ -174,7 +178,7 @@ impl Recording {
         self.extend_story();
     }
 
-    /// The constant condition lets the compiler leave the timeline out of the page.
+    /// Returns the timeline. The constant condition lets the compiler leave its code out of the build for the browser.
     fn timeline(&mut self) -> Option<&mut Timeline> {
         if cfg!(target_family = "wasm") { None } else { self.timeline.as_mut() }
     }
@@ -394,7 +398,7 @@ impl Recording {
         why::commit::of(&self.tables, &self.view(event), index)
     }
 
-    /// The causal past and future of an event; `None` if it is in no lane.
+    /// The causal past and future of an event; `None` if it belongs to no node and no client.
     #[must_use]
     pub fn cone(&self, event: u64) -> Option<Cone> {
         let (_, body) = self.event(event)?;

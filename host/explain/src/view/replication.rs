@@ -102,6 +102,7 @@ impl Replications {
     /// Takes the next event into account; `messages` already contains it.
     pub(super) fn observe(&mut self, seen: &Seen<'_>, messages: &Messages) {
         let event = seen.observed.index;
+        // `moot` is set if the simulator has ignored a delivery, for example because the receiver is down.
         let (name, arrives) = match seen.observed.event {
             Event::Effect(Effect::Sent { message, .. }) => (*message, false),
             Event::Cause(Cause::Deliver { message, alterations, .. })

@@ -52,9 +52,9 @@ pub struct Tables {
     pub has_bugs: bool,
     /// The server that is to blame for a failure, and the event of its wrong step.
     pub(super) suspect: Option<(NodeId, EventNumber)>,
-    /// The ignored causes, with the reasons.
+    /// The reason for each ignored cause, by the number of its event.
     moots: Map<u64, Moot>,
-    /// The events in which a node noted a rejection, by the node and the rejected one.
+    /// The numbers of the events in which a node reported a rejection. The key is that node and the rejected peer.
     refusals: Map<(NodeId, NodeId), Vec<u64>>,
 }
 
@@ -80,7 +80,8 @@ impl Tables {
         refusals[..refusals.partition_point(|refusal| *refusal <= event)].last().copied()
     }
 
-    /// Takes the next event into account; `before` is the state before it.
+    /// Takes the next event into account. `before` is the state before it, and `describe` turns the bytes of a message
+    /// into text.
     pub(super) fn observe(
         &mut self,
         seen: &Seen<'_>,

@@ -82,6 +82,8 @@ mod tests {
 
     #[test]
     fn both_sides_count_and_learners_do_not() {
+        // The arguments are the numbers of new and of old voters, each from S1 on. S3 and later nodes are counted. The
+        // text has the count, the size of a majority, and whether the count reaches it.
         let words = |voters, outgoing| {
             let voters = NodeSet::first(voters);
             let outgoing = NodeSet::first(outgoing);

@@ -37,7 +37,8 @@ impl FollowedWrite {
         Self { label, index, term, operation: (client, number) }
     }
 
-    /// Whether a node has the entry in its log up to the index `last`, or in its snapshot.
+    /// Whether a node has the entry in its log up to the index `last`, or in its snapshot. `noted` is the Raft state
+    /// that the node has reported.
     fn is_in(&self, noted: &nodes::Node, last: u64, entries: &Entries) -> bool {
         // A snapshot does not list its entries, so it counts unless another entry has replaced this one.
         if self.index < noted.log.first() {
@@ -110,7 +111,7 @@ impl FollowedWrite {
         Some((text, more))
     }
 
-    /// Whether a majority or a later leader lacks it.
+    /// Whether a majority of the voters lacks the entry on disk, or the leader of a later term does.
     pub(super) fn is_lost(&self, tables: &Tables, view: &View) -> bool {
         let Tally { members, nodes: holders } = self.tally(tables, view);
         let later_leader_lacks_it =

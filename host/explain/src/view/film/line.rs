@@ -77,25 +77,31 @@ impl FilmLine {
     }
 }
 
-/// The topics of lines. `validity.rs` decides for each how long its lines are true. They are texts, because the field
-/// is released.
+/// The values of `FilmLine::kind`. `validity.rs` decides for each how long its lines are true. They are strings and not
+/// an enum, because the type of that field is part of the published API.
 pub(super) mod kind {
     /// The line reports an event, and stays true.
     pub(crate) const NONE: &str = "";
     pub(crate) const VIOLATION: &str = "violation";
     pub(crate) const START: &str = "start";
+    /// A major step of Raft, such as an election.
     pub(crate) const MILESTONE: &str = "beat";
+    /// A candidate makes its second attempt.
     pub(crate) const ASKS_AGAIN: &str = "asks again";
     pub(crate) const FAULT: &str = "fault";
     pub(crate) const DISK: &str = "disk";
     pub(crate) const CLOCK: &str = "clock";
+    /// A link becomes slow.
     pub(crate) const LATE: &str = "late";
     pub(crate) const FAULT_ENDS: &str = "repair";
     /// A paused leader resumes. The second sentence says that it still believes to lead.
     pub(crate) const LEADS_ON: &str = "leads on";
+    /// A client retries after a timeout.
     pub(crate) const RETRY: &str = "retry";
+    /// A leader that is cut off from the majority cannot commit a write.
     pub(crate) const STUCK: &str = "stuck";
-    /// A later write. While the film plays, its caption does not count the copies.
+    /// A write after the first few of the film. While the film plays, its caption counts the copies of the entry only
+    /// after the write has ended.
     pub(crate) const BRIEF: &str = "brief";
     /// An explanation of the picture, whose second sentence needs the leader.
     pub(crate) const LEADER: &str = "leader";

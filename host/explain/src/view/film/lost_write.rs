@@ -93,7 +93,7 @@ impl LostWrite {
         let mut breaks_promise = false;
         let sentence = match operation.outcome(now.event) {
             Some((answered, Outcome::Done(value))) => {
-                // In a run without a violation, another value is a newer one.
+                // Without a violation, a read that returns another value has seen a newer write, which is correct.
                 let has_violation = tables.ticks.of(Kind::Violation).iter().any(|violation| violation.moment <= now);
                 breaks_promise = has_violation && !self.has_promised_value(recording, answered.event);
                 format!("C{client} reads {key}: {value}.")

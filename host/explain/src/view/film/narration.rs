@@ -1,7 +1,8 @@
 //! Turns the story of a cluster of ordinary programs into the captions of its film.
 //!
-//! The story has a sentence for each important event of a run, and the command prints it. The film is the replay in the
-//! browser. Its captions are shorter, and have a reason that the page shows on request.
+//! The story has a sentence for each important event of a run, and `raftbox` prints it in the terminal. The film is the
+//! replay in the browser. Its captions are shorter, and have a reason that the web page shows on request. The *weight*
+//! of a caption says how urgently the film must show it: `may`, `must` or `now`.
 //!
 //! To stay small, the page's main wasm module leaves out the code that writes stories. A second module writes the
 //! narration as text, among other results, and the main module reads it. Each line has seven fields, with tabs between:
@@ -35,7 +36,8 @@ impl Narration {
 
     /// Adds more sentences of the story.
     pub(crate) fn extend(&mut self, story: &[Sentence]) {
-        // Programs start at the same time, and connect again and again.
+        // Starts get no captions, because all programs start at the same time. Faint sentences get none either: they
+        // report routine events, such as each new connection.
         let shown =
             story.iter().filter(|sentence| sentence.topic != Topic::Starts && sentence.entry.tone != Tone::Faint);
         self.0.extend(shown.map(narrate));

@@ -169,7 +169,8 @@ mod tests {
     #[test]
     fn the_largest_claim_sets_the_pace() {
         let pace = Pace::new(vec![claim(1_000, 2_000, 500_000), claim(1_200, 1_700, 1_000_000)], 2_000);
-        // 0.2 of the first, all of the second, and 0.3 of the first.
+        // The first claim sets the pace for 20% of its part, then the second for all of its own, and then the first
+        // again for its last 30%.
         assert!(about(pace.length() - pace.film(1_000), 100_000 + 1_000_000 + 150_000), "{pace:?}");
         assert_eq!(pace, Pace::new(vec![claim(1_200, 1_700, 1_000_000), claim(1_000, 2_000, 500_000)], 2_000));
     }

@@ -18,7 +18,7 @@ use crate::view::{Recording, View};
 use raftbox_abi::note::Role;
 use raftbox_event::{Micros, NodeId};
 
-/// Which of the two sentences of a line are true. Without `text`, the whole line is hidden.
+/// Which of the two sentences of a line are true. If `text` is false, the whole line is hidden.
 struct Valid {
     text: bool,
     more: bool,

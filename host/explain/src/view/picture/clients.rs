@@ -9,7 +9,7 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{ClientId, Micros, NodeId};
 use serde::Serialize;
 
-/// The maximum number of clients.
+/// The maximum number of clients in a picture.
 const CLIENTS_MAX: usize = 8;
 
 /// A client, drawn next to the node that gets its requests.
@@ -19,7 +19,8 @@ pub struct Client {
     pub id: ClientId,
     /// The node that gets its requests.
     pub node: NodeId,
-    /// The node before that, and the time of the change.
+    /// The node that it used before, and the time of the change. If the client has not changed its node for its current
+    /// operation, these are `node` and 0.
     pub moved: (NodeId, Micros),
     /// Whether it waits for an answer.
     pub waits: bool,

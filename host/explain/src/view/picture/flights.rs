@@ -133,8 +133,8 @@ pub(super) fn draw(recording: &Recording, view: &View, since: Micros) -> Vec<Fli
         .filter(has_just_ended)
         .filter(is_shown);
 
-    // Of too many, keep every second, fourth, … message of each link. With a power of two, the next picture keeps the
-    // same messages or half of them, so they do not flicker.
+    // If too many have ended, keep only every second, fourth, … message of each link. With a power of two, the next
+    // picture keeps the same messages or half of them, so they do not flicker.
     let stride = (ended.clone().count() / ARRIVED_MAX + 1).next_power_of_two() as u64;
     let ended = ended.filter(|message| message.name.n.is_multiple_of(stride));
 

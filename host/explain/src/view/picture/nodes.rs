@@ -40,7 +40,7 @@ pub struct Node {
     /// Whether it runs.
     #[serde(serialize_with = "serialize_state")]
     pub state: State,
-    /// The words for that: its term, or why it does nothing.
+    /// The text for its state: its term, such as `term 3`, or why it does nothing, such as `crashed`.
     pub status: String,
     /// Its role, if it is known.
     #[serde(serialize_with = "serialize_role")]

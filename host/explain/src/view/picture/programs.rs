@@ -36,7 +36,7 @@ pub(super) fn clients(programs: &Programs, recording: &Recording, view: &View) -
             Some(code) => Program::end(code),
             None => process_names(machine, programs, recording),
         };
-        // A program can talk to all servers, so it stands next to none.
+        // A program can talk to all servers, so it is drawn next to none of them: node 0 means none.
         clients.push(Client { id, node: 0, moved: (0, 0), waits: exit_code.is_none(), words });
     }
     clients
@@ -84,7 +84,8 @@ pub(super) fn redraw_server(node: &mut Node, programs: &Programs, recording: &Re
     node.more = [membership, activity, output].into_iter().flatten().collect();
 }
 
-/// The most telling of three facts, since only one has room: news about Raft, unsynced writes, or restarts.
+/// Returns the first of three facts that applies, since only one has room: news about Raft, unsynced writes, or
+/// restarts.
 fn activity(raft_news: Option<String>, unsynced: usize, starts: usize) -> Option<String> {
     if raft_news.is_some() {
         return raft_news;
@@ -100,7 +101,7 @@ fn activity(raft_news: Option<String>, unsynced: usize, starts: usize) -> Option
 /// The start of the last line that a program has printed, or of the first line of the panic that has ended it.
 fn last_output(node: NodeId, program: Program, programs: &Programs, recording: &Recording) -> Option<String> {
     let event = program.printed?;
-    // The start of a line in the log of a Raft server is rarely more than its time and level.
+    // A Raft server gets no such line: the start of its log lines is rarely more than a time and a level.
     if programs.is_member(node) {
         return None;
     }

@@ -159,7 +159,8 @@ fn describe_copy(node: &Node, index: u64, term: u64) -> String {
 
 /// Says how many disks have an entry, if they are too few; `None` if a majority has it.
 fn describe_shortage(view: &View, leader: NodeId, index: u64, term: u64) -> Option<String> {
-    // Unlike a figure, this never counts a copy in memory, and gives snapshots and erased disks no special treatment.
+    // This never counts a copy in memory, and gives snapshots and erased disks no special treatment. The counts in
+    // raftbox's figures differ in that.
     let is_on_disk = |node: &Node| EntryCopy::find(&node.noted, index, term) == EntryCopy::OnDisk;
     let shortage_among = |voters: &[NodeId], whose: &str| {
         let needed = majority_size(voters);
@@ -174,6 +175,7 @@ fn describe_shortage(view: &View, leader: NodeId, index: u64, term: u64) -> Opti
     if outgoing.is_empty() {
         return shortage_among(&voters, "");
     }
-    // A joint configuration needs a majority of each side. One side that lacks it is enough of an answer.
+    // A joint configuration needs a majority of the new voters and of the old ones. Only the first shortage is
+    // reported.
     shortage_among(&voters, " new voters'").or_else(|| shortage_among(&outgoing, " old voters'"))
 }

@@ -28,8 +28,9 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::links::Link;
 
-/// The most pairs of servers, and the most single links, that a line names.
+/// The maximum number of pairs of servers that a line names.
 const NAMED_PAIRS_MAX: usize = 3;
+/// The maximum number of single links that a line names.
 const NAMED_LINKS_MAX: usize = 4;
 
 /// An urgent line about a node, such as "S1 crashes". The timeline gets a mark with the same words.
@@ -62,7 +63,7 @@ impl Writer<'_> {
             self.leader = None;
         }
 
-        // For this event, the tally has the voters that are still up.
+        // `beats` is the table of major events. For a node that goes down, its tally has the voters that are still up.
         let more = match self.recording.tables().beats.tally(event) {
             None => String::new(),
             Some(up) if up.nodes.is_empty() => "All voters are down.".into(),

@@ -1,8 +1,9 @@
 //! Writes the storyboard of a film whose servers are ordinary programs, not Raft modules for raftbox's own interface.
 //!
-//! A film is the replay of a run in the browser. Its storyboard has lines, the candidates for captions, and says where
-//! the replay slows down. Programs do not report each step of Raft. So their lines are the sentences that the command
-//! prints about the run, its *narration*. Now and then, an *exchange* of a few messages is shown in slow motion.
+//! A film is the replay of a run in the browser. Its storyboard has *lines*, the candidates for captions, and *claims*,
+//! which slow the replay down or freeze it. Programs do not report each step of Raft. So their lines are the sentences
+//! that `raftbox` prints about the run in the terminal, its *narration*. Now and then, an *exchange* of a few messages
+//! is shown in slow motion.
 
 use super::writer::{Writer, screen_time, slow_motion_gap};
 use crate::view::EventRef;
@@ -14,8 +15,9 @@ use raftbox_event::Micros;
 
 /// The time of the run between the first exchanges. It grows later.
 const FIRST_EXCHANGE_GAP: Micros = 1_000_000;
-/// The length of an exchange in the run, and on the screen.
+/// The length of an exchange in the run.
 const EXCHANGE_RUN_TIME: Micros = 4_000;
+/// The length of an exchange on the screen.
 const EXCHANGE_SCREEN_TIME: Micros = 3_000_000;
 
 /// Explanations of the picture for quiet times, each in two parts.
@@ -26,7 +28,7 @@ const EXPLANATIONS: [[&str; 2]; 3] = [
 ];
 
 impl Writer<'_> {
-    /// Writes all lines and claims of the film.
+    /// Writes all lines and claims of the film. `detail` goes from 0, only the important events, to 100, every event.
     pub(super) fn narrate_programs(&mut self, detail: u64) {
         self.lines.push(self.opening_line_of_programs());
         for line in self.recording.narration().all() {

@@ -22,7 +22,7 @@ use raftbox_event::{Endpoint, Micros, NodeId};
 const DURATION_MAX: Micros = 2_000_000;
 /// The number of repairs that a film shows.
 const SHOWN_MAX: usize = 4;
-/// Where the network loses more appends with entries than this, a lost one is nothing special.
+/// If a run loses more appends with entries than this, losses are routine, and the film shows no repair for them.
 const LOSSES_MAX: usize = 3;
 
 /// The repair of a log.
@@ -34,8 +34,9 @@ pub(super) struct Repair {
     missed: u64,
     /// Whether the network lost them. Otherwise the node was away.
     was_lost: bool,
-    /// From the leader's message to the node's answer.
+    /// The time at which the leader sends the entries.
     from: Micros,
+    /// The time at which the node's confirmation reaches the leader.
     until: Micros,
 }
 

@@ -11,7 +11,8 @@ use crate::view::message::{Message, Shape};
 use raftbox_event::{Micros, NodeId};
 
 impl Writer<'_> {
-    /// Claims time for the messages of elections, and for all others if the film shows every event.
+    /// Slows the film down for the messages of elections. The other messages get more time as `detail` rises from 0 to
+    /// 100.
     pub(super) fn claim_time_for_messages(&mut self, detail: u64) {
         let tables = self.recording.tables();
         for (won, since) in tables.beats.elections() {

@@ -23,8 +23,9 @@ pub(super) mod screen_time {
     pub(crate) const DENIAL: Micros = 1_600_000;
     /// From a client's request to its answer.
     pub(crate) const WRITE: Micros = 2_800_000;
-    /// A freeze when another node has the entry, and when a majority has it.
+    /// A freeze when one more node has the entry of a write.
     pub(crate) const COPY: Micros = 400_000;
+    /// A freeze when a majority has the entry.
     pub(crate) const MAJORITY: Micros = 1_200_000;
     /// An explanation in a quiet time.
     pub(crate) const ASIDE: Micros = 2_800_000;

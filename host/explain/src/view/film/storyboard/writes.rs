@@ -37,6 +37,7 @@ struct Spacing {
     shown: u32,
     /// The number of elections before the last write.
     elections: usize,
+    /// The keys of the writes so far.
     keys: Set<Option<String>>,
     last_new_key_at: Micros,
 }
@@ -74,6 +75,8 @@ struct Asides {
 
 impl Writer<'_> {
     /// Slows the film down for the writes that are shown, and adds their lines and the asides between them.
+    ///
+    /// `detail` goes from 0 to 100, and shortens the gaps between these writes. `ideas` are the suggestions for asides.
     pub(super) fn narrate_writes(&mut self, detail: u64, ideas: Vec<FilmLine>) {
         let tables = self.recording.tables();
         let election_times = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
@@ -87,6 +90,8 @@ impl Writer<'_> {
         for operation in operations {
             let start = operation.asked.at;
             let end = operation.ended.as_ref().map_or(Micros::MAX, |(ended, _)| ended.at);
+            // The quiet time before this operation begins after the earlier ones have ended, and is at most
+            // `ASIDE_TIME` long.
             let quiet_from = start.saturating_sub(ASIDE_TIME).max(busy_until).min(start);
             busy_until = busy_until.max(end.min(start + WRITE_TIME_MAX));
             if shows_all {
@@ -115,7 +120,7 @@ impl Writer<'_> {
                 self.add_aside(&mut asides, quiet_from, operation);
             }
 
-            // The first writes and those of the viewer are shown step by step.
+            // The film freezes at each copy of the first writes, and of those that the viewer has typed.
             self.slow_down(start, end, screen_time::WRITE);
             shown += 1;
             let mut line = write_line(self.recording, operation);
