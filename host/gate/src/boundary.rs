@@ -63,7 +63,7 @@ fn check_import(module: &Module<'_>, import: &Import<'_>, findings: &mut Finding
     }
 }
 
-/// Checks an import of WASI. The gate later replaces it with a function inside the module.
+/// Checks an import of WASI. This crate later replaces it with a function inside the module.
 fn check_wasi_import(module: &Module<'_>, import: &Import<'_>, index: u32, place: String, findings: &mut Findings) {
     let actual = module.types.get(index as usize).and_then(Option::as_ref);
     match actual.and_then(|actual| wasi::has_right_type(import.name, actual)) {

@@ -1,8 +1,9 @@
 //! The gate checks whether a WebAssembly module can run as a *guest*: a Raft node that the simulator calls directly.
 //!
-//! A run depends only on its seed if all engines run the guest in the same way. A snapshot is a copy of the memory and
-//! the globals, so a guest must keep no other state. The gate reads the whole module and proves both. It rewrites what
-//! ordinary toolchains do differently, and reports every other problem.
+//! The seed alone must determine a run, so all WebAssembly engines must run the guest in the same way. The simulator
+//! saves a guest by copying its memory and its globals, so a guest must keep no other state. The gate reads the whole
+//! module and proves both. It rewrites the parts in which the output of ordinary toolchains breaks these rules, and
+//! reports every other problem as a *finding*.
 //!
 //! | part | contents |
 //! |---|---|
@@ -54,7 +55,7 @@ use wasmparser::{Validator, WasmFeatures};
 
 /// The maximum size of a module in bytes.
 pub const MODULE_BYTES_MAX: u64 = 64 << 20;
-/// The maximum size of a module that runs in the page. Chromium compiles no larger module synchronously.
+/// The maximum size of a module that runs in a browser. Chromium compiles no larger module synchronously.
 pub const BROWSER_MODULE_BYTES_MAX: u64 = 8 << 20;
 /// The maximum size of a guest's memory in bytes.
 pub const MEMORY_BYTES_MAX: u64 = 256 << 20;
@@ -132,7 +133,8 @@ pub struct Global {
 ///
 /// If the module has problems. The error describes the first [`FINDINGS_MAX`] of them.
 pub fn admit(bytes: &[u8], arena: Option<u64>) -> Result<Admitted, Refusal> {
-    // The rewrite drops custom sections, but the engines need that of a script.
+    // A guest that is a script has its source in a custom section after its interpreter's module. The rewrite drops
+    // custom sections, so this one is split off and appended again.
     let (module, _) = script::split(bytes);
     let mut admitted = admit_module(module, arena, None)?;
     admitted.bytes.extend_from_slice(&bytes[module.len()..]);

@@ -29,8 +29,9 @@ pub(super) struct Module<'a> {
     pub(super) imported_globals: u32,
     pub(super) exports: Vec<Export<'a>>,
     pub(super) start: Option<u32>,
-    /// The active segments of tables and memory.
+    /// The active segments of the tables.
     pub(super) elements: Vec<Segment>,
+    /// The active segments of the memory.
     pub(super) data: Vec<Segment>,
     /// The functions that the module defines.
     pub(super) bodies: Vec<FunctionBody<'a>>,

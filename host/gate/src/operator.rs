@@ -44,7 +44,7 @@ impl Reason {
         }
     }
 
-    /// Whether the validator also rejects it.
+    /// Whether it names a whole feature of WebAssembly, which wasmparser's validator also rejects.
     fn is_feature(self) -> bool {
         matches!(self, Reason::Simd | Reason::Threads | Reason::Proposal(_))
     }
@@ -146,7 +146,7 @@ fn reason_to_reject(operator: &Operator<'_>, proposal: &'static str) -> Option<R
 
     match (proposal, operator) {
         ("mvp" | "sign_extension" | "saturating_float_to_int", _) => None,
-        // No module may drop a segment, so all of them stay as they are.
+        // `memory.init` only reads a segment. Segments never change, because the next arm rejects `data.drop`.
         ("bulk_memory", Operator::MemoryCopy { .. } | Operator::MemoryFill { .. } | Operator::MemoryInit { .. }) => {
             None
         }

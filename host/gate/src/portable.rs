@@ -17,7 +17,7 @@ pub struct Admitted {
     pub has_inspect: bool,
     /// Whether it exports `describe`.
     pub has_describe: bool,
-    /// The declaration of the guest.
+    /// The guest's own list of the faults that it survives, and of the values of its settings.
     #[serde(default)]
     pub declaration: Declaration,
     /// The module with the requested memory size.

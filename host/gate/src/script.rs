@@ -1,8 +1,8 @@
-//! Joins a *script*, a Raft in JavaScript, with the guest that interprets it.
+//! Joins a *script*, a Raft node in JavaScript, with the WebAssembly module that interprets it.
 //!
-//! The result is an ordinary module, whose last section has the text. So its hash covers both parts, and run files and
-//! packs store it like any guest. An edit changes only that section, and the checks and the compiled code of the rest
-//! stay cached.
+//! The result is an ordinary module, whose last section has the text. So its hash covers both parts, and raftbox stores
+//! it like the module of any other node. An edit changes only that section, and the checks and the compiled code of the
+//! rest stay cached.
 //!
 //! Before `_initialize`, an engine passes the length of the text to the export [`BUFFER`]. It then writes the text to
 //! the address that this returns.
@@ -19,7 +19,7 @@ pub const FILE_NAME: &str = "raft.js";
 pub const BUFFER: &str = "script_buffer";
 
 const CUSTOM_SECTION: u8 = 0;
-/// The name of the section, behind its length.
+/// The name of the section as WebAssembly encodes it: a byte with the length, and then the text.
 const SECTION_NAME: &[u8] = b"\x0eraftbox script";
 
 /// A script has this number of bytes, which is above [`BYTES_MAX`].

@@ -23,7 +23,7 @@ pub(super) fn memory(module: &Module<'_>, arena: Option<u64>, needs: &Needs, fin
     let memory = match module.memories.as_slice() {
         [memory] => memory,
         [] => {
-            // An imported memory has a finding already.
+            // The check of the imports has already reported an imported memory.
             if module.imported_memories == 0 {
                 findings.found("memory", "there is none", format!("define one, and export it as `{MEMORY}`"));
             }

@@ -73,7 +73,7 @@ pub(super) fn nan_result_type(operator: &Operator<'_>) -> Option<ValType> {
 }
 
 impl CodeRewriter<'_> {
-    /// Returns the changed body of a function.
+    /// Returns the changed body of the function with this index in the original. `map` gives its calls the new indexes.
     ///
     /// # Errors
     /// If the module is not valid.

@@ -234,8 +234,8 @@ fn add_local(locals: &[u8], output: &mut Vec<u8>) -> Result<(), Error> {
 /// the innermost one.
 ///
 /// The main loop of an interpreter has hundreds of cases, and each iteration runs one. With `averages_cases`, such a
-/// loop costs its size divided by their number. Other guests pay for all cases, because saved runs must trap where they
-/// did.
+/// loop costs its size divided by their number. Other modules pay for all cases in each iteration, because the replay
+/// of a saved run must trap at the same place as before.
 fn costs(frames: &Frames, body: &FunctionBody<'_>, averages_cases: bool) -> Result<Vec<i64>, Error> {
     /// The code of a function or a loop, without the loops inside it.
     struct Region {
@@ -260,7 +260,7 @@ fn costs(frames: &Frames, body: &FunctionBody<'_>, averages_cases: bool) -> Resu
                 open_blocks.push(regions.len());
                 regions.push(Region { operators: 0, cases: 1 });
             }
-            // The cases can lie in any of the loops around their table.
+            // The code of the cases can lie in any loop around the `br_table`, so each of those gets their number.
             Operator::BrTable { targets } if averages_cases => {
                 for &enclosing in &open_blocks {
                     regions[enclosing].cases = regions[enclosing].cases.max(targets.len().into());

@@ -127,7 +127,8 @@ impl Functions {
         new_indexes.extend(first_defined..first_defined + to_u32(module.bodies.len()));
         self.map = Renumbered(new_indexes);
 
-        // The added functions may call the host only within these exports, so a wrapper around each sets a flag.
+        // The added functions may call the host only within the exports that handle an input, the *turns*. So a wrapper
+        // around each of those exports sets a flag.
         for name in wasi::TURNS {
             let function = exported(module, name).expect("the exports were checked");
             let parameter_count = module.function_type(function).map_or(0, |ty| ty.params().len());

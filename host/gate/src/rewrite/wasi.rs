@@ -45,7 +45,7 @@ pub(super) const GLOBALS: [(ValType, i64); 5] = [
 pub(super) struct Stream {
     /// Selects its global and its line buffer.
     index: u32,
-    /// The level of its lines in the log.
+    /// The level that its lines get in calls of the host's `log`, from 1 (error) to 5 (trace).
     level: i32,
 }
 
